@@ -30,6 +30,7 @@ export class Founding {
   /** Other names of this node. */
   private readonly ownAddresses: Address[]
   private electorate: Electorate = { others: [], isVoter: false, hasLeft: false }
+  private called: readonly Address[] = []
   private startedMs = 0
   /** Since when enough agree, also as `turn`; and whether they are to be asked once more. */
   private agreedTurn: number | undefined
@@ -70,7 +71,17 @@ export class Founding {
 
   /** Where to ask for a cluster. */
   callees(): readonly Address[] {
-    return calleesOf(this.env.settings, this.env.seeds, this.isOwn)
+    return this.called
+  }
+
+  /** Those whose word decides. All others that start with this node may be linked to it as well. */
+  heardVoters(): readonly UniqueAddress[] {
+    const heard: UniqueAddress[] = []
+    for (const voter of this.electorate.others) {
+      const outsider = this.heard(voter)
+      if (outsider !== undefined) heard.push(outsider.peer)
+    }
+    return heard
   }
 
   /** True while it may come to this node to found a cluster: the time to join does not run out meanwhile. */
@@ -231,6 +242,7 @@ export class Founding {
 
   private chooseVoters(): void {
     this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn)
+    this.called = calleesOf(this.env.settings, this.env.seeds, this.isOwn)
     this.quorum.hasLeft = this.electorate.hasLeft
   }
 
@@ -287,7 +299,7 @@ export class Founding {
   }
 
   private lowest(): UniqueAddress | undefined {
-    const heard = this.electorate.others.flatMap((voter) => this.heard(voter)?.peer ?? [])
+    const heard = this.heardVoters()
     // Whoever has left the others leaves it to them: they may not know of it.
     const isFree = this.electorate.isVoter && !(this.electorate.hasLeft && heard.length > 0)
     let lowest = isFree ? this.env.settings.self : undefined

@@ -26,6 +26,7 @@ export class Joining {
   private startedMs = 0
   private retryAtMs: number | undefined
   private canvassMs = CANVASS_MS
+  private canvassAtMs: number | undefined
   private target: Uid | undefined
   /** The cluster that was asked last for admission. */
   private asked: { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number } | undefined
@@ -233,6 +234,7 @@ export class Joining {
       return
     }
     this.foundIfDue()
+    if (this.phase === 'seeking' && nowMs >= (this.canvassAtMs ?? Number.POSITIVE_INFINITY)) this.askVoters()
     if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return
     this.retryAtMs = nowMs + settings.joinRetryMs
     // A link to somebody behind a cut, or stopped, may stand for long: whoever answers first now is asked instead.
@@ -256,7 +258,7 @@ export class Joining {
     return earliest(
       this.retryAtMs,
       this.patienceMs + settings.joinTimeoutMs,
-      this.phase === 'seeking' ? this.founding.nextDeadline() : undefined,
+      this.phase === 'seeking' ? earliest(this.canvassAtMs, this.founding.nextDeadline()) : undefined,
       this.memberGoneMs > this.env.nowMs ? this.memberGoneMs : undefined,
     )
   }
@@ -264,12 +266,18 @@ export class Joining {
   /** What others say depends on whom they have heard: while nodes start together that changes within moments. */
   private canvass(): void {
     const atMs = this.env.nowMs + this.canvassMs
-    if (this.retryAtMs !== undefined && atMs >= this.retryAtMs) return
-    this.retryAtMs = atMs
+    if (this.canvassAtMs !== undefined || atMs >= (this.retryAtMs ?? 0)) return
+    this.canvassAtMs = atMs
     this.canvassMs = Math.min(2 * this.canvassMs, this.env.settings.joinRetryMs)
   }
 
+  private askVoters(): void {
+    this.canvassAtMs = undefined
+    for (const peer of this.founding.heardVoters()) this.inquire(peer)
+  }
+
   private askAll(): void {
+    this.canvassAtMs = undefined
     for (const peer of this.linked.values()) this.inquire(peer)
   }
 
@@ -351,7 +359,7 @@ export class Joining {
     if (why !== undefined) return this.found(why)
     if (!this.founding.asksAgain) return
     this.founding.asksAgain = false
-    this.askAll()
+    this.askVoters()
   }
 
   /**
