@@ -260,7 +260,7 @@ export class Incarnation {
   }
 
   #makeMachine(address: Address): DrivenMachine {
-    const self = { ...this.identity, address }
+    const self = { address, ...this.identity }
     return this.#parts.makeMachine(self, this.#seedsFrom([address]), {
       ...this.#holder.factsOf(self),
       clusterAt: this.#firstSeeds,
@@ -277,7 +277,7 @@ export class Incarnation {
     const address = await transport.start((batch) => this.#receive(batch))
     // Given up or closed while it was binding: whoever did that closes the transport.
     if (this.#ending !== undefined) return
-    const self = { ...this.identity, address }
+    const self = { address, ...this.identity }
     this.#live.introduce({ ...self, bind: address })
     this.#address = address
     this.#machine = this.#makeMachine(address)

@@ -168,7 +168,7 @@ export class Agreement {
     const { version } = this
     if (this.count?.version === version) return this.count.count
     const known = this.state.members.values().filter((m) => this.mayCount(m))
-    const hasEnded = known.some((m) => this.isOver(m))
+    const hasEnded = this.state.lastWordsVersion > 0 && known.some((m) => this.isOver(m))
     const keepsEnded = hasEnded && this.couldFound(known, (m) => this.isOver(m))
     const all = keepsEnded || !hasEnded ? known : known.filter((m) => !this.isOver(m))
     const settled = all.filter((m) => this.state.settled.has(m.uid))

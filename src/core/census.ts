@@ -27,9 +27,15 @@ export function countMembers(living: readonly MemberEntry[]): Counted {
 function censusOf(living: readonly MemberEntry[]): Census {
   const counts = new Map<MemberStatus, number>()
   const roles = new Set<string>()
+  let up = 0
+  let noted: readonly string[] | undefined
+  // Most members are up, and have the roles of the one before them.
   for (const member of living) {
-    counts.set(member.status, (counts.get(member.status) ?? 0) + 1)
-    for (const role of member.roles) roles.add(role)
+    if (member.status === 'up') up++
+    else counts.set(member.status, (counts.get(member.status) ?? 0) + 1)
+    if (member.roles !== noted) for (const role of member.roles) roles.add(role)
+    noted = member.roles
   }
+  counts.set('up', up)
   return { counts, roles: [...roles].sort() }
 }

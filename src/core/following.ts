@@ -22,7 +22,9 @@ export interface Followable {
 }
 
 export function placesOf(uid: Uid): Places {
-  return Array.from({ length: RINGS }, (_, ring) => ringPosition(uid, ring))
+  const places: number[] = []
+  for (let ring = 0; ring < RINGS; ring++) places.push(ringPosition(uid, ring))
+  return places
 }
 
 /** Those of `peers` that stand next to `self`, on either side of each ring. */

@@ -129,10 +129,14 @@ export class FoundingQuorum {
     const { downing, self } = this.env.settings
     // Which roles the others had is not remembered.
     if (downing.isEnough === undefined || downing.settings?.['role'] !== undefined) return undefined
-    const seen = others.map((voter, i) => ({ ...voter, nodeId: voter.nodeId ?? '', uid: `${i}` }))
+    const seen = others.map((voter, i) => ({
+      uid: `${i}`,
+      nodeId: voter.nodeId ?? '',
+      address: voter.address,
+    }))
     const meant = seen.filter((_, i) => isMeant(this.heard(others[i] as Voter) !== undefined))
     const members = (this.hasLeft ? seen : [...seen, self])
-      .map((member) => ({ ...member, status: 'up' as const, roles: [], upNumber: 2, reachable: true }))
+      .map((member) => ({ status: 'up' as const, roles: [], upNumber: 2, reachable: true, ...member }))
       .sort((a, b) => compareAddress(a.address, b.address))
     const reached = new Set((isMeant(true) ? [...meant, self] : meant).map(({ uid }) => uid))
     const verdicts = members.map((oldest) =>

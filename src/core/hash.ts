@@ -3,9 +3,14 @@ import type { Uid } from './address.js'
 
 /** Murmur3's finaliser: every input bit reaches every output bit. */
 export function mix(value: number): number {
+  return mixSigned(value) >>> 0
+}
+
+/** The same bits. Half of all unsigned values are too large for V8's small integers, and take memory until the code is optimised. */
+function mixSigned(value: number): number {
   value = Math.imul(value ^ (value >>> 16), 0x85ebca6b)
   value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35)
-  return (value ^ (value >>> 16)) >>> 0
+  return value ^ (value >>> 16)
 }
 
 /** Eight of the hex digits as 32 bits: the high half starts at 0, the low one at 8. */
@@ -25,7 +30,7 @@ export function ringPosition(uid: Uid, ring: number): number {
 
 /** The same from the halves of a uid, for who asks about many. */
 export function positionOnRing(high: number, low: number, salt: number): number {
-  return mix(low ^ mix(high ^ salt))
+  return mix(low ^ mixSigned(high ^ salt))
 }
 
 export function ringSalt(ring: number): number {
@@ -33,11 +38,11 @@ export function ringSalt(ring: number): number {
 }
 
 function highOf(origin: number, seq: number): number {
-  return mix(origin ^ mix(seq))
+  return mixSigned(origin ^ mixSigned(seq))
 }
 
 function lowOf(origin: number, seq: number): number {
-  return mix(origin + mix(seq ^ 0x68e31da4))
+  return mixSigned((origin + mixSigned(seq ^ 0x68e31da4)) | 0)
 }
 
 /** A running 64-bit digest of a version vector: the exclusive or of one hash per component, so order is irrelevant. */
@@ -50,8 +55,8 @@ export class VectorDigest {
    * origin is named by the halves of its uid.
    */
   exchange(high: number, low: number, from: number, to: number | undefined): void {
-    const a = mix(high ^ mix(low ^ 0x51ed270b))
-    const b = mix(low ^ mix(high ^ 0x2545f491))
+    const a = mixSigned(high ^ mixSigned(low ^ 0x51ed270b))
+    const b = mixSigned(low ^ mixSigned(high ^ 0x2545f491))
     this.high ^= highOf(a, from)
     this.low ^= lowOf(b, from)
     if (to !== undefined) {

@@ -132,7 +132,8 @@ export class LearnLog implements Column {
   }
 
   private search(cursor: number, bit: number, visit: (kind: ItemKind, place: number) => void): void {
-    for (const [code, marks] of this.marks.entries()) {
+    for (let code = 0; code < this.marks.length; code++) {
+      const marks = this.marks[code]
       if (marks === undefined || marks.newest < cursor) continue
       const { positions, knownBy } = marks
       for (let place = 0; place < positions.length; place++) {

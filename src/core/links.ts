@@ -10,6 +10,7 @@ import { Following, type Places, placesOf } from './following.js'
 import { Inquiry, type Question } from './inquiry.js'
 import type { Delta, Message } from './model.js'
 import { PACE } from './pace.js'
+import { deltaOf } from './shapes.js'
 import { Shorthand } from './shorthand.js'
 import type { Agreement } from './state.js'
 
@@ -318,7 +319,7 @@ export class Links {
     // Told once on each link: it hardly ever changes, and most of what is pushed is a word or two.
     const agreement = state.agreement()
     const short = isLast ? news : this.shorthand.shorten(news)
-    const delta = link.told === agreement ? short : { ...short, ...agreement }
+    const delta = link.told === agreement ? short : deltaOf(short, short, agreement)
     link.told = agreement
     this.env.send(link.uid, { type: 'gossip', delta })
   }

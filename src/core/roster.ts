@@ -16,9 +16,14 @@ export class Roster {
 
   constructor(uids: readonly Uid[]) {
     this.uids = uids
-    this.highs = Int32Array.from(uids, (uid) => half(uid, 0))
-    this.lows = Int32Array.from(uids, (uid) => half(uid, 8))
-    for (let place = 0; place < uids.length; place++) this.places.set(uids[place] as Uid, place)
+    this.highs = new Int32Array(uids.length)
+    this.lows = new Int32Array(uids.length)
+    for (let place = 0; place < uids.length; place++) {
+      const uid = uids[place] as Uid
+      this.highs[place] = half(uid, 0)
+      this.lows[place] = half(uid, 8)
+      this.places.set(uid, place)
+    }
   }
 
   placeOf(uid: Uid): number | undefined {

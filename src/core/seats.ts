@@ -68,7 +68,9 @@ export class Seats {
 
   /** Gives those a place that have none. Costs a pass over everybody: many at once are no dearer than one. */
   seat(uids: readonly Uid[]): void {
-    const newcomers = [...new Set(uids)].filter((uid) => this.placeOf(uid) === undefined).sort()
+    const newcomers = uids
+      .toSorted()
+      .filter((uid, i, sorted) => uid !== sorted[i + 1] && this.placeOf(uid) === undefined)
     if (newcomers.length === 0) return
     const before = this.roster.uids
     const former = new Int32Array(before.length + newcomers.length).fill(-1)

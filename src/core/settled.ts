@@ -14,6 +14,10 @@ interface Entry {
   readonly told: readonly Stamp[]
 }
 
+function isLacked({ told }: Entry, lacks: (origin: Uid, seq: number) => boolean): boolean {
+  return told.length === 0 || told.some(([origin, seq]) => lacks(origin, seq))
+}
+
 export class Settled {
   /** Rises when one is added. */
   version = 0
@@ -32,6 +36,10 @@ export class Settled {
     return this.entries.size > 0 && this.entries.has(uid)
   }
 
+  hasPlace(place: number): boolean {
+    return this.entries.at(place) !== undefined
+  }
+
   /** `place` must be one. Members that are told together are given the same list. */
   put(place: number, told: readonly Stamp[]): void {
     if (this.latest.told !== told) this.latest = { seq: 1, told }
@@ -47,13 +55,15 @@ export class Settled {
   unknownTo(lacks: (origin: Uid, seq: number) => boolean): Uid[] {
     const unknown: Uid[] = []
     let known: Entry | undefined
+    let lacked: Entry | undefined
     const { uids } = this.seats.roster
     for (let place = 0; place < uids.length; place++) {
       const entry = this.entries.at(place)
       if (entry === undefined || entry === known) continue
-      if (entry.told.length === 0 || entry.told.some(([origin, seq]) => lacks(origin, seq)))
+      if (entry === lacked || isLacked(entry, lacks)) {
+        lacked = entry
         unknown.push(uids[place] as Uid)
-      else known = entry
+      } else known = entry
     }
     return unknown
   }

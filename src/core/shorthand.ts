@@ -6,6 +6,7 @@
 import type { Uid } from './address.js'
 import { half, VectorDigest } from './hash.js'
 import type { Delta, Digest, MemberEntry } from './model.js'
+import { deltaOf } from './shapes.js'
 import { compareMemberEntries, type ReplicatedState } from './state.js'
 
 /** Shorter lists are told as they are. */
@@ -18,7 +19,7 @@ interface Meant {
 }
 
 /** All that are settled here. */
-interface Said extends Meant {
+interface Said extends Omit<Meant, 'uids'> {
   readonly version: number
   /** Nobody else is up by such a number. */
   readonly isWhole: boolean
@@ -33,28 +34,33 @@ export class Shorthand {
 
   /** The same delta with as much in shorthand as there can be. */
   shorten(delta: Delta): Delta {
-    const { settled = [], ...rest } = delta
+    const { settled = [] } = delta
     if (settled.length <= LISTED_MAX) return delta
     const { upNumber, digest, isWhole, hasOthers } = this.said()
     if (!isWhole) return delta
     const others = hasOthers ? settled.filter((uid) => this.state.living(uid)?.upNumber === 0) : []
-    return { ...rest, settledTo: { upNumber, digest }, ...(others.length > 0 && { settled: others }) }
+    return deltaOf(delta, { settled: others, settledTo: { upNumber, digest } }, delta)
   }
 
   /** What `from` says with the list written out; undefined where it cannot be told here who is meant. */
   expand(from: Uid, delta: Delta): Delta | undefined {
-    const { settledTo, ...rest } = delta
+    const { settledTo, settled = [] } = delta
     if (settledTo === undefined) return delta
-    const { isWhole, hasOthers, digest } = this.said()
-    if (isWhole && !hasOthers && isSame(digest, settledTo.digest)) {
+    if (this.isAllSettled(settledTo.digest)) {
       // Most neighbours say what is known already.
       this.state.log.noteAllKnownBy(from, 'settled')
-      return rest
+      return deltaOf(delta, { settled }, delta)
     }
     const { uids, digest: meant } = this.upTo(settledTo.upNumber, delta.members)
     if (!isSame(meant, settledTo.digest)) return undefined
-    const { settled = [] } = delta
-    return { ...rest, settled: settled.length === 0 ? uids : [...new Set([...uids, ...settled])] }
+    const all = settled.length === 0 ? uids : [...new Set([...uids, ...settled])]
+    return deltaOf(delta, { settled: all }, delta)
+  }
+
+  private isAllSettled(meant: Digest): boolean {
+    if (this.state.settled.size <= LISTED_MAX) return false
+    const { isWhole, hasOthers, digest } = this.said()
+    return isWhole && !hasOthers && isSame(digest, meant)
   }
 
   private said(): Said {
@@ -63,14 +69,22 @@ export class Shorthand {
     if (this.latest?.version === version) return this.latest
     let upNumber = 0
     let hasOthers = false
-    for (const member of state.members.values()) {
-      if (!state.settled.has(member.uid)) continue
-      if (member.upNumber === 0) hasOthers = true
-      else upNumber = Math.max(upNumber, member.upNumber)
+    let firstUnsettled = Number.POSITIVE_INFINITY
+    const digest = new VectorDigest()
+    const { highs, lows } = state.seats.roster
+    for (let place = 0; place < highs.length; place++) {
+      const member = state.members.at(place)
+      if (member === undefined || member.status === 'removed') continue
+      const isSettled = state.settled.hasPlace(place)
+      if (member.upNumber === 0) hasOthers ||= isSettled
+      else if (!isSettled) firstUnsettled = Math.min(firstUnsettled, member.upNumber)
+      else {
+        upNumber = Math.max(upNumber, member.upNumber)
+        digest.exchange(highs[place] as number, lows[place] as number, 1, undefined)
+      }
     }
-    const meant = this.upTo(upNumber, [])
-    const isWhole = upNumber > 0 && meant.uids.every((uid) => state.settled.has(uid))
-    this.latest = { ...meant, version, isWhole, hasOthers }
+    const isWhole = upNumber > 0 && upNumber < firstUnsettled
+    this.latest = { upNumber, digest: { high: digest.high, low: digest.low }, version, isWhole, hasOthers }
     return this.latest
   }
 

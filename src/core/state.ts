@@ -27,6 +27,7 @@ import {
 import { Newest } from './newest.js'
 import { Seats } from './seats.js'
 import { Settled } from './settled.js'
+import { deltaOf, stamped } from './shapes.js'
 import { Table } from './table.js'
 import { type Knowledge, VersionVector } from './version-vector.js'
 
@@ -191,7 +192,7 @@ export class ReplicatedState {
   /** Adds a member under a stamp of our own. Whoever adds itself founds a cluster, and all who count there know it. */
   addMember(entry: Omit<MemberEntry, 'origin' | 'seq'>): void {
     const seq = this.stamp()
-    this.storeMember({ ...entry, origin: this.self, seq }, undefined)
+    this.storeMember(stamped(entry, this.self, seq), undefined)
     if (entry.uid === this.self) this.storeSettled([entry.uid], [[this.self, seq]], undefined)
   }
 
@@ -205,13 +206,13 @@ export class ReplicatedState {
   changeMember(uid: Uid, change: MemberChange): void {
     const current = this.members.get(uid)
     if (current === undefined) return
-    const next = { ...current, ...change, origin: this.self, seq: 0 }
+    const next = { ...current, ...change }
     if (statusRank(next.status) <= statusRank(current.status)) return
-    this.storeMember({ ...next, seq: this.stamp() }, undefined)
+    this.storeMember(stamped(next, this.self, this.stamp()), undefined)
   }
 
-  putRows(change: Omit<RowsEntry, 'observer' | 'seq'>): void {
-    this.storeRows({ ...change, observer: this.self, seq: this.stamp() }, undefined)
+  putRows({ rollCall, rows }: Omit<RowsEntry, 'observer' | 'seq'>): void {
+    this.storeRows({ observer: this.self, seq: this.stamp(), rollCall, rows }, undefined)
   }
 
   /** What this node says of itself; nothing yet, where it has not spoken. */
@@ -255,8 +256,9 @@ export class ReplicatedState {
    * to hear it says nothing.
    */
   buryForgotten(vector: Knowledge, floor: Uid): void {
-    for (const { uid, status, origin, seq } of [...this.members.values()]) {
-      if (uid > floor || vector.has(uid) || status === 'removed') continue
+    for (const { uid, status, origin, seq } of this.members.values()) {
+      if (uid > floor) break
+      if (vector.has(uid) || status === 'removed') continue
       if ((vector.get(origin) ?? (origin > floor ? 0 : seq)) < seq) continue
       this.changeMember(uid, { status: 'removed', cause: 'downed' })
     }
@@ -320,9 +322,11 @@ export class ReplicatedState {
     const note = (uid: Uid, isWelcome: boolean): void => {
       if (this.seats.placeOf(uid) === undefined && (isWelcome || !this.isForgotten(uid))) strangers.push(uid)
     }
+    let last: Uid | undefined
     for (const { uid, origin, status } of delta.members) {
       note(uid, status !== 'removed' && uid > floorBefore)
-      note(origin, false)
+      if (origin !== last) note(origin, false)
+      last = origin
     }
     for (const [origin] of delta.vector) note(origin, false)
     return strangers
@@ -351,7 +355,7 @@ export class ReplicatedState {
     })
     if (isEmpty) return undefined
     const words = { members, rows, presences, metadata, broadcasts, vector }
-    return { ...words, ...(settled.length > 0 && { settled }) }
+    return deltaOf(words, { settled }, {})
   }
 
   /** Members of whom, or of whose metadata, something was learned at or after `cursor`. */
@@ -366,23 +370,29 @@ export class ReplicatedState {
 
   /** Everything a node with this vector and this floor may lack, whole. */
   deltaFor(vector: Knowledge, floor: Uid = NO_UID): Delta {
+    // Most entries have the same origin, the leader.
+    let last: Uid | undefined
+    let known: number | undefined
     const lacks = (origin: Uid, seq: number): boolean => {
-      const known = vector.get(origin)
+      if (origin !== last) known = vector.get(origin)
+      last = origin
       if (known !== undefined) return seq > known
       // Forgotten there means known there: the floor rises only above what everybody knows.
       return origin > floor || this.living(origin) !== undefined
     }
     const settled = this.settled.unknownTo(lacks)
-    return {
-      ...(settled.length > 0 && { settled }),
-      members: this.members.values().filter((e) => lacks(e.origin, e.seq)),
+    const stamps = this.vector.above(ADMISSION_SEQ).filter(([origin, seq]) => lacks(origin, seq))
+    // Most neighbours lack nothing. Stamps of origins that are forgotten here are not in the vector.
+    const isAbreast = stamps.length === 0 && floor >= this.floor
+    const words = {
+      members: isAbreast ? [] : this.members.values().filter((e) => lacks(e.origin, e.seq)),
       rows: [...this.rows.values()].filter((e) => lacks(e.observer, e.seq)),
-      presences: this.presences.values().filter((e) => lacks(e.uid, e.seq)),
+      presences: isAbreast ? [] : this.presences.values().filter((e) => lacks(e.uid, e.seq)),
       metadata: [...this.metadata.values()].filter((e) => lacks(e.uid, e.seq)),
       broadcasts: [...this.broadcasts.values()].filter((e) => lacks(e.uid, e.seq)),
-      vector: this.vector.filter((origin, seq) => seq > ADMISSION_SEQ && lacks(origin, seq)),
-      ...this.agreement(),
+      vector: stamps,
     }
+    return deltaOf(words, { settled }, this.agreement())
   }
 
   /** What concerns the cluster as a whole; the same object until it changes. */
@@ -395,8 +405,7 @@ export class ReplicatedState {
 
   /** What is known of those that have spoken, of whoever may be thought forgotten, and of this node. */
   spokenVector(): VectorComponent[] {
-    const { floor, self } = this
-    return this.vector.filter((uid, seq) => seq > ADMISSION_SEQ || uid <= floor || uid === self)
+    return this.vector.above(ADMISSION_SEQ, this.floor, this.self)
   }
 
   /** The whole state, for a newcomer. */
@@ -443,9 +452,9 @@ export class ReplicatedState {
   /** `told`: as in `Settled`. */
   private storeSettled(uids: readonly Uid[], told: readonly VectorComponent[], from: Uid | undefined): void {
     for (const uid of uids) {
-      if (this.living(uid) === undefined) continue
-      const place = this.placeOf(uid)
-      if (this.settled.has(uid)) {
+      const place = this.seats.placeOf(uid)
+      if (place === undefined || (this.members.at(place)?.status ?? 'removed') === 'removed') continue
+      if (this.settled.hasPlace(place)) {
         if (from !== undefined) this.log.noteKnownBy(from, 'settled', place)
         continue
       }

@@ -1,5 +1,5 @@
 /** The highest sequence known of each origin that has a place. */
-import type { Uid } from './address.js'
+import { NO_UID, type Uid } from './address.js'
 import { type Column, type Move, moved, type Seats } from './seats.js'
 
 /** What can be asked about somebody's knowledge. */
@@ -39,13 +39,17 @@ export class VersionVector implements Column, Knowledge {
     this.seqs[place] = seq
   }
 
-  /** In order; makes nothing of those that are not wanted, and most of them are not. */
-  filter(wants: (origin: Uid, seq: number) => boolean): [origin: Uid, seq: number][] {
+  /** In order: components above `seqMax`, and those of `origin` and of all up to `floor`. Most members have said nothing. */
+  above(seqMax: number, floor: Uid = NO_UID, origin: Uid = NO_UID): [origin: Uid, seq: number][] {
+    const { seqs } = this
+    const own = this.seats.placeOf(origin)
     const { uids } = this.seats.roster
     const chosen: [Uid, number][] = []
+    let old = 0
+    while (old < uids.length && (uids[old] as Uid) <= floor) old++
     for (let place = 0; place < uids.length; place++) {
-      const [uid, seq] = [uids[place] as Uid, this.at(place)]
-      if (seq !== 0 && wants(uid, seq)) chosen.push([uid, seq])
+      const seq = seqs[place] as number
+      if (seq > (place < old || place === own ? 0 : seqMax)) chosen.push([uids[place] as Uid, seq])
     }
     return chosen
   }

@@ -304,8 +304,8 @@ export class View {
     const { self, roles, appVersion, metadata } = this.env.settings
     const entry = this.env.selfEntry
     return {
-      ...self,
       roles,
+      ...self,
       appVersion,
       status: entry?.status ?? 'joining',
       upNumber: entry?.upNumber ?? 0,

@@ -14,14 +14,8 @@ export function readAgreement(root: Message, tables: DecodeTables): Agreement {
   const digest = readDigest(root.settledDigest())
   const lineage = readLineage(root)
   const yieldsTo = readAddresses(root, tables)
-  return {
-    ...(settled.length === 0 ? {} : { settled }),
-    ...(digest === undefined
-      ? {}
-      : { settledTo: { upNumber: sequence(root.settledTo(), 'settledTo'), digest } }),
-    ...(lineage === undefined ? {} : { lineage }),
-    ...(yieldsTo.length === 0 ? {} : { yieldsTo }),
-  }
+  const settledTo = digest && { upNumber: sequence(root.settledTo(), 'settledTo'), digest }
+  return { settled, settledTo, lineage, yieldsTo: yieldsTo.length === 0 ? undefined : yieldsTo }
 }
 
 export function readLineage(root: Message): Lineage | undefined {

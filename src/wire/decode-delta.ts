@@ -4,6 +4,7 @@
  */
 import { CORE_LIMITS } from '../core/limits.js'
 import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model.js'
+import { deltaOf } from '../core/shapes.js'
 import { readAgreement, Views } from './decode-agreement.js'
 import { nameOf } from './decode-names.js'
 import { type DecodeTables, listMarks, malformed, SeenOnce, sequence } from './decode-tables.js'
@@ -21,15 +22,16 @@ import { RowsRecord } from './generated/rows-record.js'
 import { VectorRecord } from './generated/vector-record.js'
 
 export function readDelta(root: Message, tables: DecodeTables): Delta {
-  return {
+  const entries = {
     members: readMembers(root, tables),
     rows: readObservers(root, tables),
     presences: readPresences(root, tables),
     metadata: readMetadata(root, tables),
     broadcasts: readBroadcasts(root, tables),
     vector: readVector(root, tables),
-    ...readAgreement(root, tables),
   }
+  const agreement = readAgreement(root, tables)
+  return deltaOf(entries, agreement, agreement)
 }
 
 export function readVector(root: Message, tables: DecodeTables): Delta['vector'] {
@@ -50,7 +52,7 @@ function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
   const members: MemberEntry[] = []
   const record = new MemberRecord()
   const seen = new SeenOnce()
-  for (let i = 0; i < root.membersLength(); i++) {
+  for (let i = 0, count = root.membersLength(); i < count; i++) {
     root.members(i, record)
     const uid = tables.uid(record.uid(), 'members.uid')
     seen.add(record.uid(), 'members.uid')

@@ -124,7 +124,8 @@ function readUids(message: Message): Uid[] {
   const count = message.uidsLength()
   for (let i = 0; i < count; i++) {
     message.uids(i, halves)
-    const [high, low] = [halves.high(), halves.low()]
+    const high = halves.high()
+    const low = halves.low()
     if (high === 0 && low === 0) malformed('uids: contains 0')
     const uid = uidText(high, low)
     let place = mix(high ^ mix(low)) & (PLACES - 1)
@@ -142,7 +143,7 @@ function readUids(message: Message): Uid[] {
 function readLengths(message: Message): number[] {
   const lengths: number[] = []
   let sum = 0
-  for (let i = 0; i < message.stringLengthsLength(); i++) {
+  for (let i = 0, count = message.stringLengthsLength(); i < count; i++) {
     const length = message.stringLengths(i) as number
     // No string of this protocol may be empty, so the bytes bound the number of strings.
     if (length === 0) malformed(`strings[${i}]: empty`)
@@ -154,18 +155,20 @@ function readLengths(message: Message): number[] {
   return lengths
 }
 
+/** V8 copies a slice up to this length. A longer one would keep the text of the whole message alive. */
+const COPIED_MAX = 12
+
 function readStrings(message: Message, lengths: readonly number[]): string[] {
   const view = message.stringBytesArray()
   if (view === null) return []
   const bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength)
-  const ascii = isAscii(bytes)
+  const ascii = isAscii(bytes) ? bytes.toString('latin1') : undefined
   const strings: string[] = []
   let start = 0
   for (const length of lengths) {
     const end = start + length
-    strings.push(
-      ascii ? bytes.toString('latin1', start, end) : decodeUtf8(bytes.subarray(start, end), strings.length),
-    )
+    if (ascii === undefined) strings.push(decodeUtf8(bytes.subarray(start, end), strings.length))
+    else strings.push(length <= COPIED_MAX ? ascii.slice(start, end) : bytes.toString('latin1', start, end))
     start = end
   }
   return strings

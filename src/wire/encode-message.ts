@@ -40,7 +40,10 @@ import { WIRE_LIMITS } from './limits.js'
 
 type Vector = readonly (readonly [origin: Uid, seq: number])[]
 
-/** What is said to many is encoded once. */
+/** Messages that are nothing but their kind: a third of all, while links open. */
+const bare = new Map<Message['type'], Uint8Array>()
+
+/** A welcome goes to many, and is encoded once. */
 let latest: { readonly message: WeakRef<Message>; readonly bytes: Uint8Array } | undefined
 
 /** For one message at a time; its buffer grows to that of the largest. */
@@ -51,6 +54,12 @@ const builder = new Builder(64 * 1024)
  * Throws `RangeError` for a message outside the limits: too many entries, a counter beyond 32 bits, an empty name.
  */
 export function encodeMessage(message: Message): Uint8Array {
+  const { type } = message
+  if (type === 'initJoin' || type === 'follow' || type === 'unfollow') {
+    if (!bare.has(type)) bare.set(type, encode(message))
+    return bare.get(type) as Uint8Array
+  }
+  if (type !== 'welcome') return encode(message)
   if (latest?.message.deref() === message) return latest.bytes
   const bytes = encode(message)
   latest = { message: new WeakRef(message), bytes }
@@ -255,7 +264,9 @@ function finish(builder: Builder, type: Message['type'], fields: () => void): Ui
   fields()
   Root.addKind(builder, MessageKind[type])
   Root.finishMessageBuffer(builder, Root.endMessage(builder))
-  return builder.asUint8Array().slice()
+  // Out of the pool of small buffers: memory of its own costs more than to encode most messages.
+  const { buffer, byteOffset, length } = Buffer.from(builder.asUint8Array())
+  return new Uint8Array(buffer, byteOffset, length)
 }
 
 function writeMembers(builder: Builder, tables: EncodeTables, members: readonly MemberEntry[]): Offset {

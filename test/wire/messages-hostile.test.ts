@@ -31,7 +31,7 @@ describe('damage', () => {
   test('every truncation is refused', () => {
     fc.assert(
       fc.property(messages, (message) => {
-        const bytes = encodeMessage(message)
+        const bytes = encodeMessage(message).slice()
         for (let length = 0; length < bytes.length; length++) {
           expect(decodeMessage(bytes.subarray(0, length)).ok).toBe(false)
         }
@@ -47,7 +47,7 @@ describe('damage', () => {
         messages,
         fc.array(fc.tuple(fc.nat(), fc.nat(7)), { minLength: 1, maxLength: 4 }),
         (message, flips) => {
-          const bytes = encodeMessage(message)
+          const bytes = encodeMessage(message).slice()
           for (const [at, bit] of flips)
             bytes[at % bytes.length] = (bytes[at % bytes.length] as number) ^ (1 << bit)
           if (acceptedOnlyIfSound(bytes)) accepted++
