@@ -40,7 +40,9 @@ export class ExplainText {
   }
 
   phase({ formed, minMembers, minMembersByRole, shutdown, fenced }: PhaseFacts): string {
-    const held = fenced ? '. This process stood still and holds its work until others have confirmed it' : ''
+    const held = fenced
+      ? '. This process stood still, or reaches too few, and holds its work until others have confirmed it'
+      : ''
     if (shutdown === 'preparing')
       return `the cluster is being shut down, and not all members know it yet${held}`
     if (shutdown === 'ready') return `the cluster is being shut down, and all members may leave${held}`

@@ -3,12 +3,16 @@
  * this node's own removal included, its work waits. What was said during the pause and is only read now proves nothing: the
  * neighbour must answer a question that was asked after it.
  *
- * Where a machine has too much to do all its nodes stand still, again and again. So a question is a few bytes, and nobody else hears of it.
+ * Where a machine has too much to do all its nodes stand still, again and again. So a question is a few bytes, and nobody else hears of it. But after a standstill
+ * as long as the quiet time the neighbour may have been removed with this node: then enough members have to answer a roll call.
+ *
+ * Work waits, too, where those in reach have been too few for too long (`minority.ts`).
  */
 import { sameAddress, type Uid } from './address.js'
-import type { Env } from './env.js'
+import { type Env, earliest } from './env.js'
 import type { MemberMessage } from './input-kinds.js'
 import type { Links } from './links.js'
+import { Minority } from './minority.js'
 
 /** Whoever has founded a cluster meanwhile is found within this time: addresses are called as soon as a node goes on. */
 const LOOKS_MS = 2000
@@ -27,31 +31,43 @@ export class Fence {
   private askedVersion = -1
   /** Until when others may be found that are no members here. */
   private looksUntilMs: number | undefined
+  /** The standstill was long enough for a removal; and the roll call that was opened since. */
+  private longGap: { rollCall?: number } | undefined
+  private readonly minority: Minority
+  /** As users were told. */
+  private holds = false
 
   constructor(env: Env, links: Links) {
     this.env = env
     this.links = links
+    this.minority = new Minority(env)
   }
 
+  get holdsWork(): boolean {
+    return this.holds
+  }
+
+  /** This node stood still, and does not know yet what it has missed. */
   get isUp(): boolean {
     return this.up
   }
 
   /** It has just gone up, and work must stop, or a neighbour has answered: the rules are to be applied at once. */
   get isUrgent(): boolean {
-    return this.answered || this.isNew
+    return (this.answered && this.longGap?.rollCall === undefined) || this.isNew
   }
 
   /** The loop did not turn: others may have ended this membership as well. What they say of it may wait to be read. */
   late(lateMs: number): void {
-    if (!this.isUp) this.paused(lateMs)
+    if (!this.isUp || this.isLong(lateMs)) this.paused(lateMs)
   }
 
   paused(gapMs: number): void {
     const { settings } = this.env
     if (!this.env.isMember || gapMs < settings.fenceAfterMs) return
     if (!this.hasOthers() && !this.mayMeetOthers()) return
-    if (!this.isUp) this.env.publish({ type: 'selfFenced', gapMs })
+    this.hold('stoodStill', gapMs)
+    if (this.isLong(gapMs)) this.longGap = {}
     this.up = true
     this.isNew = true
     this.answered = false
@@ -74,10 +90,43 @@ export class Fence {
     this.answered ||= known >= this.stamp
   }
 
-  /** Confirmed, or nobody is left who could know better. */
   settle(): void {
     this.isNew = false
-    if (!this.isUp) return
+    if (this.isUp) this.confirm()
+    const overdueMs = this.minority.overdueMs()
+    if (overdueMs !== undefined) this.hold('tooFew', overdueMs)
+    else if (this.holds && !this.isUp && this.env.selfEntry?.status !== 'down') {
+      this.holds = false
+      this.env.publish({ type: 'selfConfirmed' })
+    }
+  }
+
+  private hold(cause: 'stoodStill' | 'tooFew', gapMs: number): void {
+    if (!this.holds) this.env.publish({ type: 'selfFenced', gapMs, cause })
+    this.holds = true
+  }
+
+  private isLong(gapMs: number): boolean {
+    const { stableAfterMs, isEnough } = this.env.settings.downing
+    return isEnough !== undefined && stableAfterMs > 0 && gapMs >= stableAfterMs
+  }
+
+  private haveEnoughAnswered(): boolean {
+    const { state, agreement, formed } = this.env
+    const { longGap } = this
+    if (longGap === undefined || !formed) return true
+    if (longGap.rollCall === undefined) {
+      longGap.rollCall = state.newest.rollCall + 1
+      state.putPresence({ ...state.ownPresence, rollCall: longGap.rollCall })
+      this.links.inquire(undefined)
+    }
+    const { rollCall } = longGap
+    return agreement.isEnough((uid) => (state.presences.get(uid)?.rollCall ?? 0) >= rollCall)
+  }
+
+  /** Where others have answered, or nobody is left who could know better. */
+  private confirm(): void {
+    if (this.answered && !this.haveEnoughAnswered()) return
     if (!this.answered && this.hasOthers()) return this.askAgain()
     if (!this.answered && this.mayMeetOthers()) {
       this.looksUntilMs ??= this.env.nowMs + LOOKS_MS
@@ -87,13 +136,14 @@ export class Fence {
     this.up = false
     this.stamp = undefined
     this.answered = false
+    this.longGap = undefined
     this.links.inquire(undefined)
-    this.env.publish({ type: 'selfConfirmed' })
   }
 
   nextDeadline(): number | undefined {
     const { looksUntilMs } = this
-    return looksUntilMs !== undefined && looksUntilMs > this.env.nowMs ? looksUntilMs : undefined
+    const isAhead = looksUntilMs !== undefined && looksUntilMs > this.env.nowMs
+    return earliest(isAhead ? looksUntilMs : undefined, this.minority.nextDeadline())
   }
 
   /** Whoever was asked before it came up has said nothing that counts. */

@@ -28,6 +28,8 @@ export class Judgement {
 
   settle(): void {
     const { env } = this
+    // Its own accusations count no more: all that it misses would seem to be back in its last moment.
+    if (env.selfEntry?.status === 'down') return
     const { membersVersion, rowsVersion, rollCallVersion } = env.state
     const version = membersVersion + rowsVersion + rollCallVersion
     const unheard = this.rollCall.unheard()

@@ -324,7 +324,7 @@ export interface ClusterState {
   readonly formed: boolean
   /** `preparing`: no joins and no promotions any more. `ready`: every member knows it; all may leave. */
   readonly shutdown: 'none' | 'preparing' | 'ready'
-  /** This process stood still, and what it missed is not known yet: its work must wait. */
+  /** This node may have been removed without knowing it, since it stood still or reaches too few: its work must wait. */
   readonly fenced: boolean
   readonly converged: boolean
   /** Who stands in the way of convergence, and why; empty when converged. */
@@ -438,8 +438,8 @@ export type ClusterEvent =
   | { readonly type: 'joinRejected'; readonly node: UniqueAddress; readonly reason: JoinRefusal }
   /** This process was not scheduled for `gapMs`; nobody was charged for it. */
   | { readonly type: 'selfPaused'; readonly gapMs: number }
-  /** After a long pause of its own this node holds its work until others have confirmed that it is still a member. */
-  | { readonly type: 'selfFenced'; readonly gapMs: number }
+  /** This node stood still for `gapMs`, or has reached too few members for so long: it holds its work until it is known to be a member still. */
+  | { readonly type: 'selfFenced'; readonly gapMs: number; readonly cause?: 'stoodStill' | 'tooFew' }
   | { readonly type: 'selfConfirmed' }
   /** This node was let in although it is set up differently: `key=value`, here and there. */
   | {

@@ -179,7 +179,7 @@ export class View {
       state.version === this.builtVersion &&
       verdicts === this.builtVerdicts &&
       told === this.builtTold &&
-      before.fenced === this.fence.isUp &&
+      before.fenced === this.fence.holdsWork &&
       before.quarantined === this.quarantine.all() &&
       before.otherClusters === this.meeting.others()
     if (!same) this.renew(before)
@@ -262,7 +262,7 @@ export class View {
       roleLeaders: this.roleLeaders(),
       formed,
       shutdown,
-      fenced: this.fence.isUp,
+      fenced: this.fence.holdsWork,
       converged: agreed && settled === env.living().length && env.agreement.isSettled,
       isBlocked,
       quarantined: this.quarantine.all(),

@@ -7,6 +7,8 @@ import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 const FENCE_MS = 5000
+/** No standstill of these tests is long enough for a removal: one neighbour's word will do. */
+const PATIENT = { downing: keepMajority({ stableAfterMs: 120_000 }) }
 const told = (node: SimNode) =>
   node.events
     .map(({ event }) => event.type)
@@ -27,7 +29,7 @@ describe('a node that stood still', () => {
   })
 
   it('learns nothing from what was said before it went on', () => {
-    const net = new TestMachines()
+    const net = new TestMachines(PATIENT)
     const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
     // They say only what is put in their mouths.
     for (const node of [peer, other]) node.alive = false
@@ -63,7 +65,7 @@ describe('a node that stood still', () => {
   })
 
   it('beside a node of 9bb8f11 asks by a stamp that is new', () => {
-    const net = new TestMachines()
+    const net = new TestMachines(PATIENT)
     const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
     for (const node of [peer, other]) node.alive = false
     const session = sleeper.linked.get(peer.self.uid) ?? 0
@@ -91,6 +93,30 @@ describe('a node that stood still', () => {
     net.input(sleeper, { type: 'down', uid: other.self.uid })
     net.run(20)
     expect(sleeper.machine['env'].state.ownPresence).toBe(stamp)
+  })
+
+  it('for longer than the quiet time is not confirmed by another that was removed with it', () => {
+    const sim = new Simulation({ seed: 1 })
+    const nodes = sim.form(5)
+    const sleepers = nodes.slice(3)
+    for (const node of sleepers) sim.pause(node)
+    sim.partition(nodes.slice(0, 3), sleepers)
+    sim.runFor(60_000)
+    for (const node of sleepers) sim.resume(node)
+    sim.runUntil(() => sleepers.every(({ ended }) => ended === 'downed'), 30_000, 'both end')
+    expect(sleepers.map(told)).toEqual([['selfFenced'], ['selfFenced']])
+  })
+
+  it('together with all others goes on with them, each time', () => {
+    const sim = new Simulation({ seed: 1 })
+    const nodes = sim.form(5)
+    for (const times of [1, 2]) {
+      for (const node of nodes) sim.pause(node)
+      sim.runFor(60_000)
+      for (const node of nodes) sim.resume(node)
+      sim.runFor(1000)
+      expect(nodes.map((node) => told(node).length)).toEqual(nodes.map(() => 2 * times))
+    }
   })
 
   it('for a moment does not', () => {
@@ -139,5 +165,30 @@ describe('a node that stood still', () => {
     sim.runFor(2001)
     expect(node.state.fenced).toBe(false)
     expect(told(node)).toEqual(['selfFenced', 'selfConfirmed'])
+  })
+})
+
+describe('the smaller side of a cut', () => {
+  it('holds its work where it is never quiet enough to decide', () => {
+    const downing = keepMajority({ stableAfterMs: 10_000, downAllWhenUnstableMs: false })
+    const sim = new Simulation({ seed: 1, downing })
+    const nodes = sim.form(5)
+    const [one, other] = nodes.slice(3) as [SimNode, SimNode]
+    sim.partition(nodes.slice(0, 3), [one, other])
+    sim.flap(one, other, { downMs: 7000, upMs: 3000 })
+    sim.runFor(28_000)
+    expect([one.ended, one.state.fenced]).toEqual([undefined, true])
+    expect(one.events.map(({ event }) => event)).toContainEqual(
+      expect.objectContaining({ type: 'selfFenced', cause: 'tooFew' }),
+    )
+    expect(nodes.slice(0, 3).flatMap(told)).toEqual([])
+  })
+
+  it('calls nobody reachable again as it ends', () => {
+    const sim = new Simulation({ seed: 1 })
+    const [lone, ...others] = sim.form(3) as [SimNode, SimNode, SimNode]
+    sim.partition([lone], others)
+    sim.runUntil(() => lone.ended === 'downed', 30_000, 'it ends')
+    expect(lone.events.filter(({ event }) => event.type === 'reachable')).toEqual([])
   })
 })

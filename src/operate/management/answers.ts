@@ -165,7 +165,9 @@ export class Answers {
     if (cluster === undefined || this.#isOutside) return this.#absence()
     const { self, fenced } = cluster.state
     if (self.status !== 'up' && self.status !== 'weaklyUp') return `this node is ${self.status}`
-    return fenced ? 'this process stood still, and awaits word that it is still a member' : undefined
+    return fenced
+      ? 'this process stood still, or reaches too few members, and awaits word that it is still a member'
+      : undefined
   }
 
   get #isOutside(): boolean {

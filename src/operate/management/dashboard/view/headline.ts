@@ -24,7 +24,10 @@ export function headline(view: ClusterView, nowMs: number): Headline {
   }
   if (members.length === 0) return plain('warning', absenceText(view.absence))
   if (fenced)
-    return plain('alarm', 'This node stood still, and holds its work until others have confirmed it')
+    return plain(
+      'alarm',
+      'This node stood still, or reaches too few, and holds its work until others have confirmed it',
+    )
   return split(view) ?? cutOff(view, nowMs) ?? unwell(view, nowMs) ?? inMotion(view) ?? settled(view)
 }
 

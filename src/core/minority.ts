@@ -1,0 +1,43 @@
+/**
+ * How long those in reach have been too few to go on. A strategy decides only when all is quiet, and on this side of a cut that may never be, while
+ * the other side has long removed this one. So the time is kept here as well, and nothing puts it off.
+ */
+import { isReached } from './downing/shown.js'
+import type { Env } from './env.js'
+import type { MemberEntry } from './model.js'
+
+/** A decision that is on time comes first, also where the margin is 0. */
+const MARGIN_MS_MIN = 3000
+
+export class Minority {
+  private sinceMs: number | undefined
+  private status: unknown
+  private version = -1
+
+  constructor(private readonly env: Env) {}
+
+  /** For how long, once others may be about to take over what runs here; else undefined. */
+  overdueMs(): number | undefined {
+    const { verdicts, agreement, nowMs } = this.env
+    if (verdicts.status !== this.status || agreement.version !== this.version) {
+      this.status = verdicts.status
+      this.version = agreement.version
+      this.sinceMs = this.isTooFew() ? (this.sinceMs ?? nowMs) : undefined
+    }
+    return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
+  }
+
+  nextDeadline(): number | undefined {
+    if (this.sinceMs === undefined) return undefined
+    const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = this.env.settings.downing
+    const atMs = this.sinceMs + stableAfterMs + Math.max(downRemovalMarginMs, MARGIN_MS_MIN)
+    return atMs > this.env.nowMs ? atMs : undefined
+  }
+
+  private isTooFew(): boolean {
+    const { env } = this
+    if (env.verdicts.status.size === 0 || !env.formed || env.settings.downing.stableAfterMs === 0)
+      return false
+    return !env.agreement.isEnough((uid) => isReached(env, env.state.members.get(uid) as MemberEntry))
+  }
+}
