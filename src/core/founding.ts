@@ -17,6 +17,8 @@ import { calleesOf, type Electorate, electorateOf, type Voter } from './voters.j
 /** An address must refuse for so long where a process that is starting again is expected there. */
 const REMEMBERED_REFUSES_MS = 15_000
 
+const STALEMATE_MS = 5000
+
 const TELL_INTERVAL_MS = 10_000
 
 /** Whoever has said nothing for longer may be in a cluster by now: everybody is asked several times in this time. */
@@ -267,7 +269,7 @@ export class Founding {
 
   /** Whom this node would have found the cluster. An earlier word stands, and is not given again once that one seems to withdraw. */
   private choose(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {
-    const candidate = this.candidate()
+    const candidate = this.lowerRival(this.candidate())
     const isFree = candidate !== undefined && this.isFreeFor(candidate.uid)
     const choice = isFree ? candidate : this.bound()
     if (choice?.uid !== this.env.self) this.candidateTurn = undefined
@@ -289,7 +291,36 @@ export class Founding {
     if (named === this.env.self)
       return this.isForemost(lowest as UniqueAddress) ? this.env.settings.self : lowest
     const other = this.outsiders.get(named)
-    return other?.named === named ? other.peer : lowest
+    if (other?.named === named) return other.peer
+    return this.closesCircle(lowest as UniqueAddress) ? this.env.settings.self : lowest
+  }
+
+  /** Each leaves it to the next, from `first` on, and the last to this node: the lowest of them has to stand. */
+  private closesCircle(first: UniqueAddress): boolean {
+    const passed = new Set<Outsider>()
+    let next = this.outsiders.get(first.uid)
+    while (next !== undefined && !passed.has(next)) {
+      if (compareAddress(next.peer.address, this.env.settings.self.address) < 0) return false
+      if (next.named === this.env.self) return this.electorate.isVoter
+      passed.add(next)
+      next = this.outsiders.get(next.named ?? NO_UID)
+    }
+    return false
+  }
+
+  /**
+   * Nodes that remember different clusters have different candidates, and each may lack the voters of the other for good. When no cluster has come
+   * of it for a while, the lowest that stands has the word of all. Whoever decides alone needs nobody.
+   */
+  private lowerRival(candidate: UniqueAddress | undefined): UniqueAddress | undefined {
+    const isEarly = this.env.nowMs < this.startedMs + STALEMATE_MS
+    if (candidate === undefined || isEarly || this.standing().length === 0) return candidate
+    let lowest = candidate
+    for (const { peer, remembers, answeredMs } of this.outsiders.rivals()) {
+      const stands = remembers && this.env.nowMs < answeredMs + WORD_HOLDS_MS
+      if (stands && compareAddress(peer.address, lowest.address) < 0) lowest = peer
+    }
+    return lowest
   }
 
   /** `other` has named this node. Of two that have left, and leave it to each other, it is the lower one. */
