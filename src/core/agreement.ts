@@ -5,7 +5,7 @@
  *
  * What a node knows of all this is its *view*: who is up, who is marked, whose last word was heard. Members agree when their views are equal.
  */
-import { compareAddress, type Uid } from './address.js'
+import { compareAddress, sameAddress, type Uid } from './address.js'
 import type { DowningStrategy, ObservedMember } from './downing/strategy.js'
 import { VectorDigest } from './hash.js'
 import type { Digest, MemberEntry } from './model.js'
@@ -125,9 +125,12 @@ export class Agreement {
   recentlyRemoved(): readonly MemberEntry[] {
     const { buried, strategy, state } = this
     if (buried === undefined || strategy.decidesByLease === true) return []
+    // Whoever is back at its address has one vote in a founding, not two.
+    const isBack = ({ address }: MemberEntry) => this.counted().some((m) => sameAddress(m.address, address))
     return state.members
       .values()
       .filter((m) => m.status === 'removed' && m.downReason === 'strategy' && !buried.has(m.uid))
+      .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 
   /** How many count, and how many of them are `reached`: for people. */
@@ -189,9 +192,11 @@ export class Agreement {
     return !this.isQuorum(members, others)
   }
 
-  /** Marked by somebody else, who meant to go on without it. */
-  private isSentOff({ uid, origin, downReason }: MemberEntry): boolean {
+  /** Marked by somebody else, who meant to go on without it. Whoever has not heard of a strategy's mark votes in the next founding like the others. */
+  private isSentOff(member: MemberEntry): boolean {
+    const { uid, origin, downReason } = member
     if (downReason === 'operator') return true
+    if (!this.isOver(member)) return false
     return downReason === 'strategy' && origin !== uid && this.state.living(origin)?.status !== 'down'
   }
 
