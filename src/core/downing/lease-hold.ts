@@ -89,7 +89,7 @@ export class LeaseHold {
 
   /** Kept only for those who come too late; and its note would tell them the same. */
   get isSpare(): boolean {
-    return this.phase.name === 'held' && this.downed.size === 0 && !this.isNoting && this.noted !== undefined
+    return this.phase.name === 'held' && !this.isNoting && this.noted !== undefined
   }
 
   release(): void {
