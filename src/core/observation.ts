@@ -135,7 +135,11 @@ export class Observation {
     const { env, quarantine } = this
     const basis = [env.living(), env.verdicts.status, quarantine.all()]
     if (basis.every((value, i) => value === this.wantedFor[i])) return this.wanted
-    const subjects = env.isMember ? env.overlay.watchedBy(env.self, (uid) => env.isUnreachable(uid)) : []
+    const { status } = env.verdicts
+    // A stalled member tells nothing of those that it watches. Where many are stalled machines are short of time, and more links would cost more.
+    const areFew = status.size <= 2 * env.settings.observersMax
+    const isPassed = (uid: Uid): boolean => (areFew ? status.has(uid) : env.isUnreachable(uid))
+    const subjects = env.isMember ? env.overlay.watchedBy(env.self, isPassed) : []
     this.wanted = new Set(subjects.filter((uid) => !quarantine.has(uid)))
     this.wantedFor = basis
     return this.wanted
