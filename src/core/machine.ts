@@ -243,6 +243,11 @@ export class Machine {
     return this.env.agreement.recentlyRemoved()
   }
 
+  /** Removals up to this uid may be forgotten. */
+  floor(): Uid {
+    return this.env.state.floor
+  }
+
   /** How long until a `broadcast` input finds room; 0 when now. */
   broadcastRoomInMs(nowMs: number): number {
     return this.broadcasts.roomInMs(nowMs)

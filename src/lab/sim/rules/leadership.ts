@@ -3,7 +3,6 @@ import type { Uid } from '../../../core/address.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model.js'
 import { statusRank } from '../../../core/state.js'
 import type { SimNode, Simulation } from '../simulation.js'
-import { floorOf } from './forgetting.js'
 import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
@@ -24,14 +23,9 @@ export class LeaderActsOnAgreement implements Rule {
   /** Who was up or leaving when each member was first exiting or down: its removal waits, and whoever comes up meanwhile has no say in that. */
   private readonly present = new Map<Uid, ReadonlySet<Uid>>()
 
-  /** How far each node has agreed that all is past, also what it has never heard of. */
-  private readonly floors = new Map<SimNode, Uid>()
-
   constructor(private readonly sim: Simulation) {}
 
-  step({ node, events, effects, before, after }: Step): void {
-    const floor = floorOf(node.uid, effects)
-    if (floor !== undefined) this.floors.set(node, floor)
+  step({ node, events, before, after }: Step): void {
     for (const event of events) {
       // Learned of and removed in one step: it never was in this view.
       if (event.type === 'quarantined') this.note(node, event.node.uid, 'removed')
@@ -59,7 +53,8 @@ export class LeaderActsOnAgreement implements Rule {
       if (other === undefined) continue
       const known = this.seen.get(other)?.get(member.uid)
       if (known !== undefined && statusRank(known) >= statusRank(needed)) continue
-      if (known === undefined && member.uid <= (this.floors.get(other) ?? '')) continue
+      // It has agreed that all up to there is past, also what it has never heard of.
+      if (known === undefined && member.uid <= other.machine.floor()) continue
       // Who heard of it only when it was down and removed has nothing to tell of it, and knows.
       if (other.state.quarantined.some(({ uid }) => uid === member.uid)) continue
       throw new Violation(
