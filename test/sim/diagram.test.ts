@@ -38,8 +38,8 @@ const RECORDING: Recording = {
 }
 
 describe('space-time diagram', () => {
-  it('records who was cut off, how the others saw it, who decided and who ended', () => {
-    const { lives, faults, acts } = record(PARTITION)
+  it('records who was cut off, how the others saw it, who decided and who ended', async () => {
+    const { lives, faults, acts } = await record(PARTITION)
     expect(faults.map(({ fault, fromMs, toMs }) => [fault.kind, fromMs, toMs])).toEqual([
       ['cut', 15_000, 35_000],
       ['pause', 36_000, 37_000],
@@ -56,9 +56,9 @@ describe('space-time diagram', () => {
     expect(acts.filter((act) => act.kind === 'decision').map((act) => act.what)).toContain('downUnreachable')
   })
 
-  it('is one document that needs nothing else, the same each time, with a lane for each node', () => {
-    const svg = diagramOf(PARTITION)
-    expect(svg).toBe(diagramOf(PARTITION))
+  it('is one document that needs nothing else, the same each time, with a lane for each node', async () => {
+    const svg = await diagramOf(PARTITION)
+    expect(svg).toBe(await diagramOf(PARTITION))
     for (const name of ['n1', 'n2', 'n3', 'n4', 'n5']) expect(svg).toContain(`>${name}</text>`)
     expect(svg).toContain('cut: n4 n5 | the rest')
     expect(svg).toContain('prefers-color-scheme:dark')

@@ -89,13 +89,13 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
   ],
 ]
 
-it.each(PLANS)('there is one cluster where %s', (_, plan) => {
+it.each(PLANS)('there is one cluster where %s', async (_, plan) => {
   const {
     violation,
     clusters,
     virtualMs,
     plan: run,
-  } = runPlan(readPlan(JSON.stringify({ seed: 1, faultsMs: 110_000, ...plan })))
+  } = await runPlan(readPlan(JSON.stringify({ seed: 1, faultsMs: 110_000, ...plan })))
   expect(violation).toBeUndefined()
   expect(clusters).toBe(1)
   expect(virtualMs - run.faultsMs - REST_MS).toBeLessThanOrEqual(500)

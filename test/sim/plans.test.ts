@@ -78,10 +78,10 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
   ],
 ]
 
-it.each(PLANS)('no rule is broken where %s', (_, plan) => {
-  expect(runPlan(readPlan(JSON.stringify(plan))).violation).toBeUndefined()
+it.each(PLANS)('no rule is broken where %s', async (_, plan) => {
+  expect((await runPlan(readPlan(JSON.stringify(plan)))).violation).toBeUndefined()
 })
 
-it.each(ONCE_BROKEN)('%s', (_, plan) => {
-  expect(runPlan(readPlan(plan)).violation).toBeUndefined()
+it.each(ONCE_BROKEN)('%s', async (_, plan) => {
+  expect((await runPlan(readPlan(plan))).violation).toBeUndefined()
 })

@@ -7,11 +7,11 @@ import { runPlan } from '../../src/lab/sim/run-plan.js'
 const NAMED = Object.entries(SCENARIOS).filter(([name]) => name !== 'swarm')
 
 describe('scenarios', () => {
-  it.each(NAMED)('%s keeps all rules, and repeats itself', (name, { draw }) => {
+  it.each(NAMED)('%s keeps all rules, and repeats itself', async (name, { draw }) => {
     const options = { seed: 7, nodesMin: 3, nodesMax: 6, faultsMs: 60_000 }
-    const { violation, ...figures } = runPlan(draw(options))
+    const { violation, ...figures } = await runPlan(draw(options))
     expect(violation).toBeUndefined()
-    expect(runPlan(draw(options))).toEqual({ violation, ...figures })
+    expect(await runPlan(draw(options))).toEqual({ violation, ...figures })
     expect(figures.plan.faults.length === 0).toBe(name === 'quiet')
   })
 

@@ -28,9 +28,9 @@ const LARGE: Plan = {
 }
 
 describe('shrinking', () => {
-  it('leaves only what the violation needs', () => {
+  it('leaves only what the violation needs', async () => {
     const run = brokenBy(({ kind }, { nodes }) => kind === 'pause' && nodes >= 4)
-    const { plan, outcome } = shrink(LARGE, run(LARGE), run)
+    const { plan, outcome } = await shrink(LARGE, run(LARGE), run)
     expect(outcome.violation?.rule).toBe('artificial')
     expect(plan.settings).toEqual(PLAN_DEFAULTS)
     expect(plan.nodes).toBe(4)
@@ -40,16 +40,16 @@ describe('shrinking', () => {
     expect(Math.max(left!.atMs, left!.forMs)).toBeLessThanOrEqual(100)
   })
 
-  it('does not take another violation for the same', () => {
+  it('does not take another violation for the same', async () => {
     const run = (plan: Plan): RunOutcome => ({
       violation: new Violation(plan === LARGE ? 'first' : 'second', ''),
       steps: 1,
       virtualMs: 1,
     })
-    expect(shrink(LARGE, run(LARGE), run).plan).toBe(LARGE)
+    expect((await shrink(LARGE, run(LARGE), run)).plan).toBe(LARGE)
   })
 
-  it('ends when its effort is spent, with the smallest plan so far', () => {
+  it('ends when its effort is spent, with the smallest plan so far', async () => {
     let runs = 0
     const broken = brokenBy(({ kind }) => kind === 'pause')
     const run = (plan: Plan): RunOutcome => {
@@ -57,25 +57,25 @@ describe('shrinking', () => {
       return broken(plan)
     }
     const limits = { runsMax: 5, stepsMax: SHRINK_LIMITS.stepsMax }
-    const { plan } = shrink(LARGE, broken(LARGE), run, limits)
+    const { plan } = await shrink(LARGE, broken(LARGE), run, limits)
     expect(runs).toBe(5)
     expect(plan.faults.length).toBeLessThan(LARGE.faults.length)
     runs = 0
-    shrink(LARGE, broken(LARGE), run, { ...SHRINK_LIMITS, stepsMax: 25 })
+    await shrink(LARGE, broken(LARGE), run, { ...SHRINK_LIMITS, stepsMax: 25 })
     expect(runs).toBe(3)
   })
 
-  it('works on real runs, and always comes to the same', () => {
+  it('works on real runs, and always comes to the same', async () => {
     // Nobody can join in a millisecond where answers take longer, nor come up with another one.
     const swarm = drawSwarm({ seed: 3, nodesMin: 3, nodesMax: 4, faultsMs: 10_000 })
     const plan = { ...swarm, settings: { ...swarm.settings, joinTimeoutMs: 1, restartAfterMs: 3000 } }
-    const failed = runPlan(plan)
-    const shrunk = shrink(plan, failed)
+    const failed = await runPlan(plan)
+    const shrunk = await shrink(plan, failed)
     expect(shrunk.outcome.violation?.rule).toBe(failed.violation?.rule)
     expect(shrunk.plan).toMatchObject({
       faults: [],
       settings: { ...PLAN_DEFAULTS, joinTimeoutMs: 1, minMembers: 3 },
     })
-    expect(shrink(plan, failed).plan).toEqual(shrunk.plan)
+    expect((await shrink(plan, failed)).plan).toEqual(shrunk.plan)
   })
 })

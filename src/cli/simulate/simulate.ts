@@ -69,16 +69,16 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   const summary = tally.summary(performance.now() - startedMs)
   print([json ? JSON.stringify(summary) : summaryLine(summary, paint)])
   if (interrupted !== undefined) return EXIT[interrupted]
-  if (diagram !== undefined) drawInto(diagram, drawn)
+  if (diagram !== undefined) await drawInto(diagram, drawn)
   return tally.violated > 0 ? EXIT.failed : EXIT.done
 }
 
 /** Runs the plan once more. Told on standard error: the summary stays the last line of the output. */
-function drawInto(file: string, plan: Plan | undefined): void {
+async function drawInto(file: string, plan: Plan | undefined): Promise<void> {
   if (plan === undefined) {
     console.error(`no diagram: no rule was broken`)
     return
   }
-  writeFileSync(file, diagramOf(plan))
+  writeFileSync(file, await diagramOf(plan))
   console.error(`the diagram of seed ${plan.seed} is in ${file}`)
 }

@@ -47,12 +47,12 @@ const port = parentPort
 if (port === null) throw new Error('this module runs in a worker thread of `skein simulate`')
 const post = (message: WorkerMessage): void => port.postMessage(message)
 
-port.on('message', ({ plan, known }: Job) => {
-  const result = runPlan(plan)
+port.on('message', async ({ plan, known }: Job) => {
+  const result = await runPlan(plan)
   const finding = findingOf(result)
   post({ type: 'answer', answer: answerOf(result, finding) })
   if (finding === undefined || known.includes(finding.rule)) return
-  const { plan: smaller, outcome, runs } = shrink(plan, result)
+  const { plan: smaller, outcome, runs } = await shrink(plan, result)
   const left = { plan: smaller, finding: findingOf(outcome) ?? finding, runs }
   post({ type: 'smaller', smaller: smaller === plan ? undefined : left })
 })

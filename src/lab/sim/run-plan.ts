@@ -51,11 +51,11 @@ export function restWithinMs({ stableAfterMs }: PlanSettings): number {
   return 60_000 + 2 * stableAfterMs
 }
 
-export function runPlan(plan: Plan): RunResult {
+export async function runPlan(plan: Plan): Promise<RunResult> {
   const run = new Run(plan)
   let violation: Violation | undefined
   try {
-    run.go()
+    await run.go()
   } catch (error) {
     violation = violationOf(error)
   }
@@ -163,23 +163,23 @@ export class Run {
     return this.injector.holding
   }
 
-  go(): void {
+  async go(): Promise<void> {
     const { sim, plan } = this
     this.tick()
     this.injector.start()
-    sim.runFor(plan.faultsMs)
+    await sim.pace.runFor(plan.faultsMs)
     this.injector.healAll()
     const withinMs = restWithinMs(plan.settings)
     if (plan.settings.strategy === 'manual') new Operator(sim).start()
-    if (!sim.clock.runUntil(() => this.isAtRest(), withinMs))
+    if (!(await sim.pace.runUntil(() => this.isAtRest(), withinMs)))
       throw new Violation(
         'comesToRest',
         `not within ${withinMs} ms after the last fault\n${sim.describe()}`,
         'liveness',
       )
-    this.units?.settle()
-    sim.runFor(REST_MS)
-    if (!this.isWhole() || !sim.clock.runUntil(() => this.isAtRest(), REPORTED_WITHIN_MS))
+    await this.units?.settle()
+    await sim.pace.runFor(REST_MS)
+    if (!this.isWhole() || !(await sim.pace.runUntil(() => this.isAtRest(), REPORTED_WITHIN_MS)))
       throw new Violation('comesToRest', `came to rest, and did not stay so\n${sim.describe()}`, 'liveness')
   }
 

@@ -26,21 +26,21 @@ export interface Shrunk {
 }
 
 /** `failed` is what running `plan` came to, and has a violation. */
-export function shrink(
+export async function shrink(
   plan: Plan,
   failed: RunOutcome,
-  run: (plan: Plan) => RunOutcome = runPlan,
+  run: (plan: Plan) => RunOutcome | Promise<RunOutcome> = runPlan,
   limits: { readonly runsMax: number; readonly stepsMax: number } = SHRINK_LIMITS,
-): Shrunk {
+): Promise<Shrunk> {
   const search = new PlanSearch(plan, failed, run, limits)
   let before: Plan
   do {
     before = search.plan
-    endEarly(search)
-    dropFaults(search)
-    dropNodes(search)
-    takeDefaults(search)
-    shortenTimes(search)
+    await endEarly(search)
+    await dropFaults(search)
+    await dropNodes(search)
+    await takeDefaults(search)
+    await shortenTimes(search)
   } while (search.plan !== before)
   return search
 }
@@ -52,15 +52,15 @@ class PlanSearch implements Shrunk {
   constructor(
     public plan: Plan,
     public outcome: RunOutcome,
-    private readonly run: (plan: Plan) => RunOutcome,
+    private readonly run: (plan: Plan) => RunOutcome | Promise<RunOutcome>,
     private readonly limits: { readonly runsMax: number; readonly stepsMax: number },
   ) {}
 
   /** True when the candidate breaks the same rule; then it is the plan from here on. */
-  accepts(candidate: Plan): boolean {
+  async accepts(candidate: Plan): Promise<boolean> {
     if (this.runs >= this.limits.runsMax || this.steps >= this.limits.stepsMax) return false
     if (!isConsistent(candidate.settings)) return false
-    const outcome = this.run(candidate)
+    const outcome = await this.run(candidate)
     this.runs += 1
     this.steps += outcome.steps
     if (outcome.violation === undefined || outcome.violation.rule !== this.outcome.violation?.rule)
@@ -72,35 +72,38 @@ class PlanSearch implements Shrunk {
 }
 
 /** Nothing that comes after the violation has to do with it. */
-function endEarly(search: PlanSearch): void {
+async function endEarly(search: PlanSearch): Promise<void> {
   const { plan, outcome } = search
   const faults = plan.faults.filter(({ atMs }) => atMs <= outcome.virtualMs)
   const lastMs = Math.max(0, ...faults.map(({ atMs, forMs }) => atMs + forMs))
   const faultsMs = Math.min(plan.faultsMs, Math.ceil(outcome.virtualMs), lastMs + 1)
   if (faults.length < plan.faults.length || faultsMs < plan.faultsMs)
-    search.accepts({ ...plan, faults, faultsMs })
+    await search.accepts({ ...plan, faults, faultsMs })
 }
 
-function dropFaults(search: PlanSearch): void {
-  dropPieces(search.plan.faults.length, (from, count) =>
+async function dropFaults(search: PlanSearch): Promise<void> {
+  await dropPieces(search.plan.faults.length, (from, count) =>
     search.accepts({ ...search.plan, faults: search.plan.faults.toSpliced(from, count) }),
   )
 }
 
-function dropNodes(search: PlanSearch): void {
-  dropPieces(search.plan.nodes, (from, count) => {
+async function dropNodes(search: PlanSearch): Promise<void> {
+  await dropPieces(search.plan.nodes, (from, count) => {
     const smaller = withoutNodes(search.plan, from + 1, count)
     return smaller.nodes > 0 && search.accepts(smaller)
   })
 }
 
 /** Halves of `length` things first, then ever smaller pieces, from the end. */
-function dropPieces(length: number, drop: (from: number, count: number) => boolean): void {
+async function dropPieces(
+  length: number,
+  drop: (from: number, count: number) => boolean | Promise<boolean>,
+): Promise<void> {
   let left = length
   for (let size = left; size >= 1; size = Math.floor(size / 2)) {
     for (let end = left; end > 0; end -= size) {
       const from = Math.max(0, end - size)
-      if (drop(from, end - from)) left -= end - from
+      if (await drop(from, end - from)) left -= end - from
     }
   }
 }
@@ -119,35 +122,35 @@ function withoutNodes(plan: Plan, first: number, count: number): Plan {
   return { ...plan, nodes, faults, settings: { ...plan.settings, minMembers } }
 }
 
-function takeDefaults(search: PlanSearch): void {
+async function takeDefaults(search: PlanSearch): Promise<void> {
   const names = Object.keys(PLAN_DEFAULTS) as (keyof PlanSettings)[]
   const differing = names.filter((name) => search.plan.settings[name] !== PLAN_DEFAULTS[name])
-  if (differing.length === 0 || search.accepts({ ...search.plan, settings: PLAN_DEFAULTS })) return
+  if (differing.length === 0 || (await search.accepts({ ...search.plan, settings: PLAN_DEFAULTS }))) return
   for (const name of differing)
-    search.accepts({
+    await search.accepts({
       ...search.plan,
       settings: { ...search.plan.settings, [name]: PLAN_DEFAULTS[name] },
     })
 }
 
-function shortenTimes(search: PlanSearch): void {
+async function shortenTimes(search: PlanSearch): Promise<void> {
   for (let i = 0; i < search.plan.faults.length; i++) {
     const { on: _, ...unconditional } = faultAt(search, i)
-    if (faultAt(search, i).on !== undefined) search.accepts(withFault(search.plan, i, unconditional))
-    halve(faultAt(search, i).forMs, (forMs) =>
+    if (faultAt(search, i).on !== undefined) await search.accepts(withFault(search.plan, i, unconditional))
+    await halve(faultAt(search, i).forMs, (forMs) =>
       search.accepts(withFault(search.plan, i, { ...faultAt(search, i), forMs })),
     )
     const sinceMs = i === 0 ? 0 : faultAt(search, i - 1).atMs
-    halve(faultAt(search, i).atMs - sinceMs, (gapMs) =>
+    await halve(faultAt(search, i).atMs - sinceMs, (gapMs) =>
       search.accepts(withEarlier(search.plan, i, faultAt(search, i).atMs - sinceMs - gapMs)),
     )
   }
 }
 
-function halve(ms: number, accepts: (ms: number) => boolean): void {
+async function halve(ms: number, accepts: (ms: number) => boolean | Promise<boolean>): Promise<void> {
   for (let next = ms; next > SHORT_MS; ) {
     next = Math.floor(next / 2)
-    if (!accepts(next)) return
+    if (!(await accepts(next))) return
   }
 }
 

@@ -23,6 +23,7 @@ import { decodeMessage, encodeMessage } from '../../wire/messages.js'
 import { PlayedFormation } from './formed.js'
 import { SimulatedLease, type SimulatedLeaseOptions } from './lease.js'
 import { NodeClock } from './node-clock.js'
+import { Pace } from './pace.js'
 import { References } from './references.js'
 import { EventsTellAll } from './rules/events.js'
 import { OneHolder, QuarantineHolds, RemovedStaysOut, StatusOnlyRises } from './rules/lifecycle.js'
@@ -87,6 +88,7 @@ export class Simulation {
   /** Part of a run's name: a seed repeats itself on the same engine only. */
   readonly engine: EngineKind
   readonly clock = new VirtualClock()
+  readonly pace = new Pace(this.clock)
   readonly network: MemoryNetwork
   readonly nodes: SimNode[] = []
   /** Where nodes ask for admission. */

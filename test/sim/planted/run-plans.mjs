@@ -7,15 +7,15 @@ const { runPlan } = await import(pathToFileURL(`${process.argv[2]}/lab/sim/run-p
 
 for await (const line of createInterface({ input: process.stdin })) {
   const plan = JSON.parse(line)
-  const violation = describe(plan)
+  const violation = await describe(plan)
   console.log(JSON.stringify({ seed: plan.seed, ...violation }))
   if (violation !== undefined) break
 }
 
 /** A build with a bug may also break what it stands on: that is caught as well, by whoever asserts it. */
-function describe(plan) {
+async function describe(plan) {
   try {
-    const { violation } = runPlan(plan)
+    const { violation } = await runPlan(plan)
     return violation && { rule: violation.rule, detail: violation.detail }
   } catch (error) {
     return { rule: error.name, detail: error.message }

@@ -13,18 +13,18 @@ const AFTER_MS = 1000
  * One SVG document. Shows the minute before the violation, or the whole run where there is none; times in milliseconds since the
  * beginning of the run.
  */
-export function diagramOf(plan: Plan, window?: Span): string {
-  const recording = record(plan)
+export async function diagramOf(plan: Plan, window?: Span): Promise<string> {
+  const recording = await record(plan)
   return drawDiagram(recording, window ?? windowOf(recording))
 }
 
-export function record(plan: Plan): Recording {
+export async function record(plan: Plan): Promise<Recording> {
   const run = new Run(plan)
   const recorder = new Recorder(run)
   run.watch(recorder)
   let violation: Violation | undefined
   try {
-    run.go()
+    await run.go()
   } catch (error) {
     violation = violationOf(error)
   }

@@ -54,11 +54,11 @@ export class OneOwner implements Rule {
   }
 
   /** Once the cluster is at rest. Returns how long it took. */
-  settle(): number {
+  async settle(): Promise<number> {
     const { sim } = this
     const startMs = sim.nowMs
     const withinMs = OWNED_WITHIN_MS + this.settings.stableAfterMs + WORK_LIMITS.laterMs
-    if (!sim.clock.runUntil(() => this.missing() === undefined, withinMs))
+    if (!(await sim.pace.runUntil(() => this.missing() === undefined, withinMs)))
       throw new Violation(
         'everyUnitHasAnOwner',
         `not within ${withinMs} ms of rest: ${this.missing()}\n${sim.describe()}`,
