@@ -18,6 +18,7 @@ import type { ResumeAfter } from './services/sessions/reception.js'
 import type { Session } from './services/sessions/session.js'
 import type { Sessions, SessionTarget } from './services/sessions/sessions.js'
 import { copiedSnapshots, type LeavingStore } from './services/snapshots/copied-snapshots.js'
+import { shelfIn } from './services/snapshots/disk-shelf.js'
 import type { SnapshotStore } from './services/snapshots/snapshot-store.js'
 import type { StorageFault } from './services/storage/faults.js'
 import type { Storage } from './services/storage/storage.js'
@@ -108,7 +109,12 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#tools = new Tools(runtime, this.directory)
     this.#ownSnapshots =
       storage && snapshots === undefined
-        ? copiedSnapshots(runtime, this.directory, { dataDir: storage.dataDir, acceptOlder })
+        ? copiedSnapshots(runtime, this.directory, {
+            disk: shelfIn(storage.dataDir, (fault) => this.tellOf(fault)),
+            storage,
+            downing: options.downing,
+            acceptOlder,
+          })
         : undefined
     this.snapshots = snapshots ?? this.#ownSnapshots
     const { directory } = this

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { formatAddress } from '../../src/core/address.js'
 import { manual } from '../../src/core/downing/manual.js'
+import type { DowningStrategy } from '../../src/core/downing/strategy.js'
 import { joinCluster } from '../../src/join-cluster.js'
 import { readSnapshot } from '../../src/services/snapshots/snapshot-file.js'
 import type { SnapshotOwner, SnapshotStore } from '../../src/services/snapshots/snapshot-store.js'
@@ -17,6 +18,7 @@ export interface Place {
   readonly nodeId: string
   /** Left out: it keeps nothing. */
   readonly dataDir?: string
+  readonly downing?: DowningStrategy
   readonly seed?: SkeinNode
   readonly acceptOlderSnapshots?: boolean
   /** All of 127.* are addresses of this machine. */

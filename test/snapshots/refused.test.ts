@@ -15,8 +15,8 @@ test('copies go to members that stay', () => {
   const statuses = ['up', 'weaklyUp', 'leaving', 'exiting', 'down'] as const
   const members = [memberOf('self'), ...statuses.map((status) => memberOf(status, status))]
   const gone = { ...memberOf('gone'), reachability: 'unreachable' }
-  const cluster = { state: { self: members[0], members: [...members, gone] } }
-  const peers = new PeerShelves(cluster as never)
+  const cluster = { on: () => {}, state: { self: members[0], members: [...members, gone] } }
+  const peers = new PeerShelves({ cluster } as never)
   expect(peers.places.map(({ uid }) => uid)).toEqual(['up', 'weaklyUp'])
   expect(peers.others.map(({ uid }) => uid)).toEqual([...statuses])
 })

@@ -32,6 +32,12 @@ export function storeContract(name: string, ground: () => Promise<() => Promise<
       expect((await store.claim('another', owner('a', 1))).snapshot).toBeUndefined()
     })
 
+    test('lets a node whose clock was set back have what the next cluster gives it', async () => {
+      const store = await (await ground())()
+      await (await store.claim('job', owner('a', 9), 256)).save(bytes('kept'))
+      expect(textOf((await store.claim('job', owner('a', 1), 512)).snapshot?.bytes)).toBe('kept')
+    })
+
     test('refuses whoever had the unit before, whatever they try', async () => {
       const store = await (await ground())()
       const stale = await store.claim('job', owner('a', 9))

@@ -55,7 +55,16 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   words: { files: /^src\/page\/words\.ts$/, may: [] },
   sim: {
     files: SIM,
-    may: [CORE, WIRE, TRANSPORT, CLUSTER, CLOCK, DETECTORS, WORK_MACHINE, ERRORS],
+    may: [
+      CORE,
+      WIRE,
+      TRANSPORT,
+      CLUSTER,
+      CLOCK,
+      DETECTORS,
+      /^src\/services\/(units|snapshots|directory)\/|^src\/services\/storage\/storage\.ts$/,
+      ERRORS,
+    ],
   },
   accuracy: {
     files: /^src\/lab\/accuracy\/(?!report\/page\/)/,
@@ -178,12 +187,12 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     files: /^src\/services\/snapshots\//,
     may: [
       ADDRESS,
-      /^src\/core\/model\.ts$/,
+      /^src\/core\/(model|downing\/strategy)\.ts$/,
       /^src\/messaging\/routing\/hash\.ts$/,
       CLUSTER,
       OPTIONS,
       /^src\/services\/storage\//,
-      /^src\/services\/directory\/directory\.ts$/,
+      /^src\/services\/directory\/(directory|known-node)\.ts$/,
       ERRORS,
       NODE,
     ],

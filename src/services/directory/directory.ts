@@ -38,3 +38,15 @@ export interface Directory {
 export interface RankedDirectory extends Directory {
   put(key: string, value: JsonValue, rank?: number): void
 }
+
+/** For records that others must have before their writer goes on. */
+export interface HandedDirectory extends RankedDirectory {
+  /** Nobody had known more when this node joined. */
+  readonly isWhole: boolean
+  /** The record as JSON, for `takeIn` of another node. */
+  handOut(key: string): unknown
+  /** Stands if it is the later one. False where it is no record of this key, or `from` no member. */
+  takeIn(from: string, key: string, record: unknown): boolean
+  /** Resolves when all that is known now is on disk, as far as there is one that takes it. */
+  stored(): Promise<void>
+}

@@ -5,8 +5,8 @@ import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer } from '../../time/clock.js'
 import type { Storage } from '../storage/storage.js'
-import { decodeMessage, encodeMessage } from './codec.js'
-import type { DirectoryRecord, JsonValue, RankedDirectory } from './directory.js'
+import { decodeMessage, encodeMessage, plainRecord, readRecord } from './codec.js'
+import type { DirectoryRecord, HandedDirectory, JsonValue } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { isName, jsonOf } from './record.js'
 import { RecordStore } from './record-store.js'
@@ -18,7 +18,7 @@ const TOPIC = 'skein:directory'
 
 type Listener = (record: DirectoryRecord) => void
 
-export class LiveDirectory implements RankedDirectory {
+export class LiveDirectory implements HandedDirectory {
   readonly #runtime: ServiceRuntime
   #replica: Replica
   readonly #store: RecordStore | undefined
@@ -148,6 +148,25 @@ export class LiveDirectory implements RankedDirectory {
   remove(key: string): void {
     this.#refuseIfClosed()
     this.#submit([{ type: 'write', key, value: undefined, text: '' }])
+  }
+
+  handOut(key: string): unknown {
+    const record = this.get(key)
+    return record && plainRecord({ record, text: JSON.stringify(record.value), removedForMs: 0 })
+  }
+
+  takeIn(from: Uid, key: string, record: unknown): boolean {
+    const carried = readRecord(record)
+    if (carried?.record.key !== key) return false
+    // Nothing is said of the rest of the sender's map.
+    const message = { type: 'records', digest: -1n, records: [carried], part: 'news' } as const
+    if (this.#isClosed || !this.#mayTell(from, message)) return false
+    this.#submit([{ type: 'message', from, message }])
+    return true
+  }
+
+  async stored(): Promise<void> {
+    await this.#store?.stored()
   }
 
   onChange(listener: Listener): () => void {

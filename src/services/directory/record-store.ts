@@ -14,6 +14,8 @@ export class RecordStore {
   readonly #logger: Logger
   #waiting = new Map<string, Carried | undefined>()
   #writing: Promise<void> | undefined
+  /** The last batch that was begun. */
+  #batch: Promise<void> | undefined
   #retry: { cancel(): void } | undefined
   #isClosing = false
 
@@ -47,6 +49,12 @@ export class RecordStore {
     this.#start()
   }
 
+  /** Resolves when all that was noted has been written, or refused: with the batch under way, or the one after it. */
+  async stored(): Promise<void> {
+    await this.#batch
+    await this.#batch
+  }
+
   /** What waits is written, or the disk refuses it again. */
   async close(): Promise<void> {
     this.#isClosing = true
@@ -57,15 +65,17 @@ export class RecordStore {
 
   #start(): void {
     if (this.#writing !== undefined || this.#retry !== undefined) return
-    this.#writing = this.#writeAll().finally(() => {
-      this.#writing = undefined
-    })
+    this.#writing = this.#writeAll()
   }
 
   async #writeAll(): Promise<void> {
     // What changes in one turn is written together.
     await undefined
-    while (this.#waiting.size > 0 && this.#retry === undefined && !this.#isClosing) await this.#write()
+    while (this.#waiting.size > 0 && this.#retry === undefined && !this.#isClosing) {
+      this.#batch = this.#write()
+      await this.#batch
+    }
+    this.#writing = undefined
   }
 
   async #write(): Promise<void> {

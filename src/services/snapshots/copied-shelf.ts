@@ -1,6 +1,6 @@
 /**
  * A disk, and copies on those of other members. A snapshot goes to this disk first and then to `copies` others, chosen by the unit's name among those
- * that can be reached; whoever claims a unit asks everybody. No majority is needed, so a side of a cut can go on alone: what both wrote is found by
+ * that can be reached; whoever claims a unit asks everybody. Where the downing strategy lets both sides of a cut go on, what both wrote is found by
  * its versions afterwards. Where this disk takes nothing one more of the others has it.
  */
 import type { Member } from '../../core/model.js'
@@ -14,11 +14,13 @@ import { compareClaims, isDiscarded, mergeRecords } from './order.js'
 import type { PeerShelves } from './peer-shelves.js'
 import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { snapshotHeader } from './snapshot-file.js'
+import { namesOf, type Witnesses } from './witnesses.js'
 
 export interface CopiedParts {
   readonly local: Shelf
   readonly peers: PeerShelves
   readonly holders: Holders
+  readonly witnesses: Witnesses
   /** Other members that are to have each snapshot. */
   readonly copies: number
   self(): Member
@@ -36,6 +38,8 @@ export class CopiedShelf implements Shelf {
   readonly #parts: CopiedParts
   /** The last snapshot of each unit that was begun to be kept here. */
   readonly #begun = new Map<string, SnapshotPlace>()
+  /** One that is missed when the snapshot is to be read has not lost it. */
+  readonly #foundAmong = new WeakMap<SnapshotMark, readonly Member[]>()
   #counts: CopyCounts = { elsewhere: 0, uncopied: 0 }
 
   constructor(parts: CopiedParts) {
@@ -51,20 +55,23 @@ export class CopiedShelf implements Shelf {
     return this.#begun.get(unit)
   }
 
-  async look(unit: string): Promise<UnitRecord> {
-    const { local, peers, holders, self } = this.#parts
-    const asked = peers.askAll({ type: 'look', unit })
+  async look(unit: string, isToClaim = false): Promise<UnitRecord> {
+    const { local, peers, holders, witnesses, self } = this.#parts
+    const answers = await (isToClaim ? witnesses.hear(unit) : peers.askAll({ type: 'look', unit }))
     const own = await orRefusal(local.look(unit))
-    const records = (await asked).flatMap(({ member, answer }) => {
+    const records = answers.flatMap(({ member, answer }) => {
       const record = readRecord(answer)
-      return record === undefined ? [] : [{ nodeId: member.nodeId, record }]
+      return record === undefined ? [] : [{ names: namesOf({ member, answer }), record }]
     })
-    if (!(own instanceof SkeinError)) records.push({ nodeId: self().nodeId, record: own })
+    const names = namesOf({ member: self(), answer: await witnesses.testimony(unit) })
+    if (!(own instanceof SkeinError)) records.push({ names, record: own })
     const merged = mergeRecords(records.map(({ record }) => record))
+    const members = answers.map(({ member }) => member)
+    for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
     const holding = holders.of(unit)
     // Without a word on who has the last one it may be on the disk that says nothing.
     if (own instanceof SkeinError && holding === undefined) throw own
-    const found = new Map(records.map(({ nodeId, record }) => [nodeId, record.snapshots[0]]))
+    const found = records.flatMap((one) => one.names.map((name) => [name, one.record.snapshots[0]] as const))
     const isOver = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)
     return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
   }
@@ -81,7 +88,7 @@ export class CopiedShelf implements Shelf {
   }
 
   async keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined> {
-    const { local, peers, holders, copies, self } = this.#parts
+    const { local, peers, holders, witnesses, copies, self } = this.#parts
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
     forgetFirst(this.#begun)
@@ -108,7 +115,9 @@ export class CopiedShelf implements Shelf {
     }
     const others = kept.map(({ nodeId }) => nodeId)
     if (isRefused && others.length === 0) throw standing
-    holders.note(unit, mark, isRefused ? others : [self().nodeId, ...others])
+    await witnesses.tell(unit, mark, isRefused ? others : [self().nodeId, ...others])
+    const next = holders.after(unit, mark)
+    if (next !== undefined) return { fence: next.fence, owner: next.owner, from: 0 }
     this.#count(isRefused, others.length)
     return undefined
   }
@@ -120,7 +129,8 @@ export class CopiedShelf implements Shelf {
     const { at = [] } = holders.of(unit) ?? {}
     const isHolder = ({ nodeId }: Member) => at.includes(nodeId)
     const silent: string[] = []
-    for (const member of [...peers.others].sort((a, b) => Number(isHolder(b)) - Number(isHolder(a)))) {
+    const members = this.#foundAmong.get(mark) ?? peers.others
+    for (const member of members.toSorted((a, b) => Number(isHolder(b)) - Number(isHolder(a)))) {
       const bytes = await peers.readAt(member, unit, mark)
       if (bytes === 'failed') silent.push(member.nodeId)
       else if (bytes !== undefined) return bytes

@@ -1,17 +1,19 @@
-import { join } from 'node:path'
 import type { Explained, SnapshotFacts } from '../../cluster/explanation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { HandedDirectory } from '../directory/directory.js'
+import type { Storage } from '../storage/storage.js'
 import { CopiedShelf } from './copied-shelf.js'
 import { CopyCare } from './copy-care.js'
 import { keepCopies } from './copy-keeper.js'
-import { DiskShelf } from './disk-shelf.js'
-import { Holders, type HoldersDirectory } from './holders.js'
+import { Holders } from './holders.js'
 import { keptFacts } from './kept-facts.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { PeerShelves } from './peer-shelves.js'
-import type { SnapshotMark } from './shelf.js'
+import type { OwnShelf, SnapshotMark } from './shelf.js'
 import { type OnMissing, ShelfStore } from './shelf-store.js'
 import type { SnapshotStore } from './snapshot-store.js'
+import { Witnesses } from './witnesses.js'
 
 /** What is kept on a member that may leave. */
 export interface LeavingStore extends SnapshotStore {
@@ -23,7 +25,11 @@ export interface LeavingStore extends SnapshotStore {
 }
 
 export interface CopiedOptions {
-  readonly dataDir: string
+  readonly disk: OwnShelf
+  /** Of the same `dataDir`. */
+  readonly storage: Storage
+  /** Says which members are enough to go on without the others. */
+  readonly downing: DowningStrategy
   /** Whether a unit goes on from an older snapshot where those are away that have the last one. */
   readonly acceptOlder: boolean
   readonly copies?: number
@@ -35,19 +41,17 @@ export interface CopiedOptions {
  */
 export function copiedSnapshots(
   runtime: ServiceRuntime,
-  directory: HoldersDirectory,
-  { dataDir, acceptOlder, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
+  directory: HandedDirectory,
+  { disk, storage, downing, acceptOlder, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
 ): LeavingStore {
   const { cluster, publish, logger } = runtime
-  const disk = new DiskShelf(join(dataDir, 'snapshots'), (fault) =>
-    publish({ type: 'storageFault', ...fault }),
-  )
-  keepCopies(cluster, disk)
-  const peers = new PeerShelves(cluster)
+  const peers = new PeerShelves(runtime)
   const holders = new Holders(directory, (err) =>
     logger.warn({ err }, 'the directory does not take who has copies of a unit'),
   )
-  const copied = new CopiedShelf({ local: disk, peers, holders, copies, self: () => cluster.self })
+  const witnesses = new Witnesses({ runtime, peers, holders, downing, storage })
+  keepCopies(cluster, { shelf: disk, holders, testimony: (unit) => witnesses.testimony(unit) })
+  const copied = new CopiedShelf({ local: disk, peers, holders, witnesses, copies, self: () => cluster.self })
   const care = new CopyCare({ disk, copied, peers, holders, runtime, copies })
   const onMissing: OnMissing = (unit, found, { fence, version, at }) => {
     const last = { fence, version }

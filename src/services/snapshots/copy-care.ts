@@ -6,12 +6,11 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model.js'
 import type { CopiedShelf } from './copied-shelf.js'
 import { copiesMissing, inOrder } from './copy-order.js'
-import type { DiskShelf } from './disk-shelf.js'
 import { type Holders, isLastFound } from './holders.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { newestFirst } from './order.js'
 import type { PeerShelves } from './peer-shelves.js'
-import type { SnapshotMark } from './shelf.js'
+import type { OwnShelf, SnapshotMark } from './shelf.js'
 
 /** Each can take copies away, or bring somebody who has room for them. */
 const MOVES = ['memberUp', 'memberLeft', 'memberDowned', 'memberRemoved', 'reachable', 'rejoined'] as const
@@ -25,7 +24,7 @@ interface Known {
 }
 
 export interface CareParts {
-  readonly disk: DiskShelf
+  readonly disk: OwnShelf
   readonly copied: CopiedShelf
   readonly peers: PeerShelves
   readonly holders: Holders

@@ -3,9 +3,9 @@ import type { Membership } from '../../cluster/membership.js'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { isClaim, isMark, parseJson } from './check-marks.js'
-import type { DiskShelf } from './disk-shelf.js'
+import type { Holders } from './holders.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
-import type { ClaimMark, Shelf, SnapshotMark } from './shelf.js'
+import type { ClaimMark, OwnShelf, Shelf, SnapshotMark } from './shelf.js'
 import { readHeader, readSnapshot, snapshotHeader } from './snapshot-file.js'
 
 type StreamHandler = Parameters<Membership['handleStream']>[1]
@@ -23,7 +23,19 @@ export type Question =
   | { readonly type: 'look'; readonly unit: string }
   /** Answered with the newest snapshot of each, or null. */
   | { readonly type: 'newest'; readonly units: readonly string[] }
+  /** Answered with true once this record of the directory is on disk. */
+  | { readonly type: 'holders'; readonly unit: string; readonly record: unknown }
   | { readonly type: 'claim' | 'discard'; readonly unit: string; readonly claim: ClaimMark }
+
+/** What a member says of a unit beside what is on its disk. Those of 9bb8f11 say none of it. */
+export interface Testimony {
+  /** Its record of the holders. */
+  readonly holders?: unknown
+  /** The nodeIds that its disk had before. */
+  readonly formerly?: unknown
+  /** Where it has just founded this cluster: the nodeIds of the last one, who may be about to come, and know more. */
+  readonly awaits?: unknown
+}
 
 export interface ReadQuestion {
   readonly unit: string
@@ -37,9 +49,18 @@ export interface Verdict {
 
 const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 
-export function keepCopies(cluster: Membership, shelf: DiskShelf): void {
+interface KeeperParts {
+  readonly shelf: OwnShelf
+  readonly holders: Holders
+  testimony(unit: string): Promise<Testimony>
+}
+
+export function keepCopies(cluster: Membership, parts: KeeperParts): void {
+  const { shelf } = parts
   let incomingBytes = 0
-  cluster.handle(WIRE_TOPICS.ask, async (bytes) => json(await answer(shelf, parseJson(bytes))))
+  cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
+    json(await answer(parts, from.uid, parseJson(bytes))),
+  )
   const taking = (keep: (file: Buffer) => Promise<Verdict>): StreamHandler =>
     async function* (incoming) {
       let ownBytes = 0
@@ -83,11 +104,16 @@ export function keepCopies(cluster: Membership, shelf: DiskShelf): void {
   })
 }
 
-async function answer(shelf: Shelf, question: unknown): Promise<unknown> {
-  const { type, unit, units, claim } = (question ?? {}) as Readonly<Record<string, unknown>>
+async function answer(
+  { shelf, holders, testimony }: KeeperParts,
+  from: string,
+  question: unknown,
+): Promise<unknown> {
+  const { type, unit, units, claim, record } = (question ?? {}) as Readonly<Record<string, unknown>>
   if (type === 'newest') return newest(shelf, units)
   const name = checkUnit(unit, 'unit')
-  if (type === 'look') return shelf.look(name)
+  if (type === 'look') return { ...(await shelf.look(name)), ...(await testimony(name)) }
+  if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
   if (!isClaim(claim)) throw new Error('no question about a unit')
   if (type === 'claim') return shelf.claim(name, claim)
   if (type === 'discard') return { later: await shelf.discard(name, claim) } satisfies Verdict

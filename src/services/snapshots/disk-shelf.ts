@@ -10,7 +10,7 @@ import { type OnFault, storageError, WriteWatch } from '../storage/faults.js'
 import { type FolderLock, lockFolder } from '../storage/folder-lock.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { forbids, isDiscarded, lastDiscarded, mergeRecords, superfluous } from './order.js'
-import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import type { ClaimMark, OwnShelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { readHeader, readSnapshot, snapshotHeader } from './snapshot-file.js'
 import { Turns } from './turns.js'
 import {
@@ -22,7 +22,12 @@ import {
   snapshotFile,
 } from './unit-files.js'
 
-export class DiskShelf implements Shelf {
+/** That of a node. */
+export function shelfIn(dataDir: string, onFault: OnFault): OwnShelf {
+  return new DiskShelf(join(dataDir, 'snapshots'), onFault)
+}
+
+export class DiskShelf implements OwnShelf {
   readonly #folder: string
   readonly #onFault: OnFault
   readonly #writes: WriteWatch
@@ -39,7 +44,6 @@ export class DiskShelf implements Shelf {
     this.#writes = new WriteWatch(folder, onFault)
   }
 
-  /** Why it takes no writes; undefined while it does. */
   get fault(): string | undefined {
     return this.#writes.reason
   }
@@ -67,7 +71,6 @@ export class DiskShelf implements Shelf {
     })
   }
 
-  /** Of which there is a snapshot here. */
   async units(): Promise<readonly string[]> {
     const units: string[] = []
     for (const folder of await namesIn(this.#folder)) {
@@ -79,7 +82,6 @@ export class DiskShelf implements Shelf {
     return units
   }
 
-  /** A copy of what its owner has kept, whoever has claimed the unit since: of what was kept last there must be enough. */
   async add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void> {
     await this.#keep(unit, mark, bytes, (standing) => isDiscarded(mark, standing.discarded))
   }

@@ -2,7 +2,8 @@
  * Which members have the last snapshot of each unit. The whole cluster knows it by its directory, so that nobody takes an older one for the last while those are
  * away that have it. It changes with who they are, not with each snapshot: from the one that it names on, each goes to all of them.
  */
-import type { Directory, DirectoryRecord, RankedDirectory } from '../directory/directory.js'
+import type { Directory, DirectoryRecord, HandedDirectory } from '../directory/directory.js'
+import { UNIT } from '../directory/known-node.js'
 import { isPlace } from './check-marks.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { compareClaims, newestFirst } from './order.js'
@@ -16,14 +17,11 @@ export interface Holding extends SnapshotPlace {
   readonly at: readonly string[]
 }
 
-/** What others need of the directory. `isWhole`: nobody had known more when this node joined. */
-export type HoldersDirectory = RankedDirectory & { readonly isWhole: boolean }
-
 export class Holders {
-  readonly #directory: HoldersDirectory
+  readonly #directory: HandedDirectory
   readonly #onFailure: (error: unknown) => void
 
-  constructor(directory: HoldersDirectory, onFailure: (error: unknown) => void) {
+  constructor(directory: HandedDirectory, onFailure: (error: unknown) => void) {
     this.#directory = directory
     this.#onFailure = onFailure
   }
@@ -34,11 +32,44 @@ export class Holders {
 
   /** This snapshot is at these, and the next ones will be. For whoever has written it. */
   note(unit: string, place: SnapshotPlace, at: readonly string[]): void {
-    const before = this.of(unit)
-    const order = before === undefined ? 1 : compareClaims(place, before)
-    const nodeIds = [...new Set(at)].sort().slice(0, SNAPSHOT_LIMITS.holdersMax)
-    if (order < 0 || (order === 0 && before?.at.join() === nodeIds.join())) return
-    this.#put(unit, place, nodeIds)
+    if (!this.says(unit, place, at) && this.after(unit, place) === undefined)
+      this.#put(unit, place, listOf(at))
+  }
+
+  /** Whether that is noted already. */
+  says(unit: string, place: SnapshotPlace, at: readonly string[]): boolean {
+    const noted = this.of(unit)
+    return noted !== undefined && compareClaims(place, noted) === 0 && noted.at.join() === listOf(at).join()
+  }
+
+  /** What a later owner than this one has noted. */
+  after(unit: string, place: SnapshotPlace): Holding | undefined {
+    const noted = this.of(unit)
+    return noted !== undefined && compareClaims(noted, place) > 0 ? noted : undefined
+  }
+
+  /** Who is known to have had any unit, or a snapshot of one. */
+  everybody(): ReadonlySet<string> {
+    const owners = this.#directory.list(UNIT).map(({ author }) => author)
+    return new Set([...owners, ...[...holdingsIn(this.#directory).values()].flatMap(({ at }) => at)])
+  }
+
+  /** Differs whenever the note does. */
+  versionOf(unit: string): number | undefined {
+    return this.#directory.get(KEPT + unit)?.version
+  }
+
+  /** For another member to `learn`. */
+  record(unit: string): unknown {
+    return this.#directory.handOut(KEPT + unit)
+  }
+
+  learn(from: string, unit: string, record: unknown): boolean {
+    return this.#directory.takeIn(from, KEPT + unit, record)
+  }
+
+  stored(): Promise<void> {
+    return this.#directory.stored()
   }
 
   /** So are these, who were given it since; nobody writes a later one meanwhile. False: it is to be said again later. */
@@ -72,6 +103,10 @@ export class Holders {
   }
 }
 
+function listOf(nodeIds: readonly string[]): readonly string[] {
+  return [...new Set(nodeIds)].sort().slice(0, SNAPSHOT_LIMITS.holdersMax)
+}
+
 export function holdingsIn(directory: Directory): ReadonlyMap<string, Holding> {
   const holdings = new Map<string, Holding>()
   for (const record of directory.list(KEPT)) {
@@ -92,7 +127,7 @@ function readHolding(record: DirectoryRecord | undefined): Holding | undefined {
 /** Whether the last snapshot is among those that were found: `found` has the newest of each member that has answered. */
 export function isLastFound(
   holding: Holding | undefined,
-  found: ReadonlyMap<string, SnapshotPlace | undefined>,
+  found: Iterable<readonly [nodeId: string, newest: SnapshotPlace | undefined]>,
 ): boolean {
   if (holding === undefined) return true
   for (const [nodeId, newest] of found) {

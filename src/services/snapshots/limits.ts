@@ -23,10 +23,17 @@ export const SNAPSHOT_LIMITS = {
   copies: 2,
   /** Members that are remembered to have the last snapshot of a unit. */
   holdersMax: 16,
+  /** Earlier nodeIds that a disk remembers, beside those that it knows to be holders. */
+  formerNames: 8,
   /** Of copies that are on their way to this node; more are refused, and go to others. */
   incomingBytesMax: 1024 * 1024 * 1024 + 4096,
   /** For the word of another member on a unit. Who does not give it in time is gone on without. */
   answerTimeoutMs: 2000,
+  /** Where too few members answer they are asked again so soon, for so much longer than the quiet time of the downing strategy. */
+  witnessesAgainMs: 200,
+  witnessesMs: 10_000,
+  /** For so long a new cluster waits for all that had units or snapshots in the one before. */
+  foundedMs: 5000,
   /** For a copy: so long, and as long as it takes at this speed. */
   copyTimeoutMs: 10_000,
   copyBytesPerMs: 5000,

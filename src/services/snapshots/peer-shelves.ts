@@ -11,6 +11,8 @@ import { readSnapshot, snapshotHeader } from './snapshot-file.js'
 
 const GOES: ReadonlySet<MemberStatus> = new Set(['leaving', 'exiting', 'down', 'removed'])
 
+const MISSES = ['unreachable', 'stalled'] as const
+
 export interface Answer {
   readonly member: Member
   readonly answer: unknown
@@ -18,11 +20,16 @@ export interface Answer {
 
 export class PeerShelves {
   readonly #cluster: ServiceRuntime['cluster']
+  readonly #clock: ServiceRuntime['clock']
   /** Incarnations without a `dataDir`. */
   readonly #without = new Set<string>()
+  /** What is under way, and to whom. */
+  readonly #calls = new Map<AbortController, Uid>()
 
-  constructor(cluster: ServiceRuntime['cluster']) {
+  constructor({ cluster, clock }: ServiceRuntime) {
+    this.#clock = clock
     this.#cluster = cluster
+    for (const type of MISSES) cluster.on(type, () => this.#giveUpMissed())
   }
 
   /** Members that can be reached, this one left out. */
@@ -31,6 +38,11 @@ export class PeerShelves {
     return members.filter(
       ({ uid, reachability }) => uid !== self.uid && reachability === 'reachable' && !this.#without.has(uid),
     )
+  }
+
+  /** Members that can be reached, and keep no snapshots. */
+  get diskless(): readonly Uid[] {
+    return [...this.#without].filter((uid) => this.#isReachable(uid))
   }
 
   /** Where copies can be: those of them that stay. */
@@ -59,6 +71,16 @@ export class PeerShelves {
     } catch (error) {
       this.#noteFailure(uid, error)
       return isSkeinError(error) && error.code === 'ERR_SKEIN_REMOTE_ERROR' ? 'unknown' : undefined
+    }
+  }
+
+  /** True when that member knows it now. Those of 9bb8f11 do not know the question, and hear of it through the directory. */
+  async tellHolders({ uid }: Member, unit: string, record: unknown): Promise<boolean> {
+    try {
+      return (await this.#ask(uid, { type: 'holders', unit, record })) === true
+    } catch (error) {
+      this.#noteFailure(uid, error)
+      return isSkeinError(error) && error.code === 'ERR_SKEIN_REMOTE_ERROR'
     }
   }
 
@@ -111,8 +133,14 @@ export class PeerShelves {
   }
 
   async #ask(uid: Uid, question: Question): Promise<unknown> {
-    const options = { timeoutMs: SNAPSHOT_LIMITS.answerTimeoutMs }
-    return parseJson(await this.#cluster.request({ uid }, WIRE_TOPICS.ask, json(question), options))
+    const control = new AbortController()
+    const options = { timeoutMs: SNAPSHOT_LIMITS.answerTimeoutMs, signal: control.signal }
+    this.#calls.set(control, uid)
+    try {
+      return parseJson(await this.#cluster.request({ uid }, WIRE_TOPICS.ask, json(question), options))
+    } finally {
+      this.#calls.delete(control)
+    }
   }
 
   async #exchange(
@@ -124,8 +152,12 @@ export class PeerShelves {
     async function* source(): AsyncGenerator<Uint8Array> {
       yield* parts
     }
+    if (!this.#isReachable(uid)) return 'failed'
+    const control = new AbortController()
+    this.#calls.set(control, uid)
+    const timer = this.#clock.schedule(timeoutMs, () => control.abort())
     try {
-      const signal = AbortSignal.timeout(timeoutMs)
+      const { signal } = control
       const stream = this.#cluster.stream({ uid }, topic, source(), { signal })
       // The answer tells of a failure, too.
       stream.sent.catch(() => {})
@@ -133,7 +165,19 @@ export class PeerShelves {
     } catch (error) {
       this.#noteFailure(uid, error)
       return this.#without.has(uid) ? Buffer.alloc(0) : 'failed'
+    } finally {
+      timer.cancel()
+      this.#calls.delete(control)
     }
+  }
+
+  #isReachable(uid: Uid): boolean {
+    return this.#cluster.state.members.some((one) => one.uid === uid && one.reachability === 'reachable')
+  }
+
+  /** A unit that waits for its copy answers nobody. */
+  #giveUpMissed(): void {
+    for (const [control, uid] of this.#calls) if (!this.#isReachable(uid)) control.abort()
   }
 
   #noteFailure(uid: string, error: unknown): void {

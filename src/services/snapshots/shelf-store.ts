@@ -4,6 +4,7 @@ import { isUid } from '../../core/address.js'
 import { SkeinError } from '../../errors.js'
 import { integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
+import { forgetFirst } from './known-units.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { compareClaims, conflictsOf } from './order.js'
 import type { ClaimMark, Missing, Shelf, SnapshotMark, UnitRecord } from './shelf.js'
@@ -25,6 +26,8 @@ export class ShelfStore implements SnapshotStore {
   readonly #onMissing: OnMissing
   /** Two claims of one owner at once would each be taken for the other. */
   readonly #claims = new Turns()
+  /** Who has claimed each unit here last. */
+  readonly #owners = new Map<string, string>()
 
   constructor(shelf: Shelf, onConflict: OnConflict, onMissing: OnMissing = () => false) {
     this.#shelf = shelf
@@ -41,8 +44,9 @@ export class ShelfStore implements SnapshotStore {
 
   async #claim(unit: string, owner: SnapshotOwner, fence: number): Promise<SnapshotClaim> {
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.claimAttemptsMax; attempt += 1) {
-      const record = await this.#shelf.look(unit)
-      refuseEarlier(unit, owner, record.claim)
+      const record = await this.#shelf.look(unit, true)
+      // Uids rise within one cluster only: whoever is given the unit in the next one may have a lower one, by a clock that was set back.
+      if (fence === 0 || this.#owners.get(unit) === owner.uid) refuseEarlier(unit, owner, record.claim)
       // Its last owner may live, and is not to be fenced for nothing.
       if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
       const isOwn = record.claim?.fence === fence && record.claim.owner.uid === owner.uid
@@ -79,8 +83,10 @@ export class ShelfStore implements SnapshotStore {
 
   /** Looked at again: what the owner before had under way when it was fenced is there now, or never will be. */
   async #begin(unit: string, claim: ClaimMark): Promise<SnapshotClaim> {
-    const record = await this.#shelf.look(unit)
+    const record = await this.#shelf.look(unit, true)
     if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
+    this.#owners.set(unit, claim.owner.uid)
+    forgetFirst(this.#owners)
     const { snapshots } = record
     const current = { ...claim, ...historyOf(record) }
     for (const [i, mark] of snapshots.entries()) {
@@ -171,8 +177,8 @@ function fenced(unit: string, { fence, owner }: ClaimMark): SkeinError {
   )
 }
 
-function nextFence({ claim, snapshots }: UnitRecord): number {
-  return 1 + Math.max(claim?.fence ?? 0, ...snapshots.map(({ fence }) => fence))
+function nextFence({ claim, snapshots, missing }: UnitRecord): number {
+  return 1 + Math.max(claim?.fence ?? 0, missing?.fence ?? 0, ...snapshots.map(({ fence }) => fence))
 }
 
 function historyOf({ claim, snapshots }: UnitRecord): Pick<ClaimMark, 'from' | 'discarded'> {

@@ -45,7 +45,8 @@ export interface Missing extends SnapshotPlace {
 
 /** Each rejects with `ERR_SKEIN_STORAGE` when it cannot tell, or keep, what it was asked for. */
 export interface Shelf {
-  look(unit: string): Promise<UnitRecord>
+  /** `isToClaim`: somebody goes on from what is found, so nothing may be overlooked. */
+  look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
   /** Stands from now on if its fence is above that of the last one. Resolves with the one that stands. */
   claim(unit: string, claim: ClaimMark): Promise<ClaimMark>
   /** Resolves with undefined once it is kept, or with the later claim that forbids it. */
@@ -55,4 +56,14 @@ export interface Shelf {
   /** Forgets all snapshots, not the claim, nor what that says is discarded. Resolves like `keep`. */
   discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined>
   close(): Promise<void>
+}
+
+/** That of a member, which also has copies for others. */
+export interface OwnShelf extends Shelf {
+  /** Why it takes no writes; undefined while it does. */
+  readonly fault: string | undefined
+  /** Of which there is a snapshot here. */
+  units(): Promise<readonly string[]>
+  /** A copy of what its owner has kept, whoever has claimed the unit since: of what was kept last there must be enough. */
+  add(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<void>
 }

@@ -38,7 +38,7 @@ export interface SnapshotClaim {
 export interface SnapshotStore {
   /**
    * `fence`: that of the claim is not lower. Whoever gives units away says so, where several stores that cannot reach each other would each count on by themselves.
-   * Rejects with `ERR_SKEIN_FENCED` where a later incarnation of the same nodeId has claimed the unit, with `ERR_SKEIN_STORAGE`.
+   * Rejects with `ERR_SKEIN_FENCED` where a later incarnation of the same nodeId has claimed the unit, unless this is the owner's first claim and has a `fence`; with `ERR_SKEIN_STORAGE`.
    */
   claim(unit: string, owner: SnapshotOwner, fence?: number): Promise<SnapshotClaim>
   /** All that is kept of a unit, the newest first; also those that lost a conflict. */

@@ -17,6 +17,8 @@ export class Assurance {
   readonly #certainty: Certainty
   /** How often all units had to be stopped here. */
   #losses = 0
+  /** What ends the wait for each write under way. */
+  readonly #writes = new Set<() => void>()
 
   /** `marginMs`: how long others wait after a removal. `lost`: nobody has said that this node is a member still. */
   constructor(runtime: ServiceRuntime, marginMs: number, lost: () => void) {
@@ -28,6 +30,7 @@ export class Assurance {
       lost: () => {
         this.#losses += 1
         lost()
+        for (const giveUp of this.#writes) giveUp()
       },
     }
     this.#certainty = new Certainty(ports, marginMs + WORK_LIMITS.lostMs)
@@ -72,7 +75,7 @@ export class Assurance {
   guard(unit: string, claim: SnapshotClaim, isOver: () => boolean): SnapshotClaim {
     const surely = async <T>(task: () => Promise<T>): Promise<T> => {
       await this.await(unit, isOver)
-      const result = await task()
+      const result = await this.#unlessLost(unit, task())
       await this.await(unit, isOver)
       return result
     }
@@ -82,6 +85,15 @@ export class Assurance {
       save: (bytes) => surely(() => claim.save(bytes)),
       discard: () => surely(() => claim.discard()),
     }
+  }
+
+  /** A unit does not stop while it waits for a write, and behind a cut that takes long. */
+  #unlessLost<T>(unit: string, write: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const giveUp = () => reject(notSure(unit))
+      this.#writes.add(giveUp)
+      void write.then(resolve, reject).finally(() => this.#writes.delete(giveUp))
+    })
   }
 
   #isMember(uid: Uid): boolean {

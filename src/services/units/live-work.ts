@@ -215,6 +215,10 @@ export class LiveWork {
     this.#isAwake = true
     const { cluster } = this.#given.runtime
     for (const type of MOVES) cluster.on(type, () => this.#learn())
+    for (const type of ['memberUp', 'reachable', 'recovered'] as const)
+      cluster.on(type, () => {
+        for (const life of this.#lives.values()) life.claimAgain()
+      })
     cluster.on('gated', ({ address, reason }) => {
       if (reason !== 'handshake')
         this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])

@@ -1,4 +1,5 @@
 /** Writes the state of one incarnation of a unit: one after another, and what is asked for in one turn, or while another write lasts, at once. */
+import type { EventLoop } from '../../time/clock.js'
 import type { SnapshotClaim } from '../snapshots/snapshot-store.js'
 
 /** Looked at when its write begins. */
@@ -17,6 +18,7 @@ interface Write {
 
 export class StateWriter {
   readonly #claim: SnapshotClaim
+  readonly #loop: EventLoop | undefined
   /** The last one that was given as bytes. */
   #given: { readonly revision: number; readonly bytes: Uint8Array } | undefined
   /** Of what is kept. */
@@ -26,7 +28,8 @@ export class StateWriter {
   #last: Promise<unknown> = Promise.resolve()
 
   /** The claim's snapshot is the revision 0. */
-  constructor(claim: SnapshotClaim) {
+  constructor(claim: SnapshotClaim, loop?: EventLoop) {
+    this.#loop = loop
     this.#claim = claim
     if (claim.snapshot !== undefined) this.#given = { revision: 0, bytes: claim.snapshot.bytes }
   }
@@ -57,10 +60,12 @@ export class StateWriter {
 
   #begin(state: UnitState): Promise<number | undefined> {
     // Messages that have come together may each ask for it.
-    const done = this.#last.then(turnEnds).then(() => {
-      this.#next = undefined
-      return this.#put(next.state)
-    })
+    const done = this.#last
+      .then(() => turnEnds(this.#loop))
+      .then(() => {
+        this.#next = undefined
+        return this.#put(next.state)
+      })
     const next: Write = { state, revision: state.revision, done }
     this.#next = next
     this.#last = done.catch(() => {})
@@ -77,8 +82,8 @@ export class StateWriter {
 }
 
 /** What has come together is handled in one turn of the loop, promises included. */
-export function turnEnds(): Promise<void> {
-  return new Promise((resolve) => void setImmediate(resolve))
+export function turnEnds(loop: EventLoop | undefined): Promise<void> {
+  return new Promise((resolve) => void (loop === undefined ? setImmediate(resolve) : loop.nextTurn(resolve)))
 }
 
 function stateOf({ revision, bytes }: { readonly revision: number; readonly bytes: Uint8Array }): UnitState {

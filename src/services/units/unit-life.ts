@@ -52,6 +52,9 @@ export class UnitLife {
   /** Of its last incarnation here. */
   #fence: number | undefined
   #failures = 0
+  /** Its last start has got as far as its state. */
+  #isClaimed = false
+  #endPause: (() => void) | undefined
   #startedMs = Number.NEGATIVE_INFINITY
   #timer: { cancel(): void } | undefined
   #reason: UnitStopReason | undefined
@@ -122,10 +125,18 @@ export class UnitLife {
     this.#reason = reason
     const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} is to stop here: ${reason}`)
     this.#control.abort(order)
+    this.#endPause?.()
     const { turnMs } = WORK_LIMITS
     const what = `still runs ${turnMs} ms after context.signal told it to stop; nobody else can have it`
     const timer = this.#ports.runtime.clock.schedule(turnMs, () => this.#tell(order, what))
     void this.ended.then(() => timer.cancel())
+  }
+
+  /** Somebody has come who may have the state that it waits for. */
+  claimAgain(): void {
+    if (this.#isClaimed) return
+    this.#failures = 0
+    this.#endPause?.()
   }
 
   async #live(): Promise<void> {
@@ -145,20 +156,23 @@ export class UnitLife {
 
   async #start(): Promise<void> {
     const next = this.#fence === undefined ? this.#ports.fence : fenceAgain(this.#fence)
+    this.#isClaimed = false
     const claim = await this.#ports.claim(next)
+    this.#isClaimed = true
     if (this.#reason !== undefined) return
     const fence = claim?.fence ?? next
     this.#fence = fence
     const { signal } = this.#control
+    const { loop } = this.#ports.runtime.clock
     const ready = () => this.#ports.ready(signal)
     // From within: the message that is being handled waits for it.
     const save = async () => {
       // Its own work may ask before it has returned.
-      if (this.#running === undefined) await turnEnds()
+      if (this.#running === undefined) await turnEnds(loop)
       return this.#saveAs((snapshot) => snapshot())
     }
     const context: UnitContext = { name: this.name, fence, signal, ready, save }
-    const writer = claim && new StateWriter(claim)
+    const writer = claim && new StateWriter(claim, loop)
     const keep = writer && ((state: UnitState) => this.#written(writer.write(state)))
     const unit = await this.#begin(context, claim?.snapshot, keep)
     // Looked at later; it may fail before.
@@ -265,14 +279,10 @@ export class UnitLife {
     const delayMs = Math.min(retryMaxMs, retryMs * 2 ** Math.min(this.#failures - 1, 16))
     return new Promise((resolve) => {
       const timer = this.#ports.runtime.clock.schedule(delayMs, resolve)
-      this.#control.signal.addEventListener(
-        'abort',
-        () => {
-          timer.cancel()
-          resolve()
-        },
-        { once: true },
-      )
+      this.#endPause = () => {
+        timer.cancel()
+        resolve()
+      }
     })
   }
 

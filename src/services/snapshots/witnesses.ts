@@ -1,0 +1,153 @@
+/**
+ * Who has the last snapshot of a unit must be known on whichever side of a cut goes on. So a snapshot that goes to others than the one before counts when enough
+ * members know that, and whoever claims a unit hears enough of them: by the downing strategy any two such sets have a member in common.
+ */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { compareAddress, type Uid } from '../../core/address.js'
+import type { DowningStrategy } from '../../core/downing/strategy.js'
+import { SkeinError } from '../../errors.js'
+import type { Storage } from '../storage/storage.js'
+import type { Testimony } from './copy-keeper.js'
+import { formerNames, readNames } from './former-names.js'
+import type { Holders } from './holders.js'
+import { forgetFirst } from './known-units.js'
+import { SNAPSHOT_LIMITS } from './limits.js'
+import type { Answer, PeerShelves } from './peer-shelves.js'
+import type { SnapshotPlace } from './shelf.js'
+
+export interface WitnessParts {
+  readonly runtime: ServiceRuntime
+  readonly peers: PeerShelves
+  readonly holders: Holders
+  readonly downing: DowningStrategy
+  readonly storage: Storage
+}
+
+export class Witnesses {
+  readonly #runtime: ServiceRuntime
+  readonly #peers: PeerShelves
+  readonly #holders: Holders
+  readonly #downing: DowningStrategy
+  readonly #isEnough: DowningStrategy['isEnough']
+  /** Of each unit the record of its holders that enough members have, by its version. */
+  readonly #known = new Map<string, number | undefined>()
+  #foundedMs = Number.NEGATIVE_INFINITY
+  #awaited: readonly string[] = []
+  #formerly: Promise<readonly string[]> | undefined
+  #isClosed = false
+
+  constructor({ runtime, peers, holders, downing, storage }: WitnessParts) {
+    this.#runtime = runtime
+    this.#peers = peers
+    this.#holders = holders
+    this.#downing = downing
+    // Nobody goes on after a cut there, and anybody may be the first to begin again.
+    this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
+    runtime.cluster.once('listening', () => {
+      this.#formerly = formerNames(
+        storage.part('snapshots'),
+        runtime.cluster.self.nodeId,
+        holders.everybody(),
+      )
+    })
+    runtime.cluster.on('clusterFounded', () => {
+      this.#awaited = [...holders.everybody()]
+      this.#foundedMs = runtime.clock.nowMs()
+    })
+    runtime.cluster.on('closed', () => {
+      this.#isClosed = true
+    })
+  }
+
+  async testimony(unit: string): Promise<Testimony> {
+    const formerly = await this.#formerly
+    const isNew = this.#runtime.clock.nowMs() < this.#foundedMs + SNAPSHOT_LIMITS.foundedMs
+    return { holders: this.#holders.record(unit), formerly, awaits: isNew ? this.#awaited : undefined }
+  }
+
+  /** What others have of a unit, once enough have answered. Rejects with `ERR_SKEIN_STORAGE`. */
+  async hear(unit: string): Promise<readonly Answer[]> {
+    let answers: readonly Answer[] = []
+    await this.#until(`unit ${unit} was not claimed`, async () => {
+      answers = await this.#peers.askAll({ type: 'look', unit })
+      const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
+      for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
+      const heard = new Set(all.flatMap(namesOf))
+      const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
+      return (
+        awaited.every((nodeId) => heard.has(nodeId)) && this.#areEnough(all.map(({ member }) => member.uid))
+      )
+    })
+    return answers
+  }
+
+  /** Resolves when enough members know that this snapshot is at these; at once where the one before was. Rejects with `ERR_SKEIN_STORAGE`. */
+  async tell(unit: string, place: SnapshotPlace, at: readonly string[]): Promise<void> {
+    const holders = this.#holders
+    if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
+    await this.#until(`snapshot ${place.version} of unit ${unit} does not count as kept`, async () => {
+      // What cannot count is nothing for the next owner to wait for.
+      if (!this.#areEnough(this.#peers.others.map(({ uid }) => uid))) return false
+      holders.note(unit, place, at)
+      const version = holders.versionOf(unit)
+      const [isKnown] = await Promise.all([version === undefined || this.#spread(unit), holders.stored()])
+      if (isKnown) this.#known.set(unit, version)
+      return isKnown
+    })
+    forgetFirst(this.#known)
+  }
+
+  /** Where the strategy has no quorum, all that can be reached are waited for. */
+  #spread(unit: string): Promise<boolean> {
+    const record = this.#holders.record(unit)
+    const told: Uid[] = []
+    return new Promise((resolve, reject) => {
+      const all = this.#peers.others.map(async (member) => {
+        if (await this.#peers.tellHolders(member, unit, record)) told.push(member.uid)
+        if (this.#isEnough !== undefined && this.#areEnough(told)) resolve(true)
+      })
+      Promise.all(all).then(() => resolve(this.#areEnough(told)), reject)
+    })
+  }
+
+  /** These with this node. Members that keep no snapshots are not asked: they hear of it through the directory. */
+  #areEnough(uids: readonly Uid[]): boolean {
+    const { members, self } = this.#runtime.cluster.state
+    const reached = new Set([self.uid, ...uids, ...this.#peers.diskless])
+    const counted = members
+      .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
+      .sort((a, b) => compareAddress(a.address, b.address))
+      .map((member) => ({ ...member, reachable: reached.has(member.uid) }))
+    return counted.every(({ reachable }) => reachable) || (this.#isEnough?.(counted, reached) ?? true)
+  }
+
+  /** For as long as the strategy takes to end a cut one way or the other. */
+  async #until(failed: string, isDone: () => Promise<boolean>): Promise<void> {
+    const { clock, cluster } = this.#runtime
+    const { witnessesMs, witnessesAgainMs } = SNAPSHOT_LIMITS
+    const { uid } = cluster.self
+    const endMs = clock.nowMs() + this.#downing.stableAfterMs + witnessesMs
+    const isMember = () => !this.#isClosed && cluster.self.uid === uid && cluster.self.status !== 'down'
+    while (isMember() && clock.nowMs() < endMs) {
+      if ((await isDone()) && isMember()) return
+      await new Promise<void>((resolve) => void clock.schedule(witnessesAgainMs, resolve))
+    }
+    const why = isMember()
+      ? `too few members answer for ${this.#downing.name}, and the others may go on without this node`
+      : 'this node is no member any more'
+    throw new SkeinError(
+      'ERR_SKEIN_STORAGE',
+      `${failed}: ${why}. What was kept before still is; try again when the cluster is whole`,
+      { retryable: true },
+    )
+  }
+}
+
+/** The nodeIds under which the disk of whoever has answered may be known. */
+export function namesOf(one: Answer): readonly string[] {
+  return [one.member.nodeId, ...readNames(testimonyOf(one).formerly)]
+}
+
+function testimonyOf({ answer }: Answer): Testimony {
+  return answer ?? {}
+}
