@@ -7,6 +7,7 @@ import { drawSwarm } from '../../src/lab/sim/plan/swarm.js'
 import { BUGS, type Bug } from './planted/bugs.js'
 import { PlantedBuild } from './planted/build.js'
 import { HOLES } from './planted/holes.js'
+import { LOST_WORK } from './planted/lost-work.js'
 
 const SEEDS = 200
 const isFull = process.env['SKEIN_PLANTED'] === 'all'
@@ -25,7 +26,7 @@ describe('planted bugs', () => {
   })
   afterAll(() => build.remove())
 
-  it.each([...BUGS, ...HOLES])(
+  it.each([...BUGS, ...HOLES, ...LOST_WORK])(
     'catches: $title',
     async (bug) => {
       const caught = await build.run(plansFor(bug), bug)

@@ -53,6 +53,8 @@ export interface Start {
   readonly asks: readonly Address[]
   /** Nothing ran there before. */
   readonly isFirst: boolean
+  /** In the process of the one before. */
+  readonly isComeback: boolean
 }
 
 /** What a process knows that its host does not. */
@@ -203,7 +205,12 @@ export class SimulatedFleet {
     const seeds = [...clusterAt, ...host.seeds]
     const uid = this.drawUid(host, comeback)
     const asks = [...seeds, ...lastMembers.map(({ address }) => address)]
-    this.latest = { startedMs: this.sim.nowMs, asks, isFirst: host.lives.length === 0 }
+    this.latest = {
+      startedMs: this.sim.nowMs,
+      asks,
+      isFirst: host.lives.length === 0,
+      isComeback: comeback !== undefined,
+    }
     const node = this.sim.start({ nodeId, ...address, uid, settings: { seeds, lastMembers, clusterAt } })
     this.acquaintance.learn(node, asks)
     this.starts.set(node, this.latest)

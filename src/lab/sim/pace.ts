@@ -11,6 +11,13 @@ export class Pace {
     this.hasPromises = true
   }
 
+  /** Ends the run from within a promise, where what is thrown would be caught by the code under test. */
+  fail(error: unknown): void {
+    this.clock.schedule(0, () => {
+      throw error
+    })
+  }
+
   async runFor(ms: number): Promise<void> {
     await this.runUntil(() => false, ms)
   }

@@ -118,7 +118,7 @@ export class Run {
     const struckMs = () => this.injector.struckMs
     const faultOf = (from: SimNode, to: SimNode) => this.injector.faultOf(from, to)
     this.oneCluster = new OneCluster(sim, this.truth, settings, fleet)
-    if (settings.shards > 0) this.units = new OneOwner(sim, settings, this.oneCluster, faultOf, seed)
+    if (settings.shards > 0) this.units = new OneOwner(sim, this.truth, plan, this.oneCluster, faultOf, fleet)
     this.rules = [
       this.injector.fleet.acquaintance,
       verdicts,

@@ -128,6 +128,10 @@ export class Simulation {
     })
   }
 
+  get downing(): DowningStrategy {
+    return this.options.downing ?? keepMajority({ stableAfterMs: 5000 })
+  }
+
   get nowMs(): number {
     return this.clock.nowMs()
   }
@@ -188,7 +192,7 @@ export class Simulation {
       self: { uid, nodeId, address },
       roles: options.roles ?? [],
       seeds: this.seeds,
-      downing: this.options.downing ?? keepMajority({ stableAfterMs: 5000 }),
+      downing: this.downing,
       assertInvariants: watched,
       random: forkRandom(this.random),
       ...(this.sharedViews === undefined ? {} : { sharedViews: this.sharedViews }),

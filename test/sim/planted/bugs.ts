@@ -1,5 +1,6 @@
 /** Twelve mistakes that a cluster's author could make, each as one edit of the source, and the plans that bring them out. */
 import type { Plan } from '../../../src/lab/sim/plan/plan.js'
+import { PLAN_DEFAULTS } from '../../../src/lab/sim/plan/scenarios.js'
 import type { Edit } from './build.js'
 import { struckBy } from './struck-by.js'
 
@@ -209,6 +210,13 @@ export const BUGS: readonly Bug[] = [
     replace: '0',
     rule: 'fencesRise',
     from: 1,
-    aim: withUnits,
+    // Nobody hears that a node has begun with a unit: else the directory tells the next owner of its fence.
+    aim: ({ seed }) => ({
+      seed,
+      nodes: 3,
+      settings: { ...PLAN_DEFAULTS, latencyMinMs: 200, latencyMaxMs: 200, shards: 6 },
+      faults: [{ kind: 'cut', atMs: 4700 + (seed % 10) * 100, forMs: 40_000, nodes: [2], others: [] }],
+      faultsMs: 45_000,
+    }),
   },
 ]

@@ -2,6 +2,7 @@
 
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
+import { withBusyLoop } from './busy-loops.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
 
@@ -53,7 +54,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   units: {
     description: 'the same, and every node runs units: a singleton, shards, and some that have a home',
     draw: (options) => {
-      const plan = drawSwarm(options)
+      const plan = withBusyLoop(drawSwarm(options))
       return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS } }
     },
   },

@@ -1,111 +1,134 @@
-/** Of each unit there is one, and never two. */
+/** Of each unit there is one, and never two; all know where it is, and each owner has a higher fence than those before. */
 import { WORK_LIMITS } from '../../../services/units/limits.js'
 import { unitsOf } from '../../../services/units/offer.js'
-import type { PlanSettings } from '../plan/plan.js'
+import { ownerOf, UNIT_PREFIX } from '../../../services/units/whereabouts.js'
+import type { SimulatedFleet } from '../fleet.js'
+import type { Plan } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
-import type { WayFault } from '../way-faults.js'
-import { type Workshop, Workshops } from '../workshop.js'
+import type { Truth } from '../truth.js'
+import type { FaultOf } from '../work/post.js'
+import type { Shift } from '../work/shift.js'
+import { type ShiftWatcher, Workshops } from '../work/workshop.js'
+import { KeptStateGoesOn, placeOf } from './kept-state.js'
 import type { OneCluster } from './one-cluster.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
 /** A cluster that has come to rest has all its units again within this time, and that of the last removal margin. */
 const OWNED_WITHIN_MS = 10_000
+const LOOK_MS = 100
 
 interface Owner {
-  readonly node: SimNode
-  readonly fence: number
-  /** Those it was among when it was given the unit. */
+  readonly shift: Shift
+  /** Those it was among when it began. */
   readonly members: ReadonlySet<string>
 }
 
-export class OneOwner implements Rule {
+export class OneOwner implements Rule, ShiftWatcher {
   readonly name = 'oneOwner'
   private readonly shops: Workshops
+  private readonly kept: KeptStateGoesOn
   /** All that each unit has had. */
   private readonly owners = new Map<string, readonly Owner[]>()
 
   constructor(
     private readonly sim: Simulation,
-    private readonly settings: PlanSettings,
+    truth: Truth,
+    plan: Plan,
     /** Where there may be two clusters, there may be two owners. */
     private readonly oneCluster: OneCluster,
-    faultOf: (from: SimNode, to: SimNode) => WayFault | undefined,
-    seed: number,
+    faultOf: FaultOf,
+    fleet: () => SimulatedFleet,
   ) {
-    this.shops = new Workshops(
-      sim,
-      settings,
-      faultOf,
-      (unit, where) => this.starts(unit, where),
-      (unit, where, fence) => this.given(unit, where, fence),
-      seed,
-    )
+    this.shops = new Workshops(sim, plan, fleet, faultOf)
+    this.kept = new KeptStateGoesOn(this.shops, oneCluster, truth)
+    this.shops.watchers.push(this, this.kept)
   }
 
-  step({ node, inputs, events, before, after }: Step): void {
-    const failed = inputs.flatMap((input) => (input.type === 'dialFailed' ? [input] : []))
-    if (before === after && events.length === 0 && failed.length === 0) return
-    this.sim.clock.schedule(0, () => this.shops.tell(node, events, failed))
+  step(step: Step): void {
+    this.shops.step(step)
+  }
+
+  truthChanged(): void {
+    this.shops.post.waysChanged()
   }
 
   tick(): void {
-    for (const shop of this.shops.byUid.values())
-      if (shop.works) for (const unit of shop.running) this.starts(unit, shop)
-  }
-
-  /** Once the cluster is at rest. Returns how long it took. */
-  async settle(): Promise<number> {
-    const { sim } = this
-    const startMs = sim.nowMs
-    const withinMs = OWNED_WITHIN_MS + this.settings.stableAfterMs + WORK_LIMITS.laterMs
-    if (!(await sim.pace.runUntil(() => this.missing() === undefined, withinMs)))
-      throw new Violation(
-        'everyUnitHasAnOwner',
-        `not within ${withinMs} ms of rest: ${this.missing()}\n${sim.describe()}`,
-        'liveness',
-      )
-    return sim.nowMs - startMs
+    const { running } = this.shops
+    for (const shift of running)
+      if (shift.node.ended === undefined) this.expectAlone(shift)
+      else running.delete(shift)
   }
 
   /** Whoever has a unit later has the higher fence, as far as there is anybody who was a member beside both owners. */
-  private given(unit: string, { node }: Workshop, fence: number): void {
+  begins(shift: Shift): void {
+    this.expectAlone(shift)
+    const { unit, node, fence } = shift
     const members = new Set(node.state.members.map(({ uid }) => uid))
     const owners = this.owners.get(unit) ?? []
-    for (const owner of owners) {
-      const isOneCluster = owner.node !== node && [...members].some((uid) => owner.members.has(uid))
-      if (fence > owner.fence || !isOneCluster || this.oneCluster.mayBoth(node, owner.node)) continue
+    for (const { shift: before, members: others } of owners) {
+      if (fence > before.fence || ![...members].some((uid) => others.has(uid))) continue
+      if (node !== before.node && this.oneCluster.mayBoth(node, before.node)) continue
       throw new Violation(
         'fencesRise',
-        `${unit} goes to ${node.nodeId} with fence ${fence}, after ${owner.node.nodeId} had it with ${owner.fence}\n${this.sim.describe()}`,
+        `${unit} goes to ${placeOf(shift)} with fence ${fence}, after ${placeOf(before)} had it with ${before.fence}\n${this.sim.describe()}`,
       )
     }
-    this.owners.set(unit, [...owners, { node, fence, members }])
+    this.owners.set(unit, [...owners, { shift, members }])
   }
 
-  private starts(unit: string, where: Workshop): void {
-    if (!where.works) return
-    for (const other of this.shops.byUid.values()) {
-      if (other === where || !other.works || !other.running.has(unit)) continue
-      if (this.oneCluster.mayBoth(where.node, other.node)) continue
+  keeps(shift: Shift): void {
+    this.expectAlone(shift)
+  }
+
+  /** Once the cluster is at rest. */
+  async settle(): Promise<void> {
+    const { sim } = this
+    const withinMs = OWNED_WITHIN_MS + this.shops.plan.settings.stableAfterMs + WORK_LIMITS.laterMs
+    for (let waitedMs = 0; this.lack() !== undefined; waitedMs += LOOK_MS) {
+      if (waitedMs >= withinMs)
+        throw new Violation(
+          'everyUnitHasAnOwner',
+          `not within ${withinMs} ms of rest: ${this.lack()}\n${sim.describe()}`,
+          'liveness',
+        )
+      await sim.pace.runFor(LOOK_MS)
+    }
+  }
+
+  private expectAlone(shift: Shift): void {
+    if (!shift.works) return
+    for (const other of this.shops.running) {
+      if (other === shift || other.unit !== shift.unit || !other.works) continue
+      if (shift.node !== other.node && this.oneCluster.mayBoth(shift.node, other.node)) continue
       throw new Violation(
         this.name,
-        `${unit} runs on ${where.node.nodeId}/${where.node.uid.slice(-4)} and on ${other.node.nodeId}/${other.node.uid.slice(-4)}\n${this.sim.describe()}`,
+        `${shift.unit} runs on ${placeOf(shift)} and on ${placeOf(other)}\n${this.sim.describe()}`,
       )
     }
   }
 
-  /** A unit that a cluster lacks. */
-  private missing(): string | undefined {
+  /** Of any unit in any cluster. */
+  private lack(): string | undefined {
     // Before its first members are up a cluster runs nothing.
-    const running = this.sim.running.filter(({ state }) =>
-      state.members.some(({ status }) => status === 'up'),
-    )
-    for (const node of running) {
-      const shops = node.state.members.flatMap(({ uid }) => this.shops.byUid.get(uid) ?? [])
-      const units = this.shops.offersOf(node).flatMap(unitsOf)
-      const missing = units.find((unit) => !shops.some((shop) => shop.running.has(unit)))
-      if (missing !== undefined) return `nobody runs ${missing} in the cluster of ${node.nodeId}`
-    }
+    const nodes = this.sim.running.filter(({ state }) => state.members.some(({ status }) => status === 'up'))
+    for (const node of nodes)
+      for (const unit of this.shops.offersOf(node).flatMap(unitsOf)) {
+        const lack = this.lackOf(unit, node)
+        if (lack !== undefined) return lack
+      }
     return undefined
+  }
+
+  private lackOf(unit: string, node: SimNode): string | undefined {
+    const { running, byUid } = this.shops
+    const shops = this.shops.around(node)
+    const shift = [...running].find((one) => one.unit === unit && one.works && shops.includes(one.shop))
+    if (shift === undefined)
+      return this.kept.mustWait(unit, node)
+        ? undefined
+        : `nobody runs ${unit} in the cluster of ${node.nodeId}`
+    const named = ownerOf(byUid.get(node.uid)?.directory.get(UNIT_PREFIX + unit))
+    if (named?.uid === shift.node.uid) return undefined
+    return `${unit} runs on ${placeOf(shift)}, and the directory of ${node.nodeId} names ${named?.nodeId}/${named?.uid.slice(-4)}`
   }
 }

@@ -1,0 +1,26 @@
+/** A loop that is late again and again while its node is cut off: it finds out later than the others do, who may have its units by then. */
+import { createRandom, pick, randomInteger } from '../../../time/random.js'
+import type { Fault, Plan } from './plan.js'
+
+/** So that the rest of a plan is that of the swarm. */
+const SALT = 0xb057
+/** Of the plans that have a cut in which units can move. */
+const SHARE = 0.3
+const CUT_MIN_MS = 20_000
+
+export function withBusyLoop(plan: Plan): Plan {
+  const random = createRandom(plan.seed ^ SALT)
+  const cuts = plan.faults.filter(
+    ({ kind, forMs, on, nodes }) =>
+      kind === 'cut' && forMs >= CUT_MIN_MS && on === undefined && nodes.length > 0,
+  )
+  if (cuts.length === 0 || random() >= SHARE) return plan
+  const cut = pick(random, cuts)
+  const nodes = [pick(random, cut.nodes)]
+  const forMs = randomInteger(random, 700, 4900)
+  const endMs = Math.min(plan.faultsMs, cut.atMs + cut.forMs)
+  const blocks: Fault[] = []
+  for (let atMs = cut.atMs; atMs < endMs; atMs += forMs + randomInteger(random, 5, 200))
+    blocks.push({ kind: 'block', atMs, forMs, nodes, others: [] })
+  return { ...plan, faults: [...plan.faults, ...blocks].sort((a, b) => a.atMs - b.atMs) }
+}

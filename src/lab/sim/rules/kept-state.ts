@@ -1,0 +1,109 @@
+/** The newest kept state always goes on: whoever begins with a unit has every step of which an owner before was told that it is kept. */
+import { compareAddress } from '../../../core/address.js'
+import type { Member } from '../../../core/model.js'
+import { SNAPSHOT_LIMITS } from '../../../services/snapshots/limits.js'
+import type { SimNode } from '../sim-node.js'
+import type { Truth } from '../truth.js'
+import { type Shift, stepsIn } from '../work/shift.js'
+import type { ShiftWatcher, Workshops } from '../work/workshop.js'
+import type { OneCluster } from './one-cluster.js'
+import { Violation } from './rule.js'
+
+export class KeptStateGoesOn implements ShiftWatcher {
+  /** Of each unit, in the order in which they began. */
+  private readonly shifts = new Map<string, readonly Shift[]>()
+  /** Where a user has chosen two clusters there are two histories of a unit, and one of them ends. */
+  private readonly forks: (readonly [Shift, Shift])[] = []
+  private readonly keptAmong = new Map<Shift, readonly Member[]>()
+
+  constructor(
+    private readonly shops: Workshops,
+    private readonly oneCluster: OneCluster,
+    private readonly truth: Truth,
+  ) {}
+
+  begins(shift: Shift): void {
+    const earlier = this.shifts.get(shift.unit) ?? []
+    for (const other of earlier) this.expectGoesOn(other, shift)
+    this.shifts.set(shift.unit, [...earlier, shift])
+  }
+
+  /** An owner that has been replaced keeps nothing. */
+  keeps(shift: Shift): void {
+    this.keptAmong.set(shift, shift.node.state.members)
+    const all = this.shifts.get(shift.unit) ?? []
+    for (const later of all.slice(all.indexOf(shift) + 1)) this.expectGoesOn(shift, later)
+  }
+
+  /** No node accepts older snapshots: a unit has said for whose disks it waits, and none of these is in the cluster of this node. */
+  mustWait(unit: string, node: SimNode): boolean {
+    const shops = this.shops.around(node)
+    const marksAt = (nodeIds: readonly string[]) =>
+      shops
+        .filter(({ member }) => nodeIds.includes(member.node.nodeId))
+        .flatMap(({ disk }) => disk.snapshots.get(unit) ?? [])
+    return shops
+      .flatMap(({ missed }) => missed.get(unit) ?? [])
+      .some(({ at, last }) =>
+        marksAt(at).every(({ mark }) => (mark.fence - last.fence || mark.version - last.version) < 0),
+      )
+  }
+
+  private expectGoesOn(earlier: Shift, later: Shift): void {
+    const steps = later.past.get(earlier) ?? 0
+    if (steps >= earlier.kept || this.haveForked(earlier, later)) return
+    const { oneCluster } = this
+    const isChosen =
+      oneCluster.excuseOfPair(earlier.node, later.node) !== undefined ||
+      oneCluster.mayBoth(earlier.node, later.node)
+    if (earlier.node !== later.node && (isChosen || this.isQuorumLost(earlier, later)))
+      return void this.forks.push([earlier, later])
+    throw new Violation(
+      'keptStateGoesOn',
+      `${later.unit} goes on at ${placeOf(later)} with ${steps} of the ${earlier.kept} steps that ${placeOf(earlier)} has kept\n${this.shops.sim.describe()}`,
+    )
+  }
+
+  /**
+   * The chosen strategy says how many members are enough to go on, and so to keep something, without the others. Where as many are lost with all copies of it,
+   * nobody is left who could know.
+   */
+  private isQuorumLost(earlier: Shift, { node, unit }: Shift): boolean {
+    const { sim, byUid, shifts } = this.shops
+    const disks = new Set(
+      sim.running.filter((one) => this.isThere(one, node)).map(({ uid }) => byUid.get(uid)?.disk),
+    )
+    const stored = [...disks].flatMap((disk) => disk?.snapshots.get(unit) ?? [])
+    if (stored.some(({ bytes }) => (stepsIn(bytes, shifts).get(earlier) ?? 0) >= earlier.kept)) return false
+    const members = (this.keptAmong.get(earlier) ?? [])
+      .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
+      .sort((a, b) => compareAddress(a.address, b.address))
+      .map((member) => ({ ...member, reachable: !disks.has(byUid.get(member.uid)?.disk) }))
+    const lost = new Set(members.filter(({ reachable }) => reachable).map(({ uid }) => uid))
+    const { downing } = sim
+    return lost.size === members.length || (downing.isEnough?.(members, lost) ?? downing.name === 'manual')
+  }
+
+  /** It is a member beside this node, or could have been asked. */
+  private isThere(other: SimNode, node: SimNode): boolean {
+    const isMember = node.state.members.some(({ uid, status }) => uid === other.uid && status === 'up')
+    const { standing, sinceMs } = this.truth.of(node, other.uid)
+    return (
+      other === node ||
+      isMember ||
+      (standing === 'sound' && this.shops.sim.nowMs >= sinceMs + SNAPSHOT_LIMITS.foundedMs)
+    )
+  }
+
+  private haveForked(a: Shift, b: Shift): boolean {
+    const follows = (shift: Shift, from: Shift) => shift === from || shift.past.has(from)
+    return this.forks.some(
+      ([earlier, later]) =>
+        follows(a, later) !== follows(b, later) && follows(follows(a, later) ? b : a, earlier),
+    )
+  }
+}
+
+export function placeOf({ node }: Shift): string {
+  return `${node.nodeId}/${node.uid.slice(-4)}`
+}

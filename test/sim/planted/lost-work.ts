@@ -1,0 +1,55 @@
+/** Mistakes by which units lose what they have kept, or run twice, each with the day on which it shows. */
+import type { Fault, FaultKind, Plan } from '../../../src/lab/sim/plan/plan.js'
+import { PLAN_DEFAULTS } from '../../../src/lab/sim/plan/scenarios.js'
+import type { Bug } from './bugs.js'
+
+function fault(kind: FaultKind, atMs: number, forMs: number, ...nodes: number[]): Fault {
+  return { kind, atMs, forMs, nodes, others: [] }
+}
+
+function day(...faults: Fault[]): Bug['aim'] {
+  return ({ seed }): Plan => ({
+    seed,
+    nodes: 3,
+    settings: { ...PLAN_DEFAULTS, stableAfterMs: 10_000, shards: 6 },
+    faults,
+    faultsMs: 70_000,
+  })
+}
+
+export const LOST_WORK: readonly Bug[] = [
+  {
+    title: 'a snapshot counts on the side of a cut that ends',
+    file: 'services/snapshots/witnesses.ts',
+    find: 'counted.every(({ reachable }) => reachable)',
+    replace: 'true',
+    rule: 'keptStateGoesOn',
+    from: 1,
+    aim: day(fault('cut', 15_000, 50_000, 3)),
+  },
+  {
+    title: 'a new cluster does not wait for those who had snapshots in the last one',
+    file: 'services/snapshots/witnesses.ts',
+    find: 'awaits: isNew ? this.#awaited : undefined',
+    replace: 'awaits: undefined',
+    rule: 'keptStateGoesOn',
+    from: 1,
+    aim: day(
+      fault('crash', 15_000, 30_000, 1),
+      fault('crash', 19_900, 15_000, 2),
+      fault('crash', 19_900, 60_000, 3),
+    ),
+  },
+  {
+    title: 'an owner whose loop is busy behind a cut does not add up how late it is',
+    file: 'services/units/certainty.ts',
+    find: 'this.#lostMs + lateMs',
+    replace: 'lateMs',
+    rule: 'oneOwner',
+    from: 1,
+    aim: day(
+      fault('cut', 15_000, 50_000, 3),
+      ...Array.from({ length: 11 }, (_, i) => fault('block', 15_010 + i * 4500, 4490, 3)),
+    ),
+  },
+]
