@@ -1,8 +1,10 @@
-// Scripts, styles and skeletons of HTML reports: folders named `page` below src/. A `main.ts` there becomes one script for
-// browsers, with what it uses of its packages and a file with their licences beside it; HTML and CSS are copied.
+// Scripts, styles and skeletons of HTML reports: folders named `page` below src/. All their `main.ts` become one script for
+// browsers, since most of each is the same packages; it runs the one that `PAGE` names. Their licences lie beside it; HTML and CSS are copied.
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, sep } from 'node:path'
 
+const SCRIPT = ['lab/report/page/main.js', 'lab/report/page/main.licenses.txt']
+const ENTRY = 'skein:pages'
 const LICENSE = /^licen[cs]e/i
 
 /** Whether a path below src/ is for browsers only: programs use the same words as pages. */
@@ -12,26 +14,34 @@ export function isOfPage(path) {
 
 /** What the build writes for it, relative to dist. */
 export function pageOutputsOf(path) {
-  if (basename(path) === 'main.ts') return [path.replace(/ts$/, 'js'), path.replace(/ts$/, 'licenses.txt')]
+  if (basename(path) === 'main.ts') return SCRIPT
   return /\.(html|css)$/.test(path) ? [path] : []
 }
 
 /** `paths` are those of all files of pages, relative to src/. */
 export async function buildPages(root, paths) {
-  for (const path of paths) {
-    const from = join(root, 'src', path)
-    const [to, licenses] = pageOutputsOf(path).map((output) => join(root, 'dist', output))
-    if (to === undefined) continue
-    mkdirSync(dirname(to), { recursive: true })
-    if (licenses === undefined) copyFileSync(from, to)
-    else await bundle(from, to, licenses)
+  const mains = paths.filter((path) => basename(path) === 'main.ts')
+  for (const path of paths.filter((other) => !mains.includes(other)).flatMap(pageOutputsOf)) {
+    mkdirSync(dirname(join(root, 'dist', path)), { recursive: true })
+    copyFileSync(join(root, 'src', path), join(root, 'dist', path))
   }
+  if (mains.length > 0) await bundle(root, mains)
 }
 
-async function bundle(input, file, licenses) {
+async function bundle(root, mains) {
+  const [file, licenses] = SCRIPT.map((path) => join(root, 'dist', path))
+  const lines = mains.map((path, i) => {
+    const name = JSON.stringify(path.split(sep)[1])
+    return `import { main as main${i} } from ${JSON.stringify(join(root, 'src', path))}\nif (PAGE === ${name}) main${i}()\n`
+  })
+  const entry = {
+    name: 'pages',
+    resolveId: (id) => (id === ENTRY ? id : null),
+    load: (id) => (id === ENTRY ? lines.join('') : null),
+  }
   // Not needed for anything else, and slow to load.
   const { rolldown } = await import('rolldown')
-  const bundle = await rolldown({ input, platform: 'browser' })
+  const bundle = await rolldown({ input: ENTRY, platform: 'browser', plugins: [entry] })
   const { output } = await bundle.write({
     file,
     format: 'iife',

@@ -83,7 +83,7 @@ test('pages: one script with what it uses, the licences beside it, and styles as
   mkdirSync(page, { recursive: true })
   writeFileSync(
     join(page, 'main.ts'),
-    `import { Builder } from 'flatbuffers'\nimport { shown } from './shown.js'\nshown(Builder)\n`,
+    `import { Builder } from 'flatbuffers'\nimport { shown } from './shown.js'\nexport const main = () => shown(Builder)\n`,
   )
   writeFileSync(
     join(page, 'shown.ts'),

@@ -9,7 +9,7 @@ import type { ReportData } from './report-data.js'
 export function accuracyReport({ results, run }: ReportData): string {
   return renderPage({
     title: 'Failure detectors compared',
-    folder: new URL('./page/', import.meta.url),
+    name: 'accuracy',
     data: { results: withoutUnusedQuantiles(results).map((result) => JSON.parse(resultJson(result))), run },
   })
 }

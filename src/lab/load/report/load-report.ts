@@ -3,5 +3,5 @@ import { renderPage } from '../../report/render-page.js'
 import type { LoadReport } from './report-data.js'
 
 export function loadReport(data: LoadReport): string {
-  return renderPage({ title: 'Load test', folder: new URL('./page/', import.meta.url), data })
+  return renderPage({ title: 'Load test', name: 'load', data })
 }

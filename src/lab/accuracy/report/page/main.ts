@@ -9,11 +9,13 @@ import { protocolSections } from './protocol-sections.js'
 import { resultsTable } from './results.js'
 import { inOrder } from './series.js'
 
-const { results, run } = embeddedData<ReportData>()
+export function main(): void {
+  const { results, run } = embeddedData<ReportData>()
 
-drawLegend(document.getElementById('legend')!, inOrder(results.map(({ detector }) => detector)))
-const sections = Object.entries({ ...comparedSections(results), ...protocolSections(results) })
-fillPage(run, {
-  ...Object.fromEntries(sections.map(([selector, drawings]) => [selector, drawings.map(show)])),
-  '#results': [resultsTable(results)],
-})
+  drawLegend(document.getElementById('legend')!, inOrder(results.map(({ detector }) => detector)))
+  const sections = Object.entries({ ...comparedSections(results), ...protocolSections(results) })
+  fillPage(run, {
+    ...Object.fromEntries(sections.map(([selector, drawings]) => [selector, drawings.map(show)])),
+    '#results': [resultsTable(results)],
+  })
+}

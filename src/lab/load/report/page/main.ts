@@ -8,50 +8,52 @@ import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
 import { resultsTable } from './results.js'
 
-const { run, results, growth } = embeddedData<LoadReport>()
+export function main(): void {
+  const { run, results, growth } = embeddedData<LoadReport>()
 
-const scenarios = [...new Set(results.map(({ line }) => line.scenario))].map((scenario) => ({
-  scenario,
-  results: results.filter(({ line }) => line.scenario === scenario),
-}))
+  const scenarios = [...new Set(results.map(({ line }) => line.scenario))].map((scenario) => ({
+    scenario,
+    results: results.filter(({ line }) => line.scenario === scenario),
+  }))
 
-const sizes = scenarios.map(
-  ({ scenario, results }): Drawing => ({
-    title: scenario,
-    cases: results.map((result) => ({
-      name: `${result.line.nodes} nodes`,
-      draw: (width) => drawSizes(result, width),
-    })),
-  }),
-)
-
-/** Where nothing was to change, all have agreed from the start. */
-const agreement = scenarios
-  .filter(({ results }) => results.some(({ agreedMs }) => (agreedMs.at(-1) ?? 0) > 0))
-  .map(
+  const sizes = scenarios.map(
     ({ scenario, results }): Drawing => ({
       title: scenario,
-      cases: [{ name: scenario, draw: (width) => drawAgreement(results, width) }],
+      cases: results.map((result) => ({
+        name: `${result.line.nodes} nodes`,
+        draw: (width) => drawSizes(result, width),
+      })),
     }),
   )
 
-function costs(): Drawing[] {
-  if (growth === undefined) return []
-  const last = scenarios.at(-1)!.results
-  return (Object.keys(COSTS) as CostName[]).map((name) => ({
-    title: COST_LABELS[name],
-    text: `grows as the number of nodes to the power of ${growth.exponents[name]}`,
-    cases: [{ name, draw: (width) => drawCost(name, last.map(pointOf(name)), width) }],
-  }))
-}
+  /** Where nothing was to change, all have agreed from the start. */
+  const agreement = scenarios
+    .filter(({ results }) => results.some(({ agreedMs }) => (agreedMs.at(-1) ?? 0) > 0))
+    .map(
+      ({ scenario, results }): Drawing => ({
+        title: scenario,
+        cases: [{ name: scenario, draw: (width) => drawAgreement(results, width) }],
+      }),
+    )
 
-function pointOf(name: CostName): (result: LoadResult) => { nodes: number; cost: number } {
-  return (result) => ({ nodes: result.line.nodes, cost: COSTS[name](result) })
-}
+  function costs(): Drawing[] {
+    if (growth === undefined) return []
+    const last = scenarios.at(-1)!.results
+    return (Object.keys(COSTS) as CostName[]).map((name) => ({
+      title: COST_LABELS[name],
+      text: `grows as the number of nodes to the power of ${growth.exponents[name]}`,
+      cases: [{ name, draw: (width) => drawCost(name, last.map(pointOf(name)), width) }],
+    }))
+  }
 
-fillPage(run, {
-  '#sizes .panels': sizes.map(show),
-  '#agreement .panels': agreement.map(show),
-  '#growth .panels': costs().map(show),
-  '#results': [resultsTable(results)],
-})
+  function pointOf(name: CostName): (result: LoadResult) => { nodes: number; cost: number } {
+    return (result) => ({ nodes: result.line.nodes, cost: COSTS[name](result) })
+  }
+
+  fillPage(run, {
+    '#sizes .panels': sizes.map(show),
+    '#agreement .panels': agreement.map(show),
+    '#growth .panels': costs().map(show),
+    '#results': [resultsTable(results)],
+  })
+}
