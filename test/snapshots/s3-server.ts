@@ -109,7 +109,7 @@ interface SdkError {
 }
 
 /** As docs/operating/data-on-disk.md shows it. */
-function storeOver(bucket: string): ObjectStore {
+export function storeOver(bucket: string): ObjectStore {
   const ifThere = (error: SdkError) => {
     if (error.name !== 'NoSuchKey') throw error
     return undefined
