@@ -215,7 +215,7 @@ export const BUGS: readonly Bug[] = [
       seed,
       nodes: 3,
       settings: { ...PLAN_DEFAULTS, latencyMinMs: 200, latencyMaxMs: 200, shards: 6 },
-      faults: [{ kind: 'cut', atMs: 4700 + (seed % 10) * 100, forMs: 40_000, nodes: [2], others: [] }],
+      faults: [{ kind: 'cut', atMs: 4600 + seed * 100, forMs: 40_000, nodes: [2], others: [] }],
       faultsMs: 45_000,
     }),
   },
