@@ -153,6 +153,7 @@ export type { Entity, EntityContext, EntityFactory } from './services/units/enti
 export type { EntityInfo, EntityList } from './services/units/entity-list.js'
 export type { HostedUnit, HostOptions, StandByOptions } from './services/units/host.js'
 export type { Unit, UnitRequestOptions, UnitSendOptions } from './services/units/messages.js'
+export type { Save, SaveReceipt } from './services/units/save.js'
 export type { EntityPeer, Sharded, ShardedOptions } from './services/units/sharded.js'
 export type { Singleton, SingletonFactory, SingletonHandle } from './services/units/singleton.js'
 export type { UnitContext } from './services/units/unit.js'

@@ -19,6 +19,7 @@ export class Crew {
   readonly owners = new Map<string, string[]>()
   /** How often each unit has begun anywhere. */
   readonly starts = new Map<string, number>()
+  readonly begun: (readonly [unit: string, nodeId: string])[] = []
   readonly fences = new Map<string, number>()
   /** The first one that was ever given. */
   firstFence = 0
@@ -136,6 +137,7 @@ export class Crew {
       const { unit, fence } = effect
       this.owners.set(unit, [...(this.owners.get(unit) ?? []), member.nodeId])
       this.starts.set(unit, (this.starts.get(unit) ?? 0) + 1)
+      this.begun.push([unit, member.nodeId])
       this.fences.set(unit, fence)
       this.firstFence ||= fence
     } else if (effect.type === 'stop') {

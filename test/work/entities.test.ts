@@ -27,6 +27,7 @@ function shard(factory: EntityFactory, kept?: Uint8Array, passivateAfterMs?: num
     clock,
     keep: (state) => writer.write(state),
     passivateAfterMs,
+    copies: () => [],
     isHere: (id) => !id.startsWith('elsewhere'),
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
   })

@@ -49,6 +49,36 @@ describe('a hosted unit', () => {
   })
 })
 
+test('a save tells whether there are copies elsewhere, of a unit and of an entity', async () => {
+  const a = await start('a')
+  const unit = a.host('counter', { ...counter, intervalMs: 86_400_000 })
+  const carts = a.sharded('carts', {
+    shards: 1,
+    remember: true,
+    factory: (_id, context) => {
+      let count = 0
+      const handle = async () => {
+        count += 1
+        return Buffer.from(`${(await context.save({ receipt: true })).copies}`)
+      }
+      return { handle, snapshot: () => Uint8Array.of(count) }
+    },
+  })
+  const change = async () => {
+    await a.unit('counter').request(Buffer.from('1'))
+    return text(await carts.entity('anna').request(Uint8Array.of()))
+  }
+  expect(await change()).toBe('')
+  expect(await unit.save({ receipt: true })).toEqual({ version: 1, copies: [] })
+  const b = await start('b', a)
+  expect(await change()).toBe('b')
+  expect(await unit.save()).toBe(2)
+  expect(await unit.save({ receipt: true })).toEqual({ version: undefined, copies: ['b'] })
+  await b.leave()
+  await waitFor(() => a.state.members.length === 1)
+  expect((await unit.save({ receipt: true })).copies).toEqual([])
+})
+
 test('a singleton runs once, on the oldest, and moves when that leaves', async () => {
   const a = await start('a')
   const b = await start('b', a)

@@ -40,37 +40,46 @@ test('whoever comes and goes, all have the same but for one, each shard has one 
   )
 })
 
-test('while each node is replaced by one of the next version that came before it went, each shard moves once', () => {
+/** Replaces all nodes by those of the next version. Returns the versions that each shard has gone to. */
+function rollOut(count: number, order: 'comesFirst' | 'goesFirst'): readonly string[] {
   const crew = new Crew()
-  const old = ['a', 'b', 'c', 'd'].map((nodeId) => crew.add(nodeId, [CARTS], { appVersion: '1' }))
+  const old = Array.from({ length: count }, (_, i) => crew.add(`n${i}.1`, [CARTS], { appVersion: '1' }))
   crew.pass(5000)
-  const before = new Map(crew.starts)
-  for (const member of old) {
-    crew.add(`${member.nodeId}2`, [CARTS], { appVersion: '2' })
-    crew.pass(20_000)
-    crew.leave(member)
-    crew.pass(20_000)
+  crew.begun.length = 0
+  for (const [i, member] of old.entries()) {
+    const steps = [() => crew.add(`n${i}.2`, [CARTS], { appVersion: '2' }), () => crew.leave(member)]
+    for (const step of order === 'comesFirst' ? steps : steps.reverse()) {
+      step()
+      crew.pass(20_000)
+    }
   }
-  for (const [unit, count] of crew.starts) expect(count - (before.get(unit) ?? 0)).toBe(1)
-  expect(crew.loads).toEqual({ a2: 16, b2: 16, c2: 16, d2: 16 })
-})
+  const loads = Object.values(crew.loads)
+  expect([loads.length, Math.min(...loads), Math.max(...loads)]).toEqual([
+    count,
+    Math.floor(SHARDS / count),
+    Math.ceil(SHARDS / count),
+  ])
+  const ways = new Map<string, string>()
+  for (const [unit, nodeId] of crew.begun) ways.set(unit, `${ways.get(unit) ?? ''}${nodeId.at(-1)}`)
+  return [...ways.values()]
+}
 
-test('while each goes before the next comes, shards leave a new version for nobody but to even out at the end', () => {
-  const crew = new Crew()
-  const old = ['a', 'b', 'c', 'd'].map((nodeId) => crew.add(nodeId, [CARTS], { appVersion: '1' }))
-  crew.pass(5000)
-  const before = new Map(crew.starts)
-  for (const member of old) {
-    crew.leave(member)
-    crew.pass(20_000)
-    crew.add(member.nodeId, [CARTS], { appVersion: '2' })
-    crew.pass(20_000)
-  }
-  expect(crew.loads).toEqual({ a: 16, b: 16, c: 16, d: 16 })
-  const moves = [...crew.starts].map(([unit, count]) => count - (before.get(unit) ?? 0))
-  // Those of the first node go where all are old still, and the last one has its share from the others.
-  expect(moves.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(SHARDS + 16 + 16)
-})
+test.each([1, 2, 3, 4, 5, 7, 9])(
+  'while each of %i nodes goes after its successor has come, each shard moves once',
+  (count) => {
+    expect(rollOut(count, 'comesFirst')).toEqual(Array(SHARDS).fill('2'))
+  },
+)
+
+test.each([2, 3, 4, 5, 7, 9])(
+  'while each of %i goes first, only the shares of the first and the last one move once more',
+  (count) => {
+    const ways = rollOut(count, 'goesFirst')
+    expect(ways.filter((way) => !/^1?22?$/.test(way))).toEqual([])
+    for (const detour of [/^1/, /22/])
+      expect(ways.filter((way) => detour.test(way)).length).toBeLessThanOrEqual(Math.ceil(SHARDS / count))
+  },
+)
 
 test('members of two versions that stay beside each other share as well, after a while', () => {
   const crew = new Crew()

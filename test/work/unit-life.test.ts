@@ -114,6 +114,23 @@ describe('a unit that keeps its state', () => {
     expect(kept).toEqual(['5', '10'])
   })
 
+  test('has the next one kept within the interval, the time that this takes included', async () => {
+    const spans: [takenMs: number, keptMs: number][] = []
+    const { life, clock } = live(() => ({
+      save: async () => {
+        const takenMs = clock.nowMs()
+        await new Promise<void>((resolve) => void clock.schedule(200, resolve))
+        return spans.push([takenMs, clock.nowMs()])
+      },
+    }))
+    while (spans.length < 4) {
+      await new Promise(setImmediate)
+      clock.runFor(100)
+    }
+    life.stop('closed')
+    expect(spans.slice(1).map(([, keptMs], i) => keptMs - spans[i]![0])).toEqual([800, 800, 800])
+  })
+
   test('tries again what could not be kept', async () => {
     let isFull = true
     const { life, kept } = live(

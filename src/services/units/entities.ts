@@ -16,6 +16,7 @@ import { inTime } from './in-time.js'
 import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
 import { readEntityMessage } from './message-words.js'
+import { withReceipt } from './save.js'
 import type { KeepState, RefuseLate, UnitContext } from './unit.js'
 import { topicOf } from './unit-names.js'
 
@@ -30,6 +31,8 @@ export interface EntityPorts {
   readonly clock: ShellClock
   /** Undefined: nothing of them is remembered. */
   readonly keep: KeepState | undefined
+  /** Other members that have what is remembered. */
+  readonly copies: () => readonly string[] | undefined
   /** Undefined: they stay. */
   readonly passivateAfterMs: number | undefined
   /** Whether it is one of this shard. */
@@ -163,7 +166,7 @@ export class Entities {
       fence,
       signal,
       ready,
-      save: () => this.#saveOne(resident),
+      save: withReceipt(() => this.#saveOne(resident), this.#ports.copies),
       passivate: () => void this.#end(resident),
     }
   }

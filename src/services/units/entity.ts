@@ -1,4 +1,5 @@
 /** An entity as users write it. */
+import type { Save } from './save.js'
 import type { UnitContext } from './unit.js'
 
 type Bytes = Uint8Array | undefined | void
@@ -22,7 +23,7 @@ export interface EntityContext extends UnitContext {
    * Keeps the state of this entity as it is now, without waiting for the message that is being handled: await it before you answer, and the change
    * outlives this process. What several entities of a shard ask for in one turn is one write. Resolves and rejects like that of a unit.
    */
-  save(): Promise<number | undefined>
+  readonly save: Save
   /** Ends this entity after the message that is being handled. Its next message makes it anew: from its state, where it is remembered. */
   passivate(): void
 }

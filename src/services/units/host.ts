@@ -1,10 +1,12 @@
 /** `host`: a named unit with a state that outlives whoever runs it. */
+
 import { callable, flag, integer } from '../../options/checks.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import { WORK_LIMITS } from './limits.js'
 import type { LiveWork } from './live-work.js'
 import type { StandBy } from './offer.js'
+import { type Save, withReceipt } from './save.js'
 import type { UnitContext, UnitProgram } from './unit.js'
 
 export interface StandByOptions {
@@ -45,7 +47,7 @@ export interface HostedUnit extends AsyncDisposable {
    * Keeps its state after the message that is being handled; from within one use `context.save()`. Resolves with the version; undefined where it does not
    * run here, or nothing has changed. Rejects with `ERR_SKEIN_FENCED`, `_STORAGE`, and `_TIMEOUT` if that message takes over 10 s.
    */
-  save(): Promise<number | undefined>
+  readonly save: Save
   /** Stops it here, and offers it no more: whoever else does has it next, with its state. */
   close(): Promise<void>
 }
@@ -82,7 +84,10 @@ export function handleOf(work: LiveWork, name: string): HostedUnit {
     get isRunning() {
       return work.life(name)?.isRunning === true
     },
-    save: async () => work.life(name)?.save(),
+    save: withReceipt(
+      async () => work.life(name)?.save(),
+      () => work.life(name)?.copies(),
+    ),
     close: () => work.withdraw(name),
     [Symbol.asyncDispose]: () => work.withdraw(name),
   }

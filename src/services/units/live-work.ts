@@ -301,6 +301,13 @@ export class LiveWork {
         await this.#assurance.await(unit, isOver)
         return this.#assurance.guard(unit, await snapshots.claim(unit, { nodeId, uid }, fence), isOver)
       },
+      copies: () =>
+        snapshots
+          ?.holders?.(unit)
+          ?.filter(
+            (holder) =>
+              holder !== nodeId && runtime.cluster.state.members.some((one) => one.nodeId === holder),
+          ),
       fence: this.#firstFence(unit, given),
       started: (fence) => {
         this.#fences.set(unit, fence)

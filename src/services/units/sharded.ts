@@ -75,6 +75,7 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
       const entities = new Entities(factory, context, kept, {
         clock: work.clock,
         keep,
+        copies: () => work.life(context.name)?.copies(),
         passivateAfterMs,
         isHere: (id) => shardOfEntity(id) === context.name,
         failed: (id, error) => work.tellFailure(pathOf({ unit: context.name, entity: id }), error),

@@ -13,6 +13,7 @@ import { fenceAgain } from './fence.js'
 import { inTime } from './in-time.js'
 import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
+import { withReceipt } from './save.js'
 import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
 import type { KeepState, RefuseLate, RunningUnit, UnitContext, UnitProgram } from './unit.js'
 import { topicOf } from './unit-names.js'
@@ -21,6 +22,8 @@ export interface UnitPorts {
   readonly runtime: ServiceRuntime
   /** Undefined for a unit of which nothing is kept. */
   claim(fence: number): Promise<SnapshotClaim | undefined>
+  /** Other members that have its last snapshot. */
+  copies?(): readonly string[] | undefined
   /** Of its first incarnation here. */
   readonly fence: number
   /** It runs here now. */
@@ -29,6 +32,9 @@ export interface UnitPorts {
   stopped(reason: UnitStopReason): void
   ready(signal: AbortSignal): Promise<void>
 }
+
+/** So much of how long a snapshot took is remembered at the next one. */
+const SLOW_FADES = 0.9
 
 type TakeSnapshot = () => Promise<Uint8Array>
 
@@ -132,6 +138,10 @@ export class UnitLife {
     void this.ended.then(() => timer.cancel())
   }
 
+  copies(): readonly string[] | undefined {
+    return this.#ports.copies?.()
+  }
+
   /** Somebody has come who may have the state that it waits for. */
   claimAgain(): void {
     if (this.#isClaimed) return
@@ -171,7 +181,13 @@ export class UnitLife {
       if (this.#running === undefined) await turnEnds(loop)
       return this.#saveAs((snapshot) => snapshot())
     }
-    const context: UnitContext = { name: this.name, fence, signal, ready, save }
+    const context: UnitContext = {
+      name: this.name,
+      fence,
+      signal,
+      ready,
+      save: withReceipt(save, () => this.copies()),
+    }
     const writer = claim && new StateWriter(claim, loop)
     const keep = writer && ((state: UnitState) => this.#written(writer.write(state)))
     const unit = await this.#begin(context, claim?.snapshot, keep)
@@ -224,11 +240,12 @@ export class UnitLife {
   }
 
   /** Snapshots at their interval, as long as this incarnation may write them. */
-  #keep(reject: (error: unknown) => void, sinceMs: number): void {
+  #keep(reject: (error: unknown) => void, sinceMs: number, takesMs = 0): void {
     const { clock } = this.#ports.runtime
-    // From one beginning to the next, however long it takes to keep it.
-    const delayMs = Math.max(0, sinceMs + this.#program.intervalMs - clock.nowMs())
-    this.#timer = clock.schedule(delayMs, async () => {
+    const { intervalMs } = this.#program
+    // No more than the interval is to be lost: the next one is kept by its end, also if it takes twice as long as those before.
+    const dueMs = sinceMs + Math.max(intervalMs / 2, intervalMs - 2 * takesMs)
+    this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
       const startedMs = clock.nowMs()
       try {
         await this.save()
@@ -237,7 +254,7 @@ export class UnitLife {
           this.#tell(error, 'its state could not be kept; the last one still is')
         else return reject(error)
       }
-      if (this.isRunning) this.#keep(reject, startedMs)
+      if (this.isRunning) this.#keep(reject, startedMs, Math.max(SLOW_FADES * takesMs, clock.nowMs() - dueMs))
     })
   }
 

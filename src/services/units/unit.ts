@@ -1,4 +1,5 @@
 /** A unit as the node sees it that runs it. `host`, `singleton` and `sharded` make theirs of what users write. */
+import type { Save } from './save.js'
 import type { UnitState } from './state-writer.js'
 
 /** What a unit knows of where it runs. */
@@ -20,7 +21,7 @@ export interface UnitContext {
    * Keeps the state as it is now, without waiting for the message that is being handled: for use in `handle` and `run`. Resolves with the
    * version; undefined where nothing is kept, or nothing has changed. Rejects with `ERR_SKEIN_FENCED`, `_STORAGE`.
    */
-  save(): Promise<number | undefined>
+  readonly save: Save
 }
 
 type Bytes = Uint8Array | undefined | void
