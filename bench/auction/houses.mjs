@@ -1,0 +1,87 @@
+// The processes of the auction, behind a balancer that sends a bid elsewhere when its process ends or stands still.
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+const HOUSE = fileURLToPath(new URL('house.mjs', import.meta.url))
+
+export class Houses {
+  /** Each time that a lot was made somewhere. */
+  made = []
+  /** Every answer to a bid, also one that comes after the bid was sent elsewhere. */
+  accepted = []
+  #root = mkdtempSync(join(tmpdir(), 'skein-auction-'))
+  #children = new Map()
+  #serving = new Set()
+  #open = new Map()
+  #sent = 0
+
+  /** `addresses`: by nodeId. */
+  constructor(addresses, options) {
+    this.addresses = addresses
+    this.options = options
+    process.on('exit', () => {
+      for (const child of this.#children.values()) child.kill('SIGKILL')
+      rmSync(this.#root, { recursive: true, force: true, maxRetries: 5 })
+    })
+  }
+
+  async start(nodeId, appVersion) {
+    const own = { nodeId, appVersion, listen: this.addresses[nodeId], dataDir: join(this.#root, nodeId) }
+    const child = fork(HOUSE, [JSON.stringify({ ...this.options, ...own })])
+    this.#children.set(nodeId, child)
+    await new Promise((resolve, reject) => {
+      child.on('message', (told) => (told.isUp ? resolve() : this.#hear(told)))
+      child.once('exit', () => reject(new Error(`${nodeId} has ended before it was a member`)))
+    })
+    this.#serving.add(nodeId)
+  }
+
+  async end(nodeId, signal) {
+    const ended = once(this.#children.get(nodeId), 'exit')
+    this.takeOut(nodeId, signal)
+    const [code] = await ended
+    if (signal === 'SIGTERM' && code !== 0)
+      throw new Error(`${nodeId} was to leave, and has ended with ${code}`)
+  }
+
+  takeOut(nodeId, signal) {
+    this.#serving.delete(nodeId)
+    this.#children.get(nodeId).kill(signal)
+    for (const call of [...this.#open.values()]) {
+      if (call.nodeId !== nodeId || call.isMoved) continue
+      call.isMoved = true
+      call.resolve(this.ask(call.lot, call.bid))
+    }
+  }
+
+  resume(nodeId) {
+    this.#children.get(nodeId).kill('SIGCONT')
+    this.#serving.add(nodeId)
+  }
+
+  /** Resolves with `{ answer }` or `{ error }`. */
+  ask(lot, bid) {
+    const id = ++this.#sent
+    const nodeId = [...this.#serving][id % this.#serving.size]
+    this.#children.get(nodeId).send({ id, lot, bid })
+    return new Promise((resolve) => this.#open.set(id, { nodeId, lot, bid, resolve }))
+  }
+
+  #hear({ made, id, answer, error }) {
+    if (made !== undefined) return this.made.push(made)
+    const { lot, bid, resolve } = this.#open.get(id)
+    this.#open.delete(id)
+    if (answer !== undefined && bid !== undefined)
+      this.accepted.push({ lot, bid, ...answer, heardMs: nowMs() })
+    resolve({ answer, error })
+  }
+}
+
+/** The same for all processes of a host. */
+export function nowMs() {
+  return Number(process.hrtime.bigint()) / 1e6
+}
