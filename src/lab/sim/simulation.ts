@@ -23,6 +23,7 @@ import { decodeMessage, encodeMessage } from '../../wire/messages.js'
 import { PlayedFormation } from './formed.js'
 import { SimulatedLease, type SimulatedLeaseOptions } from './lease.js'
 import { NodeClock } from './node-clock.js'
+import { Pace } from './pace.js'
 import { References } from './references.js'
 import { EventsTellAll } from './rules/events.js'
 import { OneHolder, QuarantineHolds, RemovedStaysOut, StatusOnlyRises } from './rules/lifecycle.js'
@@ -87,6 +88,7 @@ export class Simulation {
   /** Part of a run's name: a seed repeats itself on the same engine only. */
   readonly engine: EngineKind
   readonly clock = new VirtualClock()
+  readonly pace = new Pace(this.clock)
   readonly network: MemoryNetwork
   readonly nodes: SimNode[] = []
   /** Where nodes ask for admission. */
@@ -124,6 +126,10 @@ export class Simulation {
       engine: this.engine,
       ...(options.latency === undefined ? {} : { latency: options.latency }),
     })
+  }
+
+  get downing(): DowningStrategy {
+    return this.options.downing ?? keepMajority({ stableAfterMs: 5000 })
   }
 
   get nowMs(): number {
@@ -186,7 +192,7 @@ export class Simulation {
       self: { uid, nodeId, address },
       roles: options.roles ?? [],
       seeds: this.seeds,
-      downing: this.options.downing ?? keepMajority({ stableAfterMs: 5000 }),
+      downing: this.downing,
       assertInvariants: watched,
       random: forkRandom(this.random),
       ...(this.sharedViews === undefined ? {} : { sharedViews: this.sharedViews }),
