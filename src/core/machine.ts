@@ -542,6 +542,7 @@ export class Machine {
     this.admission.settle()
     this.meeting.settle()
     if (this.env.ended) return
+    this.restarts.settle()
     this.downing.observe()
     this.downing.decideIfDue()
     if (this.departure.confirmExit()) this.deathWatch.sayGoodbye()
@@ -549,7 +550,6 @@ export class Machine {
     this.system.settle()
     this.fence.settle()
     this.lastWords.settle()
-    this.restarts.settle()
     this.formation.settle()
     if (this.env.ended) return
     if (this.epochs.isLeader && this.epochs.hasConverged) notePeak(this.env, this.env.count('up', 'leaving'))

@@ -1,4 +1,5 @@
 /** Plans that once broke a rule, as small as they got. */
+import { readdirSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { runPlan } from '../../src/lab/sim/run-plan.js'
@@ -84,4 +85,11 @@ it.each(PLANS)('no rule is broken where %s', async (_, plan) => {
 
 it.each(ONCE_BROKEN)('%s', async (_, plan) => {
   expect((await runPlan(readPlan(plan))).violation).toBeUndefined()
+})
+
+const NAMED = new URL('plans/', import.meta.url)
+
+it.each(readdirSync(NAMED))('no rule is broken by %s', async (name) => {
+  const plan = readPlan(readFileSync(new URL(name, NAMED), 'utf8'))
+  expect((await runPlan(plan)).violation).toBeUndefined()
 })

@@ -27,7 +27,7 @@ export class DowningDriver {
   private readonly lease: LeaseHold
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
-  private observedWords = 0
+  private observedCount = 0
   private warned: string | undefined
   /** A decision to do nothing is told once, not after each quiet time. */
   private told: string | undefined
@@ -92,12 +92,12 @@ export class DowningDriver {
     const { env } = this
     const { status: reachability } = env.verdicts
     const living = env.living()
-    const { lastWordsVersion } = env.state
+    const { version } = env.agreement
     const isSame = living === this.observedMembers && reachability === this.observedStatus
-    if (isSame && lastWordsVersion === this.observedWords) return
+    if (isSame && version === this.observedCount) return
     this.observedMembers = living
     this.observedStatus = reachability
-    this.observedWords = lastWordsVersion
+    this.observedCount = version
     this.isOnRightSide = false
     let isWhole = true
     const isReachable = ({ uid }: TimedMember): boolean => {
