@@ -184,6 +184,8 @@ export class Joining {
   /** Admitted, or founder: from here on this node speaks for itself. */
   enter(): void {
     this.phase = 'done'
+    // Removals that it sees from now on count until all know of them, also before it has first seen all agree.
+    this.env.agreement.noteConverged()
     const { metadata } = this.env.settings
     if (metadata.length > 0) this.env.state.putMetadata(metadata)
   }
