@@ -17,6 +17,8 @@ import { Minority } from './minority.js'
 /** Whoever has founded a cluster meanwhile is found within this time: addresses are called as soon as a node goes on. */
 const LOOKS_MS = 2000
 
+type Cause = 'stoodStill' | 'tooFew'
+
 export class Fence {
   private readonly env: Env
   private readonly links: Links
@@ -34,8 +36,8 @@ export class Fence {
   /** The standstill was long enough for a removal; and the roll call that was opened since. */
   private longGap: { rollCall?: number } | undefined
   private readonly minority: Minority
-  /** As users were told. */
-  private holds = false
+  /** Why work waits, as users were told. */
+  private cause: Cause | undefined
 
   constructor(env: Env, links: Links) {
     this.env = env
@@ -44,7 +46,7 @@ export class Fence {
   }
 
   get holdsWork(): boolean {
-    return this.holds
+    return this.cause !== undefined
   }
 
   /** This node stood still, and does not know yet what it has missed. */
@@ -95,15 +97,16 @@ export class Fence {
     if (this.isUp) this.confirm()
     const overdueMs = this.minority.overdueMs()
     if (overdueMs !== undefined) this.hold('tooFew', overdueMs)
-    else if (this.holds && !this.isUp && this.env.selfEntry?.status !== 'down') {
-      this.holds = false
+    else if (this.holdsWork && !this.isUp && this.env.selfEntry?.status !== 'down') {
+      this.cause = undefined
       this.env.publish({ type: 'selfConfirmed' })
     }
   }
 
-  private hold(cause: 'stoodStill' | 'tooFew', gapMs: number): void {
-    if (!this.holds) this.env.publish({ type: 'selfFenced', gapMs, cause })
-    this.holds = true
+  private hold(cause: Cause, gapMs: number): void {
+    if (this.cause === cause || this.cause === 'tooFew') return
+    this.cause = cause
+    this.env.publish({ type: 'selfFenced', gapMs, cause })
   }
 
   private isLong(gapMs: number): boolean {

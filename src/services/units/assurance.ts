@@ -34,6 +34,9 @@ export class Assurance {
       },
     }
     this.#certainty = new Certainty(ports, marginMs + WORK_LIMITS.lostMs)
+    cluster.on('selfFenced', ({ cause }) => {
+      if (cause === 'tooFew') ports.lost()
+    })
     cluster.on('selfConfirmed', () => this.#certainty.release())
     cluster.handle(TOPIC, (_bytes, { from }) => (this.isSure && this.#isMember(from.uid) ? YES : NO))
   }
@@ -128,7 +131,8 @@ export class Assurance {
 }
 
 function notSure(unit: string): SkeinError {
-  const why = 'this process stood still, or was late, for so long that another node may have it'
+  const why =
+    'this process stood still, was late, or reached too few members for so long that another node may have it'
   const state = `nothing more of ${unit} is kept or answered here; it goes on where the cluster has it, from its last snapshot`
   return new SkeinError('ERR_SKEIN_FENCED', `${why}, and no other member has said otherwise: ${state}`)
 }
