@@ -131,6 +131,31 @@ describe('a unit that keeps its state', () => {
     expect(spans.slice(1).map(([, keptMs], i) => keptMs - spans[i]![0])).toEqual([800, 800, 800])
   })
 
+  test.each(['fenced', 'closed', 'failed'] as const)(
+    'is not told that it is kept once it has ended as %s',
+    async (how) => {
+      let fail = (_error: Error) => {}
+      const { life, kept } = live((context) => ({
+        snapshot: () => Buffer.from('late'),
+        work:
+          how === 'failed'
+            ? new Promise((_resolve, reject) => {
+                fail = reject
+              })
+            : undefined,
+        handle: async () => {
+          if (how === 'failed') fail(new Error('its run has thrown'))
+          else life.stop(how)
+          await new Promise(setImmediate)
+          await context.save()
+        },
+      }))
+      await waitFor(() => life.isRunning)
+      await expect(life.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+      expect(kept).toEqual([])
+    },
+  )
+
   test('tries again what could not be kept', async () => {
     let isFull = true
     const { life, kept } = live(

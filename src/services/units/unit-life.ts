@@ -175,10 +175,16 @@ export class UnitLife {
     const { signal } = this.#control
     const { loop } = this.#ports.runtime.clock
     const ready = () => this.#ports.ready(signal)
+    // Whoever hands it over keeps its state once more. After any other end what it still does is lost.
+    const refuseIfLost = () => {
+      const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
+      if (isLost && claim !== undefined) throw notKept(this.name, signal.reason)
+    }
     // From within: the message that is being handled waits for it.
     const save = async () => {
       // Its own work may ask before it has returned.
       if (this.#running === undefined) await turnEnds(loop)
+      refuseIfLost()
       return this.#saveAs((snapshot) => snapshot())
     }
     const context: UnitContext = {
@@ -189,7 +195,12 @@ export class UnitLife {
       save: withReceipt(save, () => this.copies()),
     }
     const writer = claim && new StateWriter(claim, loop)
-    const keep = writer && ((state: UnitState) => this.#written(writer.write(state)))
+    const keep =
+      writer &&
+      (async (state: UnitState) => {
+        refuseIfLost()
+        return this.#written(writer.write(state))
+      })
     const unit = await this.#begin(context, claim?.snapshot, keep)
     // Looked at later; it may fail before.
     unit.work?.catch(() => {})
@@ -312,6 +323,14 @@ export class UnitLife {
   #tell(error: unknown, what: string): void {
     this.#ports.runtime.logger.warn({ unit: this.name, err: error }, `${this.name}: ${what}`)
   }
+}
+
+function notKept(unit: string, cause: unknown): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_FENCED',
+    `${unit} has ended here (${textOf(cause)}): nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
+    { cause },
+  )
 }
 
 function isCode(error: unknown, code: SkeinError['code']): boolean {
