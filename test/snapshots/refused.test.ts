@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Member, MemberStatus } from '../../src/core/model.js'
 import { type CopiedParts, CopiedShelf } from '../../src/services/snapshots/copied-shelf.js'
+import { inOrder } from '../../src/services/snapshots/copy-order.js'
 import { DiskShelf } from '../../src/services/snapshots/disk-shelf.js'
 import { PeerShelves } from '../../src/services/snapshots/peer-shelves.js'
 import { makeFolder } from '../storage/folder.js'
@@ -19,6 +20,17 @@ test('copies go to members that stay', () => {
   const peers = new PeerShelves({ cluster } as never)
   expect(peers.places.map(({ uid }) => uid)).toEqual(['up', 'weaklyUp'])
   expect(peers.others.map(({ uid }) => uid)).toEqual([...statuses])
+})
+
+test('no copy is on the host of its owner while others have members for it', () => {
+  const on = (host: string, port: number) => ({ nodeId: `${host}${port}`, address: { host, port } })
+  const members = [on('own', 2), on('own', 3), on('other', 1), on('other', 2)]
+  for (const unit of 'abcdefgh')
+    expect(
+      inOrder(unit, members, [on('own', 1)])
+        .map(({ address }) => address.host)
+        .join(),
+    ).toBe('other,other,own,own')
 })
 
 test('an owner that others have refused is refused by its own disk from then on', async () => {

@@ -1,5 +1,5 @@
 /**
- * A disk, and copies on those of other members. A snapshot goes to this disk first and then to `copies` others, chosen by the unit's name among those
+ * A disk, and copies on those of other members. A snapshot goes to this disk and to `copies` others, chosen by the unit's name among those
  * that can be reached; whoever claims a unit asks everybody. Where the downing strategy lets both sides of a cut go on, what both wrote is found by
  * its versions afterwards. Where this disk takes nothing one more of the others has it.
  */
@@ -77,12 +77,13 @@ export class CopiedShelf implements Shelf {
   }
 
   async claim(unit: string, claim: ClaimMark): Promise<ClaimMark> {
-    const standing = await orRefusal(this.#parts.local.claim(unit, claim))
+    const { local, peers } = this.#parts
+    const [standing, answers] = await Promise.all([
+      orRefusal(local.claim(unit, claim)),
+      peers.askAll({ type: 'claim', unit, claim }),
+    ])
     if (!(standing instanceof SkeinError) && compareClaims(standing, claim) !== 0) return standing
-    const answers = (await this.#parts.peers.askAll({ type: 'claim', unit, claim })).map(
-      ({ answer }) => answer,
-    )
-    const claims = answers.filter(isClaim)
+    const claims = answers.map(({ answer }) => answer).filter(isClaim)
     if (standing instanceof SkeinError && claims.length === 0) throw standing
     return claims.reduce(later, claim)
   }
@@ -92,9 +93,6 @@ export class CopiedShelf implements Shelf {
     this.#begun.delete(unit)
     this.#begun.set(unit, mark)
     forgetFirst(this.#begun)
-    const standing = await orRefusal(local.keep(unit, mark, bytes))
-    const isRefused = standing instanceof SkeinError
-    if (standing !== undefined && !isRefused) return standing
     const candidates = inOrder(unit, peers.places, [self()])
     const header = await snapshotHeader(unit, mark, bytes)
     const copy = async (): Promise<Kept | undefined> => {
@@ -105,8 +103,14 @@ export class CopiedShelf implements Shelf {
       }
       return undefined
     }
-    const wanted = copies + (isRefused ? 1 : 0)
-    const kept = (await Promise.all(Array.from({ length: wanted }, copy))).filter((one) => one !== undefined)
+    const [standing, ...given] = await Promise.all([
+      orRefusal(local.keep(unit, mark, bytes)),
+      ...Array.from({ length: copies }, copy),
+    ])
+    const isRefused = standing instanceof SkeinError
+    if (standing !== undefined && !isRefused) return standing
+    if (isRefused) given.push(await copy())
+    const kept = given.filter((one) => one !== undefined)
     const forbidding = kept.map((one) => one.later).filter(isClaim)
     if (forbidding.length > 0) {
       const last = forbidding.reduce(later)

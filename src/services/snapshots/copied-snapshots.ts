@@ -37,7 +37,7 @@ export interface CopiedOptions {
 
 /**
  * The snapshots of a node with a `dataDir`: on its disk, and on those of `copies` other members. From now on it keeps those of others, too. Nothing
- * is opened before the first one.
+ * is made before the first one.
  */
 export function copiedSnapshots(
   runtime: ServiceRuntime,
@@ -45,6 +45,7 @@ export function copiedSnapshots(
   { disk, storage, downing, acceptOlder, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
 ): LeavingStore {
   const { cluster, publish, logger } = runtime
+  cluster.once('listening', () => void disk.prepare?.())
   const peers = new PeerShelves(runtime)
   const holders = new Holders(directory, (err) =>
     logger.warn({ err }, 'the directory does not take who has copies of a unit'),

@@ -4,7 +4,7 @@ import { hashText } from '../../messaging/routing/hash.js'
 
 /**
  * Who is to have a copy of a unit, the first ones first. One machine is lost with all that runs on it: so those come first that are on others than `taken`, one
- * of each, and then the rest.
+ * of each, then the rest of those, and last whoever is beside one of `taken`.
  */
 export function inOrder<T extends Pick<Member, 'nodeId' | 'address'>>(
   unit: string,
@@ -13,14 +13,16 @@ export function inOrder<T extends Pick<Member, 'nodeId' | 'address'>>(
 ): T[] {
   const weight = ({ nodeId }: T) => hashText(`${unit}\n${nodeId}`, 0)
   const hosts = new Set(taken.map(({ address }) => address.host))
-  const [elsewhere, rest]: [T[], T[]] = [[], []]
+  const chosen = new Set<string>()
+  const [elsewhere, rest, beside]: [T[], T[], T[]] = [[], [], []]
   for (const candidate of [...candidates].sort((a, b) => weight(b) - weight(a))) {
     const { host } = candidate.address
-    if (hosts.has(host)) rest.push(candidate)
+    if (hosts.has(host)) beside.push(candidate)
+    else if (chosen.has(host)) rest.push(candidate)
     else elsewhere.push(candidate)
-    hosts.add(host)
+    chosen.add(host)
   }
-  return [...elsewhere, ...rest]
+  return [...elsewhere, ...rest, ...beside]
 }
 
 /** How many more are to have it, of `all` that can, so that `wanted` have it, and not all on one host. */

@@ -8,6 +8,7 @@ import { SkeinError } from '../../errors.js'
 import { makeFolder, syncFolder, UNFINISHED, writeDurably } from '../storage/durable-file.js'
 import { type OnFault, storageError, WriteWatch } from '../storage/faults.js'
 import { type FolderLock, lockFolder } from '../storage/folder-lock.js'
+import { forgetFirst } from './known-units.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { forbids, isDiscarded, lastDiscarded, mergeRecords, superfluous } from './order.js'
 import type { ClaimMark, OwnShelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
@@ -36,6 +37,8 @@ export class DiskShelf implements OwnShelf {
   #lock: Promise<FolderLock> | undefined
   /** By their folders. */
   readonly #units = new Map<string, string>()
+  /** What files begin with, by their paths. Each call of the file system waits for a thread: on a busy machine that is most of what a hand-over takes. */
+  readonly #marks = new Map<string, SnapshotMark>()
   #isClosed = false
 
   constructor(folder: string, onFault: OnFault) {
@@ -54,7 +57,8 @@ export class DiskShelf implements OwnShelf {
       const snapshots: SnapshotMark[] = []
       for (const name of names) {
         if (parseSnapshotFile(name) === undefined) continue
-        const mark = await this.#mark(join(folder, name), unit)
+        const path = join(folder, name)
+        const mark = this.#marks.get(path) ?? (await this.#mark(path, unit))
         if (mark !== undefined) snapshots.push(mark)
       }
       return mergeRecords([{ claim: await this.#standing(folder, names), snapshots }])
@@ -69,6 +73,12 @@ export class DiskShelf implements OwnShelf {
       await this.#writeClaim(folder, names, claim, standing)
       return claim
     })
+  }
+
+  /** Where nothing was ever kept nothing is made. What fails does so again for whoever needs it. */
+  prepare(): Promise<void> {
+    const openIfThere = () => stat(this.#folder).then(() => this.#open())
+    return this.#turns.take('', openIfThere).catch(() => {})
   }
 
   async units(): Promise<readonly string[]> {
@@ -107,7 +117,10 @@ export class DiskShelf implements OwnShelf {
       const name = snapshotFile({ fence, version, uid: owner.uid })
       const header = await snapshotHeader(unit, mark, bytes)
       await this.#writes.over(() => writeDurably(join(folder, name), [header, bytes]))
-      await forgetOld(folder, [...names.filter((other) => other !== name), name])
+      this.#note(join(folder, name), mark)
+      // What a crash, or a disk, leaves behind goes with the next one.
+      for (const old of oldOnes([...names.filter((other) => other !== name), name]))
+        await this.#remove(join(folder, old)).catch(() => {})
       return undefined
     })
   }
@@ -131,7 +144,7 @@ export class DiskShelf implements OwnShelf {
       if (later !== undefined) return later
       await this.#writeClaim(folder, names, claim, standing)
       for (const name of await namesIn(folder))
-        if (parseClaimFile(name) === undefined) await unlink(join(folder, name))
+        if (parseClaimFile(name) === undefined) await this.#remove(join(folder, name))
       await syncFolder(folder)
       return undefined
     })
@@ -162,7 +175,8 @@ export class DiskShelf implements OwnShelf {
     await makeFolder(this.#folder)
     const lock = await lockFolder(this.#folder)
     const oldestMs = Date.now() - SNAPSHOT_LIMITS.doneKeptMs
-    for (const name of await readdir(this.#folder)) await forgetDone(join(this.#folder, name), oldestMs)
+    const names = await readdir(this.#folder)
+    await Promise.all(names.map((name) => forgetDone(join(this.#folder, name), oldestMs)))
     return lock
   }
 
@@ -190,12 +204,13 @@ export class DiskShelf implements OwnShelf {
     if (last === undefined) return undefined
     const { name, ...bare } = last
     if (name.endsWith(DAMAGED)) return bare
-    const header = readHeader(await readFile(join(folder, name)))
-    if (header !== undefined) {
-      const { owner, from, discarded } = header.facts
+    const path = join(folder, name)
+    const mark = this.#marks.get(path) ?? readHeader(await readFile(path))?.facts
+    if (mark !== undefined) {
+      const { owner, from, discarded } = this.#note(path, mark)
       return { ...bare, owner, from, discarded }
     }
-    await this.#setAside(join(folder, name))
+    await this.#setAside(path)
     return bare
   }
 
@@ -215,11 +230,12 @@ export class DiskShelf implements OwnShelf {
       await makeFolder(folder)
       await writeDurably(join(folder, name), [header])
     })
+    this.#note(join(folder, name), mark)
     for (const old of names) {
       const place = placeOf(old)
       const isOver =
         parseClaimFile(old) !== undefined || (place !== undefined && isDiscarded(place, discarded))
-      if (old !== name && isOver) await unlink(join(folder, old))
+      if (old !== name && isOver) await this.#remove(join(folder, old))
     }
   }
 
@@ -257,12 +273,24 @@ export class DiskShelf implements OwnShelf {
       await this.#setAside(path)
       return undefined
     }
-    const { fence, owner, from, discarded, version, savedAtMs } = header.facts
-    return { fence, owner, from, discarded, version, savedAtMs }
+    return this.#note(path, header.facts)
+  }
+
+  #note(path: string, { fence, owner, from, discarded, version, savedAtMs }: SnapshotMark): SnapshotMark {
+    const mark = { fence, owner, from, discarded, version, savedAtMs }
+    this.#marks.set(path, mark)
+    forgetFirst(this.#marks)
+    return mark
+  }
+
+  #remove(path: string): Promise<void> {
+    this.#marks.delete(path)
+    return unlink(path)
   }
 
   async #setAside(path: string): Promise<void> {
     const setAside = path + DAMAGED
+    this.#marks.delete(path)
     await rename(path, setAside)
     this.#onFault({ path, fault: 'it is damaged, and not used', setAside })
   }
@@ -295,8 +323,8 @@ async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Once the new one is on disk. What a crash, or a disk, leaves behind goes with the next one. */
-async function forgetOld(folder: string, names: readonly string[]): Promise<void> {
+/** What need not be kept once the new one is on disk. */
+function oldOnes(names: readonly string[]): readonly string[] {
   const marks = names.flatMap((name) => {
     const place = placeOf(name)
     return place === undefined ? [] : [{ ...place, from: 0, savedAtMs: 0, name }]
@@ -304,5 +332,5 @@ async function forgetOld(folder: string, names: readonly string[]): Promise<void
   const old = new Set(superfluous(marks))
   const isOver = (name: string) =>
     name.endsWith(UNFINISHED) || marks.some((m) => m.name === name && old.has(m))
-  for (const name of names.filter(isOver)) await unlink(join(folder, name)).catch(() => {})
+  return names.filter(isOver)
 }

@@ -62,6 +62,8 @@ export interface Shelf {
 export interface OwnShelf extends Shelf {
   /** Why it takes no writes; undefined while it does. */
   readonly fault: string | undefined
+  /** Does now what the first claim would wait for. Never rejects. */
+  prepare?(): Promise<void>
   /** Of which there is a snapshot here. */
   units(): Promise<readonly string[]>
   /** A copy of what its owner has kept, whoever has claimed the unit since: of what was kept last there must be enough. */
