@@ -18,13 +18,13 @@ import { WorkMachine } from './machine.js'
 import { groupOf, type Offer, SHARD_SIGN } from './offer.js'
 import type { UnitProgram } from './unit.js'
 import { UnitLife } from './unit-life.js'
+import { ownerOf, UNIT_PREFIX } from './whereabouts.js'
 import { decodeWork, encodeWork } from './work-codec.js'
 import type { WorkEffect, WorkInput, WorkMessage } from './work-io.js'
 
 /** Reserved for it. */
 const TOPIC = 'skein:work'
 const UNIT_TOPIC = 'skein:unit'
-const UNIT_PREFIX = 'unit/'
 
 /** Each can change who is to run what. */
 const MOVES = [
@@ -228,10 +228,20 @@ export class LiveWork {
     })
     cluster.handle(UNIT_TOPIC, (bytes, context) => this.#handle(bytes, context))
     this.#given.directory.onChange((record) => {
-      if (record.key.startsWith(UNIT_PREFIX)) this.#noteTerms([record])
+      if (!record.key.startsWith(UNIT_PREFIX)) return
+      this.#noteTerms([record])
+      this.#giveWay(record)
     })
     this.#noteTerms(this.#given.directory.list(UNIT_PREFIX))
     this.#submit(this.#state())
+  }
+
+  /** Two clusters have become one, and the other one had the higher fence: messages would go to its owner. The unit is given anew, above that. */
+  #giveWay(record: DirectoryRecord): void {
+    const unit = record.key.slice(UNIT_PREFIX.length)
+    const life = this.#lives.get(unit)
+    if (life?.isRunning !== true || ownerOf(record)?.uid === this.#self.uid) return
+    if (fenceIn(record) > (this.#fences.get(unit) ?? 0)) life.stop('fenced')
   }
 
   /** Fences outlive the cluster that has given them, on disks; its next life goes on above them. */
