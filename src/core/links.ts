@@ -233,6 +233,8 @@ export class Links {
   }
 
   private serve(link: Link, follows: boolean, isDue: boolean): void {
+    // The transport says so, too; but a loop that stands still may read that when the removal is forgotten.
+    if (this.env.state.members.get(link.uid)?.cause === 'downed') return this.down(link.uid, link.session)
     this.follow(link, follows)
     if (!carriesGossip(link) || !this.mayTalk(link.uid)) return
     if (!link.vectorSent) this.sendVector(link, link.vectorOwed)
