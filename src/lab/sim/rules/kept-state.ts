@@ -91,7 +91,9 @@ export class KeptStateGoesOn implements ShiftWatcher {
     return (
       other === node ||
       isMember ||
-      (standing === 'sound' && this.shops.sim.nowMs >= sinceMs + SNAPSHOT_LIMITS.foundedMs)
+      (standing === 'sound' &&
+        this.oneCluster.mayFind(node, other) &&
+        this.shops.sim.nowMs >= sinceMs + SNAPSHOT_LIMITS.foundedMs)
     )
   }
 

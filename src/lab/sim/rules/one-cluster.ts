@@ -19,6 +19,7 @@ export class OneCluster implements Rule {
   /** How long there was more than one cluster for a reason that a user chose. */
   excusedMs = 0
   private readonly founders = new Map<SimNode, SimNode>()
+  private readonly choices = new Map<SimNode, Excuse | undefined>()
   private readonly removed = new Map<SimNode, Set<Uid>>()
   /** Members that stood still when others founded a cluster, and who did. */
   private readonly slept = new Map<SimNode, SimNode>()
@@ -97,6 +98,12 @@ export class OneCluster implements Rule {
     return (
       this.sim.nowMs < (this.strangeMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY) + MEETS_MS
     )
+  }
+
+  /** One has an address of the other, or of somebody through whom it gets one. */
+  mayFind(a: SimNode, b: SimNode): boolean {
+    const groups = this.fleet().acquaintance.groupsOf(this.sim.running)
+    return groups.some((group) => group.includes(a) && group.includes(b))
   }
 
   private areStrangers(cluster: readonly SimNode[], other: readonly SimNode[]): boolean {
@@ -179,6 +186,9 @@ export class OneCluster implements Rule {
         .acquaintance.groupsOf(all)
         .find((nodes) => nodes.includes(node)) ?? []
     const others = group.filter((other) => other !== node)
+    this.choices.set(node, this.choiceOf(node))
+    // A founder that still waits for `minMembers` has a cluster as well.
+    for (const other of this.sim.running) if (other !== node && !other.state.formed) this.noteChoice(other)
     if (others.length === 0) return
     this.noteChoice(node)
     const members = others.filter(isWorking)
@@ -204,13 +214,18 @@ export class OneCluster implements Rule {
     )
   }
 
-  /** Where a founder has only done what its user chose. */
   private noteChoice(founder: SimNode): void {
+    const choice = this.choices.get(founder)
+    if (choice !== undefined) this.excuses.noteFounder(founder, choice)
+  }
+
+  /** Where a founder has only done what its user chose. */
+  private choiceOf(founder: SimNode): Excuse | undefined {
     const { startedMs = 0, isFirst = true } = this.fleet().startOf(founder) ?? {}
     const { foundAloneAfterMs, dataDir } = this.settings
     if (foundAloneAfterMs > 0 && this.sim.nowMs - startedMs >= 0.9 * foundAloneAfterMs)
-      this.excuses.noteFounder(founder, 'foundAloneAfterMs')
-    else if (dataDir === 'lost' && !isFirst) this.excuses.noteFounder(founder, 'dataDirLost')
+      return 'foundAloneAfterMs'
+    return dataDir === 'lost' && !isFirst ? 'dataDirLost' : undefined
   }
 
   /** Of two clusters one gives way, and the other one is there to take its members in. */
