@@ -26,6 +26,8 @@ interface Hearing {
 export class FoundingQuorum {
   /** This node has left the others, who decide without it. */
   hasLeft = false
+  /** Besides this node, also those whose processes are gone. */
+  voterCount = 0
 
   constructor(
     private readonly env: Env,
@@ -88,6 +90,8 @@ export class FoundingQuorum {
    */
   private silentMs(share: Share, others: readonly Voter[]): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
+    // The silent half may have founded a cluster with those that have gone since.
+    if (share === 'half' && others.length < this.voterCount) return Number.POSITIVE_INFINITY
     if (lastMembers.length === 0) return share === 'most' ? LISTEN_MS : seedNodeTimeoutMs
     const doEnd = this.mayEndSilent(others) || this.mustSilentEnd(others)
     if (share === 'half' || !doEnd) return Number.POSITIVE_INFINITY

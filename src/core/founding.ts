@@ -86,6 +86,11 @@ export class Founding {
     return heard
   }
 
+  /** The nodeIds of those outside that were in a cluster before. */
+  returning(): readonly string[] {
+    return this.outsiders.thatRemember().map(({ nodeId }) => nodeId)
+  }
+
   /** True while it may come to this node to found a cluster: the time to join does not run out meanwhile. */
   get mayFound(): boolean {
     return this.electorate.isVoter
@@ -209,12 +214,13 @@ export class Founding {
     return this.callees().filter((address) => !this.hasSpokenAt(address))
   }
 
-  /** Where there was one, and nobody denies it: a short while for what an earlier incarnation knew, else until nobody waits any more. */
+  /** Where there was one, and nobody denies it: a short while where members are remembered, who decide then; else until nobody waits any more. */
   private clustersExpectedAt(): readonly Address[] {
     const { nowMs, settings } = this.env
     const isEarly = nowMs < this.startedMs + settings.seedNodeTimeoutMs
-    const known = isEarly ? [...settings.clusterAt] : []
-    if (this.clusterAt !== undefined && nowMs < this.foundsAloneMs()) known.push(this.clusterAt)
+    const waits = settings.lastMembers.length === 0 && nowMs < this.foundsAloneMs()
+    const known = isEarly || waits ? [...settings.clusterAt] : []
+    if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
     return known.filter((address) => !this.isOwn(address) && !this.hasSpokenAt(address))
   }
 
@@ -245,6 +251,7 @@ export class Founding {
   private chooseVoters(): void {
     this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn)
     this.called = calleesOf(this.env.settings, this.env.seeds, this.isOwn)
+    this.quorum.voterCount = this.electorate.others.length
     this.quorum.hasLeft = this.electorate.hasLeft
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
 import { differences, digestOf } from './configuration.js'
-import { standingOf } from './downing/counting.js'
+import { counts, standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
 import { Founding } from './founding.js'
 import type { Delta, JoinRefusal, JoinRequest, Message } from './model.js'
@@ -130,7 +130,8 @@ export class Joining {
     this.speaks(from)
     this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress)
     if (this.phase !== 'seeking') return
-    if (this.isElsewhere(from, founder)) return this.startOver(from, 'olderIncarnation', this.env.self)
+    if (this.isElsewhere(from, founder))
+      return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.env.self)
     this.asked = { by: from, founder, atMs: this.env.nowMs }
     this.phase = 'asking'
     this.target = from
@@ -194,13 +195,12 @@ export class Joining {
    * This incarnation was let in, and removed, before it heard of either; or all have gone that could have brought it up. It is to come back as
    * another one.
    */
-  removed(): void {
-    if (this.phase !== 'idle') this.startOver(undefined, 'removedIncarnation', this.env.self)
+  removed(at?: Address): void {
+    if (this.phase !== 'idle') this.startOver(at, 'removedIncarnation', this.env.self)
   }
 
-  /** `by` is in a cluster: the next incarnation is to ask there, and must not help others to found one. */
-  private startOver(by: Uid | undefined, reason: JoinRefusal, above: Uid | undefined): void {
-    const at = by === undefined ? undefined : this.linked.get(by)?.address
+  /** There is a cluster `at` this address: the next incarnation is to ask there, and must not help others to found one. */
+  private startOver(at: Address | undefined, reason: JoinRefusal, above: Uid | undefined): void {
     const next = { ...(above !== undefined && { above }), ...(at !== undefined && { seeds: [at] }) }
     this.env.end('joinRefused', reason, next)
   }
@@ -210,7 +210,7 @@ export class Joining {
     const isAskedAgain = this.done && this.askedAgain.delete(from) && above !== undefined
     if (!isAskedAgain && (this.phase !== 'asking' || from !== this.target)) return
     if (reason !== 'incompatibleConfiguration') {
-      this.startOver(from, reason, above)
+      this.startOver(this.linked.get(from)?.address, reason, above)
       return
     }
     const { here, there } = differences(this.env.settings.configuration, configuration)
@@ -330,10 +330,10 @@ export class Joining {
     }
     // Nobody has come up yet: there is nothing to have lost, and the others are still to come.
     if (!env.formed || env.nowMs < this.startedMs + env.settings.joinTimeoutMs) return
-    const settled = env
-      .living()
-      .some((m) => (m.status === 'up' || m.status === 'leaving') && !env.isUnreachable(m.uid))
-    if (!settled) env.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
+    const settled = env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
+    if (settled) return
+    if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
+    else env.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
   }
 
   /** Whoever was up has gone down. Those that leave hand over. */
@@ -383,7 +383,8 @@ export class Joining {
       cause: 'none',
       downReason: 'none',
     })
-    this.env.publish({ type: 'clusterFounded', why })
+    const returning = this.founding.returning()
+    this.env.publish({ type: 'clusterFounded', why, ...(returning.length > 0 && { returning }) })
     // Whoever grants admission only now belongs to another cluster: its state must not be mixed with this one.
     this.givenUp.clear()
     this.enter()

@@ -375,8 +375,10 @@ export class Machine {
     this.seeking.linkUp(peer.uid)
     this.joining.linkUp(peer)
     this.meeting.linkUp(peer)
-    if (this.meeting.isSought(peer)) this.admission.initJoin(peer.uid)
-    else this.admission.linkUp(peer)
+    if (this.meeting.isSought(peer)) {
+      this.admission.initJoin(peer.uid)
+      this.ruleDeadline = earliest(this.ruleDeadline, this.meeting.nextDeadline())
+    } else this.admission.linkUp(peer)
     this.system.linkUp(peer.uid)
   }
 
@@ -466,7 +468,7 @@ export class Machine {
 
   /** Only a current member's word ends this membership: stale quarantines of nodes removed here kill nobody. */
   private quarantinedBy(by: Uid, reason: QuarantineCause, at?: Address): void {
-    if (!this.env.isMember) return this.joining.removed()
+    if (!this.env.isMember) return this.joining.removed(at)
     if (at !== undefined) this.meeting.refusedBy(by, at)
     const entry = this.env.state.living(by)
     if (entry === undefined || !endsByQuarantine(this.env.selfEntry?.status, entry.status)) return

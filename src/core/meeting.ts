@@ -67,6 +67,7 @@ export class Meeting {
   private yieldingSinceMs: number | undefined
   /** What the addresses to call were chosen by. */
   private searchedFor: readonly unknown[] = []
+  private remindMs: number | undefined
   private readonly configuration: Digest
 
   /** `isFenced`: this node stood still, and what it missed is not known yet. */
@@ -208,6 +209,7 @@ export class Meeting {
 
   linkUp(peer: UniqueAddress): void {
     this.estrangement.succeeded(peer)
+    if (this.isSought(peer)) this.remindMs ??= this.env.nowMs + STRANGE_AFTER_MS
   }
 
   linkDown(uid: Uid): void {
@@ -219,6 +221,7 @@ export class Meeting {
   /** Looks for others, and draws the conclusions of having met some. */
   settle(): void {
     this.search()
+    this.remindSought()
     this.callAgain()
     this.judge()
     const { env } = this
@@ -236,6 +239,7 @@ export class Meeting {
       contact.sinceMs + STRANGE_AFTER_MS,
     ])
     for (const { untilMs } of this.closed.values()) ends.push(untilMs)
+    if (this.remindMs !== undefined) ends.push(this.remindMs)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(this.estrangement.nextDeadline(), ...ends.filter((at) => at > nowMs))
   }
@@ -256,8 +260,16 @@ export class Meeting {
       !this.env.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
     const elsewhere = [...seeds, ...this.estrangement.addresses(), ...this.missed()]
     calls.only('search', elsewhere.filter(isFree))
-    // Whoever was linked for another reason before it was looked for.
-    for (const peer of this.links.peers()) if (this.isSought(peer)) this.answer(peer.uid)
+    this.remindMs = this.env.nowMs
+  }
+
+  /** A link may be older than the search, and whoever was outside when it opened may be in another cluster by now. */
+  private remindSought(): void {
+    const { nowMs } = this.env
+    if (this.remindMs === undefined || nowMs < this.remindMs) return
+    const sought = this.links.peers().filter((peer) => this.isSought(peer))
+    for (const { uid } of sought) this.answer(uid)
+    this.remindMs = sought.length > 0 ? nowMs + STRANGE_AFTER_MS : undefined
   }
 
   /** Members of the last cluster that have not come back: they may have founded one as well. */

@@ -417,8 +417,8 @@ export type ClusterEvent =
       readonly missing: readonly Address[]
       readonly foundsInMs: number | undefined
     }
-  /** This node has founded a cluster. `why` is a sentence. */
-  | { readonly type: 'clusterFounded'; readonly why: string }
+  /** This node has founded a cluster. `why` is a sentence. `returning`: the nodeIds of members of an earlier one that wait to join. */
+  | { readonly type: 'clusterFounded'; readonly why: string; readonly returning?: readonly string[] }
   | { readonly type: 'convergenceReached' }
   | { readonly type: 'convergenceBlocked'; readonly by: readonly Blocker[] }
   | {

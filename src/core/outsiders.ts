@@ -99,12 +99,15 @@ export class Outsiders {
     return this.byAddress.get(addressKey(address))?.some(({ peer }) => peer.uid !== uid) === true
   }
 
-  /** Of those that remember a cluster. */
+  /** Those that remember a cluster. */
+  thatRemember(): readonly UniqueAddress[] {
+    return [...this.all.values()].filter(({ remembers }) => remembers).map(({ peer }) => peer)
+  }
+
   lowestThatRemembers(): UniqueAddress | undefined {
     let lowest: UniqueAddress | undefined
-    for (const { peer, remembers } of this.all.values())
-      if (remembers && (lowest === undefined || compareAddress(peer.address, lowest.address) < 0))
-        lowest = peer
+    for (const peer of this.thatRemember())
+      if (lowest === undefined || compareAddress(peer.address, lowest.address) < 0) lowest = peer
     return lowest
   }
 

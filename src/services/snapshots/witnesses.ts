@@ -50,8 +50,9 @@ export class Witnesses {
         holders.everybody(),
       )
     })
-    runtime.cluster.on('clusterFounded', () => {
-      this.#awaited = [...holders.everybody()]
+    runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
+      // A founder that has lost its disk knows of no holders.
+      this.#awaited = [...new Set([...holders.everybody(), ...returning])]
       this.#foundedMs = runtime.clock.nowMs()
     })
     runtime.cluster.on('closed', () => {
