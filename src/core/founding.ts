@@ -6,10 +6,11 @@
  *
  * Whoever refuses connections is no voter: there is no process, while in a cut there is silence.
  */
-import { type Address, compareAddress, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { type Env, earliest } from './env.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import type { Message } from './model.js'
+import { Nomination, WORD_HOLDS_MS } from './nomination.js'
 import { type Outsider, Outsiders } from './outsiders.js'
 import { Refusals } from './refusals.js'
 import { calleesOf, type Electorate, electorateOf, type Voter } from './voters.js'
@@ -17,17 +18,13 @@ import { calleesOf, type Electorate, electorateOf, type Voter } from './voters.j
 /** An address must refuse for so long where a process that is starting again is expected there. */
 const REMEMBERED_REFUSES_MS = 15_000
 
-const STALEMATE_MS = 5000
-
 const TELL_INTERVAL_MS = 10_000
-
-/** Whoever has said nothing for longer may be in a cluster by now: everybody is asked several times in this time. */
-const WORD_HOLDS_MS = 2000
 
 export class Founding {
   private readonly env: Env
   private readonly outsiders = new Outsiders()
   private readonly refusals: Refusals
+  private readonly nomination: Nomination
   private readonly quorum: FoundingQuorum
   /** Other names of this node. */
   private readonly ownAddresses: Address[]
@@ -38,9 +35,6 @@ export class Founding {
   private agreedTurn: number | undefined
   private agreedMs = 0
   asksAgain = false
-  /** Whom this node has named to others, and when last. */
-  private named: { readonly uid: Uid; readonly address: Address; turn: number } | undefined
-  private candidateTurn: number | undefined
   /** Since when no other voter is left. */
   private loneTurn: number | undefined
   private toldMs: number | undefined
@@ -52,6 +46,12 @@ export class Founding {
     this.env = env
     this.ownAddresses = [env.settings.self.address]
     this.refusals = new Refusals(env, () => this.refusesMs())
+    this.nomination = new Nomination(env, this.outsiders, this.refusals, {
+      electorate: () => this.electorate,
+      heard: () => this.heardVoters(),
+      standing: () => this.standing(),
+      sinceMs: () => this.startedMs,
+    })
     this.quorum = new FoundingQuorum(env, {
       heard: (voter) => this.heard(voter),
       refuses: (address) => this.refusals.has(address),
@@ -62,7 +62,7 @@ export class Founding {
     this.startedMs = this.env.nowMs
     this.chooseVoters()
     // Before the first question: the answers count only if they are younger than this node's own candidacy.
-    this.choose()
+    this.nomination.choose()
   }
 
   /** Time that was not ours is not time in which others were silent, or ended. It may be told of twice: by a late deadline, and by the clock. */
@@ -98,7 +98,7 @@ export class Founding {
 
   /** This node would found the cluster itself, if enough others agreed. */
   get isCandidate(): boolean {
-    return this.choose()?.uid === this.env.self
+    return this.nomination.choose()?.uid === this.env.self
   }
 
   asked(peer: UniqueAddress): void {
@@ -154,10 +154,10 @@ export class Founding {
     const remembers = this.env.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
       ? { remembers: true }
       : {}
-    const choice = this.choose()
+    const choice = this.nomination.choose()
     if (choice === undefined || this.clustersExpectedAt().length > 0 || !this.consents())
       return { named: NO_UID, ...remembers }
-    this.named = { uid: choice.uid, address: choice.address, turn: ++this.outsiders.turn }
+    this.nomination.name(choice)
     return { named: choice.uid, ...remembers }
   }
 
@@ -184,11 +184,11 @@ export class Founding {
       return this.electorate.others.length === 0
         ? 'there is nobody to ask'
         : 'no process answers where the others were'
-    const choice = this.choose()
+    const choice = this.nomination.choose()
     const isChosen = choice?.uid === this.env.self
     if (isChosen && this.isAgreed(others)) return 'more than half of those that decide on it agree'
     const { foundAloneAfterMs } = this.env.settings
-    if (this.env.nowMs >= this.foundsAloneMs() && this.isLowest())
+    if (this.env.nowMs >= this.foundsAloneMs() && this.nomination.isLowest())
       return `the others were silent for ${foundAloneAfterMs} ms`
     const missing = others.filter((voter) => this.heard(voter) === undefined)
     const heard = others.filter((voter) => !missing.includes(voter))
@@ -274,94 +274,6 @@ export class Founding {
     return this.outsiders.heard(voter)
   }
 
-  /** Whom this node would have found the cluster. An earlier word stands, and is not given again once that one seems to withdraw. */
-  private choose(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {
-    const candidate = this.lowerRival(this.candidate())
-    const isFree = candidate !== undefined && this.isFreeFor(candidate.uid)
-    const choice = isFree ? candidate : this.bound()
-    if (choice?.uid !== this.env.self) this.candidateTurn = undefined
-    else this.candidateTurn ??= this.outsiders.turn
-    return choice
-  }
-
-  private bound(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {
-    const { named } = this
-    const outsider = named && this.outsiders.get(named.uid)
-    return outsider?.answerTurn === undefined || outsider.named === named?.uid ? named : undefined
-  }
-
-  /** The lowest; or whom that one names, who may be no voter here: of those that were restarted one after the other each remembers others. */
-  private candidate(): UniqueAddress | undefined {
-    const lowest = this.lowest()
-    const named = lowest && this.outsiders.get(lowest.uid)?.named
-    if (named === undefined || named === NO_UID || named === lowest?.uid) return lowest
-    if (named === this.env.self)
-      return this.isForemost(lowest as UniqueAddress) ? this.env.settings.self : lowest
-    const other = this.outsiders.get(named)
-    if (other?.named === named) return other.peer
-    return this.closesCircle(lowest as UniqueAddress) ? this.env.settings.self : lowest
-  }
-
-  /** Each leaves it to the next, from `first` on, and the last to this node: the lowest of them has to stand. */
-  private closesCircle(first: UniqueAddress): boolean {
-    const passed = new Set<Outsider>()
-    let next = this.outsiders.get(first.uid)
-    while (next !== undefined && !passed.has(next)) {
-      if (compareAddress(next.peer.address, this.env.settings.self.address) < 0) return false
-      if (next.named === this.env.self) return this.electorate.isVoter
-      passed.add(next)
-      next = this.outsiders.get(next.named ?? NO_UID)
-    }
-    return false
-  }
-
-  /**
-   * Nodes that remember different clusters have different candidates, and each may lack the voters of the other for good. When no cluster has come
-   * of it for a while, the lowest that stands has the word of all. Whoever decides alone needs nobody.
-   */
-  private lowerRival(candidate: UniqueAddress | undefined): UniqueAddress | undefined {
-    const isEarly = this.env.nowMs < this.startedMs + STALEMATE_MS
-    if (candidate === undefined || isEarly || this.standing().length === 0) return candidate
-    let lowest = candidate
-    for (const { peer, remembers, answeredMs } of this.outsiders.rivals()) {
-      const stands = remembers && this.env.nowMs < answeredMs + WORD_HOLDS_MS
-      if (stands && compareAddress(peer.address, lowest.address) < 0) lowest = peer
-    }
-    return lowest
-  }
-
-  /** `other` has named this node. Of two that have left, and leave it to each other, it is the lower one. */
-  private isForemost(other: UniqueAddress): boolean {
-    const { isVoter, hasLeft } = this.electorate
-    return isVoter && (!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)
-  }
-
-  private lowest(): UniqueAddress | undefined {
-    const heard = this.heardVoters()
-    // Whoever has left the others leaves it to them: they may not know of it.
-    const isFree = this.electorate.isVoter && !(this.electorate.hasLeft && heard.length > 0)
-    let lowest = isFree ? this.env.settings.self : undefined
-    for (const peer of heard)
-      if (lowest === undefined || compareAddress(peer.address, lowest.address) < 0) lowest = peer
-    // Of all seeds none may be left where it was: whoever remembers the last cluster can found the next one.
-    return lowest ?? this.outsiders.lowestThatRemembers()
-  }
-
-  private isLowest(): boolean {
-    return this.lowest()?.uid === this.env.self
-  }
-
-  /** Of its own candidacy a node is free at any time: it knows that it has founded nothing. */
-  private isFreeFor(choice: Uid): boolean {
-    const { named } = this
-    if (named === undefined || named.uid === choice || named.uid === this.env.self) return true
-    const candidate = this.outsiders.get(named.uid)
-    if (candidate?.answerTurn !== undefined && candidate.answerTurn > named.turn)
-      return candidate.named !== named.uid
-    // Another process has its address, or none has.
-    return this.outsiders.isReplaced(named) || this.refusals.isGone(named.address)
-  }
-
   /**
    * Those that agree have said so once more since they were enough. What a process said before a cut, and before it was restarted, may come late,
    * and the new one may have named another since. And the others that are heard have answered as well: they may remember a later cluster than
@@ -422,7 +334,7 @@ export class Founding {
     if (answerTurn === undefined) return false
     // An older node leaves the founding to the first seed.
     if (named === undefined) return this.isFirstSeed()
-    return named === this.env.self && answerTurn > (this.candidateTurn ?? Number.POSITIVE_INFINITY)
+    return named === this.env.self && answerTurn > (this.nomination.candidateTurn ?? Number.POSITIVE_INFINITY)
   }
 
   /** It founds a cluster in a moment, or lacks what it takes. */

@@ -1,0 +1,129 @@
+/** Whom a node outside any cluster names as the founder of the next one, and when it is free to name another. */
+import { type Address, compareAddress, NO_UID, type Uid, type UniqueAddress } from './address.js'
+import type { Env } from './env.js'
+import type { Outsider, Outsiders } from './outsiders.js'
+import type { Refusals } from './refusals.js'
+import type { Electorate, Voter } from './voters.js'
+
+/** Whoever has said nothing for longer may be in a cluster by now: everybody is asked several times in this time. */
+export const WORD_HOLDS_MS = 2000
+
+/** Voters that remember the same have long agreed by then. */
+const STALEMATE_MS = 5000
+
+interface Voters {
+  electorate(): Electorate
+  /** Those that are heard, and outside. */
+  heard(): readonly UniqueAddress[]
+  /** Those whose processes may be there. */
+  standing(): readonly Voter[]
+  /** Since when they are asked. */
+  sinceMs(): number
+}
+
+export class Nomination {
+  /** Since when this node stands itself, as `turn`. */
+  candidateTurn: number | undefined
+  /** Whom this node has named to others, and when last. */
+  private named: { readonly uid: Uid; readonly address: Address; turn: number } | undefined
+
+  constructor(
+    private readonly env: Env,
+    private readonly outsiders: Outsiders,
+    private readonly refusals: Refusals,
+    private readonly voters: Voters,
+  ) {}
+
+  /** Others are told so. */
+  name({ uid, address }: Pick<UniqueAddress, 'uid' | 'address'>): void {
+    this.named = { uid, address, turn: ++this.outsiders.turn }
+  }
+
+  /** Whom this node would have found the cluster. An earlier word stands, and is not given again once that one seems to withdraw. */
+  choose(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {
+    const candidate = this.lowerRival(this.candidate())
+    const isFree = candidate !== undefined && this.isFreeFor(candidate.uid)
+    const choice = isFree ? candidate : this.bound()
+    if (choice?.uid !== this.env.self) this.candidateTurn = undefined
+    else this.candidateTurn ??= this.outsiders.turn
+    return choice
+  }
+
+  private bound(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {
+    const { named } = this
+    const outsider = named && this.outsiders.get(named.uid)
+    return outsider?.answerTurn === undefined || outsider.named === named?.uid ? named : undefined
+  }
+
+  /** The lowest; or whom that one names, who may be no voter here: of those that were restarted one after the other each remembers others. */
+  private candidate(): UniqueAddress | undefined {
+    const lowest = this.lowest()
+    const named = lowest && this.outsiders.get(lowest.uid)?.named
+    if (named === undefined || named === NO_UID || named === lowest?.uid) return lowest
+    if (named === this.env.self)
+      return this.isForemost(lowest as UniqueAddress) ? this.env.settings.self : lowest
+    const other = this.outsiders.get(named)
+    if (other?.named === named) return other.peer
+    return this.closesCircle(lowest as UniqueAddress) ? this.env.settings.self : lowest
+  }
+
+  /** Each leaves it to the next, from `first` on, and the last to this node: the lowest of them has to stand. */
+  private closesCircle(first: UniqueAddress): boolean {
+    const passed = new Set<Outsider>()
+    let next = this.outsiders.get(first.uid)
+    while (next !== undefined && !passed.has(next)) {
+      if (compareAddress(next.peer.address, this.env.settings.self.address) < 0) return false
+      if (next.named === this.env.self) return this.voters.electorate().isVoter
+      passed.add(next)
+      next = this.outsiders.get(next.named ?? NO_UID)
+    }
+    return false
+  }
+
+  /**
+   * Nodes that remember different clusters have different candidates, and each may lack the voters of the other for good. When no cluster has come
+   * of it for a while, the lowest that stands has the word of all. Whoever decides alone needs nobody.
+   */
+  private lowerRival(candidate: UniqueAddress | undefined): UniqueAddress | undefined {
+    const isEarly = this.env.nowMs < this.voters.sinceMs() + STALEMATE_MS
+    if (candidate === undefined || isEarly || this.voters.standing().length === 0) return candidate
+    let lowest = candidate
+    for (const { peer, remembers, answeredMs } of this.outsiders.rivals()) {
+      const stands = remembers && this.env.nowMs < answeredMs + WORD_HOLDS_MS
+      if (stands && compareAddress(peer.address, lowest.address) < 0) lowest = peer
+    }
+    return lowest
+  }
+
+  /** `other` has named this node. Of two that have left, and leave it to each other, it is the lower one. */
+  private isForemost(other: UniqueAddress): boolean {
+    const { isVoter, hasLeft } = this.voters.electorate()
+    return isVoter && (!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)
+  }
+
+  private lowest(): UniqueAddress | undefined {
+    const heard = this.voters.heard()
+    // Whoever has left the others leaves it to them: they may not know of it.
+    const isFree = this.voters.electorate().isVoter && !(this.voters.electorate().hasLeft && heard.length > 0)
+    let lowest = isFree ? this.env.settings.self : undefined
+    for (const peer of heard)
+      if (lowest === undefined || compareAddress(peer.address, lowest.address) < 0) lowest = peer
+    // Of all seeds none may be left where it was: whoever remembers the last cluster can found the next one.
+    return lowest ?? this.outsiders.lowestThatRemembers()
+  }
+
+  isLowest(): boolean {
+    return this.lowest()?.uid === this.env.self
+  }
+
+  /** Of its own candidacy a node is free at any time: it knows that it has founded nothing. */
+  private isFreeFor(choice: Uid): boolean {
+    const { named } = this
+    if (named === undefined || named.uid === choice || named.uid === this.env.self) return true
+    const candidate = this.outsiders.get(named.uid)
+    if (candidate?.answerTurn !== undefined && candidate.answerTurn > named.turn)
+      return candidate.named !== named.uid
+    // Another process has its address, or none has.
+    return this.outsiders.isReplaced(named) || this.refusals.isGone(named.address)
+  }
+}
