@@ -40,6 +40,10 @@ interface Contact {
   /** When it said so last. */
   heardMs: number
   greetedMs: number
+  /** The last word on this cluster by which the other one was to give way. */
+  ahead?: { readonly lineage: Lineage; readonly atMs: number }
+  /** Since when this one is to. */
+  behindMs?: number | undefined
 }
 
 interface Judgement {
@@ -299,7 +303,8 @@ export class Meeting {
       list.push(other)
       this.tell(other)
       this.greet(contact)
-      if (judgement.outcome === 'yields') this.giveWay(card.leader, peer.address)
+      if (judgement.outcome === 'yields')
+        this.giveWay([card.leader, peer.address], this.isLeaderLate(contact))
       if (env.ended) return
     }
     const outcast = this.estrangement.outcast()
@@ -312,7 +317,7 @@ export class Meeting {
       const other = env.settings.yieldsToOthers ? estranged : { ...estranged, outcome: 'stays' as const }
       list.push(other)
       this.tell(other)
-      if (other.outcome === 'yields') this.giveWay(...this.estrangement.whereabouts())
+      if (other.outcome === 'yields') this.giveWay(this.estrangement.whereabouts())
       if (env.ended) return
     }
     // Their leader decides for them: it has to hear of this cluster.
@@ -345,17 +350,35 @@ export class Meeting {
         why: 'one of the two was founded by an older release: restart the members of the smaller one',
       }
     }
-    return givesWay(own, card.lineage)
+    return this.compare(contact, own, card.lineage)
+  }
+
+  private compare(contact: Contact, own: Lineage, other: Lineage): Judgement | undefined {
+    const { nowMs } = this.env
+    const { ahead } = contact
+    const yields = givesWay(own, other)
+    contact.behindMs = yields ? (contact.behindMs ?? nowMs) : undefined
+    if (!yields) contact.ahead = { lineage: own, atMs: nowMs }
+    // This lineage has just begun anew, and the others may be giving way to the last one.
+    const wasAhead =
+      ahead !== undefined && nowMs < ahead.atMs + YIELD_WAIT_MS && !givesWay(ahead.lineage, other)
+    if (yields && wasAhead && !this.isLeftOver) return undefined
+    return yields
       ? {
           outcome: 'yields',
           why: this.isLeftOver
             ? 'this node stood still while all others ended, and joins it'
-            : `it has had ${card.lineage.peak} members, and this one ${own.peak}: this one gives way and joins it`,
+            : `it has had ${other.peak} members, and this one ${own.peak}: this one gives way and joins it`,
         }
       : {
           outcome: 'waits',
-          why: `it has had ${card.lineage.peak} members, and this one ${own.peak}: it gives way and joins this one`,
+          why: `it has had ${other.peak} members, and this one ${own.peak}: it gives way and joins this one`,
         }
+  }
+
+  /** It may never hear of the other cluster: where that one has quarantined it, say. */
+  private isLeaderLate({ behindMs }: Contact): boolean {
+    return behindMs !== undefined && this.env.nowMs >= behindMs + 2 * YIELD_WAIT_MS
   }
 
   private tell(other: OtherCluster): void {
@@ -378,11 +401,14 @@ export class Meeting {
   }
 
   /** Alone at once; else all together, as soon as everybody knows. The leader alone decides, for it alone may raise the peak. */
-  private giveWay(...there: readonly (Address | undefined)[]): void {
+  private giveWay(there: readonly (Address | undefined)[], isLeaderLate = false): void {
     const { env } = this
     const addresses = there.flatMap((address) => address ?? [])
     if (env.living().length === 1 || this.isLeftOver) this.goOver(addresses)
-    else if ((this.leads || this.isElsewhere(this.leader()?.uid)) && env.state.yieldsTo.length === 0) {
+    else if (
+      (this.leads || isLeaderLate || this.isElsewhere(this.leader()?.uid)) &&
+      env.state.yieldsTo.length === 0
+    ) {
       env.state.yieldsTo = addresses
       prepareShutdown(env)
     }
