@@ -2,6 +2,7 @@
 import { compareAddress, type Uid } from './address.js'
 import { type Env, earliest } from './env.js'
 import type { Epochs } from './epochs.js'
+import { silentMayFound } from './formation.js'
 import { begunAnew } from './lineage.js'
 import type { MemberEntry } from './model.js'
 import { shutdownPhase } from './shutdown.js'
@@ -101,7 +102,7 @@ export class Leadership {
 
 /** Nobody comes up in a cluster that is being shut down, nor before as many can as the first ones are to be. */
 function mayPromote(env: Env, candidates: readonly MemberEntry[]): boolean {
-  return shutdownPhase(env) === 'none' && (env.formed || env.isEnough(candidates))
+  return shutdownPhase(env) === 'none' && (env.formed || (env.isEnough(candidates) && !silentMayFound(env)))
 }
 
 /** Exiting and confirmed, or unreachable, has left. */
