@@ -6,7 +6,7 @@
  *
  * Whoever refuses connections is no voter: there is no process, while in a cut there is silence.
  */
-import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, formatAddress, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { type Env, earliest } from './env.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import type { Message } from './model.js'
@@ -221,7 +221,15 @@ export class Founding {
     const waits = settings.lastMembers.length === 0 && nowMs < this.foundsAloneMs()
     const known = isEarly || waits ? [...settings.clusterAt] : []
     if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
+    if (nowMs < this.foundsAloneMs()) known.push(...this.referee())
     return known.filter((address) => !this.isOwn(address) && !this.hasSpokenAt(address))
+  }
+
+  /** It founds a cluster alone, also where it was no member of the last one that this node remembers. */
+  private referee(): readonly Address[] {
+    const { downing, lastMembers } = this.env.settings
+    if (downing.keepsOne !== true || lastMembers.length === 0) return []
+    return this.called.filter((address) => formatAddress(address) === downing.settings?.['address'])
   }
 
   private foundsAloneMs(): number {

@@ -95,10 +95,11 @@ export class Nomination {
     return lowest
   }
 
-  /** `other` has named this node. Of two that have left, and leave it to each other, it is the lower one. */
+  /** `other` has named this node. Of two that have left, and leave it to each other, it is the lower one; whoever remembers nothing may have no vote at all. */
   private isForemost(other: UniqueAddress): boolean {
     const { isVoter, hasLeft } = this.voters.electorate()
-    return isVoter && (!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)
+    const isAlike = hasLeft && this.outsiders.get(other.uid)?.remembers === true
+    return isVoter && (!isAlike || compareAddress(this.env.settings.self.address, other.address) < 0)
   }
 
   private lowest(): UniqueAddress | undefined {
