@@ -25,3 +25,14 @@ it('the directory names the owners that go on where two clusters have become one
   const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faults, faultsMs: 45_000 }))
   expect((await runPlan(plan)).violation).toBeUndefined()
 })
+
+it('an owner whose loop is busy behind a cut has stopped when the next one begins', async () => {
+  const fault = (kind: string, atMs: number, forMs: number) => ({ kind, atMs, forMs, nodes: [3], others: [] })
+  const faults = [
+    fault('cut', 15_000, 50_000),
+    ...Array.from({ length: 11 }, (_, i) => fault('block', 15_010 + i * 4500, 4490)),
+  ]
+  const settings = { stableAfterMs: 10_000, shards: 6 }
+  const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faults, faultsMs: 70_000 }))
+  expect((await runPlan(plan)).violation).toBeUndefined()
+})

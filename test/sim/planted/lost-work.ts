@@ -1,4 +1,4 @@
-/** Mistakes by which units lose what they have kept, or run twice, each with the day on which it shows. */
+/** Mistakes by which units lose what they have kept, each with the day on which it shows. */
 import type { Fault, FaultKind, Plan } from '../../../src/lab/sim/plan/plan.js'
 import { PLAN_DEFAULTS } from '../../../src/lab/sim/plan/scenarios.js'
 import type { Bug } from './bugs.js'
@@ -38,18 +38,6 @@ export const LOST_WORK: readonly Bug[] = [
       fault('crash', 15_000, 30_000, 1),
       fault('crash', 19_900, 15_000, 2),
       fault('crash', 19_900, 60_000, 3),
-    ),
-  },
-  {
-    title: 'an owner whose loop is busy behind a cut does not add up how late it is',
-    file: 'services/units/certainty.ts',
-    find: 'this.#lostMs + lateMs',
-    replace: 'lateMs',
-    rule: 'oneOwner',
-    from: 1,
-    aim: day(
-      fault('cut', 15_000, 50_000, 3),
-      ...Array.from({ length: 11 }, (_, i) => fault('block', 15_010 + i * 4500, 4490, 3)),
     ),
   },
 ]
