@@ -41,6 +41,7 @@ export class NewcomersComeIn implements Rule {
         isUp(member) &&
         this.truth.has(node, member.uid, 'sound', longMs) &&
         !hasPredecessor(member.state, node) &&
+        !this.isAnswerUnderWay(member, node) &&
         this.isBelieved(member),
     )
     if (asked === undefined) return
@@ -48,6 +49,15 @@ export class NewcomersComeIn implements Rule {
       this.name,
       `${node.nodeId} gave up joining, and ${asked.nodeId} was there all the time`,
       'liveness',
+    )
+  }
+
+  /** Its place has come free so late that no welcome could arrive in its `joinTimeoutMs`: the word goes to the member that was asked, and on from there. */
+  private isAnswerUnderWay({ events }: SimNode, { nodeId }: SimNode): boolean {
+    const sinceMs = this.sim.nowMs - 2 * this.settings.latencyMaxMs
+    return events.some(
+      ({ atMs, event }) =>
+        atMs >= sinceMs && event.type === 'memberRemoved' && event.member.nodeId === nodeId,
     )
   }
 
