@@ -61,6 +61,7 @@ export class Fence {
 
   /** The loop did not turn: others may have ended this membership as well. What they say of it may wait to be read. */
   late(lateMs: number): void {
+    if (lateMs < this.env.settings.fenceAfterMs) this.minority.late(lateMs)
     if (!this.isUp || this.isLong(lateMs)) this.paused(lateMs)
   }
 

@@ -9,8 +9,13 @@ import type { MemberEntry } from './model.js'
 /** A decision that is on time comes first, also where the margin is 0. */
 const MARGIN_MS_MIN = 3000
 
+/** Silence is found out within this time, however seldom the loop turns: a longer standstill fences by itself. */
+const BEHIND_MS_MAX = 15_000
+
 export class Minority {
   private sinceMs: number | undefined
+  /** How much this loop has fallen behind, as it was then. */
+  private behind = { forMs: 0, atMs: 0 }
   private status: unknown
   private version = -1
 
@@ -22,7 +27,7 @@ export class Minority {
     if (verdicts.status !== this.status || agreement.version !== this.version) {
       this.status = verdicts.status
       this.version = agreement.version
-      this.sinceMs = this.isTooFew() ? (this.sinceMs ?? nowMs) : undefined
+      this.sinceMs = this.isTooFew() ? (this.sinceMs ?? nowMs - this.behindMs()) : undefined
     }
     return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
   }
@@ -32,6 +37,18 @@ export class Minority {
     const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = this.env.settings.downing
     const atMs = this.sinceMs + stableAfterMs + Math.max(downRemovalMarginMs, MARGIN_MS_MIN)
     return atMs > this.env.nowMs ? atMs : undefined
+  }
+
+  /** A loop that is late again and again finds out late, and the other side does not wait for it. */
+  late(lateMs: number): void {
+    const { nowMs } = this.env
+    this.behind = { forMs: this.behindMs(nowMs - lateMs) + lateMs, atMs: nowMs }
+  }
+
+  /** Time in which the loop turns makes up for it. */
+  private behindMs(nowMs = this.env.nowMs): number {
+    const { forMs, atMs } = this.behind
+    return Math.max(0, Math.min(forMs, BEHIND_MS_MAX) - Math.max(0, nowMs - atMs))
   }
 
   private isTooFew(): boolean {
