@@ -33,9 +33,9 @@ export class Formation {
   settle(): void {
     const { env, silentSinceMs } = this
     if (env.formed) return silentSinceMs.clear()
-    for (const uid of silentSinceMs.keys()) if (!env.isUnreachable(uid)) silentSinceMs.delete(uid)
-    for (const [uid, status] of env.verdicts.status)
-      if (status === 'unreachable' && !silentSinceMs.has(uid)) silentSinceMs.set(uid, env.nowMs)
+    const silent = this.silent()
+    for (const uid of silentSinceMs.keys()) if (!silent.has(uid)) silentSinceMs.delete(uid)
+    for (const uid of silent) if (!silentSinceMs.has(uid)) silentSinceMs.set(uid, env.nowMs)
     for (const [uid, sinceMs] of silentSinceMs) {
       const member = env.state.living(uid)
       if (member === undefined || env.nowMs < sinceMs + this.patienceMs()) continue
@@ -57,6 +57,14 @@ export class Formation {
   nextDeadline(): number | undefined {
     const ends = [...this.silentSinceMs.values()].map((sinceMs) => sinceMs + this.patienceMs())
     return earliest(...ends.filter((at) => at > this.env.nowMs))
+  }
+
+  /** Also a founder that is marked as down here: it may live, and is not listened to. */
+  private silent(): ReadonlySet<Uid> {
+    const { env } = this
+    const marked = env.count('down') === 0 ? [] : env.agreement.counted().filter((m) => m.status === 'down')
+    const unreachable = [...env.verdicts.status.keys()].filter((uid) => env.isUnreachable(uid))
+    return new Set([...unreachable, ...marked.map(({ uid }) => uid)])
   }
 
   private patienceMs(): number {

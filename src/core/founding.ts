@@ -118,11 +118,11 @@ export class Founding {
   }
 
   /**
-   * The peer is a member. When it is heard no more, its cluster may be behind a cut: whoever remembers no other one has nothing else to go by.
+   * The peer is a member. When it is heard no more, its cluster may be behind a cut: whoever has nobody of its last one left to ask has nothing else to go by.
    */
   speaksAsMember({ uid, address }: UniqueAddress): void {
     this.forget(uid)
-    if (this.env.settings.lastMembers.length === 0) this.clusterAt = address
+    this.clusterAt = address
   }
 
   /** The peer is no outsider, or its link is new or gone. */
@@ -218,7 +218,8 @@ export class Founding {
   private clustersExpectedAt(): readonly Address[] {
     const { nowMs, settings } = this.env
     const isEarly = nowMs < this.startedMs + settings.seedNodeTimeoutMs
-    const waits = settings.lastMembers.length === 0 && nowMs < this.foundsAloneMs()
+    const hasNoVoters = settings.lastMembers.length === 0 || this.standing().length === 0
+    const waits = hasNoVoters && nowMs < this.foundsAloneMs()
     const known = isEarly || waits ? [...settings.clusterAt] : []
     if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
     if (nowMs < this.foundsAloneMs()) known.push(...this.referee())

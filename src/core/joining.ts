@@ -159,7 +159,6 @@ export class Joining {
       this.members.delete(from)
       this.founding.answered(from, word)
     }
-    this.foundIfDue()
     if (this.phase === 'seeking' && this.founding.isCandidate) this.canvass()
   }
 
