@@ -4,7 +4,7 @@
  * neighbour must answer a question that was asked after it.
  *
  * Where a machine has too much to do all its nodes stand still, again and again. So a question is a few bytes, and nobody else hears of it. But after a standstill
- * as long as the quiet time the neighbour may have been removed with this node: then enough members have to answer a roll call.
+ * as long as the quiet time, or the margin, the neighbour may have been removed with this node: then enough members have to answer a roll call.
  *
  * Work waits, too, where those in reach have been too few for too long (`minority.ts`).
  */
@@ -111,8 +111,10 @@ export class Fence {
   }
 
   private isLong(gapMs: number): boolean {
-    const { stableAfterMs, isEnough } = this.env.settings.downing
-    return isEnough !== undefined && stableAfterMs > 0 && gapMs >= stableAfterMs
+    const { stableAfterMs, downRemovalMarginMs = stableAfterMs, isEnough } = this.env.settings.downing
+    return (
+      isEnough !== undefined && stableAfterMs > 0 && gapMs >= Math.min(stableAfterMs, downRemovalMarginMs)
+    )
   }
 
   private haveEnoughAnswered(): boolean {

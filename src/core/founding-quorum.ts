@@ -90,12 +90,18 @@ export class FoundingQuorum {
    */
   private silentMs(share: Share, others: readonly Voter[]): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
-    // The silent half may have founded a cluster with those that have gone since.
-    if (share === 'half' && others.length < this.voterCount) return Number.POSITIVE_INFINITY
+    if (!this.areMostHeard(others) && !this.hasTheOne(others)) return Number.POSITIVE_INFINITY
     if (lastMembers.length === 0) return share === 'most' ? LISTEN_MS : seedNodeTimeoutMs
     const doEnd = this.mayEndSilent(others) || this.mustSilentEnd(others)
     if (share === 'half' || !doEnd) return Number.POSITIVE_INFINITY
     return this.quietMs()
+  }
+
+  /** Of all voters: those that have gone may have been in a cluster with the silent ones until they did. */
+  private areMostHeard(others: readonly Voter[]): boolean {
+    const own = this.hasLeft ? 0 : 1
+    const heard = others.filter((voter) => this.heard(voter) !== undefined).length
+    return (heard + own) * 2 > this.voterCount + own
   }
 
   /** After which those that were cut off from more than half have ended. */
@@ -154,8 +160,9 @@ export class FoundingQuorum {
   }
 
   private isForAnother(voter: Voter): boolean {
-    const named = this.heard(voter)?.named
-    return named !== undefined && named !== NO_UID && named !== this.env.self
+    const { named, remembers = false } = this.heard(voter) ?? {}
+    // Whoever names nobody waits for a cluster that it remembers.
+    return named === NO_UID ? remembers : named !== undefined && named !== this.env.self
   }
 
   private holdsLowest(supporters: readonly Voter[], others: readonly Voter[]): boolean {

@@ -72,7 +72,11 @@ export class Joining {
 
   /** This process stood still. */
   excuse(gapMs: number): void {
-    if (!this.done) this.founding.excuse(gapMs)
+    if (this.done) return
+    this.founding.excuse(gapMs)
+    // Answers wait to be read: it would ask to be let in, and give up in the same step.
+    if (gapMs >= this.env.settings.fenceAfterMs)
+      this.patienceMs = Math.min(this.env.nowMs, this.patienceMs + gapMs)
   }
 
   /** Whom this node, which is outside, would have found a cluster. */

@@ -2,6 +2,7 @@
  * How long those in reach have been too few to go on. A strategy decides only when all is quiet, and on this side of a cut that may never be, while
  * the other side has long removed this one. So the time is kept here as well, and nothing puts it off.
  */
+import { LEASE_ANSWER_MS } from './downing/lease-majority.js'
 import { isReached } from './downing/shown.js'
 import type { Env } from './env.js'
 import type { MemberEntry } from './model.js'
@@ -34,8 +35,11 @@ export class Minority {
 
   nextDeadline(): number | undefined {
     if (this.sinceMs === undefined) return undefined
-    const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = this.env.settings.downing
-    const atMs = this.sinceMs + stableAfterMs + Math.max(downRemovalMarginMs, MARGIN_MS_MIN)
+    const { stableAfterMs, downRemovalMarginMs = stableAfterMs, decidesByLease } = this.env.settings.downing
+    const atMs =
+      this.sinceMs +
+      stableAfterMs +
+      Math.max(downRemovalMarginMs, decidesByLease ? LEASE_ANSWER_MS : MARGIN_MS_MIN)
     return atMs > this.env.nowMs ? atMs : undefined
   }
 

@@ -45,14 +45,16 @@ describe('a node alone', () => {
     expect(node.state.self.status).toBe('up')
   })
 
-  it('says how soon it founds where it holds half with the lowest address', () => {
+  it('waits for a silent half, also with the lowest address, and says how long', () => {
     const sim = new Simulation({ seed: 14, settings: { seeds: ports(2).map(at) } })
     const node = sim.start()
     sim.cut(node, 'any')
     sim.runFor(2000)
     const [told] = node.eventsOf('foundingWaits')
-    expect(told?.foundsInMs).toBeLessThanOrEqual(4000)
-    sim.runFor(3500)
+    expect(told?.foundsInMs).toBeCloseTo(119_000, -3)
+    sim.runFor(117_000)
+    expect(node.state.members).toEqual([])
+    sim.runFor(2000)
     expect(node.state.self.status).toBe('up')
   })
 
