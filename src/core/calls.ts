@@ -13,6 +13,8 @@ export type Caller = 'joining' | 'invitation' | 'search' | 'meeting' | 'rollCall
 interface Call {
   readonly address: Address
   readonly by: Set<Caller>
+  /** Who has named the incarnation that the transport expects there. */
+  namedBy?: Caller | undefined
 }
 
 export class Calls {
@@ -22,9 +24,10 @@ export class Calls {
 
   connect(by: Caller, address: Address, uid?: Uid): void {
     const name = formatAddress(address)
-    const call = this.calls.get(name) ?? { address, by: new Set() }
+    const call: Call = this.calls.get(name) ?? { address, by: new Set() }
     const isNew = call.by.size === 0
     call.by.add(by)
+    if (uid !== undefined) call.namedBy = by
     this.calls.set(name, call)
     // Asked for again where an incarnation is named: the last one may have refused for good.
     if (isNew || uid !== undefined)
@@ -34,9 +37,15 @@ export class Calls {
   disconnect(by: Caller, address: Address): void {
     const name = formatAddress(address)
     const call = this.calls.get(name)
-    if (call === undefined || !call.by.delete(by) || call.by.size > 0) return
-    this.calls.delete(name)
-    this.emit({ type: 'disconnect', address })
+    if (call === undefined || !call.by.delete(by)) return
+    if (call.by.size === 0) {
+      this.calls.delete(name)
+      this.emit({ type: 'disconnect', address })
+    } else if (call.namedBy === by) {
+      // The transport gives up when that incarnation is over; the other callers want whoever is there.
+      call.namedBy = undefined
+      this.emit({ type: 'connect', address })
+    }
   }
 
   /** Lets go a link that nobody has asked for, unless somebody is looked for there. */
