@@ -65,6 +65,7 @@ const COMES_OR_GOES: ReadonlySet<ShellEventType> = new Set([
   'memberJoined',
   'memberWeaklyUp',
   'memberUp',
+  'memberExited',
   'memberRemoved',
   // From then on all know who was removed.
   'convergenceReached',

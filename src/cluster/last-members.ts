@@ -20,15 +20,16 @@ export interface LastMembersKeeper {
  * those that are being replaced by their restart. So all that end together remember the same; and who was alone remembers that. A newcomer
  * remembers the others without itself: it may have come up without knowing. The first members remember each other as soon as they are as many
  * as come up together. Newcomers are to be asked, and have no vote: they may go on when this node does not. Undefined where this node is no
- * member, or on its way out.
+ * member, or marked as down. One that exits counts no more, whether or not its process lives to see the removal.
  */
 export function lastMembersOf(
-  { self, members, formed }: ClusterState,
+  state: ClusterState,
   minMembers: number,
   recentlyRemoved: readonly LastMember[] = [],
 ): readonly LastMember[] | undefined {
-  const isLeaving = self.status === 'exiting' || self.status === 'down'
-  if (isLeaving || !members.some(({ uid }) => uid === self.uid)) return undefined
+  const { self, members, formed } = state
+  if (self.status === 'exiting') return othersOf(state)
+  if (self.status === 'down' || !members.some(({ uid }) => uid === self.uid)) return undefined
   if (!formed)
     return members.length < minMembers
       ? undefined

@@ -21,7 +21,12 @@ import { type SimNode, Simulation } from './simulation.js'
 import { Truth } from './truth.js'
 
 /** As in a live node (`cluster/incarnations.ts`). */
-const CHANGES_MEMORY: ReadonlySet<string> = new Set(['memberUp', 'memberRemoved', 'convergenceReached'])
+const CHANGES_MEMORY: ReadonlySet<string> = new Set([
+  'memberUp',
+  'memberExited',
+  'memberRemoved',
+  'convergenceReached',
+])
 
 export interface RunResult {
   readonly plan: Plan
