@@ -17,7 +17,11 @@ import type { SessionOptions } from './services/sessions/options.js'
 import type { ResumeAfter } from './services/sessions/reception.js'
 import type { Session } from './services/sessions/session.js'
 import type { Sessions, SessionTarget } from './services/sessions/sessions.js'
-import { copiedSnapshots, type LeavingStore } from './services/snapshots/copied-snapshots.js'
+import {
+  copiedSnapshots,
+  type LeavingStore,
+  witnessSnapshots,
+} from './services/snapshots/copied-snapshots.js'
 import { shelfIn } from './services/snapshots/disk-shelf.js'
 import type { SnapshotStore } from './services/snapshots/snapshot-store.js'
 import type { StorageFault } from './services/storage/faults.js'
@@ -116,6 +120,7 @@ export class SkeinNode extends MemberNode implements Cluster {
             acceptOlder,
           })
         : undefined
+    if (this.#ownSnapshots === undefined) witnessSnapshots(runtime, this.directory)
     this.snapshots = snapshots ?? this.#ownSnapshots
     const { directory } = this
     const own = this.#ownSnapshots

@@ -1,4 +1,5 @@
 /** When a snapshot counts as kept, and whom the next owner has to hear. */
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { keepMajority } from '../../src/index.js'
@@ -19,7 +20,7 @@ async function three(stableAfterMs: number) {
   await expect.poll(() => a.state.members.map(({ status }) => status).join()).toBe('up,up,up')
   const claim = await a.snapshots.claim('job', ownerOf(a))
   await claim.save(bytes('first'))
-  return { a, b, c, claim }
+  return { a, b, c, claim, folder }
 }
 
 test('most members go on keeping without one, and know who has the snapshot when it counts', async () => {
@@ -53,4 +54,26 @@ test('a disk has the last snapshot under whatever nodeId it is started, however 
     await node.leave()
     await node.closed
   }
+})
+
+test('members without a disk know who has the snapshot when it counts, and do not count unasked', async () => {
+  const downing = () => keepMajority({ stableAfterMs: 1000 })
+  const a = await start({ nodeId: 'a', dataDir: await makeFolder(), downing: downing() })
+  const others = await Promise.all(['b', 'c'].map((nodeId) => start({ nodeId, seed: a, downing: downing() })))
+  await expect.poll(() => a.state.members.map(({ status }) => status).join()).toBe('up,up,up')
+  const [job, other] = await Promise.all(['job', 'other'].map((unit) => a.snapshots.claim(unit, ownerOf(a))))
+  await job?.save(bytes('first'))
+  expect(others.some(({ directory }) => directory.get('kept/job') !== undefined)).toBe(true)
+  for (const node of others) void node.close()
+  await expect(other?.save(bytes('alone'))).rejects.toThrow('does not count as kept')
+})
+
+test('members whose disks cannot be read are heard all the same', async () => {
+  const { a, folder } = await three(1000)
+  for (const nodeId of ['b', 'c']) {
+    await rm(join(folder, nodeId, 'snapshots'), { recursive: true })
+    await writeFile(join(folder, nodeId, 'snapshots'), 'no folder')
+  }
+  const claim = await a.snapshots.claim('other', ownerOf(a))
+  expect(await claim.save(bytes('first'))).toBe(1)
 })

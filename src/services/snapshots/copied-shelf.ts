@@ -35,6 +35,7 @@ export interface CopyCounts {
 }
 
 export class CopiedShelf implements Shelf {
+  readonly knowsMembers = true
   readonly #parts: CopiedParts
   /** The last snapshot of each unit that was begun to be kept here. */
   readonly #begun = new Map<string, SnapshotPlace>()

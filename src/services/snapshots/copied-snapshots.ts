@@ -5,7 +5,7 @@ import type { HandedDirectory } from '../directory/directory.js'
 import type { Storage } from '../storage/storage.js'
 import { CopiedShelf } from './copied-shelf.js'
 import { CopyCare } from './copy-care.js'
-import { keepCopies } from './copy-keeper.js'
+import { keepCopies, witnessCopies } from './copy-keeper.js'
 import { Holders } from './holders.js'
 import { keptFacts } from './kept-facts.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
@@ -44,12 +44,10 @@ export function copiedSnapshots(
   directory: HandedDirectory,
   { disk, storage, downing, acceptOlder, copies = SNAPSHOT_LIMITS.copies }: CopiedOptions,
 ): LeavingStore {
-  const { cluster, publish, logger } = runtime
+  const { cluster, publish } = runtime
   cluster.once('listening', () => void disk.prepare?.())
   const peers = new PeerShelves(runtime)
-  const holders = new Holders(directory, (err) =>
-    logger.warn({ err }, 'the directory does not take who has copies of a unit'),
-  )
+  const holders = holdersIn(runtime, directory)
   const witnesses = new Witnesses({ runtime, peers, holders, downing, storage })
   keepCopies(cluster, { shelf: disk, holders, testimony: (unit) => witnesses.testimony(unit) })
   const copied = new CopiedShelf({ local: disk, peers, holders, witnesses, copies, self: () => cluster.self })
@@ -82,6 +80,17 @@ export function copiedSnapshots(
       await store.close()
     },
   }
+}
+
+/** For a node that keeps none on a disk of its own. */
+export function witnessSnapshots(runtime: ServiceRuntime, directory: HandedDirectory): void {
+  witnessCopies(runtime.cluster, holdersIn(runtime, directory))
+}
+
+function holdersIn({ logger }: ServiceRuntime, directory: HandedDirectory): Holders {
+  return new Holders(directory, (err) =>
+    logger.warn({ err }, 'the directory does not take who has copies of a unit'),
+  )
 }
 
 function placeOf({ fence, version }: SnapshotMark): { readonly fence: number; readonly version: number } {

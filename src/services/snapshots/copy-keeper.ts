@@ -1,6 +1,6 @@
 /** What a member answers to others about the snapshots on its disk. What it cannot read is refused, and changes nothing. */
 import type { Membership } from '../../cluster/membership.js'
-import { SkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
 import { isClaim, isMark, parseJson } from './check-marks.js'
 import type { Holders } from './holders.js'
@@ -13,6 +13,8 @@ type StreamHandler = Parameters<Membership['handleStream']>[1]
 /** Requests, as JSON; and two streams of snapshots as they are in their files, with their checksums. */
 export const WIRE_TOPICS = {
   ask: 'skein:snapshots',
+  /** The questions `look` and `holders`, to a member that keeps no snapshots. */
+  witness: 'skein:snapshots:witness',
   keep: 'skein:snapshots:keep',
   /** The same for a copy of what is kept already. */
   copy: 'skein:snapshots:copy',
@@ -104,6 +106,21 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
   })
 }
 
+/** A member that keeps no snapshots counts towards the quorum all the same, and so has to know who has them. */
+export function witnessCopies(cluster: Membership, holders: Holders): void {
+  cluster.handle(WIRE_TOPICS.witness, (bytes, { from }) => {
+    const { type, unit, record } = (parseJson(bytes) ?? {}) as Readonly<Record<string, unknown>>
+    const name = checkUnit(unit, 'unit')
+    if (type === 'holders') return json(holders.learn(from.uid, name, record))
+    return json({ holders: holders.record(name) } satisfies Testimony)
+  })
+}
+
+/** A member whose disk fails is a witness still. */
+function nothingFromDisk(error: unknown): undefined {
+  if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
+}
+
 async function answer(
   { shelf, holders, testimony }: KeeperParts,
   from: string,
@@ -112,7 +129,8 @@ async function answer(
   const { type, unit, units, claim, record } = (question ?? {}) as Readonly<Record<string, unknown>>
   if (type === 'newest') return newest(shelf, units)
   const name = checkUnit(unit, 'unit')
-  if (type === 'look') return { ...(await shelf.look(name)), ...(await testimony(name)) }
+  if (type === 'look')
+    return { ...(await shelf.look(name).catch(nothingFromDisk)), ...(await testimony(name)) }
   if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
   if (!isClaim(claim)) throw new Error('no question about a unit')
   if (type === 'claim') return shelf.claim(name, claim)

@@ -2,7 +2,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
 import type { Member, MemberStatus } from '../../core/model.js'
-import { isSkeinError } from '../../errors.js'
+import { isSkeinError, type SkeinError } from '../../errors.js'
 import { isMark, parseJson, readRecord } from './check-marks.js'
 import { collect, json, type Question, type ReadQuestion, type Verdict, WIRE_TOPICS } from './copy-keeper.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
@@ -30,19 +30,18 @@ export class PeerShelves {
     this.#clock = clock
     this.#cluster = cluster
     for (const type of MISSES) cluster.on(type, () => this.#giveUpMissed())
+    cluster.on('memberRemoved', ({ member }) => void this.#without.delete(member.uid))
   }
 
   /** Members that can be reached, this one left out. */
-  get others(): Member[] {
+  get witnesses(): Member[] {
     const { members, self } = this.#cluster.state
-    return members.filter(
-      ({ uid, reachability }) => uid !== self.uid && reachability === 'reachable' && !this.#without.has(uid),
-    )
+    return members.filter(({ uid, reachability }) => uid !== self.uid && reachability === 'reachable')
   }
 
-  /** Members that can be reached, and keep no snapshots. */
-  get diskless(): readonly Uid[] {
-    return [...this.#without].filter((uid) => this.#isReachable(uid))
+  /** Those of them that keep snapshots. */
+  get others(): Member[] {
+    return this.witnesses.filter(({ uid }) => !this.#without.has(uid))
   }
 
   /** Where copies can be: those of them that stay. */
@@ -55,6 +54,17 @@ export class PeerShelves {
     const answers = this.others.map(async (member) => ({
       member,
       answer: await this.#tryAsking(member.uid, question),
+    }))
+    return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
+  }
+
+  /** The same for `look`, of all witnesses. */
+  async hearAll(unit: string): Promise<readonly Answer[]> {
+    const answers = this.witnesses.map(async (member) => ({
+      member,
+      answer: await this.#askWitness(member.uid, { type: 'look', unit }).catch((error) =>
+        isRefusal(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
+      ),
     }))
     return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
   }
@@ -77,10 +87,9 @@ export class PeerShelves {
   /** True when that member knows it now. Those of 9bb8f11 do not know the question, and hear of it through the directory. */
   async tellHolders({ uid }: Member, unit: string, record: unknown): Promise<boolean> {
     try {
-      return (await this.#ask(uid, { type: 'holders', unit, record })) === true
+      return (await this.#askWitness(uid, { type: 'holders', unit, record })) === true
     } catch (error) {
-      this.#noteFailure(uid, error)
-      return isSkeinError(error) && error.code === 'ERR_SKEIN_REMOTE_ERROR'
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER')
     }
   }
 
@@ -132,12 +141,22 @@ export class PeerShelves {
     }
   }
 
-  async #ask(uid: Uid, question: Question): Promise<unknown> {
+  async #askWitness(uid: Uid, question: Question): Promise<unknown> {
+    try {
+      if (!this.#without.has(uid)) return await this.#ask(uid, question)
+    } catch (error) {
+      this.#noteFailure(uid, error)
+      if (!this.#without.has(uid)) throw error
+    }
+    return this.#ask(uid, question, WIRE_TOPICS.witness)
+  }
+
+  async #ask(uid: Uid, question: Question, topic = WIRE_TOPICS.ask): Promise<unknown> {
     const control = new AbortController()
     const options = { timeoutMs: SNAPSHOT_LIMITS.answerTimeoutMs, signal: control.signal }
     this.#calls.set(control, uid)
     try {
-      return parseJson(await this.#cluster.request({ uid }, WIRE_TOPICS.ask, json(question), options))
+      return parseJson(await this.#cluster.request({ uid }, topic, json(question), options))
     } finally {
       this.#calls.delete(control)
     }
@@ -152,6 +171,7 @@ export class PeerShelves {
     async function* source(): AsyncGenerator<Uint8Array> {
       yield* parts
     }
+    if (this.#without.has(uid)) return Buffer.alloc(0)
     if (!this.#isReachable(uid)) return 'failed'
     const control = new AbortController()
     this.#calls.set(control, uid)
@@ -184,6 +204,11 @@ export class PeerShelves {
     if (!isSkeinError(error)) throw error
     if (error.code === 'ERR_SKEIN_NO_HANDLER') this.#without.add(uid)
   }
+}
+
+function isRefusal(error: unknown, ...codes: readonly SkeinError['code'][]): boolean {
+  if (!isSkeinError(error)) throw error
+  return codes.includes(error.code)
 }
 
 function timeoutFor(bytes: number): number {

@@ -46,7 +46,8 @@ export class ShelfStore implements SnapshotStore {
     for (let attempt = 0; attempt < SNAPSHOT_LIMITS.claimAttemptsMax; attempt += 1) {
       const record = await this.#shelf.look(unit, true)
       // Uids rise within one cluster only: whoever is given the unit in the next one may have a lower one, by a clock that was set back.
-      if (fence === 0 || this.#owners.get(unit) === owner.uid) refuseEarlier(unit, owner, record.claim)
+      const mayBeReplaced = this.#owners.get(unit) === owner.uid && this.#shelf.knowsMembers !== true
+      if (fence === 0 || mayBeReplaced) refuseEarlier(unit, owner, record.claim)
       // Its last owner may live, and is not to be fenced for nothing.
       if (!this.#goesOnWith(unit, record)) throw olderOnly(unit, record)
       const isOwn = record.claim?.fence === fence && record.claim.owner.uid === owner.uid

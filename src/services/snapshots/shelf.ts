@@ -45,6 +45,8 @@ export interface Missing extends SnapshotPlace {
 
 /** Each rejects with `ERR_SKEIN_STORAGE` when it cannot tell, or keep, what it was asked for. */
 export interface Shelf {
+  /** It takes claims from present members only, and the cluster has one incarnation of each node. */
+  readonly knowsMembers?: boolean
   /** `isToClaim`: somebody goes on from what is found, so nothing may be overlooked. */
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
   /** Stands from now on if its fence is above that of the last one. Resolves with the one that stands. */

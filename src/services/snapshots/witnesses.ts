@@ -70,7 +70,7 @@ export class Witnesses {
   async hear(unit: string): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
     await this.#until(`unit ${unit} was not claimed`, async () => {
-      answers = await this.#peers.askAll({ type: 'look', unit })
+      answers = await this.#peers.hearAll(unit)
       const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
       for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
       const heard = new Set(all.flatMap(namesOf))
@@ -88,7 +88,7 @@ export class Witnesses {
     if (holders.says(unit, place, at) && this.#known.get(unit) === holders.versionOf(unit)) return
     await this.#until(`snapshot ${place.version} of unit ${unit} does not count as kept`, async () => {
       // What cannot count is nothing for the next owner to wait for.
-      if (!this.#areEnough(this.#peers.others.map(({ uid }) => uid))) return false
+      if (!this.#areEnough(this.#peers.witnesses.map(({ uid }) => uid))) return false
       holders.note(unit, place, at)
       const version = holders.versionOf(unit)
       const [isKnown] = await Promise.all([version === undefined || this.#spread(unit), holders.stored()])
@@ -102,19 +102,21 @@ export class Witnesses {
   #spread(unit: string): Promise<boolean> {
     const record = this.#holders.record(unit)
     const told: Uid[] = []
+    let isKnown = false
     return new Promise((resolve, reject) => {
-      const all = this.#peers.others.map(async (member) => {
+      const all = this.#peers.witnesses.map(async (member) => {
         if (await this.#peers.tellHolders(member, unit, record)) told.push(member.uid)
-        if (this.#isEnough !== undefined && this.#areEnough(told)) resolve(true)
+        isKnown ||= this.#isEnough !== undefined && this.#areEnough(told)
+        if (isKnown) resolve(true)
       })
       Promise.all(all).then(() => resolve(this.#areEnough(told)), reject)
     })
   }
 
-  /** These with this node. Members that keep no snapshots are not asked: they hear of it through the directory. */
+  /** These with this node. */
   #areEnough(uids: readonly Uid[]): boolean {
     const { members, self } = this.#runtime.cluster.state
-    const reached = new Set([self.uid, ...uids, ...this.#peers.diskless])
+    const reached = new Set([self.uid, ...uids])
     const counted = members
       .filter(({ upNumber, status }) => upNumber > 0 && status !== 'exiting')
       .sort((a, b) => compareAddress(a.address, b.address))
