@@ -156,6 +156,25 @@ describe('a unit that keeps its state', () => {
     },
   )
 
+  test('keeps what it saves while it is handed over, and is refused afterwards', async () => {
+    let state = 'working'
+    let save = async (): Promise<unknown> => undefined
+    const { life, kept } = live((context) => {
+      save = context.save
+      const stop = async () => {
+        state = 'stopping'
+        await save()
+      }
+      return { snapshot: () => Buffer.from(state), stop }
+    })
+    await waitFor(() => life.isRunning)
+    life.stop('handedOver')
+    await life.ended
+    state = 'late'
+    await expect(save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(kept).toEqual(['working', 'stopping'])
+  })
+
   test('tries again what could not be kept', async () => {
     let isFull = true
     const { life, kept } = live(

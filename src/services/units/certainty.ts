@@ -42,7 +42,8 @@ export class Certainty {
   /** From when something runs here. Idempotent. */
   begin(): void {
     if (this.#dueMs !== undefined) return
-    this.#lostMs = 0
+    // Units that were stopped for want of a word get none by being started again.
+    if (this.#sinceMs === undefined) this.#lostMs = 0
     this.#sinceMs = undefined
     this.#arm()
   }

@@ -327,6 +327,9 @@ export class LiveWork {
         } catch (error) {
           runtime.logger.warn({ unit, err: error }, `the directory does not take who runs ${unit}`)
         }
+        // A higher one may have come while the unit started.
+        const standing = directory.get(key)
+        if (standing !== undefined) this.#giveWay(standing)
       },
       stopped: (reason) => {
         this.#lives.delete(unit)

@@ -64,6 +64,7 @@ export class UnitLife {
   #startedMs = Number.NEGATIVE_INFINITY
   #timer: { cancel(): void } | undefined
   #reason: UnitStopReason | undefined
+  #hasEnded = false
 
   constructor(name: string, program: UnitProgram, ports: UnitPorts) {
     this.name = name
@@ -105,8 +106,11 @@ export class UnitLife {
     return this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot)))
   }
 
-  async #saveAs(take: (snapshot: TakeSnapshot) => Promise<Uint8Array>): Promise<number | undefined> {
-    const { unit, writer } = this.#running ?? {}
+  async #saveAs(
+    take: (snapshot: TakeSnapshot) => Promise<Uint8Array>,
+    incarnation = this.#running,
+  ): Promise<number | undefined> {
+    const { unit, writer } = incarnation ?? {}
     if (unit?.save !== undefined) return unit.save()
     const { snapshot } = unit ?? {}
     if (writer === undefined || snapshot === undefined) return undefined
@@ -160,6 +164,7 @@ export class UnitLife {
       await this.#end()
       if (this.#reason === undefined) await this.#pause()
     }
+    this.#hasEnded = true
     this.#ports.runtime.publish({ type: 'unitStopped', unit: this.name, reason: this.#reason })
     this.#ports.stopped(this.#reason)
   }
@@ -178,14 +183,15 @@ export class UnitLife {
     // Whoever hands it over keeps its state once more. After any other end what it still does is lost.
     const refuseIfLost = () => {
       const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
-      if (isLost && claim !== undefined) throw notKept(this.name, signal.reason)
+      if ((isLost || this.#hasEnded) && claim !== undefined) throw notKept(this.name, signal.reason)
     }
+    let incarnation: Incarnation | undefined
     // From within: the message that is being handled waits for it.
     const save = async () => {
       // Its own work may ask before it has returned.
-      if (this.#running === undefined) await turnEnds(loop)
+      if (incarnation === undefined) await turnEnds(loop)
       refuseIfLost()
-      return this.#saveAs((snapshot) => snapshot())
+      return this.#saveAs((snapshot) => snapshot(), incarnation)
     }
     const context: UnitContext = {
       name: this.name,
@@ -204,7 +210,8 @@ export class UnitLife {
     const unit = await this.#begin(context, claim?.snapshot, keep)
     // Looked at later; it may fail before.
     unit.work?.catch(() => {})
-    this.#running = { unit, writer }
+    incarnation = { unit, writer }
+    this.#running = incarnation
     this.#trouble = ''
     this.#startedMs = this.#ports.runtime.clock.nowMs()
     this.#ports.started(fence)
