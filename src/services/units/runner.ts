@@ -118,7 +118,11 @@ export class Runner {
     if (number <= this.#order) return
     this.#order = number
     const ordered = units.map((unit, at) => [unit, fenceOf(term.number, gifts[at] ?? 0)] as const)
-    this.#ordered = new Map(ordered.filter(([unit]) => groupOf(unit, this.#offers) !== undefined))
+    // What was not given, but found here, may go on and not begin again: it may be left from another cluster, and have an owner in this one.
+    const isOwn = (unit: string, at: number) => gifts[at] !== 0 || this.#holds.get(unit) === 'running'
+    this.#ordered = new Map(
+      ordered.filter(([unit], at) => isOwn(unit, at) && groupOf(unit, this.#offers) !== undefined),
+    )
     for (const [unit, phase] of this.#holds)
       if (phase === 'running' && !this.#ordered.has(unit)) this.#stop(unit, 'handedOver')
     for (const [unit, fence] of this.#ordered) if (!this.#holds.has(unit)) this.#start(unit, fence)
