@@ -136,11 +136,19 @@ export class Joining {
     if (this.phase !== 'seeking') return
     if (this.isElsewhere(from, founder))
       return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.env.self)
+    if (this.asked === undefined) this.allowForAnswer()
     this.asked = { by: from, founder, atMs: this.env.nowMs }
     this.phase = 'asking'
     this.target = from
     this.heardMs = this.env.nowMs
     this.ask()
+  }
+
+  /** Whoever asks in its last moment, and gives up, leaves a dead member behind. */
+  private allowForAnswer(): void {
+    const { nowMs, settings } = this.env
+    const answerMs = Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
+    this.patienceMs = Math.max(this.patienceMs, nowMs + answerMs - settings.joinTimeoutMs)
   }
 
   /** Another cluster was asked before, and may have let this incarnation in: nobody must be a member of two. */
