@@ -1,61 +1,9 @@
 /** The entities of one shard: what is wrong with one is no harm to the others, and those that are done with are gone. */
 import { describe, expect, test } from 'vitest'
 import { GivenUp, NotTaken } from '../../src/messaging/failures.js'
-import { framed } from '../../src/services/topics/framed.js'
-import { Entities } from '../../src/services/units/entities.js'
 import type { Entity, EntityContext, EntityFactory } from '../../src/services/units/entity.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
-import { entityHead, shardQuery } from '../../src/services/units/message-words.js'
-import { StateWriter } from '../../src/services/units/state-writer.js'
-import type { UnitContext } from '../../src/services/units/unit.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
-
-function shard(factory: EntityFactory, kept?: Uint8Array, passivateAfterMs?: number) {
-  const clock = new VirtualClock()
-  const failures: string[] = []
-  const control = new AbortController()
-  const context = { name: 'carts#0', fence: 1, signal: control.signal } as UnitContext
-  let written = new Uint8Array(kept ?? [])
-  let version = 0
-  const save = async (bytes: Uint8Array) => {
-    written = new Uint8Array(bytes)
-    version += 1
-    return version
-  }
-  const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
-  const entities = new Entities(factory, context, kept, {
-    clock,
-    keep: (state) => writer.write(state),
-    passivateAfterMs,
-    copies: () => [],
-    isHere: (id) => !id.startsWith('elsewhere'),
-    failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
-  })
-  const ask = (id: string, refuseLate?: () => void) =>
-    entities.handle(framed(entityHead(id), Uint8Array.of(1)), refuseLate)
-  const add = async (id: string) => (await ask(id))?.[0]
-  /** What is kept of all of them now. */
-  const keep = async () => {
-    await entities.save()
-    return written
-  }
-  const list = async (part = 0, parts = 1) => {
-    const answer = await entities.handle(shardQuery(JSON.stringify({ part, parts })))
-    return JSON.parse(Buffer.from(answer!).toString())
-  }
-  return { entities, clock, control, failures, ask, add, keep, list, written: () => written }
-}
-
-/** Counts its messages. */
-function counter(kept: Uint8Array | undefined): { handle: Entity['handle']; snapshot(): Uint8Array } {
-  let count = kept?.[0] ?? 0
-  return { handle: () => Uint8Array.of(++count), snapshot: () => Uint8Array.of(count) }
-}
-
-const counterOnly: EntityFactory = (_id, _context, kept) => counter(kept)
-
-/** Promises that are settled by now have been heard of. */
-const settled = () => new Promise((resolve) => void setImmediate(resolve))
+import { counter, counterOnly, settled, shard } from './shard.js'
 
 describe('the state of a shard', () => {
   test.each([
