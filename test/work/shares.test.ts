@@ -64,7 +64,7 @@ function rollOut(count: number, order: 'comesFirst' | 'goesFirst'): readonly str
   return [...ways.values()]
 }
 
-test.each([1, 2, 3, 4, 5, 7, 9])(
+test.each([1, 2, 3, 4, 5, 7, 9, 12, 15])(
   'while each of %i nodes goes after its successor has come, each shard moves once',
   (count) => {
     expect(rollOut(count, 'comesFirst')).toEqual(Array(SHARDS).fill('2'))

@@ -142,7 +142,9 @@ export class Keeper {
       const { offer } = candidates[0] as Candidate
       const units = unitsOf(offer)
       const steady = this.#steady(candidates, nowMs)
-      const shares = offer.placement === 'spread' ? sharesOf(units, holders, steady) : undefined
+      const staying = new Set(candidates.map(({ uid }) => uid))
+      const letsGo = (uid: Uid) => !staying.has(uid) && living.get(uid)?.reachability === 'reachable'
+      const shares = offer.placement === 'spread' ? sharesOf(units, holders, steady, letsGo) : undefined
       let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
       const movingMax = Math.max(1, Math.ceil(units.length / WORK_LIMITS.movingShare))
       for (const unit of units) {
@@ -294,17 +296,18 @@ export class Keeper {
   }
 }
 
-/** As they are ordered, without those whose holder cannot be reached: it keeps them. */
+/** As they are ordered, without those whose holder cannot be reached: it keeps them. Those of one that `letsGo` count as free already. */
 function sharesOf(
   units: readonly string[],
   holders: ReadonlyMap<string, readonly KnownMember[]>,
   candidates: readonly Candidate[],
+  letsGo: (uid: Uid) => boolean,
 ): Shares {
   const loads = new Map<Uid, number>()
   let free = 0
   for (const unit of units) {
     const held = holders.get(unit)?.find(({ ordered }) => ordered.has(unit))
-    if (held === undefined) free += 1
+    if (held === undefined || letsGo(held.uid)) free += 1
     else loads.set(held.uid, (loads.get(held.uid) ?? 0) + 1)
   }
   return new Shares(candidates, loads, free)
