@@ -33,6 +33,15 @@ describe('what a lost member ran', () => {
     expect(crew.loads).toEqual({ a: 6, b: 6 })
   })
 
+  test('is waited for as long where nobody knows what that was: it was the one that allocates', () => {
+    const { crew, members } = crewOfThree()
+    crew.lose(members[0], MARGIN_MS)
+    crew.pass(MARGIN_MS + WORK_LIMITS.laterMs - 200)
+    expect(crew.loads).toEqual({ b: 4, c: 4 })
+    crew.pass(400)
+    expect(crew.loads).toEqual({ b: 6, c: 6 })
+  })
+
   test('runs elsewhere at once where its address has refused connections for long enough, as anybody has found', () => {
     for (const finder of [0, 1] as const) {
       const { crew, members } = crewOfThree()
