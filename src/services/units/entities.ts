@@ -25,6 +25,9 @@ interface Resident {
   readonly id: string
   readonly mailbox: Mailbox
   entity: Entity | undefined
+  /** How often it was asked for its state, and which answer stands: they may overtake each other. */
+  asked: number
+  noted: number
 }
 
 export interface EntityPorts {
@@ -50,6 +53,7 @@ export class Entities {
   readonly #idle: IdleOnes<Resident>
   /** What is done from now on is not kept any more. */
   #isOver = false
+  #hasStopped = false
 
   /** `kept`: of all of them, as it was kept last. */
   constructor(
@@ -115,6 +119,7 @@ export class Entities {
       resident.mailbox.turn(() => stopOne(resident)),
     )
     await Promise.allSettled(stops)
+    this.#hasStopped = true
   }
 
   async #answer(
@@ -143,7 +148,7 @@ export class Entities {
       if (resident.entity === undefined) this.#residents.delete(id)
       else this.#idle.add(resident)
     })
-    const resident: Resident = { id, mailbox, entity: undefined }
+    const resident: Resident = { id, mailbox, entity: undefined, asked: 0, noted: 0 }
     this.#residents.set(id, resident)
     return resident
   }
@@ -174,9 +179,9 @@ export class Entities {
   /** From within its turn: whoever is being handled waits for it. */
   async #saveOne(resident: Resident): Promise<number | undefined> {
     const { keep } = this.#ports
-    const { entity } = resident
-    if (keep === undefined || entity === undefined) return undefined
-    this.#note(resident, await entity.snapshot?.())
+    if (keep === undefined) return undefined
+    await this.#ask(resident)
+    if (this.#hasStopped) throw notHere(resident.id)
     return keep(this.#states)
   }
 
@@ -187,9 +192,8 @@ export class Entities {
   #learnState(resident: Resident): Promise<void> | undefined {
     if (!resident.mailbox.isIdle) return this.#learnInTurn(resident, undefined)
     try {
-      const told = resident.entity?.snapshot?.()
-      if (isThenable(told)) return this.#learnInTurn(resident, told)
-      this.#note(resident, told)
+      const told = this.#ask(resident)
+      if (told !== undefined) return this.#learnInTurn(resident, told)
     } catch (error) {
       this.#ports.failed(resident.id, error)
     }
@@ -197,7 +201,7 @@ export class Entities {
   }
 
   /** `told`: what it has begun to tell. */
-  async #learnInTurn(resident: Resident, told: Promise<Uint8Array | null> | undefined): Promise<void> {
+  async #learnInTurn(resident: Resident, told: Promise<void> | undefined): Promise<void> {
     const { id, mailbox } = resident
     const { entityTurnMs } = WORK_LIMITS
     try {
@@ -206,21 +210,31 @@ export class Entities {
           'ERR_SKEIN_TIMEOUT',
           `${id} has handled one message for ${entityTurnMs} ms; its state is not kept`,
         )
-      const turn = mailbox.turn(async () => {
-        if (resident.entity !== undefined) this.#note(resident, await (told ?? resident.entity.snapshot?.()))
-      })
+      const turn = mailbox.turn(() => told ?? this.#ask(resident))
       await inTime(turn, this.#ports.clock, entityTurnMs, late)
     } catch (error) {
       this.#ports.failed(id, error)
     }
   }
 
-  #note(resident: Resident, told: unknown): void {
+  /** Notes its state. Undefined where that is done at once. */
+  #ask(resident: Resident): Promise<void> | undefined {
+    if (resident.entity === undefined) return undefined
+    const asked = ++resident.asked
+    const told = resident.entity.snapshot?.()
+    if (isThenable(told)) return Promise.resolve(told).then((state) => this.#note(resident, asked, state))
+    this.#note(resident, asked, told)
+    return undefined
+  }
+
+  #note(resident: Resident, asked: number, told: unknown): void {
     const { id } = resident
+    if (asked < resident.noted) return
     if (told === null) {
       this.#states.rest(id, undefined)
       void this.#end(resident)
     } else this.#states.tell(id, stateOf(id, told))
+    resident.noted = asked
   }
 
   /** It has been idle for long. */
@@ -229,17 +243,21 @@ export class Entities {
   }
 
   /** After the message that it handles now. Those that wait are for the one that is made next, from its state. */
-  async #end(resident: Resident): Promise<void> {
+  async #end(resident: Resident, isNext = true): Promise<void> {
     const { id, mailbox, entity } = resident
     const end = async () => {
       if (resident.entity === undefined || (entity !== undefined && resident.entity !== entity)) return
       if (this.#ports.keep !== undefined) {
+        const asked = ++resident.asked
         const told = await resident.entity.snapshot?.()
+        // It has saved a later state meanwhile: it ends with that, when those that wait have had their turn.
+        if (asked < resident.asked) return void this.#end(resident, false)
         this.#states.rest(id, told === null ? undefined : stateOf(id, told))
+        resident.noted = asked
       }
       await stopOne(resident)
     }
-    await mailbox.turn(end, true).catch((error) => this.#ports.failed(id, error))
+    await mailbox.turn(end, isNext).catch((error) => this.#ports.failed(id, error))
   }
 
   get #count(): number {
@@ -258,6 +276,13 @@ async function stopOne(resident: Resident): Promise<void> {
   const { entity } = resident
   resident.entity = undefined
   await entity?.stop?.()
+}
+
+function notHere(id: string): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_FENCED',
+    `the shard of ${id} has ended here: nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
+  )
 }
 
 function stateOf(id: string, told: unknown): Uint8Array | undefined {
