@@ -91,7 +91,7 @@ describe('the state of a shard', () => {
     control.abort()
     const kept = keep()
     await settled()
-    clock.runFor(WORK_LIMITS.entityTurnMs)
+    clock.runFor(WORK_LIMITS.turnMs)
     await kept
     finish()
     await Promise.all([slow, waiting])

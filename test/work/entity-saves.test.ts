@@ -1,7 +1,8 @@
 /** What is kept of entities that are slow, that end, or whose shard goes, just while their state is asked for. */
 import { describe, expect, test } from 'vitest'
 import type { EntityContext } from '../../src/services/units/entity.js'
-import { counter, counterOnly, settled, shard } from './shard.js'
+import { WORK_LIMITS } from '../../src/services/units/limits.js'
+import { counter, counterOnly, INTERVAL_MS, settled, shard } from './shard.js'
 
 /** What the next owner would find. */
 const countIn = async (kept: Uint8Array, id: string) => (await shard(counterOnly, kept).add(id))! - 1
@@ -55,5 +56,81 @@ describe('a save between messages', () => {
     await entities.stop()
     change()
     await expect(context.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+  })
+})
+
+describe('a slow entity', () => {
+  /** Each message takes until it is finished, but those for `quick`. */
+  function slowOnes() {
+    const ends = new Map<string, () => void>()
+    const all = shard((id, _context, kept) => {
+      const { handle, snapshot } = counter(kept)
+      const end = () => new Promise<void>((resolve) => void ends.set(id, resolve))
+      return {
+        snapshot,
+        handle: (bytes) => (id === 'quick' ? handle(bytes) : end().then(() => handle(bytes))),
+      }
+    })
+    const step = async (act: () => void) => {
+      await settled()
+      act()
+      // A write begins at the end of the turn in which it was asked for.
+      await settled()
+      await settled()
+    }
+    return {
+      ...all,
+      finish: (id: string) => step(() => ends.get(id)!()),
+      pass: (ms: number) => step(() => all.clock.runFor(ms)),
+    }
+  }
+
+  test('is kept after the message that it handles, however many wait', async () => {
+    const { add, keep, finish, written } = slowOnes()
+    for (let i = 0; i < 10; i += 1) void add('slow')
+    for (const count of [1, 2]) {
+      void keep()
+      await finish('slow')
+      expect(await countIn(written(), 'slow')).toBe(count)
+    }
+  })
+
+  test('lets its neighbours be kept within each interval, and is told of once', async () => {
+    const { add, keep, pass, written, failures } = slowOnes()
+    void add('slow')
+    for (const count of [1, 2, 3]) {
+      await add('quick')
+      const kept = keep()
+      await pass(INTERVAL_MS / 2)
+      expect(await countIn(written(), 'quick')).toBe(count)
+      await kept
+    }
+    await pass(WORK_LIMITS.entityTurnMs)
+    expect(failures).toHaveLength(1)
+  })
+
+  test('answers and is kept for as long as a node may take to leave, beside one that never ends', async () => {
+    const { add, keep, pass, finish, control, written, failures } = slowOnes()
+    void add('stuck')
+    const answer = add('slow').catch(String)
+    await add('quick')
+    control.abort()
+    void keep()
+    await pass(WORK_LIMITS.turnMs - 1)
+    expect(await countIn(written(), 'quick')).toBe(1)
+    await finish('slow')
+    expect([await answer, await countIn(written(), 'slow'), failures]).toEqual([1, 1, []])
+  })
+
+  test('answers though an earlier snapshot ends while its shard is handed over', async () => {
+    const { add, keep, finish, control } = slowOnes()
+    void add('first')
+    void keep()
+    const answer = add('second').catch(String)
+    control.abort()
+    const last = keep()
+    await finish('first')
+    await finish('second')
+    expect([await answer, await countIn(await last, 'second')]).toEqual([1, 1])
   })
 })

@@ -7,6 +7,8 @@ import { StateWriter } from '../../src/services/units/state-writer.js'
 import type { UnitContext } from '../../src/services/units/unit.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 
+export const INTERVAL_MS = 1000
+
 export function shard(factory: EntityFactory, kept?: Uint8Array, passivateAfterMs?: number) {
   const clock = new VirtualClock()
   const failures: string[] = []
@@ -23,6 +25,7 @@ export function shard(factory: EntityFactory, kept?: Uint8Array, passivateAfterM
   const entities = new Entities(factory, context, kept, {
     clock,
     keep: (state) => writer.write(state),
+    intervalMs: INTERVAL_MS,
     passivateAfterMs,
     copies: () => [],
     isHere: (id) => !id.startsWith('elsewhere'),

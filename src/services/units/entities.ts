@@ -28,6 +28,8 @@ interface Resident {
   /** How often it was asked for its state, and which answer stands: they may overtake each other. */
   asked: number
   noted: number
+  /** A snapshot of the shard has asked for its state, and has no answer yet. */
+  isAwaited: boolean
 }
 
 export interface EntityPorts {
@@ -36,6 +38,8 @@ export interface EntityPorts {
   readonly keep: KeepState | undefined
   /** Other members that have what is remembered. */
   readonly copies: () => readonly string[] | undefined
+  /** How often that is kept. */
+  readonly intervalMs: number
   /** Undefined: they stay. */
   readonly passivateAfterMs: number | undefined
   /** Whether it is one of this shard. */
@@ -101,15 +105,33 @@ export class Entities {
   async save(): Promise<number | undefined> {
     const { keep } = this.#ports
     if (keep === undefined) return undefined
+    // The last time that they are kept here.
+    const isLast = this.#context.signal.aborted
+    const turnMs = isLast ? WORK_LIMITS.turnMs : WORK_LIMITS.entityTurnMs
     const slow: Promise<void>[] = []
     for (const resident of this.#residents.values()) {
-      const learnt = this.#learnState(resident)
+      const learnt = resident.isAwaited && !isLast ? undefined : this.#learnState(resident, turnMs)
       if (learnt !== undefined) slow.push(learnt)
     }
-    await Promise.all(slow)
-    // The last time that they are kept here.
-    if (this.#context.signal.aborted) this.#isOver = true
+    const hasAll = slow.length === 0 || (await this.#comeSoon(slow))
+    // This node may end before the slowest has: each is kept as it comes. What fails here is in the write below.
+    if (isLast && !hasAll)
+      await Promise.allSettled([keep(this.#states), ...slow.map((one) => one.then(() => keep(this.#states)))])
+    if (isLast) this.#isOver = true
     return keep(this.#states)
+  }
+
+  /** States that take longer are in a later write. */
+  #comeSoon(states: readonly Promise<void>[]): Promise<boolean> {
+    const { clock, intervalMs } = this.#ports
+    const soonMs = Math.min(WORK_LIMITS.entityTurnMs, intervalMs / WORK_LIMITS.entityWaitShare)
+    return new Promise((resolve) => {
+      const timer = clock.schedule(soonMs, () => resolve(false))
+      void Promise.allSettled(states).then(() => {
+        timer.cancel()
+        resolve(true)
+      })
+    })
   }
 
   async stop(): Promise<void> {
@@ -148,7 +170,7 @@ export class Entities {
       if (resident.entity === undefined) this.#residents.delete(id)
       else this.#idle.add(resident)
     })
-    const resident: Resident = { id, mailbox, entity: undefined, asked: 0, noted: 0 }
+    const resident: Resident = { id, mailbox, entity: undefined, asked: 0, noted: 0, isAwaited: false }
     this.#residents.set(id, resident)
     return resident
   }
@@ -189,31 +211,33 @@ export class Entities {
    * One that does not tell its state keeps the one before: it must not cost its neighbours theirs. Of many that are idle most have nothing new to say: they
    * cost no promise and no timer.
    */
-  #learnState(resident: Resident): Promise<void> | undefined {
-    if (!resident.mailbox.isIdle) return this.#learnInTurn(resident, undefined)
+  #learnState(resident: Resident, turnMs: number): Promise<void> | undefined {
+    if (!resident.mailbox.isIdle) return this.#learnInTurn(resident, turnMs)
     try {
       const told = this.#ask(resident)
-      if (told !== undefined) return this.#learnInTurn(resident, told)
+      if (told !== undefined) return this.#learnInTurn(resident, turnMs, told)
     } catch (error) {
       this.#ports.failed(resident.id, error)
     }
     return undefined
   }
 
-  /** `told`: what it has begun to tell. */
-  async #learnInTurn(resident: Resident, told: Promise<void> | undefined): Promise<void> {
+  /** Before the messages that wait. `told`: what it has begun to tell. */
+  async #learnInTurn(resident: Resident, turnMs: number, told?: Promise<void>): Promise<void> {
     const { id, mailbox } = resident
-    const { entityTurnMs } = WORK_LIMITS
+    resident.isAwaited = true
     try {
       const late = () =>
         new SkeinError(
           'ERR_SKEIN_TIMEOUT',
-          `${id} has handled one message for ${entityTurnMs} ms; its state is not kept`,
+          `${id} has handled one message for ${turnMs} ms; its state is not kept`,
         )
-      const turn = mailbox.turn(() => told ?? this.#ask(resident))
-      await inTime(turn, this.#ports.clock, entityTurnMs, late)
+      const turn = mailbox.turn(() => told ?? this.#ask(resident), true)
+      await inTime(turn, this.#ports.clock, turnMs, late)
     } catch (error) {
       this.#ports.failed(id, error)
+    } finally {
+      resident.isAwaited = false
     }
   }
 

@@ -40,8 +40,10 @@ export const WORK_LIMITS = {
   fencedMs: 5000,
   /** How long a snapshot that was asked for waits for the message that is being handled, and the end of a node for units that are to stop. */
   turnMs: 10_000,
-  /** The same for one entity, so that its neighbours' state is kept. */
+  /** The same for one entity, unless its shard is to stop. */
   entityTurnMs: 5000,
+  /** Its neighbours are kept without it after the interval divided by this. */
+  entityWaitShare: 4,
   /**
    * Messages of one member that are under way to one owner. A unit or entity may have as many as are left for others, and always its share. All are fewer
    * than the requests that messaging takes of one peer.

@@ -66,16 +66,18 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
   const factory = reader.required('factory', callable<EntityFactory>())
   const shards = reader.optional('shards', shardCount, WORK_LIMITS.shards)
   const passivateAfterMs = reader.optional('passivateAfterMs', patience, undefined)
+  const intervalMs = reader.optional('intervalMs', interval, WORK_LIMITS.snapshotIntervalMs)
   const shardOfEntity = (id: string) => shardOf(name, hashOf(id) % shards)
   const offer = { group: name, placement: 'spread', shards, standBy: undefined } as const
   work.offer(offer, {
     isKept: reader.optional('remember', flag, false),
-    intervalMs: reader.optional('intervalMs', interval, WORK_LIMITS.snapshotIntervalMs),
+    intervalMs,
     start: async (context, kept, keep) => {
       const entities = new Entities(factory, context, kept, {
         clock: work.clock,
         keep,
         copies: () => work.life(context.name)?.copies(),
+        intervalMs,
         passivateAfterMs,
         isHere: (id) => shardOfEntity(id) === context.name,
         failed: (id, error) => work.tellFailure(pathOf({ unit: context.name, entity: id }), error),
