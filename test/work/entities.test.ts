@@ -49,12 +49,13 @@ describe('the state of a shard', () => {
     await Promise.all([first.add('bad'), first.add('good')])
     const kept = await first.keep()
     let isBroken = true
-    const { entities, failures, add } = shard((id, _context, state) => {
+    const { entities, failures, add, list } = shard((id, _context, state) => {
       if (isBroken && id === 'bad') throw new Error('not now')
       return counter(state)
     }, kept)
     await entities.ready()
     expect(failures).toEqual(['bad: not now'])
+    expect(await list()).toEqual({ count: 2, running: ['good'], resting: ['bad'] })
     expect(await add('good')).toBe(2)
     isBroken = false
     expect(await add('bad')).toBe(2)

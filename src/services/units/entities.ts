@@ -286,12 +286,18 @@ export class Entities {
 
   get #count(): number {
     const running = [...this.#residents.values()].filter(({ entity }) => entity !== undefined).length
-    return running + this.#states.restingCount
+    return running + this.#unmade.length + this.#states.restingCount
+  }
+
+  /** They ran before, and could not be made again. */
+  get #unmade(): readonly string[] {
+    return [...this.#states.running].filter((id) => this.#residents.get(id)?.entity === undefined)
   }
 
   *#all(): Generator<EntityInfo> {
     for (const { id, entity } of this.#residents.values())
       if (entity !== undefined) yield { id, isRunning: true }
+    for (const id of this.#unmade) yield { id, isRunning: false }
     for (const id of this.#states.resting) yield { id, isRunning: false }
   }
 }
