@@ -174,6 +174,27 @@ it('nothing of a durable session that has ended stays on disk, however much of i
   }
 })
 
+it('nothing stays on disk either of one that ends while its outbox is being written', async () => {
+  const world = new World()
+  const storage = new MemoryStorage()
+  worker(world)
+  const { sessions } = world.start('a', storage)
+  const session = await sessions.open('b', { durable: 'jobs', onNewIncarnation: 'fail' })
+  await world.runUntil(() => false, 100)
+  const write = storage.sessions.write.bind(storage.sessions)
+  let finish = () => {}
+  const slowDisk = new Promise<void>((resolve) => (finish = resolve))
+  storage.sessions.write = (changes) => write(changes).then(() => slowDisk)
+  session.send('work', numbered(0))
+  await world.runUntil(() => false, 10)
+  world.remove('b')
+  await world.runUntil(() => false, 1000)
+  expect(storage.sessions.records.size).toBe(2)
+  finish()
+  await world.settle()
+  expect([...storage.sessions.records.keys()]).toEqual([])
+})
+
 it('a name whose outbox could not be opened is free again, and so is that of a session that has ended', async () => {
   const world = new World()
   worker(world)
