@@ -132,7 +132,7 @@ export class ReliableSession implements Session, StoreOwner {
   send(topic: string, bytes: Uint8Array): boolean {
     const { outbox } = this
     if (this.error !== undefined || this.isClosing) throw this.whyEnded()
-    if (topic !== this.knownTopic) {
+    if (topic !== this.knownTopic || topic === '') {
       checkTopic(topic)
       this.knownTopic = topic
     }
@@ -167,6 +167,8 @@ export class ReliableSession implements Session, StoreOwner {
       return Promise.reject(
         new InvalidOptionError('durable', undefined, 'a name, to wait for what is on disk'),
       )
+    // The outbox is empty then too: what the disk did not take was given up.
+    if (this.error?.code === 'ERR_SKEIN_STORAGE') return Promise.reject(this.error)
     if (this.outbox.batch(this.outbox.length - 1)?.isStored !== false) return Promise.resolve()
     return this.waitIn(this.storeWaiters)
   }
