@@ -71,6 +71,11 @@ export class MemberEntries<T extends JsonValue> {
     })
   }
 
+  /** The node has closed: it says nothing any more. */
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
   /** Throws `ERR_SKEIN_INVALID_OPTION` where this node has said too much, `ERR_SKEIN_CLOSED`; then nothing changed. */
   set(name: string, value: T): void {
     if (this.#isOver)

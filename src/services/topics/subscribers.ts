@@ -11,8 +11,8 @@ export type TopicHandler = (
 
 export class Subscribers {
   readonly #groups = new Map<string, readonly TopicHandler[]>()
-  /** Whose turn it is in a group. */
-  #turn = 0
+  /** Whose turn it is in each group, by the list of its subscribers. */
+  readonly #turns = new WeakMap<object, number>()
 
   /** Returns what takes it away again. */
   add(group: string, handler: TopicHandler): () => void {
@@ -34,8 +34,9 @@ export class Subscribers {
   choose(audience: TopicAudience): readonly TopicHandler[] {
     if (audience.type === 'group') {
       const handlers = this.#of(audience.group)
-      this.#turn += 1
-      return handlers.length === 0 ? handlers : [handlers[this.#turn % handlers.length]!]
+      const turn = (this.#turns.get(handlers) ?? 0) + 1
+      this.#turns.set(handlers, turn)
+      return handlers.length === 0 ? handlers : [handlers[turn % handlers.length]!]
     }
     return audience.type === 'each' ? this.#of(NO_GROUP) : [...this.#groups.values()].flat()
   }

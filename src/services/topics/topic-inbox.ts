@@ -41,7 +41,7 @@ export class TopicInbox {
       isOver = true
       remove()
       const left = subscribers.groups()
-      if (left.length > 0) return this.#entries.set(topic, left)
+      if (left.length > 0 && !this.#entries.isOver) return this.#entries.set(topic, left)
       this.#entries.delete(topic)
       this.#subscribers.delete(topic)
     }

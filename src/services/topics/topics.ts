@@ -62,7 +62,9 @@ export class Topics {
   readonly #inbox: TopicInbox
   /** By the list that it was made for: that is the same one until something changes. */
   readonly #plans = new WeakMap<object, TopicPlan>()
-  /** Whose turn it is in a group; begins anywhere, so that publishers that start together do not all choose the same one. */
+  /** Whose turn it is in each group, by the list of its members. */
+  readonly #turns = new WeakMap<object, number>()
+  /** Where a new list begins: anywhere, so that publishers that start together do not all choose the same one. */
   #turn: number
 
   constructor(runtime: ServiceRuntime, directory: Directory) {
@@ -124,7 +126,8 @@ export class Topics {
 
   /** Where one has no room another is sent it: nothing was queued, so nothing is repeated. */
   #sendToOne(members: readonly Member[], topic: string, frame: Uint8Array): number {
-    const first = this.#turn % members.length
+    const first = this.#turns.get(members) ?? this.#turn
+    this.#turns.set(members, first + 1)
     for (let step = 0; ; step++) {
       const member = members[(first + step) % members.length]!
       const fault = this.#send(member, frame)
