@@ -1,0 +1,23 @@
+/** Promises that wait for nothing but each other, and for the test. */
+
+export async function settle(): Promise<void> {
+  for (let turn = 0; turn < 100; turn += 1) await Promise.resolve()
+}
+
+export async function isSettled(promise: Promise<unknown>): Promise<boolean> {
+  return Promise.race([promise.then(() => true), settle().then(() => false)])
+}
+
+/** Whoever waits is let through one by one. */
+export function turnstile() {
+  const waiting: (() => void)[] = []
+  return {
+    waiting,
+    wait: () => new Promise<void>((resolve) => waiting.push(resolve)),
+    pass: async () => {
+      await settle()
+      waiting.shift()!()
+      await settle()
+    },
+  }
+}
