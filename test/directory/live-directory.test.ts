@@ -18,7 +18,7 @@ function staged({ storage = new MemoryStorage(), isListening = true } = {}) {
   const { runtime, cluster, clock } = node
   const directory = new LiveDirectory(runtime, cluster.self, storage)
   if (isListening) cluster.emit('listening')
-  const after = (ms: number) => {
+  const runFor = (ms: number) => {
     clock.runFor(ms)
     return cluster.send.mock.calls
       .splice(0)
@@ -26,12 +26,12 @@ function staged({ storage = new MemoryStorage(), isListening = true } = {}) {
   }
   const hear = (message: DirectoryMessage, from = 2) =>
     cluster.receive(TOPIC, encodeMessage(message), memberOf(from))
-  return { ...node, directory, storage, after, hear }
+  return { ...node, directory, storage, runFor, hear }
 }
 
 describe('members', () => {
   it('are asked once the node listens, those that can answer', () => {
-    const { directory, cluster, after } = staged({ isListening: false })
+    const { directory, cluster, runFor } = staged({ isListening: false })
     cluster.change({
       members: [
         memberOf(1),
@@ -41,25 +41,25 @@ describe('members', () => {
       ],
     })
     directory.put('k', 1)
-    expect(after(10)).toEqual([])
+    expect(runFor(10)).toEqual([])
     cluster.emit('listening')
-    expect([after(0), after(1000)]).toEqual([['n2 compare'], ['n2 compare']])
+    expect([runFor(0), runFor(1000)]).toEqual([['n2 compare'], ['n2 compare']])
   })
 
   it.each(['memberJoined', 'memberUp', 'memberDowned', 'memberRemoved', 'reachable', 'unreachable'])(
     'are looked at after %s, together and each time',
     (type) => {
-      const { directory, cluster, clock, after, hear } = staged()
+      const { directory, cluster, clock, runFor, hear } = staged()
       expect(clock.nextEventMs()).toBeUndefined()
       directory.put('k', 1)
-      after(1)
+      runFor(1)
       for (const member of [memberOf(4), memberOf(5)]) {
         cluster.change({ members: [...cluster.state.members, member] })
         hear(records([]))
-        expect(after(0)).toEqual([])
+        expect(runFor(0)).toEqual([])
         const before = clock.eventCount
         for (const _ of [1, 2]) cluster.emit(type, { member })
-        expect([after(0), clock.eventCount - before]).toEqual([[`${member.nodeId} compare`], 1])
+        expect([runFor(0), clock.eventCount - before]).toEqual([[`${member.nodeId} compare`], 1])
       }
     },
   )
@@ -78,36 +78,36 @@ describe('members', () => {
   })
 
   it('are asked by who knows nothing, a moment later and each time, until it is whole', () => {
-    const { directory, cluster, after, hear } = staged()
+    const { directory, cluster, runFor, hear } = staged()
     cluster.emit('memberUp', { member: cluster.self })
     for (const number of [2, 3]) {
       cluster.change({ members: [cluster.self, memberOf(number)] })
       directory.ask()
       expect(cluster.send).not.toHaveBeenCalled()
-      expect(after(0)).toEqual([`n${number} compare`])
+      expect(runFor(0)).toEqual([`n${number} compare`])
     }
     hear(compare(0n, { isAnswer: true }), 3)
     directory.ask()
-    expect(after(10_000)).toEqual([])
+    expect(runFor(10_000)).toEqual([])
   })
 
   it('hear from the next incarnation what the last one knew', () => {
-    const { directory, cluster, after } = staged()
+    const { directory, cluster, runFor } = staged()
     cluster.emit('memberUp', { member: cluster.self })
     directory.put('k', 1)
-    after(5000)
+    runFor(5000)
     cluster.emit('rejoining', { uid: uidOf(17) })
-    expect([directory.isWhole, after(0)]).toEqual([false, ['n2 compare', 'n3 compare']])
+    expect([directory.isWhole, runFor(0)]).toEqual([false, ['n2 compare', 'n3 compare']])
     directory.put('k', 2)
     expect(directory.get('k')).toEqual({ key: 'k', value: 2, version: 2, author: 'n1' })
   })
 
   it('that are gone, or take nothing, keep nobody else from hearing', () => {
-    const { directory, cluster, after, logger } = staged()
+    const { directory, cluster, runFor, logger } = staged()
     cluster.send.mockImplementationOnce(throwing(new Error('full')))
     directory.put('k', 1)
     cluster.change({ members: [cluster.self, memberOf(3)] })
-    expect(after(1)).toEqual(['n2 compare', 'n3 compare', 'n3 records'])
+    expect(runFor(1)).toEqual(['n2 compare', 'n3 compare', 'n3 records'])
     expect(logger.debug).toHaveBeenCalledOnce()
   })
 })
@@ -189,8 +189,8 @@ describe('listeners', () => {
 
 it('a removal leaves the disk when its day is over, also after a restart', async () => {
   vi.spyOn(Date, 'now').mockReturnValue(2 * DAY_MS)
-  const { directory, storage, hear, after } = staged()
-  after(50)
+  const { directory, storage, hear, runFor } = staged()
+  runFor(50)
   hear(records([carried('k', 1), carried('gone', undefined, 1, DAY_MS - 100)]))
   await directory.close()
   const next = staged({ storage })
@@ -199,7 +199,7 @@ it('a removal leaves the disk when its day is over, also after a restart', async
     [99, ['k', 'gone']],
     [1, ['k']],
   ] as const) {
-    next.after(ms)
+    next.runFor(ms)
     await next.directory.stored()
     expect([...storage.part().records.keys()]).toEqual(keys)
   }

@@ -110,3 +110,12 @@ it.each([
   ])
   expect(logger.warn.mock.calls).toEqual([[{ damaged: 1 }, expect.any(String)]])
 })
+
+it('whoever waits for a write is let go when it is refused', async () => {
+  const { store, part, note, pass } = onSlowDisk()
+  part.fault = new Error('full')
+  note('a')
+  const stored = store.stored()
+  await pass()
+  expect([await isSettled(stored), await isSettled(store.stored())]).toEqual([true, true])
+})

@@ -58,13 +58,13 @@ describe('a proof', () => {
       proofOf(Buffer.from('another'), 'c', self),
       proofOf(SECRET, 'd', self),
     ]
-    expect(proofs.map((shown) => rules.identify(self, shown))).toEqual([
+    expect(proofs.map((shown) => rules.identify?.(self, shown))).toEqual([
       'owner',
       'impostor',
       'impostor',
       'impostor',
     ])
-    expect([rules.identify(memberOf(2), undefined), rules.identify(memberOf(2), proof)]).toEqual([
+    expect([rules.identify?.(memberOf(2), undefined), rules.identify?.(memberOf(2), proof)]).toEqual([
       'owner',
       'impostor',
     ])
@@ -72,7 +72,7 @@ describe('a proof', () => {
 
   it('is not judged by who has yet to hear the others, and asks them', () => {
     const { rules, clock, cluster } = staged()
-    expect(rules.identify(self, proof)).toBe('unknown')
+    expect(rules.identify?.(self, proof)).toBe('unknown')
     clock.runFor(0)
     expect(cluster.send).toHaveBeenCalledTimes(2)
   })

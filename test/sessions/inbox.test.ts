@@ -98,11 +98,15 @@ describe('a batch', () => {
   })
 
   it('is acknowledged as far as its handlers have come', async () => {
-    const { hear, after, pass } = greeted()
-    expect([hear(batchOf(1, 'ss')), after(4), after(1)]).toMatchObject([[], [], [{ handled: 0, arrived: 2 }]])
+    const { hear, runFor, pass } = greeted()
+    expect([hear(batchOf(1, 'ss')), runFor(4), runFor(1)]).toMatchObject([
+      [],
+      [],
+      [{ handled: 0, arrived: 2 }],
+    ])
     for (const handled of [1, 2]) {
       await pass()
-      expect(after(1000)).toMatchObject([{ kind: 'ack', handled }])
+      expect(runFor(1000)).toMatchObject([{ kind: 'ack', handled }])
     }
   })
 
@@ -143,26 +147,26 @@ describe('an acknowledgement', () => {
     node.hear(welcomeFrame(session.id, 1, 0))
     const rider = () => {
       session.send('t', new Uint8Array(1))
-      return node.after(0).find((frame) => frame.kind === 'batch')!.ack?.handled
+      return node.runFor(0).find((frame) => frame.kind === 'batch')!.ack?.handled
     }
     return { ...node, rider }
   }
 
   it('rides along once, with a batch only, and is not said again', async () => {
-    const { hear, rider, after, sessions } = await bothWays()
+    const { hear, rider, runFor, sessions } = await bothWays()
     hear(batchOf(1, 't'))
     await sessions.open('b')
-    expect([rider(), rider(), after(10)]).toEqual([1, undefined, []])
+    expect([rider(), rider(), runFor(10)]).toEqual([1, undefined, []])
   })
 
   it('does not ride when it was said, has a gap to tell of, or its session has ended', async () => {
-    const { hear, rider, after } = await bothWays()
+    const { hear, rider, runFor } = await bothWays()
     hear(batchOf(1, 't'))
-    expect([after(5).length, rider()]).toEqual([1, undefined])
+    expect([runFor(5).length, rider()]).toEqual([1, undefined])
     for (const first of [3, 4]) hear(batchOf(first, 't'))
-    expect([rider(), after(5)]).toMatchObject([undefined, [{ ranges: [[3, 4]] }]])
+    expect([rider(), runFor(5)]).toMatchObject([undefined, [{ ranges: [[3, 4]] }]])
     for (const frame of [batchOf(2, 't'), batchOf(5, 't'), end()]) hear(frame)
-    expect([rider(), after(10)]).toEqual([undefined, []])
+    expect([rider(), runFor(10)]).toEqual([undefined, []])
   })
 
   it('rides though another session of that peer was answered, or has ended', async () => {
@@ -194,10 +198,10 @@ describe('a session is forgotten', () => {
 
 describe('a handler that is missing', () => {
   it('is waited for anew with each topic, and once', () => {
-    const { hear, after, ports } = greeted()
+    const { hear, runFor, ports } = greeted()
     hear(batchOf(1, 'xyx'))
     const counts = [9999, 1, 9999, 1].map((ms) => {
-      after(ms)
+      runFor(ms)
       return ports.notHandled.mock.calls.length
     })
     expect([counts, ports.notHandled.mock.calls[1]]).toEqual([
@@ -207,31 +211,31 @@ describe('a handler that is missing', () => {
   })
 
   it('has all its time though another one was late', () => {
-    const { hear, after, ports, handlers, seen } = greeted()
+    const { hear, runFor, ports, handlers, seen } = greeted()
     hear(batchOf(1, 'txy'))
-    after(9000)
+    runFor(9000)
     handlers.set('x', handlers.get('t')!)
-    after(50)
+    runFor(50)
     expect(seen).toEqual([1, 2])
-    after(9999)
+    runFor(9999)
     expect(ports.notHandled).not.toHaveBeenCalled()
   })
 
   it('is waited for again when too many are', () => {
     limitTo({ unhandledTopicsMax: 2 })
-    const { hear, after, ports } = greeted()
+    const { hear, runFor, ports } = greeted()
     hear(batchOf(1, 'xyzzx'))
-    after(30_000)
+    runFor(30_000)
     expect(ports.notHandled).toHaveBeenCalledTimes(4)
   })
 
   it('holds up what follows until the sender has heard of the refusal before', () => {
-    const { hear, after, seen } = greeted()
+    const { hear, runFor, seen } = greeted()
     hear(batchOf(1, 'xtxt'))
-    after(10_100)
+    runFor(10_100)
     expect(seen).toEqual([2])
     hear(batchOf(5, '', { base: 2 }))
-    expect([after(50), seen]).toMatchObject([[{ refused: [3, 3], handled: 4 }], [2, 4]])
+    expect([runFor(50), seen]).toMatchObject([[{ refused: [3, 3], handled: 4 }], [2, 4]])
   })
 })
 
@@ -247,14 +251,14 @@ describe('where to go on', () => {
     ],
     ['rejects', () => Promise.reject(error)],
   ])('is asked again 5 s after it %s, and then no more', async (_, fail) => {
-    const { hear, after, sessions, ports, seen } = greeted()
+    const { hear, runFor, sessions, ports, seen } = greeted()
     const ask = vi.fn(async () => 1).mockImplementationOnce(fail)
     sessions.resume(ask)
     hear(batchOf(1, 'ttt'))
     await settle()
-    after(4999)
+    runFor(4999)
     expect([ask.mock.calls, ports.handlerFailed.mock.calls]).toEqual([[[SESSION, b]], [['t', b, error]]])
-    after(1)
+    runFor(1)
     await settle()
     expect([seen, ask.mock.calls.length]).toEqual([[2, 3], 2])
   })
@@ -273,4 +277,25 @@ describe('where to go on', () => {
   it('is told by a function', () => {
     expect(() => loneNode().sessions.resume(1 as never)).toThrow('option after')
   })
+})
+
+it('nothing is owed any more to an incarnation that was removed', () => {
+  const { hear, sessions, said } = greeted({ isDurable: true })
+  hear(batchOf(1, 't'))
+  sessions.removed('b1', 'b', 'left')
+  sessions.send('b1', batchOf(1, 't'))
+  expect(said()).toMatchObject([{ ack: undefined }])
+})
+
+it('a receiver waits out a fence that comes between two messages, each time', async () => {
+  const { hear, ports, pass, seen, runFor } = greeted()
+  hear(batchOf(1, 'stst'))
+  for (const next of [2, 4]) {
+    ports.isFenced.mockReturnValue(true)
+    await pass()
+    expect([runFor(100), seen]).toMatchObject([[{ handled: next - 1 }], []])
+    ports.isFenced.mockReturnValue(false)
+    runFor(50)
+    expect(seen.splice(0)).toEqual([next])
+  }
 })

@@ -105,3 +105,11 @@ it('a frame that finds no room is sent again; other errors are not hidden', asyn
   cluster.send.mockImplementation(throwing(new TypeError('a bug')))
   expect(() => clock.runFor(200)).toThrow('a bug')
 })
+
+it('a receiver that went while this node was away is found to be gone', async () => {
+  const { sessions, cluster } = staged()
+  const session = await sessions.open('n2', { onNewIncarnation: 'fail' })
+  cluster.change({ members: [cluster.self] })
+  cluster.emit('rejoined')
+  await expect(session.flushed()).rejects.toThrow('was removed')
+})

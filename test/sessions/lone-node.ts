@@ -96,11 +96,11 @@ export function loneNode({ storage = new MemoryStorage(), comesBack = false } = 
     frame.fill(0xdb)
     return said()
   }
-  const after = (ms: number) => {
+  const runFor = (ms: number) => {
     clock.runFor(ms)
     return said()
   }
-  return { clock, members, handlers, ports, sessions, storage, said, hear, after }
+  return { clock, members, handlers, ports, sessions, storage, said, hear, runFor }
 }
 
 /** Welcomed by `b`. */

@@ -65,17 +65,17 @@ describe('a message', () => {
   })
 
   it('may fill a frame, with the longest topic', async () => {
-    const { session, send, after } = await opened()
+    const { session, send, runFor } = await opened()
     expect(() => send(99_679)).toThrow(errorOf('FRAME_TOO_LARGE'))
     session.send('x'.repeat(255), new Uint8Array(99_678))
-    expect(after(0).map((frame) => frame.kind === 'batch' && frame.bytes.length)).toEqual([100_000])
+    expect(runFor(0).map((frame) => frame.kind === 'batch' && frame.bytes.length)).toEqual([100_000])
   })
 
   it('waits for the end of the turn unless its batch is full', async () => {
-    const { session, said, after, ports } = await opened()
+    const { session, said, runFor, ports } = await opened()
     const defer = vi.spyOn(ports, 'defer')
     for (const length of [20_000, 20_000, 1]) session.send('t', new Uint8Array(length))
-    expect([said(), after(0)]).toMatchObject([[{ first: 1, count: 1 }], [{ first: 2, count: 2 }]])
+    expect([said(), runFor(0)]).toMatchObject([[{ first: 1, count: 1 }], [{ first: 2, count: 2 }]])
     expect(defer).toHaveBeenCalledOnce()
   })
 
@@ -93,11 +93,11 @@ describe('a message', () => {
   })
 
   it('has an age of its own while nobody is there', async () => {
-    const { sessions, after } = loneNode()
+    const { sessions, runFor } = loneNode()
     const session = await sessions.open('nobody', { ageMsMax: 160 })
     for (const ms of [11, 158]) {
       session.send('t', new Uint8Array(1))
-      after(ms)
+      runFor(ms)
     }
     for (const [ms, messages] of [
       [0, 2],
@@ -105,7 +105,7 @@ describe('a message', () => {
       [10, 1],
       [1, 0],
     ] as const) {
-      after(ms)
+      runFor(ms)
       expect(session.waiting.messages).toBe(messages)
     }
   })

@@ -1,5 +1,6 @@
 /** A durable session and its disk: who waits for which write, and what is believed of what is read back. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { welcomeFrame } from '../../src/services/sessions/frames.js'
 import type { SessionOptions } from '../../src/services/sessions/options.js'
 import { readOutbox } from '../../src/services/sessions/store.js'
 import { loneNode, opened, SESSION, senderOf } from './lone-node.js'
@@ -43,30 +44,30 @@ describe('the disk', () => {
   })
 
   it('is rid of what was handled 50 ms after the first word, each time', async () => {
-    const { send, acknowledge, after, disk } = await opened(DURABLE)
+    const { send, acknowledge, runFor, disk } = await opened(DURABLE)
     for (const before of [0, 2]) {
       send()
       send()
       await settle()
       acknowledge(before + 1)
-      after(49)
+      runFor(49)
       acknowledge(before + 2)
       await settle()
       expect(disk.records.size).toBe(3)
-      after(1)
+      runFor(1)
       await settle()
       expect(disk.records.size).toBe(1)
     }
   })
 
   it('is not touched by a session that has closed', async () => {
-    const { session, send, acknowledge, after, disk } = await opened(DURABLE)
+    const { session, send, acknowledge, runFor, disk } = await opened(DURABLE)
     send()
     send()
     await settle()
     acknowledge(1)
     await session.close()
-    after(1000)
+    runFor(1000)
     await settle()
     expect([...disk.records.keys()]).toEqual(['box\nsession', 'box\nbatch 000000000002'])
   })
@@ -120,22 +121,22 @@ describe('the disk', () => {
 describe('an outbox that is opened again', () => {
   it('knows how far a batch was handled, and how old it is', async () => {
     const now = vi.spyOn(Date, 'now').mockReturnValue(1_000_000)
-    const { session, send, pass, after, acknowledge, storage, disk } = await onSlowDisk()
+    const { session, send, pass, runFor, acknowledge, storage, disk } = await onSlowDisk()
     send()
     send()
     send()
-    after(100)
+    runFor(100)
     disk.delay = async () => {}
     await pass()
     acknowledge(2)
     await session.close()
     now.mockReturnValue(1_000_500)
     const next = loneNode({ storage })
-    next.after(30)
+    next.runFor(30)
     await next.sessions.open('b', { ...DURABLE, ageMsMax: 1600 })
-    next.after(1099)
+    next.runFor(1099)
     expect(next.ports.undelivered).not.toHaveBeenCalled()
-    next.after(1)
+    next.runFor(1)
     expect(next.ports.undelivered.mock.calls[0]![2]).toMatchObject([{ sequence: 3, maybeDelivered: true }])
   })
 
@@ -195,4 +196,62 @@ describe('an outbox is damaged', () => {
       errorOf('STORAGE', { message: expect.stringContaining(why) }),
     )
   })
+})
+
+it('a write that fails lets everybody go who waits for it, and no other follows', async () => {
+  const { session, sessions, send, disk, pass, waiting, runFor } = await onSlowDisk()
+  disk.fault = new Error('full')
+  send()
+  const waits = [
+    session.stored(),
+    session.stored(),
+    session.flushed(),
+    session.flushed(),
+    session.moveTo('c'),
+  ]
+  const outcomes = Promise.allSettled([...waits, session.close(), sessions.close()])
+  await pass()
+  expect([await isSettled(outcomes), runFor(1000), waiting]).toMatchObject([true, [{ kind: 'end' }], []])
+  expect(await outcomes).toMatchObject([
+    ...waits.map(() => ({ reason: errorOf('STORAGE') })),
+    { status: 'fulfilled' },
+    { status: 'fulfilled' },
+  ])
+})
+
+it('of two moves in a row only the last is greeted, when the disk has it', async () => {
+  const { session, pass, said, disk } = await onSlowDisk()
+  const moves = Promise.all([session.moveTo('nobody'), session.moveTo('c')])
+  await pass()
+  expect([await isSettled(moves), said()]).toMatchObject([false, [{ kind: 'end' }]])
+  await pass()
+  expect([await readOutbox(disk, 'box'), said()]).toMatchObject([
+    { record: { to: 'c' } },
+    [{ kind: 'hello', to: 'c1' }],
+  ])
+})
+
+it('a batch that was read back stays on disk until its last message is handled', async () => {
+  const { session, sessions, hear, disk } = await opened(DURABLE)
+  for (const _ of [1, 2]) session.send('t', new Uint8Array(1))
+  await session.close()
+  for (const handled of [1, 2]) {
+    await expect(sessions.open('c', DURABLE)).rejects.toThrow(`holds ${3 - handled} messages for b`)
+    const again = await sessions.open('b', DURABLE)
+    hear(welcomeFrame(again.id, 1, handled))
+    await again.close()
+    expect((await readOutbox(disk, 'box'))?.batches).toHaveLength(2 - handled)
+  }
+})
+
+it('a name is taken from when it is asked for, and opened when the session before is erased', async () => {
+  const { session, sessions, send, pass } = await onSlowDisk({ onNewIncarnation: 'fail' })
+  send()
+  await pass()
+  sessions.removed('b1', 'b', 'left')
+  const opening = sessions.open('b', DURABLE)
+  for (const _ of [1, 2]) await expect(sessions.open('b', DURABLE)).rejects.toThrow('no open session')
+  expect(await isSettled(opening)).toBe(false)
+  await pass()
+  expect((await opening).id).not.toBe(session.id)
 })

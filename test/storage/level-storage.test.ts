@@ -1,4 +1,5 @@
 /** A store over its database: what goes to the disk together, and what is told when that fails. */
+import { setImmediate } from 'node:timers/promises'
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Database, type Level } from '../../src/services/storage/database.js'
@@ -152,4 +153,34 @@ test('faults are told in their order, those that had to wait first', () => {
     feed.note({ path, fault: '', setAside: undefined })
   }
   expect(heard).toEqual([...'abc'])
+})
+
+test('a close waits for all that was taken, written or refused, and gives the folder back last', async () => {
+  const { storage, database, write, failOnce, release } = await makeStorage({
+    commitBytesMax: 10,
+    reopenBytesMin: 0,
+  })
+  const steps: string[] = []
+  release.mockImplementation(async () => {
+    const { status } = database.level
+    await setImmediate()
+    steps.push(status)
+  })
+  failOnce()
+  for (const _ of [1, 2, 3])
+    write().then(
+      () => steps.push('written'),
+      () => steps.push('refused'),
+    )
+  await storage.close()
+  expect(steps).toEqual(['refused', 'written', 'written', 'closed'])
+})
+
+test('a key whose write had failed keeps what is written to it later', async () => {
+  const { part, write, failOnce } = await makeStorage({ reopenBytesMin: 0 })
+  failOnce()
+  await expect(write()).rejects.toMatchObject(REFUSED)
+  await write(8)
+  await part.write([{ key: 'other', value: undefined }])
+  expect(await part.get('k')).toHaveLength(1)
 })
