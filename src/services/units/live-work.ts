@@ -206,7 +206,8 @@ export class LiveWork {
       void ended.then(() => machine === this.#machine && this.#submit([{ type: 'stopped', unit }]))
       return { type: 'held', unit } as const
     })
-    const offers = [...this.#groups.values()].map(({ offer }) => ({ type: 'offer', offer }) as const)
+    const offered = [...this.#groups.values()].filter(({ gone }) => gone.length === 0)
+    const offers = offered.map(({ offer }) => ({ type: 'offer', offer }) as const)
     this.#submit([{ type: 'termSeen', number: this.#termSeen }, ...held, ...this.#state(), ...offers])
   }
 

@@ -224,7 +224,7 @@ export class UnitMessages {
       const type = verdictOf(error)
       if (type === 'refused') letter.maybeHandled = maybeHandled
       else if (type === 'answered') {
-        letter.maybeHandled = retryRule(error)?.maybeHandled ?? true
+        letter.maybeHandled = maybeHandled || (retryRule(error)?.maybeHandled ?? true)
         this.#fail(id, (to) => named(to, error))
       }
       this.#run([{ type, id }])

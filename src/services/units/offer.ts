@@ -35,5 +35,5 @@ export function shardOf(group: string, shard: number): string {
 export function groupOf<T>(unit: string, groups: ReadonlyMap<string, T>): string | undefined {
   if (groups.has(unit)) return unit
   const group = unit.slice(0, unit.lastIndexOf(SHARD_SIGN))
-  return groups.has(group) ? group : undefined
+  return unit.includes(SHARD_SIGN) && groups.has(group) ? group : undefined
 }
