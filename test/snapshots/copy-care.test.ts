@@ -1,0 +1,253 @@
+/** When a member looks after its copies, whom it gives them to, and what it notes of that. */
+import { describe, expect, test, vi } from 'vitest'
+import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
+import { failure, gate, lower, member, outcome, settled } from '../work/scripted-node.js'
+import { BYTES, type LinkedNode, linked, markOf } from './shelves.js'
+
+const LATE = failure('ERR_SKEIN_TIMEOUT')
+const UNKNOWN = failure('ERR_SKEIN_REMOTE_ERROR')
+
+async function holding(nodeIds: string, at = 'a', mark = markOf('a')) {
+  const nodes = linked(nodeIds)
+  for (const node of nodes.all) {
+    node.believe(mark, at)
+    if (at.includes(node.nodeId)) await node.disk.add('job', mark)
+  }
+  return nodes
+}
+
+function round(node: LinkedNode): Promise<void> {
+  node.emit('memberUp')
+  return node.pass(1000)
+}
+
+describe('a round', () => {
+  test.each(['memberUp', 'memberLeft', 'memberDowned', 'memberRemoved', 'reachable', 'rejoined'])(
+    'follows each %s, and is not put off by the next',
+    async (type) => {
+      const { a, b, having } = await holding('ab')
+      for (const _ of [1, 2]) {
+        b.disk.records.clear()
+        for (const [ms, who] of [
+          [999, 'a'],
+          [1, 'ab'],
+        ] as const) {
+          a.emit(type, { member: member('f') })
+          await a.pass(ms)
+          expect(having()).toBe(who)
+        }
+        expect([a.waitMs, a.store.holders?.('job')]).toEqual([undefined, ['a', 'b']])
+      }
+    },
+  )
+
+  test.each(['newest', 'copy'])(
+    'in which %s fails is repeated less and less often, until one succeeds',
+    async (type) => {
+      const { a, b } = await holding('ab')
+      b.instead[type] = LATE
+      await round(a)
+      for (const seconds of [10, 20, 40, 80, 160, 320, 600, 600]) {
+        expect(a.waitMs).toBe(seconds * 1000)
+        await a.pass(seconds * 1000)
+      }
+      b.instead = {}
+      await round(a)
+      expect(a.waitMs).toBeUndefined()
+      b.instead['newest'] = LATE
+      await round(a)
+      expect(a.waitMs).toBe(10_000)
+    },
+  )
+
+  test.each([
+    ['ab', 1, 10_000],
+    ['a', 0, undefined],
+  ])('among %s over a disk that fails gives %i warnings', async (nodeIds, warnings, waitMs) => {
+    const { a } = await holding(nodeIds)
+    a.disk.fault = 'broken'
+    await round(a)
+    expect([a.warnings.length, a.waitMs]).toEqual([warnings, waitMs])
+  })
+
+  test('takes all units, a few at a time, and remembers a failure among the first', async () => {
+    const { a, b, having } = linked('ab')
+    const units = Array.from({ length: 16 }, (_, at) => `${at}`)
+    for (const unit of units) await a.disk.add(unit, markOf('a'))
+    await b.disk.add('8', markOf('a'))
+    vi.spyOn(b.disk, 'add').mockRejectedValueOnce(LATE)
+    await round(a)
+    expect(units.filter((unit) => having(unit) === 'ab')).toHaveLength(15)
+    expect([b.heard.filter((type) => type === 'newest').length, a.waitMs]).toEqual([2, 10_000])
+  })
+
+  test('is not begun after the close', async () => {
+    const { a } = await holding('ab')
+    await a.store.close()
+    a.emit('memberUp')
+    expect(a.waitMs).toBeUndefined()
+  })
+
+  test.each([false, true])(
+    'under way is waited for by the close, and goes no further (fails: %s)',
+    async (fails) => {
+      const { a, b } = await holding('ab')
+      const units = gate<string[]>()
+      const [listed, closed] = [
+        vi.spyOn(a.disk, 'units').mockReturnValue(units.passed),
+        vi.spyOn(a.disk, 'close'),
+      ]
+      await round(a)
+      await round(a)
+      a.emit('memberUp')
+      const closing = a.store.close()
+      await settled()
+      expect([listed.mock.calls.length, closed.mock.calls.length]).toEqual([1, 0])
+      if (fails) units.fail(LATE)
+      else units.open(['job'])
+      await closing
+      expect([b.heard, a.warnings, a.waitMs, closed.mock.calls.length]).toEqual([[], [], undefined, 1])
+    },
+  )
+})
+
+describe('copies', () => {
+  test.each([
+    ['b', 'ab', 3],
+    ['c', 'bc', 2],
+    ['f', 'ab', 2],
+    ['f', 'bc', 3],
+    ['a', 'b', 3],
+  ])('of what %s wrote and %s have are %i after a round of b', async (author, at, count) => {
+    const { b, having } = await holding('abcde', at, markOf(author))
+    await round(b)
+    expect([having().length, b.waitMs]).toEqual([count, undefined])
+  })
+
+  test.each([1, 2])('are not even read where others have version %i', async (version) => {
+    const { a, b, c } = await holding('abc', 'abc')
+    await b.disk.add('job', markOf('a', 1, version))
+    await round(a)
+    expect([c.heard, a.waitMs, a.directory.get('kept/job')?.version]).toEqual([['newest'], undefined, 1])
+  })
+
+  test.each(['newer', 'newer at one that leaves', 'discarded', 'damaged', 'only claimed'])(
+    'are not made of what is %s',
+    async (what) => {
+      const { a, b, c } = await holding('abc')
+      if (what.startsWith('newer')) await b.disk.add('job', markOf('b', 2))
+      if (what.endsWith('leaves')) a.change('b', { status: 'leaving' })
+      if (what === 'discarded') await b.disk.claim('job', { ...markOf('a'), discarded: markOf('a') })
+      if (what === 'damaged') vi.spyOn(a.disk, 'read').mockResolvedValue(undefined)
+      if (what === 'only claimed') a.disk.records.set('job', { claim: markOf('a'), snapshots: [] })
+      await round(a)
+      expect([c.disk.records.size, a.waitMs]).toEqual([0, undefined])
+      if (what === 'newer') expect(c.heard).toEqual(['newest'])
+    },
+  )
+
+  test('are made for and instead of members of an earlier release', async () => {
+    const { a, b, c } = await holding('abc', 'ab')
+    for (const old of [a, c]) old.instead['newest'] = UNKNOWN
+    await round(b)
+    expect([a.heard.at(-1), c.heard.at(-1), b.waitMs]).toEqual(['look', 'keep', undefined])
+  })
+
+  test.each([
+    [false, 'ab'],
+    [true, 'a'],
+  ])('go to one with a later claim, unless it is of an earlier release: %s', async (isOld, at) => {
+    const { a, b, having } = await holding('ab')
+    await b.disk.claim('job', markOf('b', 2))
+    if (isOld) b.instead['newest'] = UNKNOWN
+    await round(a)
+    expect([having(), a.store.holders?.('job')?.join('')]).toEqual([at, at])
+  })
+})
+
+describe('new holders', () => {
+  test.each([
+    ['f', 'ae', 'abe'],
+    ['b', 'ae', 'ae'],
+    ['f', 'e', 'e'],
+  ])('of what %s wrote, noted at %s, are noted as %s', async (author, before, after) => {
+    const { a } = await holding('ab', 'a', markOf(author))
+    a.believe(markOf(author), before)
+    await round(a)
+    expect([a.store.holders?.('job')?.join(''), a.waitMs]).toEqual([after, undefined])
+  })
+
+  test('are noted where another one that is noted has the same', async () => {
+    const { a } = await holding('ab', 'ab')
+    a.believe(markOf('a'), 'b')
+    await round(a)
+    expect(a.store.holders?.('job')).toEqual(['a', 'b'])
+  })
+
+  test.each([
+    ['', 'ab'],
+    ['next', 'a'],
+    ['next, long ago', 'ab'],
+  ])('where their author has begun %j are %s', async (begun, at) => {
+    lower(SNAPSHOT_LIMITS, { unitsKnownMax: 1 })
+    const { a, b } = linked('ab')
+    b.instead['keep'] = LATE
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    if (begun !== '') vi.spyOn(a.disk, 'keep').mockReturnValueOnce(gate<undefined>().passed)
+    await outcome(claim.save(BYTES))
+    if (begun.endsWith('ago')) await (await a.claim('other')).save(BYTES)
+    await round(a)
+    expect(a.store.holders?.('job')?.join('')).toBe(at)
+  })
+
+  test('are noted later while the directory is not whole', async () => {
+    const { a } = await holding('ab')
+    a.directory.isWhole = false
+    await round(a)
+    expect([a.store.holders?.('job'), a.waitMs]).toEqual([['a'], 10_000])
+  })
+})
+
+describe('a member that leaves', () => {
+  test('makes all copies without its own, on duty or not', async () => {
+    const { b, having } = await holding('abcde', 'ab')
+    await b.store.handOver()
+    expect(having()).toHaveLength(4)
+  })
+
+  test.each([
+    ['ab', undefined],
+    ['abd', 'pending'],
+    ['abcd', undefined],
+  ])('%s, where d is silent: %s', async (nodeIds, result) => {
+    const { a, all } = await holding(nodeIds)
+    for (const node of all) if (node.nodeId === 'd') node.instead['newest'] = LATE
+    expect(await outcome(a.store.handOver())).toBe(result)
+  })
+
+  test.each(['peer', 'disk', 'directory'])(
+    'gives up in time on its %s, and leaves no timer',
+    async (what) => {
+      const { a, b } = await holding('ab')
+      if (what === 'peer') b.instead['copy'] = LATE
+      else if (what === 'disk') a.disk.fault = 'broken'
+      else a.directory.isWhole = false
+      const handed = a.store.handOver()
+      await a.pass(7800)
+      expect([await outcome(handed), a.waitMs]).toEqual(['pending', 200])
+      await a.pass(200)
+      expect([await outcome(handed), a.waitMs]).toEqual([undefined, undefined])
+    },
+  )
+
+  test('does not pause once it is closed', async () => {
+    const { a, b } = await holding('ab')
+    b.instead['newest'] = 'silence'
+    const handed = a.store.handOver()
+    await settled()
+    void a.store.close()
+    await a.pass(2000)
+    expect(await outcome(handed)).toBeUndefined()
+  })
+})
