@@ -35,20 +35,29 @@ async function carts(factory: EntityFactory, kept?: EntityStates) {
 }
 
 describe('an entity', () => {
-  test('gives no answer that the last write of its shard has begun without', async () => {
-    const [slow, write] = [gate(), gate()]
-    const { node, store, group, tell, failures } = await carts(() => ({ handle: () => slow.passed }))
-    // Writes before it has been given up on fail, so that the last one has something to keep.
-    store.beforeSave = () =>
-      failures().length > 0 ? write.passed : Promise.reject(failure('ERR_SKEIN_STORAGE'))
-    const answer = tell()
-    await settled()
-    void group.close()
-    await node.pass(WORK_LIMITS.turnMs)
-    expect(failures()).toMatchObject([{ unit: 'carts#0/x', error: { code: 'ERR_SKEIN_TIMEOUT' } }])
-    slow.open()
-    await expect(answer).rejects.toThrow('not kept')
-  })
+  test.each([0, 1, 2])(
+    'that is late for a hand-over answers only what is kept, after %i failed writes',
+    async (failed) => {
+      const [slow, write] = [gate(), gate()]
+      const { node, store, group, tell, failures } = await carts(() => ({
+        handle: () => slow.passed,
+        snapshot: () => ONE,
+      }))
+      let writes = 0
+      store.beforeSave = () =>
+        writes++ < failed ? Promise.reject(failure('ERR_SKEIN_STORAGE')) : write.passed
+      const answer = tell()
+      await settled()
+      const closed = group.close()
+      await node.pass(WORK_LIMITS.turnMs)
+      expect(failures()).toMatchObject([{ unit: 'carts#0/x', error: { code: 'ERR_SKEIN_TIMEOUT' } }])
+      slow.open()
+      const isAnswered = (await outcome(answer)) === undefined
+      write.open()
+      await closed
+      expect(isAnswered).toBe(new EntityStates(store.kept.at(-1)).of('x') !== undefined)
+    },
+  )
 
   test('is remembered as running before it has told any state, at the interval of its group', async () => {
     const { node, store, tell } = await carts(() => ({ handle: nothing, snapshot: () => 'text' as never }))
