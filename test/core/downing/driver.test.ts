@@ -1,0 +1,304 @@
+import { expect, it } from 'vitest'
+import { DowningDriver } from '../../../src/core/downing/driver.js'
+import { keepMajority } from '../../../src/core/downing/keep-majority.js'
+import { LeaseHold } from '../../../src/core/downing/lease-hold.js'
+import { leaseMajorityRule } from '../../../src/core/downing/lease-majority.js'
+import { manual } from '../../../src/core/downing/manual.js'
+import { shownMembers, timedMembers } from '../../../src/core/downing/shown.js'
+import { staticQuorum } from '../../../src/core/downing/static-quorum.js'
+import { Epochs } from '../../../src/core/epochs.js'
+import { Reports } from '../../../src/core/reports.js'
+import { delta, entry, numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
+
+const LEASE = leaseMajorityRule({ stableAfterMs: 5000 })
+const REFUSED = { outcome: 'refused', holder: undefined, detail: 'taken' } as const
+
+function setUp(setup: Setup = {}, isFenced = false) {
+  const s = new Scene(5, setup)
+  const driver = new DowningDriver(s.env, new Epochs(s.env, new Reports(s.env, () => [])), () => isFenced)
+  const step = s.stepper(() => {
+    for (const _ of [1, 2]) {
+      driver.observe()
+      driver.decideIfDue()
+    }
+  })
+  const miss = (...all: number[]) => {
+    s.misses(all)
+    return step()
+  }
+  const down = () => range(1, 9).filter((n) => s.status(n) === 'down')
+  step()
+  return { s, driver, step, miss, down }
+}
+
+it('tells of a decision to do nothing once for each cut', () => {
+  const { step, miss } = setUp({ downing: { ...manual(), stableAfterMs: 5000 } })
+  for (const ms of [0, 20_000]) {
+    miss(5)
+    expect([5000, 5001, 20_000].map((later) => step(ms + later).events().length)).toEqual([0, 1, 0])
+    miss()
+  }
+})
+
+it('warns once each time that there is cause', () => {
+  const { s, step, miss } = setUp({ downing: staticQuorum({ quorumSize: 3 }) })
+  for (const n of [6, 7]) {
+    s.add(n)
+    step()
+    expect(miss().events()).toMatchObject([{ type: 'downingWarning', strategy: 'staticQuorum' }])
+    s.remove(n)
+    expect(step().events()).toEqual([])
+  }
+})
+
+it('moves the quiet time on for a late loop, and starts it over after a pause', () => {
+  const { s, driver, miss } = setUp()
+  miss(5)
+  s.time(1000)
+  driver.excuse(300)
+  expect(driver.waitsFor()).toEqual({ decideAtMs: 5300, downAllAtMs: 9300, lease: false })
+  driver.restart(1)
+  expect(driver.nextDeadline()).toBe(6001)
+})
+
+it('leaves it to the leader on the right side, and judges anew when that shrinks', () => {
+  const { s, step, miss, down } = setUp({
+    self: peer(2),
+    downing: keepMajority({ stableAfterMs: 5000, downAllWhenUnstableMs: false }),
+  })
+  miss(5)
+  expect(step(5001).did()).toEqual([])
+  miss(3, 4, 5)
+  step(10_002)
+  expect(down()).toEqual([2])
+  expect(s.events()).toMatchObject([{ decision: 'downReachable', down: [peer(2)] }])
+})
+
+it.each(['operator', 'strategy', 'replaced'] as const)(
+  'takes a new mark for a decision, unless it is a replacement: %s',
+  (downReason) => {
+    const { s, driver, step, miss } = setUp({ self: peer(2) })
+    for (const n of [5, 4]) {
+      miss(n)
+      s.move(n, 'down', { downReason })
+      step()
+      expect(driver.waitsFor().downAllAtMs).toBe(downReason === 'replaced' ? 9000 : undefined)
+      miss(3)
+      expect(driver.waitsFor().downAllAtMs).toBe(9000)
+      s.remove(n)
+    }
+  },
+)
+
+it('takes no member that ends by itself for a decision', () => {
+  const { s, driver, step } = setUp()
+  s.state.merge(delta({ members: [entry(2, { status: 'down', downReason: 'strategy' })] }), uid(2))
+  step()
+  expect(driver.waitsFor().downAllAtMs).toBe(9000)
+  s.says(2, { exitConfirmed: true })
+  step()
+  expect(driver.nextDeadline()).toBeUndefined()
+})
+
+it.each([
+  ['quorum', [1]],
+  ['any', [2, 3, 4, 5, 1]],
+] as const)('under %s downs %j where nothing comes to rest', (aggregation, all) => {
+  const { s, step, miss } = setUp({ aggregation })
+  miss(5)
+  s.time(4500)
+  miss(4)
+  expect(step(9001).events()).toMatchObject([{ decision: 'downAll', down: all.map((n) => peer(n)) }])
+})
+
+it.each(['quorum', 'any'] as const)(
+  'under %s marks once, with the newcomers that have been silent for long',
+  (aggregation) => {
+    const { s, step, miss, down } = setUp({ aggregation })
+    s.admit(6)
+    s.admit(7)
+    miss(5, 6)
+    s.time(1)
+    miss(5, 6, 7)
+    step(5001).did()
+    expect(down()).toEqual([5, 6])
+    miss(5, 6)
+    expect(step(11_000).did()).toEqual([])
+  },
+)
+
+it('ends as a newcomer on the wrong side', () => {
+  const { s, step, miss } = setUp({ self: peer(6) })
+  s.state.merge(delta({ members: [entry(6, { status: 'joining', upNumber: 0 })] }), uid(2))
+  miss(1, 2, 3)
+  expect(step(5001).status(6)).toBe('down')
+})
+
+it.each([
+  ['quorum', [1]],
+  ['any', [1, 2, 6, 7]],
+] as const)('under %s does not go on by members that are not settled', (aggregation, expected) => {
+  const { s, step, miss, down } = setUp({ aggregation })
+  s.add(6)
+  s.add(7)
+  miss(3, 4, 5)
+  expect(step(5001).events()).toMatchObject([{ decision: 'downReachable' }])
+  expect(down()).toEqual(expected)
+})
+
+it('under any has everybody report at half of the quiet time', () => {
+  const { driver, step, miss } = setUp({ aggregation: 'any' })
+  miss(5)
+  expect(driver.nextDeadline()).toBe(2500)
+  expect([2499, 2500, 3000].map((ms) => step(ms).state.ownPresence.cut)).toEqual([0, 1, 1])
+  expect(driver.nextDeadline()).toBe(5001)
+})
+
+it.each([
+  ['restart', 5000, true, true],
+  ['excuse', 5000, true, true],
+  ['restart', 4999, true, false],
+  ['restart', 5000, false, false],
+] as const)(
+  'after %s by %i, under a lease that forgets (%s), ends: %s',
+  (how, gapMs, forgetsRemoved, ends) => {
+    const { driver, step, miss } = setUp({ downing: { ...LEASE, forgetsRemoved } })
+    miss(5)
+    driver[how](gapMs)
+    expect(step(5001).did()).toEqual([ends ? 'downingDecision' : 'acquireLease'])
+  },
+)
+
+it.each([true, false])('minds a pause outside this cut only while it is fenced: %s', (isFenced) => {
+  const { driver, step, miss } = setUp({ downing: { ...LEASE, forgetsRemoved: true } }, isFenced)
+  miss(5)
+  driver.restart(5000)
+  miss()
+  driver.restart(5000)
+  miss(5)
+  expect(step(5001).did()).toEqual([isFenced ? 'downingDecision' : 'acquireLease'])
+})
+
+it('acts once on what the lease has noted, and leaves the lease to the larger side of the next cut', () => {
+  const { s, driver, step, miss } = setUp({ downing: LEASE })
+  miss(5)
+  step(5001).did()
+  expect([driver.nextDeadline(), driver.waitsFor().lease]).toEqual([undefined, true])
+  driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
+  expect(step().did()).toEqual(['noteLease'])
+  for (const _ of [1, 2]) driver.leaseAnswered({ outcome: 'noted', removed: [uid(5)] })
+  expect(step().events()).toMatchObject([{ down: [peer(5)], evidence: { leaseToken: 7 } }])
+  expect([s.status(5), driver.nextDeadline()]).toEqual(['down', undefined])
+  s.remove(5)
+  step()
+  expect(driver.nextDeadline()).toBe(45_001)
+  expect(miss(4).did()).toEqual([])
+  expect(miss(2, 3, 4).did()).toEqual(['releaseLease'])
+})
+
+it('keeps a lease without a note, and decides with it whoever leads', () => {
+  const { s, driver, step, miss, down } = setUp({ downing: LEASE, self: peer(2) })
+  miss(1, 5)
+  step(5001)
+  driver.leaseAnswered({ outcome: 'granted', token: 7 })
+  s.did()
+  expect(miss(3, 4, 5).did()).toEqual([])
+  step(10_002)
+  expect(down()).toEqual([3, 4, 5])
+})
+
+it('drops a verdict whose lease is lost before it is noted', () => {
+  const { s, driver, step, miss, down } = setUp({ downing: LEASE })
+  miss(5)
+  step(5001)
+  driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
+  step()
+  driver.leaseAnswered({ outcome: 'lost', detail: 'late' })
+  expect(s.events()).toEqual([
+    { type: 'downingWarning', strategy: 'leaseMajority', warning: 'the lease was lost: late' },
+  ])
+  expect([step().did(), down()]).toEqual([['acquireLease'], []])
+  driver.leaseAnswered({ outcome: 'granted', token: 8, removed: [uid(4)] })
+  expect(down()).toEqual([4])
+})
+
+it('asks for the lease once each time that somebody marked by order is out of reach', () => {
+  const { s, driver, step, miss } = setUp({ downing: LEASE })
+  s.move(5, 'down', { downReason: 'operator' })
+  expect(miss(4).did()).toEqual([])
+  expect(miss(5).did()).toEqual(['acquireLease'])
+  driver.leaseAnswered(REFUSED)
+  expect(step().did()).toEqual([])
+  miss()
+  expect(miss(5).did()).toEqual(['acquireLease'])
+  driver.leaseAnswered({ outcome: 'granted', token: 1, removed: [] })
+  expect([step().did(), s.status(5)]).toEqual([['noteLease'], 'down'])
+  driver.leaseAnswered({ outcome: 'noted', removed: [uid(5)] })
+  expect([step().status(5), driver.nextDeadline()]).toEqual(['removed', 40_000])
+})
+
+it.each<Setup>([{}, { downing: LEASE, self: peer(2) }])(
+  'serves orders only as the leader under a lease: %#',
+  (setup) => {
+    const { s, miss } = setUp(setup)
+    s.move(5, 'down', { downReason: 'operator' })
+    expect(miss(5).did()).toEqual([])
+  },
+)
+
+it('under any downs all that it hears of, without the lease', () => {
+  const { s, driver, step, miss, down } = setUp({ downing: LEASE, aggregation: 'any' })
+  miss(4, 5)
+  step(2500).report(4)
+  step(5001)
+  driver.leaseAnswered(REFUSED)
+  expect(down()).toEqual([1, 2, 3, 4])
+  expect(s.events()).toMatchObject([{ evidence: { lease: 'refused', why: 'without the lease: taken' } }])
+})
+
+it('does not keep a new lease for those that the last one was used against', () => {
+  const s = new Scene(3)
+  const hold = new LeaseHold(s.env)
+  hold.used([uid(2)])
+  hold.request({ acquireDelayMs: 0, releaseAfterMs: 100 }, 'verdict')
+  hold.answered({ outcome: 'granted', token: 1, removed: [uid(2)] })
+  hold.tick()
+  expect(hold.nextDeadline()).toBe(100)
+  expect([hold.isSpare, hold.notes([uid(2), uid(3)]), hold.isSpare]).toEqual([true, false, false])
+  hold.answered({ outcome: 'noted', removed: [uid(3)] })
+  expect(hold.notes([uid(3)])).toBe(true)
+})
+
+it.each([
+  ['quorum', ['1 4']],
+  ['any', ['1 2', '1 4', '5 3']],
+] as const)('under %s shows the accusations %j', (aggregation, expected) => {
+  const { s, driver } = setUp({ aggregation })
+  s.accuses(5, [4, 3])
+  s.accuses(1, [4, 2])
+  s.accuses(2, [5], 'stalled')
+  s.misses([4, 5])
+  expect(
+    driver.observation().accusations.map((a) => `${numberOf(a.observer)} ${numberOf(a.subject)}`),
+  ).toEqual(expected)
+})
+
+it('shows all that count as up, and newcomers that are heard as joining', () => {
+  const { s, driver } = setUp()
+  s.move(2, 'leaving')
+  s.move(3, 'down')
+  s.move(4, 'exiting')
+  s.move(5, 'exiting')
+  s.says(5, { exitConfirmed: true })
+  s.admit(6, { status: 'leaving' })
+  s.admit(7, { status: 'down' })
+  expect(driver.observation().members.map((m) => `${m.nodeId} ${m.status} ${m.reachable}`)).toEqual([
+    'n1 up true',
+    'n2 up true',
+    'n3 up false',
+    'n4 up true',
+    'n6 joining true',
+  ])
+  expect(timedMembers(s.env).map((m) => m.status)).toEqual(['up', 'leaving', 'up', 'up', 'joining'])
+  expect(shownMembers(s.env).silent).toEqual([])
+})

@@ -1,0 +1,201 @@
+/** One node's surroundings, set by hand: for the parts of a machine, each by itself. Nodes go by numbers, which order uids and addresses alike. */
+import {
+  type Address,
+  makeUid,
+  NO_UID,
+  startOf,
+  type Uid,
+  type UniqueAddress,
+} from '../../src/core/address.js'
+import { Env } from '../../src/core/env.js'
+import type { Effect } from '../../src/core/machine-io.js'
+import type {
+  ClusterEvent,
+  Delta,
+  Member,
+  MemberEntry,
+  MemberStatus,
+  Message,
+  PresenceEntry,
+  Row,
+} from '../../src/core/model.js'
+import type { MachineSettings } from '../../src/core/settings.js'
+import type { MemberChange, ReplicatedState } from '../../src/core/state.js'
+import { memberView } from '../../src/core/view.js'
+import { settingsOf } from './machines.js'
+
+const STARTED_MS = 1_700_000_000_000
+
+export type Setup = Partial<MachineSettings>
+
+export const uid = (n: number): Uid => makeUid(STARTED_MS + n, 0)
+export const numberOf = (of: Uid): number => startOf(of) - STARTED_MS
+export const at = (n: number): Address => ({ host: '10.0.0.1', port: n })
+/** Incarnation `n`, with the nodeId of `name`, at the address of `place`. */
+export const peer = (n: number, name = n, place = name): UniqueAddress => ({
+  uid: uid(n),
+  nodeId: `n${name}`,
+  address: at(place),
+})
+export const range = (first: number, last: number): number[] =>
+  Array.from({ length: last - first + 1 }, (_, i) => first + i)
+
+export function delta(parts: Partial<Delta> = {}): Delta {
+  return { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [], ...parts }
+}
+
+export function entry(n: number, more: Partial<MemberEntry> = {}): MemberEntry {
+  return {
+    ...peer(n),
+    roles: [],
+    appVersion: '',
+    status: 'up',
+    upNumber: n,
+    cause: 'none',
+    downReason: 'none',
+    origin: uid(2),
+    seq: 2,
+    ...more,
+  }
+}
+
+export function presence(n: number, more: Partial<PresenceEntry> = {}): PresenceEntry {
+  return {
+    uid: uid(n),
+    seq: 2,
+    rollCall: 0,
+    cut: 0,
+    reportNumber: 0,
+    reportLeader: NO_UID,
+    exitConfirmed: false,
+    shuttingDown: false,
+    floor: NO_UID,
+    ...more,
+  }
+}
+
+/** The kind of an effect, of its message or of its event, and whom it is for. */
+export function inShort(effect: Effect): string {
+  if (effect.type === 'send') return `${effect.message.type} ${numberOf(effect.to)}`
+  if (effect.type === 'publish') return effect.event.type
+  if (effect.type === 'terminate') return `terminate ${effect.reason}`
+  if ('address' in effect) return `${effect.type} ${effect.address.port}`
+  return 'uid' in effect ? `${effect.type} ${numberOf(effect.uid)}` : effect.type
+}
+
+export class Scene {
+  readonly env: Env
+  readonly state: ReplicatedState
+
+  /** Nodes 1 to `count` are up and settled. This one is the first, unless `setup` says otherwise. */
+  constructor(count: number, setup: Setup = {}) {
+    this.env = new Env(settingsOf(setup.self ?? peer(1), { seeds: [at(1)], ...setup }))
+    this.state = this.env.state
+    for (const n of range(1, count)) this.add(n)
+    this.state.settle(range(1, count).map(uid))
+    if (count > 0) this.state.putPresence(this.state.ownPresence)
+    this.misses([])
+  }
+
+  time(nowMs: number): void {
+    this.env.nowMs = nowMs
+  }
+
+  add(n: number, more: Partial<MemberEntry> = {}): void {
+    this.state.addMember(entry(n, more))
+    this.updateOverlay()
+  }
+
+  admit(n: number, more: Partial<MemberEntry> = {}): void {
+    this.add(n, { status: 'joining', upNumber: 0, ...more })
+  }
+
+  move(n: number, status: MemberStatus, more: MemberChange = {}): void {
+    this.state.changeMember(uid(n), { status, ...more })
+    this.updateOverlay()
+  }
+
+  remove(n: number, cause: 'downed' | 'left' = 'downed'): void {
+    this.move(n, 'removed', { cause })
+  }
+
+  forget(n: number): void {
+    this.remove(n)
+    this.state.raiseFloor(uid(n))
+    this.state.forget(uid(n))
+  }
+
+  status(n: number): MemberStatus | undefined {
+    return this.state.members.get(uid(n))?.status
+  }
+
+  /** Another member, of itself. */
+  says(n: number, words: Partial<PresenceEntry>): void {
+    const said = presence(n, { ...this.state.presences.get(uid(n)), ...words, seq: this.nextSeq(n) })
+    this.state.merge(delta({ presences: [said] }), uid(n))
+  }
+
+  /** These report the newest epoch, in this node's view. */
+  report(...members: number[]): void {
+    const { number, leader } = this.state.newest.cut
+    for (const n of members)
+      this.says(n, { reportNumber: number, reportLeader: leader, view: this.env.agreement.view() })
+  }
+
+  accuses(n: number, subjects: readonly number[], status: Row['status'] = 'unreachable'): void {
+    const rows = subjects.map((subject): Row => ({ subject: uid(subject), status, quarantine: 'none' }))
+    if (uid(n) === this.env.self) this.state.putRows({ rollCall: 0, rows })
+    else
+      this.state.merge(
+        delta({ rows: [{ observer: uid(n), seq: this.nextSeq(n), rollCall: 0, rows }] }),
+        uid(n),
+      )
+  }
+
+  /** The verdicts from now on. */
+  misses(unreachable: readonly number[], stalled: readonly number[] = [], unconfirmed = unreachable): void {
+    const status = new Map<Uid, Row['status']>(unreachable.map((n) => [uid(n), 'unreachable']))
+    for (const n of stalled) status.set(uid(n), 'stalled')
+    const confirmed = new Set(
+      range(1, 64)
+        .filter((n) => !unconfirmed.includes(n))
+        .map(uid),
+    )
+    this.env.verdicts = { status, confirmed, culprits: new Set(), isOpen: false }
+  }
+
+  readonly viewOf = (of: Uid): Member | undefined => {
+    const member = this.state.living(of)
+    return member && memberView(member, this.env)
+  }
+
+  /** Takes all effects since the last look, as do `sent` and `events`. */
+  did(): string[] {
+    return this.env.takeEffects().map(inShort)
+  }
+
+  sent(): Message[] {
+    return this.env.takeEffects().flatMap((effect) => (effect.type === 'send' ? effect.message : []))
+  }
+
+  events(): ClusterEvent[] {
+    return this.env.takeEffects().flatMap((effect) => (effect.type === 'publish' ? effect.event : []))
+  }
+
+  /** Makes a function that does `work` at a given time. */
+  stepper(work: () => unknown): (nowMs?: number) => Scene {
+    return (nowMs = this.env.nowMs) => {
+      this.time(nowMs)
+      work()
+      return this
+    }
+  }
+
+  private nextSeq(n: number): number {
+    return (this.state.vector.get(uid(n)) ?? 1) + 1
+  }
+
+  private updateOverlay(): void {
+    this.env.overlay.update(this.env.living().map((m) => m.uid))
+  }
+}
