@@ -1,0 +1,142 @@
+import { expect, it } from 'vitest'
+import { strategyOf } from '../../../src/core/downing/choice.js'
+import { cautionOf, decide, reverse } from '../../../src/core/downing/decide.js'
+import { decideAll } from '../../../src/core/downing/decide-all.js'
+import { keepMajority } from '../../../src/core/downing/keep-majority.js'
+import { keepOldest } from '../../../src/core/downing/keep-oldest.js'
+import { keepReferee } from '../../../src/core/downing/keep-referee.js'
+import { leaseMajorityRule } from '../../../src/core/downing/lease-majority.js'
+import { shownMembers } from '../../../src/core/downing/shown.js'
+import { staticQuorum } from '../../../src/core/downing/static-quorum.js'
+import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
+import { DowningTiming } from '../../../src/core/downing/timing.js'
+import { judge } from '../../../src/core/downing/verdict.js'
+import { DOWNING_DECISIONS } from '../../../src/core/model.js'
+import { Scene } from '../scene.js'
+import { cleanCut, observe } from './cuts.js'
+
+it.each<[DowningStrategy, string[], string[]]>([
+  [keepMajority(), ['A D | B C', 'B C | A'], ['B C | A D', 'A | B C']],
+  [keepMajority({ role: 'core' }), ['B C | A D E'], ['A D E | B C', 'D E | F']],
+  [keepOldest(), ['A | B', 'B C | A', 'A B | C D E'], ['B | A', 'A | B C', 'C D E | A B']],
+  [keepOldest({ downIfAlone: false }), ['A | B C'], ['B C | A']],
+  [keepOldest({ role: 'core' }), ['B C | A D'], ['A D | B C', 'D | E']],
+  [staticQuorum({ quorumSize: 2 }), ['B C | A'], ['A | B', 'A B C | D']],
+  [staticQuorum({ quorumSize: 2, role: 'core' }), ['A B | C D E'], ['A D | B']],
+  [
+    keepReferee({ address: 'b:1', downAllIfLessThanNodes: 2 }),
+    ['B C | A D E'],
+    ['B | A', 'A C | B', 'A C | D'],
+  ],
+])('says which side is enough: %#', (strategy, enough, tooFew) => {
+  const isEnough = (cut: string) => strategy.isEnough?.(observe(cut).members, observe(cut).seenBy)
+  expect([...enough, ...tooFew].filter(isEnough)).toEqual(enough)
+})
+
+it('takes the youngest at its address for the referee, and for the oldest the first that has a number', () => {
+  const members = observe('A B C |').members.map((m) => ({
+    ...m,
+    address: { host: 'a', port: 1 },
+    upNumber: m.uid === 'A' ? 0 : 1,
+  }))
+  const kept = ({ isEnough }: DowningStrategy) =>
+    ['A', 'B', 'C'].filter((uid) => isEnough?.(members, new Set([uid])))
+  expect([kept(keepReferee({ address: 'a:1' })), kept(keepOldest({ downIfAlone: false }))]).toEqual([
+    ['C'],
+    ['B'],
+  ])
+})
+
+it.each([
+  [keepOldest(), { oldest: 'A', alone: true }],
+  [keepReferee({ address: 'b:1' }), { referee: 'b:1' }],
+  [staticQuorum({ quorumSize: 2 }), { quorumSize: 2 }],
+])('shows what it has counted: %#', (strategy, more) => {
+  expect(decide(strategy, observe('B C D? | A')).evidence).toMatchObject({
+    reachable: 2,
+    unreachable: 1,
+    ...more,
+  })
+})
+
+it('reverses only what would let this side go on', () => {
+  expect(
+    DOWNING_DECISIONS.map((decision) =>
+      reverse({ decision, evidence: {}, down: [] }, observe('A B! | C'))
+        .down.map((m) => m.uid)
+        .join(''),
+    ),
+  ).toEqual(['', 'A', 'A', 'AC', 'A', 'A'])
+})
+
+it('asks for the lease at once where members are indirectly connected, and leaves it time to answer', () => {
+  const rule = leaseMajorityRule({ stableAfterMs: 1000, releaseAfterMs: 7, role: 'core' })
+  for (const seen of [{ ...observe('A | B C'), seenBy: new Set('AB') }, observe('A B | C D E')])
+    expect(decide(rule, seen).lease).toEqual({ acquireDelayMs: 0, releaseAfterMs: 7 })
+  expect(rule.downAllWhenUnstableMs).toBe(8000)
+})
+
+it('hands each strategy its options', () => {
+  const options = {
+    stableAfterMs: 1234,
+    role: 'r',
+    quorumSize: 3,
+    downIfAlone: false,
+    referee: 'a:1',
+    downAllIfLessThanNodes: 2,
+  }
+  for (const [name, settings] of [
+    ['staticQuorum', { quorumSize: 3, role: 'r' }],
+    ['keepMajority', { role: 'r' }],
+    ['keepOldest', { downIfAlone: false, role: 'r' }],
+    ['keepReferee', { address: 'a:1', downAllIfLessThanNodes: 2 }],
+    ['leaseMajority', { role: 'r' }],
+    ['downAll', {}],
+    ['unsafeAutoDown', {}],
+  ] as const)
+    expect(strategyOf({ name, ...options })).toMatchObject({ name, settings, stableAfterMs: 1234 })
+  expect(strategyOf({ name: 'unsafeAutoDown' })).toMatchObject({
+    stableAfterMs: 20_000,
+    downRemovalMarginMs: 0,
+    perMember: true,
+  })
+  expect(decideAll(observe('A? B C D | E F?'), keepMajority()).map((w) => w.settings)).toMatchObject([
+    {},
+    { quorumSize: 3 },
+    {},
+    { address: 'b:1' },
+    {},
+    {},
+  ])
+})
+
+it('warns of a strategy that fails to judge its members', () => {
+  const caution = (): string => {
+    throw new Error('broken')
+  }
+  expect(cautionOf({ ...keepMajority(), caution }, () => [])).toContain('broken')
+})
+
+it.each([
+  ['downAll', [5], true, 'n1,n2,n3,n4'],
+  ['downUnreachable', [4, 5], false, 'n4'],
+  ['downNothing', [3, 4, 5], false, ''],
+  ['downAll', [], false, ''],
+] as const)('by %s without %j this side is over: %s', (decision, missing, isOver, down) => {
+  const s = new Scene(5, { downing: { ...keepMajority(), decide: () => ({ decision, evidence: {} }) } })
+  s.move(5, 'exiting')
+  s.misses(missing)
+  const verdict = judge(s.env, cleanCut(shownMembers(s.env).members), [], false)
+  expect([verdict.isOver, verdict.down.map((m) => m.nodeId).join()]).toEqual([isOver, down])
+})
+
+it('does not count against a newcomer time that was not ours', () => {
+  const timing = new DowningTiming({ stableAfterMs: 1000 })
+  timing.observe([{ uid: 'A', status: 'joining' }], () => false, 100)
+  timing.excuse(300, 500)
+  expect([timing.decideAtMs(), timing.isOverdue('A', 1400), timing.isOverdue('A', 1401)]).toEqual([
+    1400,
+    false,
+    true,
+  ])
+})

@@ -1,0 +1,316 @@
+import { expect, it } from 'vitest'
+import { NO_UID } from '../../src/core/address.js'
+import { keepReferee } from '../../src/core/downing/keep-referee.js'
+import { Founding } from '../../src/core/founding.js'
+import { at, numberOf, peer, range, Scene, type Setup, uid } from './scene.js'
+
+const remembering = (count: number) => ({ lastMembers: range(1, count).map((n) => peer(n)) })
+
+function setUp(setup: Setup = {}) {
+  const s = new Scene(0, { seeds: [1, 2, 3].map(at), ...setup })
+  const founding = new Founding(s.env)
+  founding.start()
+  const answers = (n: number, named: number | undefined, remembers = false) =>
+    founding.answered(uid(n), {
+      type: 'initJoinNack',
+      reason: 'notJoined',
+      named: named === undefined ? undefined : named === 0 ? NO_UID : uid(named),
+      remembers,
+    })
+
+  /** Node `n` is asked, and names one; 0 is nobody. */
+  const names = (n: number, named: number | undefined, remembers = false) => {
+    founding.asked(peer(n))
+    answers(n, named, remembers)
+  }
+  const founds = (ms = s.env.nowMs) => {
+    s.time(ms)
+    return founding.decide(false) !== undefined
+  }
+  const choice = (ms = s.env.nowMs) => {
+    s.time(ms)
+    return Math.max(0, numberOf(founding.tell().named))
+  }
+  return { s, founding, answers, names, founds, choice }
+}
+
+it('founds when all that are heard have answered once more since enough agree, each time', () => {
+  const { founding, names, founds } = setUp()
+  names(2, 1)
+  names(3, 1)
+  expect([founds(), founding.asksAgain, founds(2000)]).toEqual([false, true, false])
+  names(2, 1)
+  names(3, 1)
+  expect(founds()).toBe(false)
+  names(2, 1)
+  expect(founds()).toBe(false)
+  names(3, 1)
+  expect([founding.decide(true), founds(3999)]).toEqual([undefined, true])
+})
+
+it.each([
+  [3, false, 2100],
+  [0, true, 22_000],
+  [0, false, 101],
+])('beside a voter that names %i and remembers (%s) founds at %i', (named, remembers, expected) => {
+  const { s, names, founds } = setUp()
+  expect(
+    [100, 101, 2099, 2100, 21_999, 22_000].find((ms) => {
+      s.time(ms)
+      names(2, 1)
+      names(3, named, remembers)
+      return founds()
+    }),
+  ).toBe(expected)
+})
+
+it.each([
+  [[1, 2], true],
+  [[2, 1], false],
+])('has the word of an older release as the first of the seeds %j: %s', (seeds, expected) => {
+  const { founding, names, founds } = setUp({ seeds: [...seeds, 3].map(at) })
+  founding.askedBy(peer(2))
+  founds(1000)
+  expect(founding.asksAgain).toBe(false)
+  names(2, undefined)
+  founds()
+  names(2, undefined)
+  expect(founds()).toBe(expected)
+})
+
+it('takes no word that was asked for before it stood again', () => {
+  const { founding, names, founds } = setUp({ self: peer(2) })
+  names(1, 1)
+  founds(1000)
+  names(3, 2)
+  founding.forget(uid(1))
+  founds()
+  expect(founding.asksAgain).toBe(false)
+  names(3, 2)
+  founds()
+  expect(founding.asksAgain).toBe(true)
+})
+
+it('left alone asks a rival once more, each time', () => {
+  const { s, founding, names, founds } = setUp({ seeds: [at(1), at(2)] })
+  for (const ms of [0, 5000]) {
+    s.time(ms)
+    founding.dialFailed(at(2), true)
+  }
+  names(9, 9)
+  expect(founds()).toBe(false)
+  names(9, 9)
+  expect(founds()).toBe(true)
+  names(2, 2)
+  expect(founds()).toBe(false)
+  founding.forget(uid(2))
+  expect([6999, 7000].map(founds)).toEqual([false, true])
+})
+
+it.each([
+  [[1], [], 0],
+  [[2], [2], 1000],
+  [[2], [], 5000],
+  [[2, 3], [2], 22_000],
+])('alone in its last cluster, with seeds %j of which %j refuse, listens for %i', (seeds, refusing, ms) => {
+  const { founding, founds } = setUp({ ...remembering(1), seeds: seeds.map(at) })
+  for (const n of refusing) founding.dialFailed(at(n), true)
+  expect([0, 999, 1000, 4999, 5000, 21_999, 22_000].find(founds)).toBe(ms)
+})
+
+it.each<[Setup, number]>([
+  [{ seeds: [at(9)] }, 1000],
+  [{ clusterAt: [at(9)] }, 5000],
+  [{ clusterAt: [at(1), at(2)] }, 0],
+  [{ seeds: [at(9)], downing: keepReferee({ address: at(9) }) }, 120_000],
+])('with all of its last members waits for whoever else may have a cluster: %#', (setup, expected) => {
+  const { s, names, founds } = setUp({ ...remembering(2), seeds: [], ...setup })
+  expect(
+    [0, 999, 1000, 4999, 5000, 119_999, 120_000].find((ms) => {
+      s.time(ms)
+      names(2, 1)
+      founds()
+      names(2, 1)
+      return founds()
+    }),
+  ).toBe(expected)
+})
+
+it('names nobody and founds nothing where a member was heard, until nobody waits any more', () => {
+  const { s, founding, names, founds, choice } = setUp({ seeds: [at(1)] })
+  names(9, 0)
+  founding.speaksAsMember(peer(9))
+  expect([founds(119_999), choice()]).toEqual([false, 0])
+  expect(s.events()).toEqual([{ type: 'foundingWaits', heard: [], missing: [at(9)], foundsInMs: 1 }])
+  expect(founds(120_000)).toBe(true)
+})
+
+it('tells every ten seconds for whom it waits, and wakes for each of its times', () => {
+  const { s, founding, names, founds } = setUp()
+  const times: number[] = []
+  names(2, 2)
+  founds(999)
+  for (const _ of range(1, 5)) {
+    founds(founding.nextDeadline())
+    times.push(s.env.nowMs)
+  }
+  expect(times).toEqual([1000, 5000, 11_000, 21_000, 22_000])
+  expect(s.events()).toEqual(
+    [119_000, 109_000, 99_000].map((foundsInMs) => ({
+      type: 'foundingWaits',
+      heard: [at(2)],
+      missing: [at(3)],
+      foundsInMs,
+    })),
+  )
+  names(3, 2)
+  founds(40_000)
+  expect([s.events(), founding.nextDeadline()]).toEqual([[], 120_000])
+})
+
+it('says when the last that refuses will be gone, without the time in which it stood still', () => {
+  const { s, founding, founds } = setUp(remembering(3))
+  founding.dialFailed(at(2), true)
+  s.time(1000)
+  founding.dialFailed(at(3), true)
+  s.time(2000)
+  founding.excuse(9000)
+  expect(founding.nextDeadline()).toBe(3000)
+  s.time(3000)
+  founding.excuse(500)
+  founds(8000)
+  expect(s.events()).toMatchObject([{ foundsInMs: 9500 }])
+  expect(founding.nextDeadline()).toBe(17_500)
+})
+
+it('describes its voters, of which it is none by another name', () => {
+  const { s, founding, names } = setUp({ seeds: range(1, 8).map(at) })
+  names(2, 2, true)
+  names(9, 2)
+  founding.selfFound(at(8))
+  for (const ms of [0, 5000]) {
+    s.time(ms)
+    for (const n of [3, 4, 5]) founding.dialFailed(at(n), true)
+  }
+  founding.linkUp(peer(5))
+  expect(founding.describe().match(/\d+/g)).toEqual(['1', '2', '3'])
+  expect(founding.returning()).toEqual(['n2'])
+})
+
+it('leaves it to a lower one to found alone', () => {
+  const { names, founds } = setUp({ self: peer(2) })
+  names(1, 1)
+  expect(founds(120_000)).toBe(false)
+})
+
+it('names somebody only when enough of its last members are outside', () => {
+  const { founding, names, choice } = setUp(remembering(3))
+  expect(founding.tell()).toEqual({ named: NO_UID, remembers: true })
+  names(2, 1)
+  names(3, 1)
+  expect([1999, 2000].map(choice)).toEqual([1, 0])
+  expect(setUp({ lastMembers: [{ ...peer(2), isFormer: true }] }).founding.tell().remembers).toBeUndefined()
+})
+
+it('stands by whom it has named, until that one withdraws in a later answer', () => {
+  const { founding, answers, names, choice } = setUp({ self: peer(3) })
+  expect(choice()).toBe(3)
+  names(2, 2)
+  expect(choice()).toBe(2)
+  names(1, 1)
+  names(2, 2)
+  founding.asked(peer(2))
+  expect(choice()).toBe(2)
+  answers(2, 1)
+  expect(choice()).toBe(0)
+  names(2, 1)
+  expect(choice()).toBe(1)
+})
+
+it.each(['replaced', 'gone'])('is free of a silent one when that is %s', (how) => {
+  const { s, founding, names, choice } = setUp({ self: peer(3) })
+  names(2, 2)
+  choice()
+  founding.forget(uid(2))
+  founding.dialFailed(at(2), true)
+  expect(choice()).toBe(2)
+  s.time(5000)
+  if (how === 'gone') founding.dialFailed(at(2), true)
+  else founding.asked(peer(9, 2))
+  expect(choice()).toBe(3)
+})
+
+it.each([
+  [9, 9, 9],
+  [9, 2, 1],
+  [2, 9, 2],
+  [0, 9, 1],
+])('where the lowest names %i, and a stranger %i, names %i', (byLowest, byStranger, expected) => {
+  const { names, choice } = setUp({ self: peer(2) })
+  names(1, byLowest)
+  names(9, byStranger)
+  expect(choice()).toBe(expected)
+})
+
+it.each([
+  [
+    [
+      [3, 4],
+      [4, 2],
+    ],
+    true,
+  ],
+  [
+    [
+      [3, 1],
+      [1, 2],
+    ],
+    false,
+  ],
+  [
+    [
+      [3, 4],
+      [4, 3],
+    ],
+    false,
+  ],
+  [[[3, 2]], true],
+  [[[3, 3]], false],
+] as const)('having left, where others name %j, stands: %s', (words, stands) => {
+  const { founding, names } = setUp({ self: peer(2), lastMembers: [peer(3)] })
+  for (const [n, named] of words) names(n, named, true)
+  expect(founding.isCandidate).toBe(stands)
+})
+
+it.each([true, false])(
+  'having left, leaves it to a lower one that names it and remembers: %s',
+  (remembers) => {
+    const { founding, names } = setUp({ self: peer(2), lastMembers: [peer(1)] })
+    names(1, 2, remembers)
+    expect(founding.isCandidate).toBe(!remembers)
+  },
+)
+
+it('gives way after a stalemate to the lowest rival that remembers and is still heard', () => {
+  const { s, founding, names } = setUp({ self: peer(5), seeds: [at(5), at(6)] })
+  const stands = (ms: number) => {
+    s.time(ms)
+    return founding.isCandidate
+  }
+  s.time(4000)
+  names(2, 2, true)
+  s.time(4500)
+  names(1, 1)
+  names(3, 2, true)
+  names(9, 9, true)
+  expect([4999, 5000, 5999, 6000].map(stands)).toEqual([true, false, false, true])
+})
+
+it('without a vote names the lowest that remembers, and never itself', () => {
+  const { founding, names, choice } = setUp({ seeds: [at(2)] })
+  names(6, 6)
+  names(8, 8, true)
+  names(7, 1, true)
+  names(9, 9, true)
+  expect([choice(), founding.nextDeadline()]).toEqual([7, undefined])
+})

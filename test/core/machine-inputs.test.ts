@@ -1,0 +1,266 @@
+import { expect, it } from 'vitest'
+import { NO_UID } from '../../src/core/address.js'
+import { keepReferee } from '../../src/core/downing/keep-referee.js'
+import { Machine } from '../../src/core/machine.js'
+import type { Input } from '../../src/core/machine-io.js'
+import type { Delta, MemberEntry, Message } from '../../src/core/model.js'
+import { settingsOf } from './machines.js'
+import { at, delta, entry, inShort, numberOf, peer, presence, range, type Setup, uid } from './scene.js'
+
+const JOIN: Message = {
+  type: 'join',
+  request: { roles: [], appVersion: '', configuration: undefined, proof: undefined },
+}
+const from = (n: number, message: Message): Input => ({ type: 'message', from: uid(n), session: n, message })
+const link = (n: number, name = n): Input => ({ type: 'linkUp', peer: peer(n, name), session: n })
+const unlink = (n: number): Input => ({ type: 'linkDown', uid: uid(n), session: n })
+const gossip = (parts: Partial<Delta>, n = 2): Input => from(n, { type: 'gossip', delta: delta(parts) })
+const silence = (n: number): Input => ({ type: 'suspicion', uid: uid(n), suspected: true, cause: 'silence' })
+const changed = (n: number, more: Partial<MemberEntry>): Input =>
+  gossip({ members: [entry(n, { ...more, seq: 9 })] })
+
+/** Node 1, welcomed by node 2 among so many; outside where there are none. */
+function setUp(count = 3, setup: Setup = {}, words: Partial<Delta> = {}) {
+  const machine = new Machine(settingsOf(peer(1), { seeds: [at(2)], ...setup }))
+  let nowMs = 0
+  const run = (ms: number, ...inputs: Input[]) => {
+    const effects = [...machine.handle(inputs, nowMs)]
+    const endMs = nowMs + ms
+    while (nowMs < endMs) {
+      nowMs = Math.min(endMs, Math.max(nowMs + 1, machine.nextDeadline() ?? endMs))
+      effects.push(...machine.handle([{ type: 'deadline' }], nowMs))
+    }
+    return effects
+  }
+  const did = (...inputs: Input[]) => run(10, ...inputs).map(inShort)
+  const events = (...inputs: Input[]) =>
+    run(10, ...inputs).flatMap((e) => (e.type === 'publish' ? e.event : []))
+  const state = delta({ members: range(1, count).map((n) => entry(n)), ...words })
+  const first =
+    count === 0
+      ? []
+      : did(
+          { type: 'join' },
+          link(2),
+          link(3),
+          from(2, { type: 'initJoinAck' }),
+          from(2, { type: 'welcome', state }),
+        )
+  return { machine, run, did, events, first }
+}
+
+it.each<Message>([
+  { type: 'gossip', delta: delta() },
+  { type: 'report', number: 1, leader: uid(1), members: [] },
+  { type: 'system', number: 1, notice: 'down' },
+])('says why it drops $type', (message) => {
+  const { did, events } = setUp()
+  const reasons = (...inputs: Input[]) =>
+    events(...inputs).flatMap((e) => (e.type === 'messageDropped' ? `${numberOf(e.from)} ${e.reason}` : []))
+  expect(reasons(link(9), from(9, message), unlink(9), from(9, message))).toEqual([
+    '9 notMember',
+    '9 staleSession',
+  ])
+  expect(
+    reasons(
+      changed(3, { status: 'down' }),
+      from(3, message),
+      changed(3, { status: 'removed', cause: 'downed' }),
+      from(3, message),
+    ),
+  ).toEqual(['3 senderDown', '3 removedIncarnation'])
+  did({ type: 'quarantine', uid: uid(2) })
+  expect(reasons(from(2, message), link(2))).toEqual(['2 removedIncarnation', '2 removedIncarnation'])
+})
+
+it('takes nothing implausible, no notice of who has left, and no word of who is forgotten', () => {
+  const { did, events } = setUp()
+  const members = [entry(5, { seq: 0 })]
+  expect(events(gossip({ members }), from(2, { type: 'welcome', state: delta({ members }) }))).toMatchObject([
+    { reason: 'malformed' },
+    { reason: 'malformed' },
+  ])
+  did(changed(3, { status: 'removed', cause: 'left' }))
+  expect(events(from(3, { type: 'system', number: 1, notice: 'down' }))).toMatchObject([
+    { reason: 'notMember' },
+  ])
+  expect(
+    events(gossip({ presences: [presence(2, { floor: uid(8) })] }), link(7), from(7, { type: 'follow' })),
+  ).toEqual([{ type: 'quarantined', node: { ...peer(7), reason: 'removedAfterDown' } }])
+})
+
+it('obeys notices, says its last word, and then does nothing at all', () => {
+  const { machine, run, did } = setUp()
+  did(from(2, { type: 'system', number: 1, notice: 'leave' }))
+  expect(machine.self().status).toBe('leaving')
+  expect(run(0, from(2, { type: 'system', number: 2, notice: 'down' })).slice(-2)).toMatchObject([
+    { message: { delta: { presences: [{ exitConfirmed: true }] } } },
+    { reason: 'downed', detail: 'marked down (operator)' },
+  ])
+  expect([machine.nextDeadline(), did({ type: 'paused', gapMs: 9000 })]).toEqual([undefined, []])
+})
+
+it('ends by the quarantine of a member, whatever follows in the batch', () => {
+  const { did } = setUp()
+  const by = (n: number): Input => ({ type: 'quarantinedBy', ...peer(n), reason: 'operator' })
+  expect(did(changed(3, { status: 'down' }), by(3))).not.toContain('thisNodeQuarantined')
+  expect(did(by(2), { type: 'paused', gapMs: 1 }).at(-1)).toBe('terminate quarantined')
+  const rows = [2, 3].map((n) => ({
+    observer: uid(n),
+    seq: 5,
+    rollCall: 0,
+    rows: [{ subject: uid(1), status: 'unreachable', quarantine: 'deathWatch' } as const],
+  }))
+  expect(setUp().events(gossip({ rows }))).toEqual([
+    { type: 'thisNodeQuarantined', by: peer(2), reason: 'deathWatch' },
+  ])
+  expect(setUp(0).run(0, { type: 'join' }, by(2)).at(-1)).toMatchObject({
+    detail: 'removedIncarnation',
+    next: { above: uid(1), seeds: [at(2)] },
+  })
+})
+
+it('tells an order to the one concerned until it is acknowledged, and warns where too few can agree', () => {
+  const { run, did, events } = setUp()
+  expect(did({ type: 'leave', uid: uid(1) })).not.toContain('connect 1')
+  expect(did({ type: 'leave', uid: uid(3) })).toContain('system 3')
+  expect(did(link(3))).toContain('system 3')
+  expect(run(1000).map(inShort)).toContain('system 3')
+  expect(run(1000, from(3, { type: 'systemAck', number: 1 })).map(inShort)).not.toContain('system 3')
+  run(2000, silence(2), silence(3))
+  expect(did({ type: 'leave', uid: uid(2) })).not.toContain('downingWarning')
+  expect(events({ type: 'down', uid: uid(2) })[0]).toMatchObject({
+    strategy: 'keepMajority',
+    warning: expect.stringMatching(/^n2 .* 1 of 3 /),
+  })
+})
+
+it('says goodbye to its watchers when its work is done, and goes five seconds later', () => {
+  const { run, did } = setUp(3, { holdExit: true })
+  expect(
+    did(from(3, { type: 'system', number: 1, notice: 'watch' }), changed(1, { status: 'exiting' })),
+  ).not.toContain('system 3')
+  expect(run(4999, { type: 'exitReady' }).map(inShort)).toContain('system 3')
+  expect(run(1).map(inShort)).toContain('terminate left')
+})
+
+it('quarantines whom a watch finds failed, unless that was taken back', () => {
+  const { machine, run, did } = setUp()
+  for (const n of [2, 3]) did({ type: 'watchDeath', uid: uid(n), failAfterMs: 100 })
+  run(2000, { type: 'unwatchDeath', uid: uid(2) }, silence(2), silence(3))
+  expect(machine.state().quarantined).toEqual([{ ...peer(3), reason: 'deathWatch' }])
+})
+
+it('lets go of its seeds, in a large cluster after the time for reports', () => {
+  expect(setUp(31).first).toContain('disconnect 2')
+  const { run } = setUp(32)
+  run(1149)
+  expect(run(1).map(inShort)).toContain('disconnect 2')
+})
+
+it('joins where it is told to, and calls in who has asked meanwhile', () => {
+  const { machine, did } = setUp(0, { metadata: [['a', 'b']] })
+  expect(did({ type: 'setMetadata', metadata: [] }, { type: 'join', seeds: [at(5)] })).toEqual(['connect 5'])
+  did(link(8), from(8, { type: 'initJoin' }))
+  expect(did({ type: 'found' })).toContain('initJoinAck 8')
+  expect(machine.self().metadata).toEqual({ a: 'b' })
+})
+
+it('forgets a newcomer and another cluster with their links', () => {
+  const { machine, did } = setUp(3, { yieldsToOthers: false })
+  did(link(8, 3), from(8, JOIN), link(9), from(9, { type: 'initJoinAck' }))
+  expect(machine.explain(100)).toMatchObject({
+    admissions: [{ ...peer(8, 3), heldBy: [uid(3)], forMs: 90 }],
+    otherClusters: [peer(9)],
+  })
+  did(unlink(8), unlink(9), { type: 'exitReady' })
+  expect(machine.explain(100)).toMatchObject({ admissions: [], otherClusters: [] })
+})
+
+it.each<Input>([unlink(2), { type: 'sendFailed', to: uid(2) }])('reports again after $type', (input) => {
+  const { did } = setUp(
+    32,
+    {},
+    {
+      members: [entry(1, { status: 'joining', upNumber: 0 }), ...range(2, 32).map((n) => entry(n))],
+      presences: [presence(2, { cut: 1 })],
+    },
+  )
+  expect(did(input).join()).toContain('report')
+})
+
+it('pushes nothing more to a peer that has not taken something', () => {
+  const { did } = setUp()
+  const news: Input = { type: 'setMetadata', metadata: [] }
+  did(from(2, { type: 'vector', vector: [[uid(2), 2]], floor: NO_UID, reply: false }))
+  expect(did(news)).toContain('gossip 2')
+  expect(did({ type: 'sendFailed', to: uid(2) }, news)).not.toContain('gossip 2')
+})
+
+it('invites whoever answers in the place of a member, and greets whom it looks for', () => {
+  const { did } = setUp(3, { seeds: [at(2), at(7)] })
+  expect(did({ type: 'identityChanged', expected: uid(3), actual: peer(9, 3) })).toContain('connect 3')
+  expect(did(link(9, 3), link(7), link(6))).toEqual(['initJoinAck 9', 'initJoinAck 7'])
+  expect(did(from(6, { type: 'initJoinAck', founder: uid(6) }))).toEqual(['initJoinAck 6'])
+})
+
+it.each<[Input, boolean]>([
+  [{ type: 'paused', gapMs: 4999 }, true],
+  [{ type: 'paused', gapMs: 5000 }, false],
+  [silence(2), false],
+])('has proof of a restart after %o: %s', (input, isProven) => {
+  const { machine, run, did } = setUp(2, { downing: keepReferee({ address: at(2), stableAfterMs: 5000 }) })
+  run(1300, input)
+  did(link(9, 2), from(9, JOIN), { type: 'identityChanged', expected: uid(2), actual: peer(9, 2) })
+  expect(machine.downingObservation().members.some((m) => m.uid === uid(2))).toBe(!isProven)
+})
+
+it.each([true, false])('has proof by its own call unless that was refused: %s', (isRefused) => {
+  const { machine, did } = setUp()
+  did(changed(3, { status: 'down', downReason: 'replaced' }))
+  did({ type: 'dialFailed', address: at(3), isRefused }, { type: 'probed', uid: uid(3), outcome: 'gone' })
+  expect(machine.downingObservation().members).toHaveLength(isRefused ? 3 : 2)
+})
+
+it.each([
+  [499, 0],
+  [500, 500],
+  [5000, 5000],
+])('late by %i, puts its decision off by %i', (lateMs, excusedMs) => {
+  const { machine, run } = setUp(2)
+  const decidesMs = () => machine.explain(0).downing.decidesInMs ?? 0
+  run(2000, silence(2))
+  const before = decidesMs()
+  const nowMs = (machine.nextDeadline() ?? 0) + lateMs
+  machine.handle([{ type: 'deadline' }], nowMs)
+  expect(decidesMs() - before).toBeCloseTo(excusedMs)
+  expect(machine.state().fenced).toBe(lateMs === 5000)
+  expect(machine.handle([{ type: 'paused', gapMs: 1 }], nowMs)[0]).toMatchObject({
+    event: { type: 'selfPaused', gapMs: 1 },
+  })
+  expect(decidesMs()).toBe(nowMs + 5000)
+})
+
+it('does not count a pause against its time to join, nor as lateness of its loop', () => {
+  const outside = setUp(0)
+  outside.run(20_000, { type: 'join' })
+  expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(inShort)).toEqual(['selfPaused'])
+  const { machine } = setUp(2)
+  machine.handle(
+    [
+      { type: 'paused', gapMs: 4000 },
+      { type: 'stalled', uid: uid(2), stalled: true, loopAgeMs: 1000 },
+    ],
+    4000,
+  )
+  expect(machine.state().stalled).toHaveLength(1)
+})
+
+it('lets gossip gather for a moment, and no word of its user', () => {
+  const { machine } = setUp(20)
+  machine.handle([{ type: 'exitReady' }], 10)
+  machine.handle([changed(21, {})], 10)
+  expect([machine.memberCount(), machine.nextDeadline()]).toEqual([20, 11.05])
+  machine.handle([{ type: 'exitReady' }, { type: 'deadline' }], 10)
+  expect(machine.memberCount()).toBe(21)
+})
