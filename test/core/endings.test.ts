@@ -181,3 +181,24 @@ it.each([
     expect(env.worstLagMs).toBeCloseTo(lagMs, 0)
   },
 )
+
+it('hands on each broadcast of others once, and counts a single one that went by', () => {
+  const s = new Scene(3)
+  const all = new Broadcasts(s.env)
+  const step = s.stepper(() => all.settle(s.viewOf))
+  const say = (n: number, sent: number) =>
+    s.state.merge(
+      delta({
+        broadcasts: [
+          { uid: uid(n), seq: sent + 1, sent, broadcasts: [{ name: `${sent}`, bytes: new Uint8Array() }] },
+        ],
+      }),
+      uid(n),
+    )
+  say(2, 5)
+  all.skip()
+  say(3, 2)
+  expect(step().events()).toMatchObject([{ from: peer(3), count: 1 }, { name: '2' }])
+  say(2, 6)
+  expect(step().events()).toMatchObject([{ from: peer(2), name: '6' }])
+})

@@ -115,3 +115,11 @@ it('goes to a strange cluster that refuses it twice, and says so once', () => {
   })
   step()
 })
+
+it('takes an answer for that of who was removed from there last', () => {
+  const { s, sides } = setUp(3, [3])
+  s.add(4, { address: at(3) })
+  s.remove(4)
+  sides.refusedBy(uid(9), at(3))
+  expect(sides.judge()?.nodeId).toBe('n4')
+})

@@ -248,3 +248,46 @@ it('is no orphan while somebody hands over, or where all have left', () => {
   other.s.admit(3, { status: 'down' })
   expect(other.step().env.ended).toBe(false)
 })
+
+it('founds alone later by the time that it stood still, and says who waits to return', () => {
+  const { s, joining, step } = setUp({ seeds: [1, 2, 3].map(at), foundAloneAfterMs: 2000 })
+  joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: NO_UID, remembers: true })
+  s.time(500)
+  joining.excuse(500)
+  expect(step(2499).status(1)).toBeUndefined()
+  expect(step(2500).events().at(-1)).toMatchObject({ type: 'clusterFounded', returning: ['n2'] })
+  expect(s.state.lineage).toEqual({ generation: 0, founder: uid(1), peak: 0 })
+})
+
+it('forgets the refusals of an address that is linked, and not that a member was there', () => {
+  const { s, joining, step } = setUp({ seeds: [at(1), at(2)] })
+  for (const ms of [0, 5000]) {
+    s.time(ms)
+    joining.dialFailed(at(2), true)
+  }
+  joining.linkUp(peer(2))
+  expect(step().status(1)).toBeUndefined()
+  joining.dialFailed(at(2), true)
+  joining.ack(uid(3), uid(3))
+  joining.linkDown(uid(3))
+  s.time(20_000)
+  joining.dialFailed(at(2), true)
+  expect(step().status(1)).toBeUndefined()
+  joining.dialFailed(at(3), true)
+  expect(step().status(1)).toBe('up')
+})
+
+it('asks its voters once more, and only once, when enough agree', () => {
+  const { joining, step } = setUp({ seeds: [at(1), at(2)] })
+  joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: uid(1) })
+  expect([step().did(), step().did()]).toEqual([['initJoin 2'], []])
+})
+
+it('waits as a newcomer for as long as nobody is up, or somebody who is can be reached', () => {
+  const { s, joining, step } = setUp()
+  s.admit(1)
+  joining.enter()
+  expect([step(30_000).did(), joining.nextDeadline()]).toEqual([[], undefined])
+  s.add(2)
+  expect(step().did()).toEqual([])
+})

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
 import { NO_UID, type Uid } from '../../src/core/address.js'
+import { neighboursOf } from '../../src/core/following.js'
 import { Inquiry } from '../../src/core/inquiry.js'
 import { begunAnew } from '../../src/core/lineage.js'
 import { Links } from '../../src/core/links.js'
 import type { Message } from '../../src/core/model.js'
-import { delta, peer, range, Scene, uid } from './scene.js'
+import { delta, numberOf, peer, range, Scene, uid } from './scene.js'
 
 /** Linked to node 2, which knows all. Digests are compared at each full second. */
 function setUp(count = 3) {
@@ -238,4 +239,24 @@ it('asks two at a time, and waits longer after each round, up to ten seconds', (
   for (const n of range(4, 60)) s.add(n)
   inquiry.begin({ number: 2, byVector: false })
   expect([asked(), inquiry.nextDeadline()]).toEqual([[2, 3], s.env.nowMs + 120])
+})
+
+it('lets go the order of news when all is quiet, and its view and all links have been told', () => {
+  const { step, news } = setUp()
+  for (const _ of range(1, 300)) news()
+  step(1000)
+  expect(step(2000).state.changedSince(0).size).toBe(3)
+  expect(step(3000).state.changedSince(0).size).toBe(0)
+})
+
+it('follows the nearest on both sides of each ring', () => {
+  const peers = [
+    [50, 50, 50],
+    [11, 60, 60],
+    [9, 61, 61],
+    [60, 11, 62],
+    [61, 62, 9],
+    [62, 9, 11],
+  ].map((places, n) => ({ uid: uid(n), places }))
+  expect([...neighboursOf([10, 10, 10], peers)].map(numberOf)).toEqual([1, 2, 3, 5, 4])
 })

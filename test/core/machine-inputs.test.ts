@@ -264,3 +264,84 @@ it('lets gossip gather for a moment, and no word of its user', () => {
   machine.handle([{ type: 'exitReady' }, { type: 'deadline' }], 10)
   expect(machine.memberCount()).toBe(21)
 })
+
+it('puts a roll call to whoever owes an answer as soon as it is linked, and to whom it has sought', () => {
+  const { run } = setUp(5)
+  run(600, gossip({ presences: [presence(2, { rollCall: 1 })] }))
+  expect(run(0, link(4)).map(inShort)).toContain('digest 4')
+  const cut = setUp(4)
+  expect(
+    cut.run(3500, gossip({ presences: [presence(2, { rollCall: 1 })] }), link(4), silence(3)).map(inShort),
+  ).toContain('connect 4')
+  expect(cut.run(0, link(4)).map(inShort)).toContain('digest 4')
+})
+
+it('names whoever asks in its first answer, and stays with a member that is verifying', () => {
+  const { run } = setUp(0)
+  expect(run(0, { type: 'join' }, link(2), from(2, { type: 'initJoin' })).at(-1)).toMatchObject({
+    message: { named: uid(2) },
+  })
+  run(5000, from(2, { type: 'initJoinAck' }))
+  expect(run(5000, from(2, { type: 'joinPending', reason: 'verifying' })).map(inShort)).not.toContain(
+    'initJoin 2',
+  )
+})
+
+it('reminds whom it looks for, and calls again where a quarantined node has answered', () => {
+  const { run, did } = setUp(3, { seeds: [2, 7, 8].map(at) })
+  run(2000)
+  did(link(7))
+  expect(run(5000).map(inShort)).toContain('initJoinAck 7')
+  expect(run(10_000, { type: 'quarantinedAnswers', address: at(8) }).map(inShort)).toContain('probe 8')
+})
+
+it('replaces whom it sees gone itself, and not whom it hears', () => {
+  const { run, did } = setUp(3, { aggregation: 'any' })
+  run(
+    100,
+    gossip({
+      rows: [
+        {
+          observer: uid(2),
+          seq: 5,
+          rollCall: 0,
+          rows: [{ subject: uid(3), status: 'unreachable', quarantine: 'none' }],
+        },
+      ],
+    }),
+  )
+  expect(did(link(9, 3), from(9, JOIN))).not.toContain('memberDowned')
+  expect(
+    setUp(5).did(
+      { type: 'suspicion', uid: uid(3), suspected: true, cause: 'gone' },
+      link(9, 3),
+      from(9, JOIN),
+    ),
+  ).toContain('memberDowned')
+})
+
+it('goes on in the step in which it is confirmed, and lets in nobody when it is left over', () => {
+  const { run, did } = setUp(2, { downing: keepReferee({ address: at(2) }) })
+  const paused: Input = { type: 'paused', gapMs: 5000 }
+  did(paused)
+  expect(run(0, from(2, { type: 'digest', high: 0, low: 0, answers: 1 })).map(inShort)).toContain(
+    'selfConfirmed',
+  )
+  expect(did(paused, { type: 'down', uid: uid(2) }, link(9), from(9, { type: 'initJoin' }))).toContain(
+    'initJoinNack 9',
+  )
+})
+
+it('passes on a report that comes with its epoch, and the next one in time', () => {
+  const { machine, run, did } = setUp(32)
+  const report = (n: number) => from(3, { type: 'report', number: 9, leader: uid(2), members: [uid(n)] })
+  did(changed(1, { status: 'exiting' }))
+  expect(run(1, gossip({ presences: [presence(2, { cut: 9 })] }), report(3))).toContainEqual({
+    type: 'send',
+    to: uid(2),
+    message: { type: 'report', number: 9, leader: uid(2), members: [uid(3)] },
+  })
+  expect(run(3, report(4)).map(inShort)).not.toContain('report 2')
+  expect(machine.nextDeadline()).toBeCloseTo(25.64)
+  expect(did()).toContain('report 2')
+})

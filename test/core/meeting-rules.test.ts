@@ -238,3 +238,28 @@ it('raises the peak, but not beside an older release nor while giving way', () =
   notePeak(old.env, 2)
   expect(old.state.lineage).toBeUndefined()
 })
+
+it.each([true, false])(
+  'counts a removed member that answers, unless its successor is linked: %s',
+  (isSucceeded) => {
+    const { s, meeting, step } = setUp()
+    s.remove(2)
+    s.remove(3)
+    for (const ms of [0, 10_000]) {
+      step(ms)
+      meeting.refusedBy(uid(2), at(2))
+      meeting.quarantinedAnswers(at(3))
+    }
+    expect([s.events(), meeting.others()]).toMatchObject([[{ outcome: 'waits' }], [peer(2)]])
+    if (isSucceeded) meeting.linkUp(peer(9, 3))
+    expect(step(12_500).env.ended).toBe(!isSucceeded)
+  },
+)
+
+it('says nothing of clusters before it is in one', () => {
+  const { s, meeting, step } = setUp(0)
+  meeting.hearOf(peer(9), uid(9))
+  meeting.hear(peer(9), cardOf(5))
+  s.add(1)
+  expect(step().did()).toEqual([])
+})

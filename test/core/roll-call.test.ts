@@ -185,3 +185,25 @@ it('doubts nobody under any', () => {
   s.accuses(1, [2])
   expect([0, 2000].map(newest)).toEqual([0, 0])
 })
+
+it.each([
+  [20, [3], 1],
+  [20, [3, 4], 18],
+  [110, [3, 4], 2],
+])('among %i, missing %j itself, has %i unheard after one time', (count, missed, expected) => {
+  const { s, step, unheard } = setUp(count)
+  s.says(2, { rollCall: 1 })
+  s.accuses(1, missed)
+  step()
+  expect(unheard(1000)).toHaveLength(expected)
+})
+
+it('asks a member again in the next call', () => {
+  const { s, step } = setUp(3)
+  for (const rollCall of [1, 2]) {
+    s.says(2, { rollCall })
+    s.says(3, { rollCall: rollCall - 1 })
+    step()
+    expect(step(rollCall * 500).did()).toEqual(['digest 3'])
+  }
+})

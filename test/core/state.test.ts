@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest'
 import { addressKey, isUid, lastUidOf, makeUid, NO_UID, parseAddress } from '../../src/core/address.js'
+import { digestOf } from '../../src/core/configuration.js'
+import { placesOf } from '../../src/core/following.js'
 import { checkInvariants } from '../../src/core/invariants.js'
 import type { MemberEntry, PresenceEntry } from '../../src/core/model.js'
 import { Newest } from '../../src/core/newest.js'
@@ -270,4 +272,14 @@ it('makes uids that rise, and reads addresses up to the last port', () => {
     undefined,
   ])
   expect(addressKey({ host: 'A', port: 1 })).toBe('a:1')
+})
+
+it('computes digests and rings as the other members do, whatever their release', () => {
+  const s = new Scene(3)
+  expect(
+    [digestOf(['a=1', 'b=2']), s.state.digest, s.env.agreement.view()]
+      .flatMap(({ high, low }) => [high, low])
+      .concat(placesOf(uid(1)))
+      .join(' '),
+  ).toBe('3219164005 4213129174 1573318703 1366844849 2834655721 2680309925 1457263681 2279510494 470113110')
 })

@@ -326,3 +326,12 @@ it('explains roll calls, accusers, quarantines and why a newcomer leads', () => 
     downing: { notEnough: undefined },
   })
 })
+
+it('takes removals for known to all once it has converged', () => {
+  const { s, step } = setUp()
+  s.move(4, 'removed', { cause: 'downed', downReason: 'strategy' })
+  s.misses([3])
+  expect(step().env.agreement.recentlyRemoved()).toHaveLength(1)
+  s.misses([])
+  expect(step().env.agreement.recentlyRemoved()).toEqual([])
+})

@@ -7,6 +7,7 @@ import { manual } from '../../../src/core/downing/manual.js'
 import { shownMembers, timedMembers } from '../../../src/core/downing/shown.js'
 import { staticQuorum } from '../../../src/core/downing/static-quorum.js'
 import { Epochs } from '../../../src/core/epochs.js'
+import { Minority } from '../../../src/core/minority.js'
 import { Reports } from '../../../src/core/reports.js'
 import { delta, entry, numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
 
@@ -301,4 +302,45 @@ it('shows all that count as up, and newcomers that are heard as joining', () => 
   ])
   expect(timedMembers(s.env).map((m) => m.status)).toEqual(['up', 'leaving', 'up', 'up', 'joining'])
   expect(shownMembers(s.env).silent).toEqual([])
+})
+
+it('decides nothing, and holds no work, before anybody is up', () => {
+  const s = new Scene(0)
+  const driver = new DowningDriver(s.env, new Epochs(s.env, new Reports(s.env, () => [])), () => false)
+  const minority = new Minority(s.env)
+  s.admit(1)
+  s.admit(2)
+  s.state.settle([uid(2)])
+  s.misses([2])
+  driver.observe()
+  minority.overdueMs()
+  s.time(60_000)
+  driver.decideIfDue()
+  expect([s.did(), minority.overdueMs()]).toEqual([[], undefined])
+})
+
+it('waits a whole quiet time for a holder on its own side', () => {
+  const { driver, step, miss } = setUp({ downing: LEASE })
+  miss(5)
+  step(5001)
+  driver.leaseAnswered({ ...REFUSED, holder: uid(2) })
+  expect(driver.waitsFor()).toEqual({ decideAtMs: 10_001, downAllAtMs: 13_000, lease: false })
+})
+
+it('removes whom an order has marked at once under a lease without a note', () => {
+  const { s, driver, step, miss } = setUp({ downing: LEASE })
+  s.move(5, 'down', { downReason: 'operator' })
+  miss(5)
+  driver.leaseAnswered({ outcome: 'granted', token: 1 })
+  expect(step().status(5)).toBe('removed')
+})
+
+it('ends when the lease is refused for a verdict, after it was refused for an order', () => {
+  const { s, driver, step, miss } = setUp({ downing: LEASE })
+  s.move(5, 'down', { downReason: 'operator' })
+  miss(5)
+  driver.leaseAnswered(REFUSED)
+  step(5001)
+  driver.leaseAnswered(REFUSED)
+  expect(s.status(1)).toBe('down')
 })
