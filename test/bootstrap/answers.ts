@@ -1,0 +1,16 @@
+/** Nodes by number, and what they say at their contact points. */
+import type { ContactAnswer } from '../../src/bootstrap/contact.js'
+import type { Address } from '../../src/core/address.js'
+
+export const point = (number: number): Address => ({ host: `10.0.0.${number}`, port: 7626 })
+export const addressOf = (number: number): Address => ({ ...point(number), port: 7355 })
+export const uidOf = (number: number): string => number.toString(16).padStart(16, '0')
+export const nodeOf = (number: number) => ({
+  uid: uidOf(number),
+  nodeId: `n${number}`,
+  address: addressOf(number),
+})
+
+export function answerOf(number: number, said: Partial<ContactAnswer> = {}): ContactAnswer {
+  return { cluster: 'w', ...nodeOf(number), members: [], mayFound: true, founder: undefined, ...said }
+}

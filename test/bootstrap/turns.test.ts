@@ -1,0 +1,119 @@
+/** When each contact point has its turn, and how long its word counts. */
+
+import { expect, it } from 'vitest'
+import { Ballot } from '../../src/bootstrap/ballot.js'
+import { ContactPoints } from '../../src/bootstrap/contact-points.js'
+import { answerOf, nodeOf, point, uidOf } from './answers.js'
+
+function rig(count: number, probeIntervalMs = 1000) {
+  const points = new ContactPoints({
+    requiredContactPoints: 25,
+    probeIntervalMs,
+    probeTimeoutMs: 3000,
+    random: () => 0,
+  })
+  points.replace(
+    Array.from({ length: count }, (_, n) => point(n)),
+    undefined,
+    0,
+  )
+  const at = (n: number) => points.get(point(n))!
+  const hear = (n: number, nowMs = 0, answer = answerOf(n)) => {
+    points.asked(at(n), nowMs)
+    points.answered(at(n), answer, nowMs)
+  }
+  return { points, at, hear }
+}
+
+it.each([
+  [25, 1000],
+  [50, 4000],
+  [100, 8000 / 1.2],
+  [250, 10_000],
+  [1000, 30_000],
+])('%i contact points are asked every %i ms', (count, ms) => {
+  const { points } = rig(count)
+  expect([points.intervalMs(), points.wordLifeMs()]).toEqual([ms, 10_800])
+})
+
+it('an answer counts until the next is overdue, or a question fails; of one node the first', () => {
+  const { points, at, hear } = rig(2)
+  hear(0)
+  hear(1, 0, answerOf(0, { mayFound: false }))
+  expect([points.fresh(4000), points.silent(4000)]).toEqual([[answerOf(0)], []])
+  expect([points.fresh(4001), points.silent(4001)]).toEqual([[], points.all()])
+  points.failed(at(0), 'x', 1)
+  expect([points.silent(1), at(0).isOpen]).toEqual([[at(0)], false])
+})
+
+it('a turn may come a tenth early, unless it was brought forward or follows a failure', () => {
+  const { points, at, hear } = rig(1)
+  const isFirstDueAt = (ms: number) => points.due(ms - 1).length === 0 && points.due(ms).length === 1
+  hear(0)
+  points.hasten(at(0), 1000)
+  expect(isFirstDueAt(900)).toBe(true)
+  points.hasten(at(0), 0)
+  expect(isFirstDueAt(100)).toBe(true)
+  hear(0)
+  points.failed(at(0), 'x', 0)
+  expect(isFirstDueAt(500)).toBe(true)
+  at(0).isSelf = true
+  expect([points.due(9000), points.nextDueMs()]).toEqual([[], Number.POSITIVE_INFINITY])
+})
+
+it('open connections neither wait for dials nor hold them up; the longest due goes first', () => {
+  const { points, at, hear } = rig(10)
+  hear(0)
+  expect(points.due(1000)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 0].map(at))
+  for (const each of points.due(0)) points.asked(each, 0)
+  expect(points.nextDueMs()).toBe(1000)
+  points.asked(at(0), 1000)
+  points.failed(at(1), 'x', 1000)
+  expect(points.due(1000)).toEqual([at(9)])
+})
+
+it('all but the founder are asked seldom, until there is none', () => {
+  const { points, at, hear } = rig(2, 2000)
+  for (const _ of [1, 2]) {
+    points.leaveTo(uidOf(0))
+    hear(0)
+    hear(1)
+    points.leaveTo(uidOf(9))
+    expect([at(0).dueMs, at(1).dueMs, at(1).isOpen]).toEqual([2000, 8000, true])
+    points.leaveTo(undefined)
+    expect(at(1).dueMs).toBe(2000)
+  }
+  points.failed(at(1), 'x', 5000)
+  points.leaveTo(undefined)
+  expect(at(1).dueMs).toBe(6000)
+})
+
+it('among very many nobody waits beyond half a minute, and a failure is tried no sooner for that', () => {
+  const { points, at, hear } = rig(1000)
+  points.leaveTo(uidOf(0))
+  hear(1)
+  points.failed(at(2), 'x', 0)
+  expect([at(1), at(2)]).toMatchObject([{ dueMs: 30_000, isOpen: false, slackMs: 0 }, { dueMs: 15_000 }])
+})
+
+it('a kept one that is listed again is a change; one that never answered is not kept', () => {
+  const { points, hear } = rig(3)
+  hear(0)
+  hear(1)
+  expect(points.replace([0, 1].map(point), undefined, 0).gone).toHaveLength(1)
+  expect(points.replace([], uidOf(0), 0).gone).toHaveLength(1)
+  expect(points.replace([point(0)], uidOf(0), 0).hasChanged).toBe(true)
+})
+
+it('a node is free of its own candidacy at once, and of another no sooner than its word is old', () => {
+  const ballot = new Ballot(uidOf(1), () => undefined)
+  const told = (
+    [
+      [1, 0],
+      [2, 0],
+      [3, 90_000],
+      [3, 90_001],
+    ] as const
+  ).map(([n, nowMs]) => ballot.tell(nodeOf(n), nowMs, 90_000))
+  expect(told).toEqual([uidOf(1), uidOf(2), undefined, uidOf(3)])
+})

@@ -1,0 +1,246 @@
+/** What a coordinator waits for, whom it asks meanwhile, and how it ends. */
+
+import { describe, expect, it } from 'vitest'
+import type { ContactAnswer } from '../../src/bootstrap/contact.js'
+import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
+import type { BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
+import { waitingText } from '../../src/bootstrap/waiting.js'
+import { formatAddress } from '../../src/core/address.js'
+import { addressOf, answerOf, nodeOf, point, uidOf } from './answers.js'
+import { DEFAULTS } from './world.js'
+
+const found = (...numbers: number[]): BootstrapInput => ({ type: 'found', contactPoints: numbers.map(point) })
+const answered = (n: number, said: Partial<ContactAnswer> = {}): BootstrapInput => ({
+  type: 'answered',
+  contactPoint: point(n),
+  answer: answerOf(n, said),
+})
+const silent = (n: number): BootstrapInput => ({ type: 'silent', contactPoint: point(n), fault: 'refused' })
+const asked = (n: number, isMember = false, from = n): BootstrapInput => ({
+  type: 'asked',
+  by: { uid: uidOf(n), contactPoint: formatAddress(point(from)), isMember },
+})
+const failed: BootstrapInput = { type: 'lookupFailed', fault: 'no word' }
+const agrees = { founder: uidOf(5) }
+
+/** Node 5; `at` tells its effects in short. */
+function rig(settings: Partial<CoordinatorSettings> = {}) {
+  const node = new Coordinator({
+    ...DEFAULTS,
+    requiredContactPoints: 2,
+    stableMarginMs: 0,
+    lookupIntervalMs: 100_000,
+    random: () => 0,
+    self: nodeOf(5),
+    ...settings,
+  })
+  const at = (nowMs: number, ...inputs: BootstrapInput[]) =>
+    node
+      .handle(inputs, nowMs)
+      .map((effect) => {
+        if ('contactPoint' in effect) return `${effect.type} ${effect.contactPoint.host.split('.')[3]}`
+        if ('waiting' in effect) return `${effect.type} ${effect.waiting.for}`
+        return effect.type === 'decided' ? effect.decision : effect.type
+      })
+      .join()
+  return { node, at, dues: () => node.contactPoints().map(({ dueMs }) => dueMs) }
+}
+
+describe('what is waited for', () => {
+  it('is told when everybody was asked, and again when it is something else', () => {
+    const { node, at } = rig()
+    expect(node.nextDeadline()).toBeUndefined()
+    expect([at(0), at(1), node.nextDeadline()]).toEqual(['lookUp', '', Number.POSITIVE_INFINITY])
+    expect([at(2, found(6, 7)), at(3, silent(6)), at(4, silent(7)), at(5, found(6, 7))]).toEqual([
+      'ask 6,ask 7',
+      '',
+      'waits contactPoints',
+      '',
+    ])
+    expect(node.waiting).toEqual({
+      for: 'contactPoints',
+      answering: 1,
+      required: 2,
+      silent: [6, 7].map((n) => ({ address: point(n), fault: 'refused' })),
+    })
+    expect([at(6, failed), at(7, failed), at(8, found(6))]).toEqual([
+      'waits discovery',
+      '',
+      'hangUp 7,waits contactPoints',
+    ])
+  })
+
+  it.each<[string, Partial<CoordinatorSettings>, BootstrapInput[]]>([
+    ['found', {}, [answered(4, { ...agrees, mayFound: false }), answered(6)]],
+    ['waits founder', {}, [answered(4, agrees), answered(6, agrees)]],
+    ['waits silent', {}, [silent(4), answered(6, agrees)]],
+    ['found', { contactAllPoints: false }, [silent(4), answered(6, agrees)]],
+    ['waits discovery', { contactAllPoints: false }, [failed, answered(6, agrees)]],
+    ['waits agreement', { contactAllPoints: false }, [answered(6, { founder: uidOf(4) })]],
+    ['waits cluster', { newClusterEnabled: false }, [4, 6].map((n) => answered(n, { mayFound: false }))],
+    ['waits contactPoints', {}, [silent(4), answered(6, { ...agrees, members: [addressOf(5)] })]],
+    ['waits contactPoints', { requiredContactPoints: 3 }, [answered(4, answerOf(6)), answered(6)]],
+    ['hangUp 4,waits contactPoints', {}, [answered(4, nodeOf(5)), silent(6)]],
+    ['join,hangUp 4,hangUp 6,over', {}, [failed, answered(6, { members: [addressOf(6)] })]],
+  ])('%s (%#)', (effects, settings, inputs) => {
+    const { at } = rig(settings)
+    at(0, found(4, 6))
+    expect(at(0, ...inputs)).toBe(effects)
+  })
+
+  it('is the margin from its own start, where discovery names nobody', () => {
+    const { node, at } = rig({ requiredContactPoints: 1, stableMarginMs: 500 })
+    at(9000, found())
+    expect([node.waiting, node.nextDeadline()]).toEqual([{ for: 'stability', remainingMs: 500 }, 9500])
+    expect(at(9500)).toBe('found')
+  })
+
+  it('is a word that was asked for since it is a candidate, and asked for often', () => {
+    const { node, at } = rig({ probeIntervalMs: 2000 })
+    at(0, found(6))
+    expect([at(10, answered(6, agrees)), node.nextDeadline(), at(200), at(210, answered(6, agrees))]).toEqual(
+      ['waits agreement', 200, 'ask 6', 'found'],
+    )
+  })
+
+  it('is whoever it has named, though discovery forgets it and all others agree', () => {
+    const { node, at, dues } = rig({ contactAllPoints: false })
+    at(0, found(4, 6))
+    at(0, answered(4))
+    node.answer(0)
+    expect([at(1, found(6)), dues()[0]]).toEqual(['', 1000])
+    at(1000)
+    at(1000, silent(4), answered(6, agrees))
+    expect(node.waiting).toEqual({ for: 'agreement', agreeing: 0, required: 2 })
+  })
+
+  it('is the word of whom it has named, who is asked soon when there is a lower one', () => {
+    const { node, at } = rig()
+    at(0, found(3, 4))
+    expect(node.answer(0).founder).toBeUndefined()
+    at(0, answered(4))
+    node.answer(0)
+    at(10, answered(3))
+    expect([node.answer(10).founder, at(100)]).toEqual([undefined, 'ask 4'])
+    at(110, answered(4, { founder: uidOf(4) }))
+    expect([node.answer(110).founder, at(200)]).toEqual([undefined, 'ask 4'])
+    at(210, answered(4))
+    expect(node.answer(210).founder).toBe(uidOf(3))
+  })
+
+  it('is said with five names at most', () => {
+    const points = [1, 2, 3, 4, 5, 6].map((n) => ({ address: point(n), fault: 'x' }))
+    expect(waitingText({ for: 'silent', silent: points })).toContain('10.0.0.5:7626 (x) and 1 more.')
+    expect(waitingText({ for: 'silent', silent: points.slice(1) })).toContain('10.0.0.6:7626 (x).')
+    expect(waitingText({ for: 'agreement', agreeing: 1, required: 3 })).toContain('only 1 of 3')
+    expect(waitingText({ for: 'contactPoints', answering: 1, required: 3, silent: [] })).toContain(
+      'names no others',
+    )
+  })
+})
+
+describe('who asks', () => {
+  it.each<[string, BootstrapInput, number[]]>([
+    ['and was silent is asked back', asked(7), [1200, 100]],
+    ['and has answered is not', asked(6), [1200, 1000]],
+    ['as a member is, also from another address', asked(6, true, 9), [100, 1000]],
+    ['and is unknown may be a silent one', asked(9), [1200, 500]],
+    ['may be the node itself', asked(5), [1200, 1000]],
+    ['may not say who it is', { type: 'asked', by: undefined }, [1200, 1000]],
+  ])('%s', (_, input, dueMs) => {
+    const { at, dues } = rig({ requiredContactPoints: 9, random: () => 1 })
+    at(0, found(6, 7))
+    at(0, answered(6), silent(7), input)
+    expect(dues()).toEqual(dueMs)
+  })
+
+  it('as a member while a question is under way is asked again, once', () => {
+    const { at, dues } = rig({ requiredContactPoints: 9 })
+    at(0, found(6))
+    at(10, asked(6, true), asked(6), answered(6))
+    expect(at(100)).toBe('ask 6')
+    at(110, asked(6), answered(6))
+    expect(dues()).toEqual([1110])
+  })
+})
+
+it('discovery is asked sooner for a stranger, and at once when it has news', () => {
+  const { node, at } = rig({ lookupIntervalMs: 2000, random: () => 1 })
+  at(100)
+  at(100, found())
+  expect(node.nextDeadline()).toBe(2500)
+  at(200, asked(9))
+  expect([node.nextDeadline(), at(300, { type: 'discoveryChanged' }, asked(9))]).toEqual([1100, 'lookUp'])
+})
+
+it.each([
+  [100, found(), 1000],
+  [100_000, failed, 50_000],
+])('with lookups every %i ms, after %j the next is at %i', (lookupIntervalMs, input, dueMs) => {
+  const { node, at } = rig({ lookupIntervalMs })
+  at(0, input)
+  expect(node.nextDeadline()).toBe(dueMs)
+})
+
+it('answers that were not asked for count for nothing', () => {
+  const { node, at } = rig({ requiredContactPoints: 9 })
+  at(0, found(6))
+  at(1, answered(6), silent(6), answered(6, { members: [addressOf(6)] }), answered(7), silent(7))
+  expect(node.contactPoints()).toMatchObject([{ answer: answerOf(6), failures: 0 }])
+})
+
+it('a connection that would be silent for long is given up', () => {
+  const { at } = rig({ probeIntervalMs: 3000 })
+  at(0, found(4, 6))
+  at(0, answered(4))
+  expect(at(0, answered(6))).toBe('hangUp 6,waits founder')
+})
+
+describe('the end', () => {
+  it('is a join through five members at most, the first of each list first', () => {
+    const { node, at } = rig()
+    at(0, found(6, 7))
+    const [decided] = node.handle(
+      [6, 7].map((n) => answered(n, { members: [n, 10 + n, 20 + n].map(addressOf) })),
+      1,
+    )
+    expect(decided).toMatchObject({ seeds: [6, 7, 16, 17, 26].map(addressOf) })
+    expect(node.answer(1)).toEqual(answerOf(5, { mayFound: false }))
+  })
+
+  it('is a join where an operator names others beside this node', () => {
+    expect(rig().at(0, { type: 'told', seeds: [5, 6].map(addressOf) })).toBe('join,over')
+    expect(rig({ newClusterEnabled: false }).node.answer(0).mayFound).toBe(false)
+  })
+
+  it('comes when its time is over, and nothing after it', () => {
+    const { node, at } = rig({ timeoutMs: 500 })
+    at(1000, found(6))
+    expect([node.nextDeadline(), at(1499, found(6)), at(1500)]).toEqual([
+      1500,
+      '',
+      'gaveUp contactPoints,hangUp 6,over',
+    ])
+    expect([at(200_000, found(7), { type: 'founded' }), node.nextDeadline(), node.waiting]).toEqual([
+      '',
+      undefined,
+      undefined,
+    ])
+  })
+
+  it('of a founder comes when all who answer know', () => {
+    const { node, at } = rig()
+    const order: BootstrapInput = { type: 'told', seeds: [addressOf(5)] }
+    at(0, found(6, 7, 8))
+    expect([at(1, order), at(2, order, silent(6), answered(7)), node.answer(2)]).toEqual([
+      'found',
+      '',
+      answerOf(5, agrees),
+    ])
+    expect([at(3, { type: 'founded' }), at(4, asked(7), answered(6), silent(8)), at(5, answered(7))]).toEqual(
+      ['hangUp 6,ask 7', 'hangUp 8', 'hangUp 7,over'],
+    )
+    expect(node.answer(5).founder).toBeUndefined()
+    expect(rig().at(0, order, { type: 'founded' })).toBe('found,over')
+  })
+})

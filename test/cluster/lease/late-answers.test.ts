@@ -1,0 +1,144 @@
+/** A keeper whose lease answers late, or not at all. */
+import { setImmediate as turn } from 'node:timers/promises'
+import { describe, expect, it, vi } from 'vitest'
+import { Deferred } from '../../../src/cluster/deferred.js'
+import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
+import { LeaseKeeper } from '../../../src/cluster/lease/lease-keeper.js'
+import type { LeaseAnswer } from '../../../src/core/machine-io.js'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+
+type Note = readonly string[] | undefined
+
+function rig(ttlMs = 3000) {
+  const clock = new VirtualClock()
+  const answers: LeaseAnswer[] = []
+  const lease = {
+    ttlMs,
+    acquire: vi.fn<Lease['acquire']>(async () => ({ granted: true, token: 7 })),
+    renew: vi.fn<Lease['renew']>(async () => true),
+    release: vi.fn<Lease['release']>(() => Promise.reject(new Error('no route'))),
+    note: vi.fn(async (_: number, removed: readonly string[]): Promise<Note> => ['old', ...removed]),
+  }
+  const keeper = new LeaseKeeper(lease, 'me', clock, (answer) => answers.push(answer))
+  const run = async (ms = 0) => {
+    await turn()
+    for (let left = ms; left > 0; left -= 100) {
+      clock.runFor(Math.min(left, 100))
+      await turn()
+    }
+  }
+  const acquire = () => {
+    keeper.acquire()
+    return run()
+  }
+  return {
+    clock,
+    answers,
+    lease,
+    keeper,
+    run,
+    acquire,
+    outcomes: () => answers.map(({ outcome }) => outcome).join(),
+  }
+}
+
+const FAILURES: [string, () => Promise<Note>, number][] = [
+  ['is refused', async () => undefined, 0],
+  ['fails', () => Promise.reject(new Error('disk')), 0],
+  ['never comes', () => new Promise(() => {}), 5000],
+]
+
+it('a grant comes with who was removed, and is held for as long as it is renewed', async () => {
+  const { keeper, lease, answers, run, acquire, clock } = rig()
+  await acquire()
+  keeper.note(['new'])
+  await run(10_000)
+  expect(answers).toEqual([
+    { outcome: 'granted', token: 7, removed: ['old'] },
+    { outcome: 'noted', removed: ['old', 'new'] },
+  ])
+  expect(lease.renew).toHaveBeenCalledTimes(10)
+  keeper.release()
+  keeper.release()
+  expect([lease.release.mock.calls, clock.nextEventMs()]).toEqual([[[7]], undefined])
+})
+
+describe.each(FAILURES)('a note that %s', (_, note, ms) => {
+  it('makes a grant worth nothing', async () => {
+    const { lease, outcomes, run, acquire, clock } = rig()
+    lease.note.mockImplementation(note)
+    await acquire()
+    await run(ms)
+    expect([outcomes(), clock.nextEventMs()]).toEqual(['refused', undefined])
+  })
+
+  it('loses the lease', async () => {
+    const { keeper, lease, outcomes, run, acquire, clock } = rig()
+    await acquire()
+    lease.note.mockImplementation(note)
+    keeper.note(['new'])
+    await run(ms)
+    expect([outcomes(), clock.nextEventMs()]).toEqual(['granted,lost', undefined])
+  })
+})
+
+it('nothing is noted without a grant', () => {
+  const { keeper, lease, outcomes } = rig()
+  keeper.note(['new'])
+  expect([outcomes(), lease.note.mock.calls]).toEqual(['lost', []])
+})
+
+it.each([true, false])('answers about an earlier grant change nothing: %s', async (isGood) => {
+  const { keeper, lease, outcomes, run, acquire } = rig()
+  await acquire()
+  const late = new Deferred<boolean>()
+  lease.renew.mockReturnValueOnce(late.promise)
+  lease.note.mockReturnValueOnce(late.promise.then(() => (isGood ? [] : undefined)))
+  keeper.note(['new'])
+  await run(1000)
+  keeper.release()
+  await acquire()
+  late.resolve(isGood)
+  lease.acquire.mock.calls[0]![1]('over')
+  await run(6000)
+  expect(outcomes()).toBe('granted,granted')
+})
+
+it('a request has one answer, whatever the lease says before and after it', async () => {
+  const { lease, outcomes, run, acquire } = rig()
+  const reply = new Deferred<LeaseReply>()
+  lease.acquire.mockReturnValue(reply.promise)
+  await acquire()
+  lease.acquire.mock.calls[0]![1]('over')
+  await run(5000)
+  reply.resolve({ granted: false })
+  await run()
+  expect(outcomes()).toBe('refused')
+})
+
+it('a lease that throws at once refuses', async () => {
+  const { lease, outcomes, acquire } = rig()
+  lease.acquire.mockImplementation(() => {
+    throw new Error('at once')
+  })
+  await acquire()
+  expect(outcomes()).toBe('refused')
+})
+
+it.each([
+  ['grant', 400],
+  ['renewal', 1400],
+])('a %s lasts from when it was asked for', async (what, answeredMs) => {
+  const { lease, outcomes, run, acquire } = rig()
+  const late = new Deferred<boolean>()
+  lease.renew.mockReturnValue(new Promise(() => {}))
+  if (what === 'grant') lease.acquire.mockReturnValue(late.promise.then(() => ({ granted: true, token: 7 })))
+  else lease.renew.mockReturnValueOnce(late.promise)
+  await acquire()
+  await run(answeredMs)
+  late.resolve(true)
+  await run(2599)
+  expect(outcomes()).toBe('granted')
+  await run(1)
+  expect(outcomes()).toBe('granted,lost')
+})

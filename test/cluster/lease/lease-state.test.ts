@@ -1,0 +1,144 @@
+/** Grants and notes to the millisecond, in memory and in a file. */
+import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import type { FileHandle } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { downingStrategy } from '../../../src/cluster/check-downing.js'
+import { fileLeaseBy } from '../../../src/cluster/lease/file-lease.js'
+import { appendRecord, LEASE_LOG_BYTES_LONG, LeaseLog } from '../../../src/cluster/lease/lease-log.js'
+import { leaseMajority } from '../../../src/cluster/lease/lease-majority.js'
+import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
+import { type MachineClock, machineClock } from '../../../src/cluster/lease/machine-clock.js'
+import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
+
+const ignore = () => {}
+
+/** One of `time.steps` passes with each look at the clock. */
+function inFile() {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-lease-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const path = join(folder, 'lease')
+  const time = { ms: 5000, steps: [] as number[] }
+  const clock: MachineClock = {
+    now: () => {
+      time.ms += time.steps.shift() ?? 0
+      return { monotonicMs: time.ms, wallMs: 0, boot: 'b' }
+    },
+    translate: ({ monotonicMs }) => monotonicMs,
+  }
+  return {
+    folder,
+    path,
+    time,
+    log: new LeaseLog(path, clock),
+    lease: fileLeaseBy(clock, path, { ttlMs: 1000 }),
+  }
+}
+
+it('only the newest grant renews and notes, until it is over', () => {
+  const state = new LeaseState()
+  state.acquire('a', 0, 100)
+  expect(state.acquire('a', 0, 100)?.token).toBe(2)
+  for (const [token, nowMs] of [
+    [1, 0],
+    [2, 100],
+  ] as const)
+    expect([state.renew(token, nowMs, 100), state.note(token, ['no'], nowMs)]).toEqual([false, undefined])
+  state.note(2, ['x'], 99)
+  expect(state.note(2, ['x', 'y'], 99)).toEqual(['x', 'y'])
+  const noted = state.note(
+    2,
+    Array.from({ length: 16_383 }, (_, i) => `${i}`),
+    99,
+  )
+  expect([noted?.length, noted?.[0]]).toEqual([16_384, 'y'])
+})
+
+describe('a file', () => {
+  it('keeps notes and the time that is left when it is written anew', async () => {
+    const { lease, path, folder, time } = inFile()
+    await lease.acquire('a', ignore)
+    expect(await lease.note?.(1, ['x'])).toEqual(['x'])
+    appendFileSync(path, '\n'.repeat(LEASE_LOG_BYTES_LONG))
+    await lease.acquire('a', ignore)
+    expect([statSync(path).size < 1000, readdirSync(folder)]).toEqual([true, ['lease']])
+    expect(await lease.note?.(1, ['late'])).toBeUndefined()
+    time.ms += 999
+    expect(await lease.note?.(2, [])).toEqual(['x'])
+    time.ms += 1
+    expect(await lease.note?.(2, [])).toBeUndefined()
+  })
+
+  it('grants though it cannot be written anew', async () => {
+    const { lease, path } = inFile()
+    appendFileSync(path, '\n'.repeat(LEASE_LOG_BYTES_LONG))
+    mkdirSync(`${path}.${process.pid}.new`)
+    expect(await lease.acquire('a', ignore)).toEqual({ granted: true, token: 1 })
+  })
+
+  it('does not grow by what is refused or only asked', async () => {
+    const { lease, path, time } = inFile()
+    await lease.acquire('a', ignore)
+    const { size } = statSync(path)
+    await Promise.all([lease.acquire('b', ignore), lease.renew(0), lease.note?.(1, [])])
+    time.ms += 1000
+    await lease.renew(1)
+    expect(statSync(path).size).toBe(size)
+  })
+
+  it('neither grants nor renews what is over by the time that it is written', async () => {
+    const { lease, time } = inFile()
+    time.steps = [0, 0, 1000]
+    expect(await lease.acquire('a', ignore)).toEqual({ granted: false })
+    await lease.acquire('a', ignore)
+    time.steps = [0, 0, 1000]
+    expect(await lease.renew(2)).toBe(false)
+  })
+
+  it('tells each request what became of it', async () => {
+    const { log } = inFile()
+    for (const id of ['a', 'b']) await log.append({ op: 'acquire', id, holder: id, ttlMs: 10 })
+    expect([(await log.read('a')).granted?.holder, (await log.read('b')).granted]).toEqual(['a', undefined])
+  })
+
+  it.each([
+    [1, 'not written whole'],
+    [0, 'not on disk'],
+  ])('has a record only when it is whole and on disk', async (missing, message) => {
+    const file = {
+      write: async (line: Buffer) => ({ bytesWritten: line.length - missing }),
+      datasync: () => Promise.reject(new Error('not on disk')),
+    }
+    await expect(
+      appendRecord(file as unknown as FileHandle, { op: 'release', token: 1, at: machineClock().now() }),
+    ).rejects.toThrow(message)
+  })
+})
+
+it.each([
+  ['a', 'a', 0],
+  ['a', 'b', -500],
+  ['', '', -500],
+])('boot %j reads a moment of boot %j as %i ms from now', (own, boot, ms) => {
+  vi.useFakeTimers({ toFake: ['Date', 'hrtime'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const clock = machineClock(own)
+  const { monotonicMs, wallMs } = clock.now()
+  expect(clock.translate({ monotonicMs, wallMs: wallMs - 500, boot })).toBe(monotonicMs + ms)
+})
+
+it('a lease may come without notes, and without nothing else', () => {
+  const { note: _, ...plain } = memoryLease()
+  expect([plain, memoryLease()].map((lease) => leaseMajority({ lease }).forgetsRemoved)).toEqual([
+    true,
+    false,
+  ])
+  for (const change of [{ acquire: 1 }, { renew: 1 }, { release: 1 }, { ttlMs: 299 }]) {
+    const own = { ...leaseMajority({ lease: plain }), name: 'own', lease: { ...plain, ...change } }
+    expect(() => downingStrategy(own, 'downing')).toThrow('downing.lease')
+  }
+  expect(() =>
+    downingStrategy({ ...leaseMajority({ lease: plain }), downAllWhenUnstableMs: 0 }, 'downing'),
+  ).not.toThrow()
+})
