@@ -6,6 +6,7 @@ import { askerText, type ContactAnswer, readAsker } from './contact.js'
 import { Coordinator } from './coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from './coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
+import { lookUpInTime } from './lookup.js'
 import type { ResolvedBootstrapOptions } from './options.js'
 import { Questioner } from './questioner.js'
 import { type Waiting, waitingText } from './waiting.js'
@@ -136,10 +137,8 @@ export class Bootstrap {
 
   async #lookUp(): Promise<void> {
     const { discovery } = this.#options
-    const limit = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(BOOTSTRAP_LIMITS.lookupTimeoutMs)])
     try {
-      // Raced, since a discovery of the user's may not heed the signal.
-      const found = await Promise.race([discovery.lookup(limit), abortOf(limit)])
+      const found = await lookUpInTime(discovery, this.#ended.signal)
       const { contactPointsMax } = BOOTSTRAP_LIMITS
       if (found.length > contactPointsMax)
         throw new Error(`it names ${found.length} contact points, and ${contactPointsMax} are looked at`)
@@ -174,13 +173,6 @@ export class Bootstrap {
       { retryable: true },
     )
   }
-}
-
-/** Rejects when the signal fires. */
-function abortOf(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    signal.addEventListener('abort', () => reject(new Error('the lookup took too long')), { once: true })
-  })
 }
 
 function messageOf(error: unknown): string {

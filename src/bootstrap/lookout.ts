@@ -9,6 +9,7 @@ import type { Discovery } from '../discovery/discovery.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer } from './contact.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
+import { lookUpInTime } from './lookup.js'
 import { Questioner } from './questioner.js'
 
 export interface LookoutParts {
@@ -66,9 +67,8 @@ export class Lookout {
   /** A few at a time, drawn anew each time: of two clusters of a like size one of them belongs to the other soon. */
   async #lookUp(): Promise<readonly Address[]> {
     const { discovery, contactPoint, random } = this.#parts
-    const limit = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(BOOTSTRAP_LIMITS.lookupTimeoutMs)])
     try {
-      const named = await discovery.lookup(limit)
+      const named = await lookUpInTime(discovery, this.#ended.signal)
       const keyed = named.map((point) => ({ point, key: random() })).sort((a, b) => a.key - b.key)
       return keyed
         .slice(0, BOOTSTRAP_LIMITS.lookoutProbesMax)

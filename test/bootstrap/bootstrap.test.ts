@@ -1,0 +1,247 @@
+/** The bootstrap and the lookout in virtual time, with a contact point of this machine. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo, Socket } from 'node:net'
+import { setImmediate as turn } from 'node:timers/promises'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { Bootstrap } from '../../src/bootstrap/bootstrap.js'
+import { type ContactAnswer, contactJson } from '../../src/bootstrap/contact.js'
+import { Lookout } from '../../src/bootstrap/lookout.js'
+import { type BootstrapOptions, resolveBootstrapOptions } from '../../src/bootstrap/options.js'
+import { Questioner } from '../../src/bootstrap/questioner.js'
+import type { Discovery } from '../../src/discovery/discovery.js'
+import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { waitFor } from '../cluster/support.js'
+import { aMember, aState } from '../cluster/views.js'
+import { addressOf, answerOf, nodeOf, uidOf } from './answers.js'
+
+const host = '127.0.0.1'
+
+/** Gives these answers in turn. */
+async function serve(...answers: ContactAnswer[]) {
+  const askers: (string | null)[] = []
+  const open = new Set<Socket>()
+  const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
+    const answer = answers[askers.length % answers.length]
+    askers.push(new URLSearchParams(request.url?.split('?')[1]).get('from'))
+    response.end(JSON.stringify(answer && contactJson(answer)))
+  })
+  server.on('connection', (socket) => open.add(socket.once('close', () => open.delete(socket))))
+  await once(server.listen(0, host), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  const contactPoint = { host, port: (server.address() as AddressInfo).port }
+  const unwatch = vi.fn()
+  const discovery = {
+    name: 'here',
+    lookup: vi.fn<Discovery['lookup']>(async () => [{ host }]),
+    watch: vi.fn((_: () => void) => unwatch),
+  }
+  return {
+    server,
+    askers,
+    open,
+    contactPoint,
+    discovery,
+    unwatch,
+    clock: new VirtualClock(),
+    self: nodeOf(1),
+    random: () => 0,
+  }
+}
+
+describe('a bootstrap', () => {
+  async function rig(options: Partial<BootstrapOptions> = {}, answer = answerOf(2)) {
+    const parts = {
+      ...(await serve(answer)),
+      cluster: 'w',
+      waits: vi.fn(),
+      decided: vi.fn(),
+      gaveUp: vi.fn(),
+    }
+    const bootstrap = new Bootstrap(
+      resolveBootstrapOptions({ discovery: parts.discovery, requiredContactPoints: 3, ...options }),
+      parts,
+    )
+    onTestFinished(() => bootstrap.stop())
+    const start = () => {
+      bootstrap.start()
+      return waitFor(() => parts.waits.mock.calls.length > 0)
+    }
+    return { ...parts, bootstrap, start }
+  }
+
+  it('asks at its own port, and tells as a member that it has founded', async () => {
+    const { bootstrap, start, contactPoint, askers, decided, unwatch } = await rig()
+    const address = `${host}:${contactPoint.port}`
+    await start()
+    expect(bootstrap.explain()).toMatchObject({
+      waitsFor: 'contactPoints',
+      discovery: 'here',
+      contactPoints: [{ address, nodeId: 'n2', fault: null }],
+    })
+    expect([1, 2].map((n) => bootstrap.join([addressOf(n)]))).toEqual([true, false])
+    bootstrap.founded()
+    await waitFor(() => unwatch.mock.calls.length > 0)
+    expect(askers).toEqual([`${uidOf(1)}@${address}`, `${uidOf(1)}!@${address}`])
+    expect([decided.mock.calls, bootstrap.explain().waitsFor]).toEqual([
+      [['found', [addressOf(1)]]],
+      'nothing',
+    ])
+  })
+
+  it('follows news of discovery and of those that ask, and hangs up on who is gone', async () => {
+    const { bootstrap, start, discovery, open, clock } = await rig()
+    await start()
+    bootstrap.asked(`${uidOf(2)}!@elsewhere`)
+    expect(clock.nextEventMs()).toBe(100)
+    discovery.lookup.mockResolvedValue([])
+    discovery.watch.mock.calls[0]![0]()
+    await waitFor(() => open.size === 0)
+  })
+
+  it('leaves nothing when it is stopped', async () => {
+    const { bootstrap, start, discovery, open, clock, unwatch, decided } = await rig()
+    await start()
+    bootstrap.stop()
+    bootstrap.stop()
+    bootstrap.join([addressOf(2)])
+    expect([
+      clock.nextEventMs(),
+      unwatch.mock.calls.length,
+      decided.mock.calls,
+      discovery.lookup.mock.lastCall?.[0].aborted,
+    ]).toEqual([undefined, 1, [], true])
+    await waitFor(() => open.size === 0)
+  })
+
+  it('may be stopped by whoever hears what it waits for', async () => {
+    const { bootstrap, start, waits, clock } = await rig()
+    waits.mockImplementation(() => bootstrap.stop())
+    await start()
+    expect(clock.nextEventMs()).toBeUndefined()
+  })
+
+  it.each([
+    [12_288, 'contactPoints'],
+    [12_289, 'discovery'],
+  ])('with %i names waits for %s, and gives up in time', async (count, what) => {
+    const { start, discovery, waits, clock, gaveUp } = await rig({ timeoutMs: 50 })
+    discovery.lookup.mockResolvedValue(Array(count).fill({ host }))
+    await start()
+    clock.runFor(50)
+    expect([waits.mock.calls, gaveUp.mock.calls]).toMatchObject([
+      [[{ for: what }]],
+      [[{ code: 'ERR_SKEIN_BOOTSTRAP_TIMEOUT', retryable: true }]],
+    ])
+  })
+
+  it('does not wait for a discovery that heeds no signal', async () => {
+    const { start, discovery, waits } = await rig()
+    const expire = lookupLimit()
+    discovery.lookup.mockReturnValue(new Promise(() => {}))
+    const started = start()
+    expire()
+    await started
+    expect(waits).toHaveBeenCalledWith({ for: 'discovery', fault: 'the lookup took too long' })
+  })
+})
+
+/** Returns what lets the time for a lookup run out. */
+function lookupLimit(): () => void {
+  const limit = new AbortController()
+  const timeout = vi.spyOn(AbortSignal, 'timeout').mockReturnValue(limit.signal)
+  onTestFinished(() => timeout.mockRestore())
+  return () => {
+    expect(timeout).toHaveBeenCalledWith(5000)
+    limit.abort()
+  }
+}
+
+describe('a lookout', () => {
+  const members = [1, 2].map((n) => aMember(n, nodeOf(n)))
+  const strange = answerOf(3, { members: [addressOf(3)] })
+
+  async function rig(answer = strange, leader = members[0]) {
+    const parts = { ...(await serve(answer)), found: vi.fn(), lookupIntervalMs: 1000, probeTimeoutMs: 60_000 }
+    const lookout = new Lookout({ ...parts, state: () => aState(members, { cluster: 'w', leader }) })
+    onTestFinished(() => lookout.stop())
+    lookout.start()
+    const look = () => {
+      parts.clock.runFor(8000)
+      return waitFor(() => parts.clock.nextEventMs() === 16_000)
+    }
+    return { ...parts, lookout, look }
+  }
+
+  it.each([
+    [{}, 1],
+    [{ cluster: 'other' }, 0],
+    [{ uid: uidOf(2) }, 0],
+    [{ members: [3, 2].map(addressOf) }, 0],
+    [{ members: [] }, 0],
+  ])('finds in an answer with %j %i other clusters', async (change, count) => {
+    const { look, found, askers } = await rig({ ...strange, ...change })
+    await look()
+    expect([found.mock.calls.length, askers]).toEqual([count, [expect.stringContaining('!@')]])
+  })
+
+  it('asks nobody while another member leads, and plans nothing once it is stopped', async () => {
+    const { look, lookout, discovery, clock } = await rig(strange, members[1])
+    await look()
+    lookout.stop()
+    expect([discovery.lookup.mock.calls, clock.nextEventMs()]).toEqual([[], undefined])
+  })
+
+  it('asks sixteen at a time, and tells five members, each once', async () => {
+    const { look, discovery, found } = await rig()
+    const others = await Promise.all(
+      Array.from({ length: 17 }, (_, n) =>
+        n === 0 ? serve() : serve(answerOf(3, { members: [3, 10 + n].map(addressOf) })),
+      ),
+    )
+    discovery.lookup.mockResolvedValue(others.map(({ contactPoint }) => contactPoint))
+    await look()
+    expect(others.flatMap(({ askers }) => askers)).toHaveLength(16)
+    expect(found.mock.calls).toEqual([[[3, 11, 12, 13, 14].map(addressOf)]])
+  })
+
+  it('that is stopped while it asks hangs up, and tells nothing', async () => {
+    const { lookout, discovery, found, clock, askers, open } = await rig()
+    const mute = await serve()
+    const asked = once(mute.server.removeAllListeners('request'), 'request')
+    discovery.lookup.mockResolvedValue([{ host }, mute.contactPoint])
+    clock.runFor(8000)
+    await asked
+    await waitFor(() => askers.length === 1 && open.size === 0)
+    lookout.stop()
+    await waitFor(() => mute.open.size === 0)
+    expect([found.mock.calls, clock.nextEventMs()]).toEqual([[], undefined])
+  })
+
+  it('goes on after a discovery that heeds no signal', async () => {
+    const { discovery, clock } = await rig()
+    const expire = lookupLimit()
+    discovery.lookup.mockReturnValue(new Promise(() => {}))
+    clock.runFor(8000)
+    expire()
+    await turn()
+    expect(clock.nextEventMs()).toBe(16_000)
+  })
+})
+
+it('a question leaves no timer, and the connection of a wrong answer is reset', async () => {
+  const { server, contactPoint } = await serve(answerOf(2), answerOf(2, { uid: 'none' }))
+  const reset = once(server, 'clientError')
+  const questioner = new Questioner(5000)
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => {
+    vi.useRealTimers()
+    questioner.close()
+  })
+  await questioner.ask(contactPoint, 'n1')
+  await expect(questioner.ask(contactPoint, 'n1')).rejects.toThrow('no contact point')
+  expect((await reset)[0]).toMatchObject({ code: 'ECONNRESET' })
+  server.on('connection', (socket) => socket.destroy())
+  await expect(questioner.ask(contactPoint, 'n1')).rejects.toThrow()
+  expect(vi.getTimerCount()).toBe(0)
+})
