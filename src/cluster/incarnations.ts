@@ -80,6 +80,8 @@ export class Incarnations {
   readonly #memory: MembersMemory
   readonly #comebacks: Comebacks
   readonly #sums = new CounterSums()
+  /** Those that have ended and still count: they are not in the sums yet. */
+  readonly #closing = new Set<Incarnation>()
   /** Settles once: up, refused, timed out, aborted or closed. */
   readonly #admission = new Deferred<void>()
   readonly #closed = new Deferred<Closed>()
@@ -169,7 +171,9 @@ export class Incarnations {
 
   /** Of all of them together. */
   counters(): Readonly<Record<string, number>> {
-    return this.#sums.with(this.#current.counters())
+    const closing = new CounterSums()
+    for (const last of this.#closing) closing.add(last.counters())
+    return this.#sums.with(closing.with(this.#current.counters()))
   }
 
   refuseIfEnded(): void {
@@ -244,6 +248,7 @@ export class Incarnations {
     const identity = { nodeId: this.#nodeId, uid }
     const from = { firstSeeds, ...(this.#address && { address: this.#address }) }
     const next = new Incarnation(this.#options, identity, { ...this.#parts, transport }, this.#holder, from)
+    this.#closing.add(last)
     this.#current = next
     this.#isFirst = false
     this.#staying.moveTo(next)
@@ -251,7 +256,10 @@ export class Incarnations {
     const detail = known === '' && error !== undefined ? attemptText(error) : known
     this.#staying.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
     this.#staying.hub.goOnAs(uid, this.state)
-    const ended = last.closed.then(() => this.#sums.add(last.counters()))
+    const ended = last.closed.then(() => {
+      this.#closing.delete(last)
+      this.#sums.add(last.counters())
+    })
     this.#before = Promise.all([this.#before, ended])
     void this.#before.then(() => {
       if (next.hasEnded) return

@@ -1,0 +1,342 @@
+/** One incarnation from its start to its end: what it tells its machine and its user, and when. */
+
+import { describe, expect, it, vi } from 'vitest'
+import { SHELL_LIMITS } from '../../src/cluster/defaults.js'
+import { Deferred } from '../../src/cluster/deferred.js'
+import type { FindSeeds } from '../../src/cluster/incarnations.js'
+import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
+import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
+import type { Address } from '../../src/core/address.js'
+import { joining, member, OTHER, OWN, starting } from './scripted-node.js'
+import { nextUncaught } from './support.js'
+import { aMember } from './views.js'
+
+const { uid } = aMember(1)
+const seeds = [OTHER.address]
+const NOTHING = new Uint8Array(0)
+const gated = { type: 'gated', address: OTHER.address, reason: 'timeout', attempts: 1, retryInMs: 5 } as const
+
+describe('a node that joins', () => {
+  it('handles what came while it was binding after its own join', async () => {
+    const { life, run, told } = starting({ seeds })
+    life().hear({ type: 'paused', gapMs: 7 })
+    await run()
+    expect(life().inputs).toEqual([
+      { type: 'join', seeds },
+      { type: 'paused', gapMs: 7 },
+    ])
+    expect(told('listening')).toEqual([
+      { type: 'listening', self: { uid, nodeId: 'n1', address: OWN }, transport: 'memory' },
+    ])
+  })
+
+  it('does nothing when it was closed while it was binding', async () => {
+    const { node, life, run, told } = starting()
+    expect(node.found()).toBe(false)
+    void node.close()
+    await run()
+    expect([life().inputs, told('listening'), node.found()]).toEqual([[], [], false])
+  })
+
+  it('does not bind when its signal has fired before', async () => {
+    const { life, joined } = await joining({ signal: AbortSignal.abort('why') })
+    expect(await joined).toMatchObject({ code: 'ERR_SKEIN_ABORTED', cause: 'why', retryable: true })
+    expect(life().hasStarted).toBe(false)
+  })
+
+  it('counts the time until it is a member, and is bound by none from then on', async () => {
+    const { node, life, run, told } = await joining()
+    await run(700)
+    life().become('joining')
+    expect(node.counters()['joinMs']).toBe(0)
+    life().become('weaklyUp')
+    await run(60_000)
+    life().become('up')
+    expect([node.counters()['joinMs'], told('closed'), told('rejoined'), told('rejoining')]).toEqual([
+      700,
+      [],
+      [],
+      [],
+    ])
+    expect(node.detection().members.observedMs).toBe(60_000)
+  })
+
+  it.each([
+    [false, false, true],
+    [false, true, true],
+    [true, true, true],
+    [true, false, false],
+  ])('let in: %s, formed: %s, gives up in time: %s', async (isIn, formed, givesUp) => {
+    const { life, run, told } = await joining({ joinTimeoutMs: 2000 })
+    life().become('joining', [OTHER], { formed, ...(!isIn && { members: [OTHER] }) })
+    await run(1999)
+    expect(told('closed')).toEqual([])
+    await run(1)
+    expect(told('closed')).toHaveLength(givesUp ? 1 : 0)
+    expect(life().inputs.slice(1)).toEqual(isIn && givesUp ? [{ type: 'down', uid }] : [])
+  })
+
+  it.each([
+    [2000, 15_000],
+    [20_000, 20_000],
+  ])(
+    'with %i ms to join waits %i more each time that it says it may found',
+    async (joinTimeoutMs, moreMs) => {
+      const { life, run, told, joined } = await joining({ joinTimeoutMs })
+      for (const ms of [joinTimeoutMs, moreMs]) {
+        life().publish({ type: 'foundingWaits', heard: [], missing: seeds, foundsInMs: undefined })
+        await run(ms)
+      }
+      await run(moreMs - 1)
+      expect(told('closed')).toEqual([])
+      await run(1)
+      expect(told('closed')).toHaveLength(1)
+      expect(await joined).toMatchObject({ code: 'ERR_SKEIN_JOIN_TIMEOUT' })
+    },
+  )
+
+  it('is closed by the time that its join rejects', async () => {
+    const { life, run, told, joined } = await joining()
+    const seen = joined.then(() => told('closed').length)
+    life().end('downed', 'by n2')
+    await run(300)
+    expect(await seen).toBe(1)
+    expect(await joined).toMatchObject({
+      code: 'ERR_SKEIN_JOIN_REFUSED',
+      retryable: true,
+      message: expect.stringContaining('was downed while it joined cluster orders (by n2)'),
+    })
+  })
+
+  it('leaves no timer when it is closed', async () => {
+    const { node, clock, run } = await joining()
+    void node.close()
+    await run()
+    expect([clock.nextEventMs(), node.found()]).toEqual([undefined, false])
+  })
+})
+
+describe('seeds that are looked for', () => {
+  async function looking() {
+    const finding = new Deferred<readonly Address[] | undefined>()
+    const findSeeds = vi.fn<FindSeeds>(() => finding.promise)
+    return { finding, findSeeds, ...(await joining({}, { findSeeds })) }
+  }
+
+  it.each([
+    [seeds, seeds],
+    [undefined, [OWN]],
+  ])('are waited for without a bound: %j', async (found, asked) => {
+    const { finding, findSeeds, life, run } = await looking()
+    await run(100_000)
+    expect(life().inputs).toEqual([])
+    finding.resolve(found)
+    await run()
+    findSeeds.mock.calls[0]![3](seeds)
+    expect(life().inputs).toEqual([
+      { type: 'join', seeds: asked },
+      { type: 'join', seeds },
+    ])
+  })
+
+  it('come too late after an operator has founded', async () => {
+    const { finding, node, life, run } = await looking()
+    expect(node.found()).toBe(true)
+    finding.resolve(seeds)
+    await run()
+    life().become('joining')
+    expect(node.found()).toBe(false)
+    expect(life().inputs).toEqual([{ type: 'join', seeds: [OWN] }, { type: 'found' }])
+  })
+
+  it('start nothing at a node that has closed', async () => {
+    const { finding, node, clock, run } = await looking()
+    void node.close()
+    finding.resolve(seeds)
+    await run()
+    expect(clock.nextEventMs()).toBeUndefined()
+  })
+})
+
+describe('a member', () => {
+  it('tells operators what its transport meets, until it has ended', async () => {
+    const { life, told } = await member()
+    const refused = { type: 'refused', address: OWN, by: uid, reason: 'busy' } as const
+    const bad = { remote: 'r', reason: 'badCrc' } as const
+    for (const _ of [1, 2]) {
+      life().hear(gated, refused, { type: 'badInput', ...bad, peer: { ...OTHER, bind: OWN } })
+      life().end('left')
+    }
+    expect([told('gated'), told('refused'), told('connectionRejected')]).toEqual([
+      [gated],
+      [refused],
+      [{ type: 'connectionRejected', ...bad }],
+    ])
+  })
+
+  it('concludes from a dial only what it proves', async () => {
+    const { life } = await member()
+    const { address } = OTHER
+    const refused = { type: 'refused', address, by: uid } as const
+    const bad = { type: 'badInput', remote: '127.0.0.1:7200' } as const
+    life().hear(
+      { ...gated, reason: 'handshake' },
+      gated,
+      { ...refused, reason: 'sameUid' },
+      { ...refused, reason: 'sameUid', isUnproven: true },
+      { ...refused, reason: 'clusterMismatch' },
+      { ...bad, reason: 'badCrc' },
+      { ...bad, reason: 'quarantined' },
+      { ...bad, reason: 'quarantined', remote: '?' },
+    )
+    const failed = (isRefused: boolean) => ({ type: 'dialFailed', address, isRefused })
+    expect(life().inputs.slice(1)).toEqual([
+      failed(false),
+      { type: 'selfFound', address },
+      failed(false),
+      failed(true),
+      { type: 'quarantinedAnswers', address },
+    ])
+  })
+
+  it('dials for the incarnation that is meant, and survives a send that throws', async () => {
+    const { life, logger } = await member()
+    const connect = vi.spyOn(life().transport, 'connect')
+    life().transport.send = () => {
+      throw new Error('too long')
+    }
+    life().act({ type: 'connect', ...OTHER }, { type: 'send', to: OTHER.uid, message: { type: 'initJoin' } })
+    expect(connect.mock.calls).toEqual([[OTHER.address, OTHER.uid]])
+    expect(life().inputs.at(-1)).toEqual({ type: 'sendFailed', to: OTHER.uid })
+    expect(logger.error).toHaveBeenCalledOnce()
+  })
+
+  it('counts and logs each message that is malformed', async () => {
+    const { node, life, logger } = await member()
+    for (const session of [1, 2]) life().hear({ type: 'message', uid: OTHER.uid, session, bytes: NOTHING })
+    expect(node.counters()['messagesDropped.malformed']).toBe(2)
+    expect(logger.warn).toHaveBeenCalledTimes(2)
+  })
+
+  it('runs its tasks at its own exit only, and has one bound for them and its answers', async () => {
+    const { node, life, run, logger } = await member()
+    const task = new Deferred<void>()
+    const exit = vi.fn(() => task.promise)
+    node.beforeExit(exit)
+    node.handle('slow', () => new Promise(() => {}))
+    for (const _ of [1, 2]) node.request('n1', 'slow', NOTHING, { timeoutMs: 60_000 }).catch(() => {})
+    life().publish({ type: 'memberExited', member: OTHER })
+    await run(10)
+    expect(exit).not.toHaveBeenCalled()
+    life().publish({ type: 'memberExited', member: node.self })
+    await run(4000)
+    task.resolve()
+    await run(SHELL_LIMITS.exitTasksTimeoutMs - 4001)
+    expect(life().inputs).toHaveLength(1)
+    await run(1)
+    expect(life().inputs.slice(1)).toEqual([{ type: 'exitReady' }])
+    expect(logger.warn.mock.calls).toMatchObject([
+      [{ topics: ['slow'] }, expect.stringMatching(/^2 requests/)],
+    ])
+  })
+
+  it('asks for the lease in its own name, and neither renews nor gives it back once it has ended', async () => {
+    const lease = memoryLease({ ttlMs: 500_000 })
+    const { node, life, run, clock } = await member({
+      downing: leaseMajority({ lease, stableAfterMs: 600_000 }),
+    })
+    for (const effect of [{ type: 'acquireLease' }, { type: 'noteLease', removed: ['x'] }] as const) {
+      life().act(effect)
+      await run()
+    }
+    expect(life().inputs.slice(1)).toMatchObject([
+      { answer: { outcome: 'granted' } },
+      { answer: { outcome: 'noted', removed: ['x'] } },
+    ])
+    void node.close()
+    await run()
+    expect(clock.nextEventMs()).toBeUndefined()
+    expect(await lease.acquire('b', () => {})).toEqual({ granted: false, holder: uid })
+  })
+})
+
+describe('the end', () => {
+  it.each([
+    ['left', 300],
+    ['downed', 300],
+    ['yielded', 300],
+    ['quarantined', 0],
+  ] as const)('as %s leaves %i ms for last words', async (reason, lingerMs) => {
+    const { life, run, clock } = await member({ detection: {} }, { again: undefined })
+    const close = vi.spyOn(life().transport, 'close')
+    life().end(reason)
+    await run(299)
+    expect(close).toHaveBeenCalledTimes(lingerMs === 0 ? 1 : 0)
+    await run(1)
+    expect([close.mock.calls.length, clock.nextEventMs()]).toEqual([1, undefined])
+  })
+
+  it('comes at once with a close, and the first reason stands', async () => {
+    const { node, life, run, told, clock } = await member()
+    life().end('downed', 'by n2')
+    void node.close()
+    await run()
+    expect(told('closed')).toEqual([
+      { type: 'closed', reason: 'downed', detail: 'by n2; restart it to join as a new incarnation' },
+    ])
+    expect([clock.nextEventMs(), node.workStopped]).toEqual([undefined, 1])
+    expect(() => node.down('n1')).toThrow('node n1 is closed (downed, by n2;')
+  })
+
+  it('stops the machine', async () => {
+    const { node, life, run, clock } = await member()
+    life().machine.nextDeadline = () => 9000
+    life().act()
+    void node.close()
+    await run()
+    expect(clock.nextEventMs()).toBeUndefined()
+  })
+
+  it('comes though the transport does not close, which is asked nothing afterwards', async () => {
+    const { node, life, run, told, logger } = await member()
+    const { transport } = life()
+    transport.counters = () => ({ messagesIn: 3, messagesOut: 4 })
+    transport.close = () => Promise.reject(new Error('stuck'))
+    void node.close()
+    await run()
+    transport.counters = () => ({})
+    const peers = vi.spyOn(transport, 'peers')
+    expect(node.counters()).toMatchObject({ gossipIn: 3, gossipOut: 4 })
+    expect([node.peers(), peers.mock.calls, told('closed').length, logger.error.mock.calls.length]).toEqual([
+      [],
+      [],
+      1,
+      1,
+    ])
+  })
+
+  it('is not followed by a warning about the lease', async () => {
+    const renewal = new Deferred<boolean>()
+    const { node, run, told } = await member({
+      downing: leaseMajority({ lease: { ...memoryLease(), renew: () => renewal.promise } }),
+    })
+    void node.close()
+    renewal.reject(new Error('gone'))
+    await run()
+    expect(told('downingWarning')).toEqual([])
+  })
+
+  it('is for good where an invariant breaks on the way back', async () => {
+    const { life, run, told } = await member({ rejoin: true })
+    life().end('quarantined')
+    await run()
+    life().machine.handle = () => {
+      throw new Error('invariant')
+    }
+    const uncaught = nextUncaught()
+    life().act()
+    await uncaught
+    await run()
+    expect([told('rejoining').length, told('closed').length]).toEqual([1, 1])
+  })
+})

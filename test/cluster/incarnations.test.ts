@@ -1,0 +1,299 @@
+/** What passes from one incarnation of a node to the next, and what its user may do in between. */
+
+import { describe, expect, it, vi } from 'vitest'
+import { Deferred } from '../../src/cluster/deferred.js'
+import type { LastMember } from '../../src/core/settings.js'
+import type { PeerStatus } from '../../src/transport/transport.js'
+import { joining, member, OTHER, OWN } from './scripted-node.js'
+import { aMember } from './views.js'
+
+const rejoin = { rejoin: true }
+const NOTHING = new Uint8Array(0)
+const coded = (code: string) => expect.objectContaining({ code })
+
+describe('the next incarnation', () => {
+  it('begins when the address is free and its pause is over', async () => {
+    const { node, life, run, told, logger } = await member(rejoin)
+    for (const [memberMs, delayMs] of [
+      [0, 0],
+      [29_999, 500],
+      [0, 1000],
+      [30_000, 0],
+    ] as const) {
+      await run(memberMs)
+      life().end('downed', 'by n2')
+      expect(told('rejoining').at(-1)).toEqual({
+        type: 'rejoining',
+        reason: 'downed',
+        detail: 'by n2',
+        uid: node.self.uid,
+        delayMs,
+      })
+      await run(299)
+      expect(life().hasStarted).toBe(false)
+      await run(1)
+      expect(life().hasStarted).toBe(delayMs === 0)
+      await run(delayMs)
+      life().become('up')
+      expect(logger.info.mock.lastCall?.[0]).toMatchObject({
+        uid: node.self.uid,
+        event: { type: 'rejoined' },
+      })
+    }
+    expect(node.workStopped).toBe(4)
+  })
+
+  it.each([0, 300])('never begins when the node is closed %i ms after the end of the last', async (ms) => {
+    const { node, life, run, clock, told } = await member(rejoin)
+    life().end('quarantined')
+    await run()
+    life().become('up')
+    life().end('downed')
+    await run(ms)
+    void node.close()
+    await run()
+    expect(told('closed')).toHaveLength(ms === 0 ? 0 : 1)
+    await run(300)
+    expect([life().hasStarted, clock.nextEventMs(), told('closed').length]).toEqual([false, undefined, 1])
+  })
+
+  it('follows one that could not bind, at the same address and with the certificates that were set last', async () => {
+    const { node, life, run, places, told } = await member(rejoin)
+    const tls = { cert: 'c', key: 'k', ca: 'a' }
+    const setTls = vi.fn()
+    life().transport.setTls = setTls
+    node.setTls(tls)
+    expect(setTls).toHaveBeenCalledWith(tls)
+    setTls.mockImplementation(() => {
+      throw new Error('no PEM')
+    })
+    expect(() => node.setTls({ ...tls, key: '' })).toThrow('no PEM')
+    life().end('quarantined')
+    life().transport.start = () => Promise.reject(new Error('in use. This node is closed'))
+    await run()
+    expect(places).toEqual(Array(2).fill({ address: OWN, tls }))
+    expect(told('rejoining')).toMatchObject([
+      { detail: '' },
+      { reason: 'closed', detail: 'in use', delayMs: 500 },
+    ])
+  })
+
+  it.each([undefined, async () => [OWN]])(
+    'asks first where its cluster has gone, and remembers nobody',
+    async (findSeeds) => {
+      const { life, run } = await member(
+        {},
+        { findSeeds, lastMembers: { read: async () => [OTHER], write: () => {} } },
+      )
+      const seeds = [aMember(9).address]
+      life().end('yielded', '', { seeds })
+      await run(300)
+      expect(life().made).toMatchObject({
+        seeds: [...seeds, OWN],
+        facts: { clusterAt: seeds, lastMembers: [] },
+      })
+      expect(life().inputs).toEqual([{ type: 'join', seeds: [...seeds, OWN] }])
+    },
+  )
+
+  it('counts on from the last, at every moment', async () => {
+    const { node, life, run } = await member(rejoin)
+    for (const round of [1, 2]) {
+      life().transport.counters = () => ({ messagesIn: 5 })
+      life().end('downed')
+      for (const ms of [300, 1000, 0]) {
+        expect(node.counters()['gossipIn']).toBe(5 * round)
+        await run(ms)
+      }
+      life().become('up')
+    }
+  })
+
+  it('watches who is still there, and tells once of who is not', async () => {
+    const { node, life, run, told } = await member(rejoin)
+    const [gone, dropped] = [aMember(8), aMember(9)]
+    life().become('up', [OTHER, gone, dropped])
+    node.watch(OTHER, { failAfterMs: 2000 })
+    node.watch(dropped).unwatch()
+    const watch = node.watch(gone)
+    for (const _ of [1, 2]) {
+      life().end('quarantined')
+      await run(500)
+      life().become('up')
+      watch.unwatch()
+      expect(life().inputs.slice(1)).toEqual([{ type: 'watchDeath', uid: OTHER.uid, failAfterMs: 2000 }])
+    }
+    const end = { node: { uid: gone.uid }, cause: 'downed' }
+    expect([told('terminated'), await watch.terminated]).toMatchObject([[end], end])
+  })
+
+  it('records beats for who listened before, and knows itself among all', async () => {
+    const { node, life, run } = await member(rejoin)
+    const listener = vi.fn()
+    const stop = node.recordBeats(listener)
+    life().end('quarantined')
+    const records = vi.spyOn(life().transport, 'recordBeats')
+    await run()
+    life().become('up', [])
+    life().hear({ type: 'paused', gapMs: 1 })
+    stop()
+    expect([listener.mock.calls.length, records.mock.calls, node.sendToAll('note', NOTHING)]).toEqual([
+      1,
+      [[false]],
+      0,
+    ])
+  })
+
+  it('does not follow one that was leaving', async () => {
+    const { node, life, run, told } = await member(rejoin)
+    const left = node.leave().catch((error) => error)
+    life().end('quarantined', 'by n2')
+    await run()
+    expect(told('rejoining')).toEqual([])
+    expect(await left).toMatchObject({
+      code: 'ERR_SKEIN_CLOSED',
+      message: 'node n1 ended before it had left: quarantined, by n2',
+    })
+  })
+})
+
+describe('the members that are kept', () => {
+  function keeper(known: readonly LastMember[] = []) {
+    const written: string[] = []
+    const write = (members: readonly LastMember[]) =>
+      void written.push(members.map(({ nodeId }) => nodeId).join())
+    return { written, read: async () => known, write }
+  }
+
+  it('are read before the first join', async () => {
+    const { life } = await joining({}, { lastMembers: keeper([OTHER]) })
+    expect(life().made?.facts?.lastMembers).toEqual([OTHER])
+  })
+
+  it.each([
+    'memberJoined',
+    'memberWeaklyUp',
+    'memberUp',
+    'memberExited',
+    'memberRemoved',
+    'convergenceReached',
+  ] as const)('are written a second after %s', async (type) => {
+    const lastMembers = keeper()
+    const { life, run } = await member({}, { lastMembers })
+    life().removed = [aMember(9)]
+    const event = { type, member: OTHER, cause: 'left' as const }
+    life().publish(event)
+    await run(999)
+    expect(lastMembers.written).toEqual([])
+    await run(1)
+    expect(lastMembers.written).toEqual(['n1,n200,n9'])
+  })
+
+  it.each([
+    ['left', 'n200'],
+    ['quarantined', 'n1,n200'],
+  ] as const)('are written before a node is closed as %s', async (reason, names) => {
+    const disk = new Deferred<void>()
+    const lastMembers = { ...keeper(), settled: () => disk.promise }
+    const { life, run, told } = await member({}, { lastMembers })
+    life().end(reason)
+    await run(300)
+    expect([lastMembers.written, told('closed')]).toEqual([[names], []])
+    disk.resolve()
+    await run()
+    expect(told('closed')).toHaveLength(1)
+  })
+})
+
+describe('commands', () => {
+  it('to a cluster are refused while there is none', async () => {
+    const { node, life } = await member(rejoin)
+    const removal = node.leave(OTHER).catch((error) => error)
+    life().publish({ type: 'memberRemoved', member: aMember(9), cause: 'left' })
+    life().end('quarantined')
+    for (const command of [() => node.broadcast('n', NOTHING), () => node.prepareShutdown()])
+      expect(command).toThrow(coded('ERR_SKEIN_NOT_MEMBER'))
+    expect(await removal).toEqual(coded('ERR_SKEIN_CLOSED'))
+  })
+
+  it('are refused from the moment of closing', async () => {
+    const { node } = await member()
+    void node.close()
+    for (const command of [
+      () => node.goOnWithout([]),
+      () => node.quarantine(OTHER),
+      () => node.prepareShutdown(),
+      () => node.router('r'),
+      () => node.recordBeats(() => {}),
+      () => node.sendToAll('t', NOTHING),
+      () => node.send('nobody', 't', NOTHING),
+    ])
+      expect(command).toThrow(coded('ERR_SKEIN_CLOSED'))
+  })
+
+  it('give up all that cannot be reached, and no others', async () => {
+    const { node, life } = await member()
+    const invalid = coded('ERR_SKEIN_INVALID_OPTION')
+    expect(() => node.goOnWithout([])).toThrow(invalid)
+    life().become('up', [OTHER, ...[8, 9].map((n) => aMember(n, { reachability: 'unreachable' }))])
+    for (const nodes of [[], ['n8'], ['n8', 'n9', 'n200']])
+      expect(() => node.goOnWithout(nodes)).toThrow(invalid)
+    node.goOnWithout(['n9', 'n8'])
+    node.quarantine('n200')
+    expect(life().inputs.slice(1)).toEqual([{ type: 'goOnWithout' }, { type: 'quarantine', uid: OTHER.uid }])
+  })
+
+  it('wait for the removal of another member as long as they are told to', async () => {
+    const { node, run } = await member()
+    const failed = vi.fn()
+    node.leave(OTHER, { timeoutMs: 50 }).catch(failed)
+    await run(50)
+    expect(failed.mock.calls).toEqual([[coded('ERR_SKEIN_LEAVE_TIMEOUT')]])
+    for (const timeoutMs of [0, 2 ** 31])
+      await expect(node.leave({ timeoutMs })).rejects.toMatchObject({ path: 'timeoutMs' })
+    expect(() => node.events({ bufferMax: 1_000_001 })).toThrow('bufferMax')
+  })
+
+  it('send to all that are up and reachable, and to nobody who is no member any more', async () => {
+    const { node, life } = await member()
+    node.send('n200', 't', NOTHING)
+    life().become('up', [
+      aMember(5),
+      aMember(6, { status: 'weaklyUp' }),
+      aMember(7, { status: 'leaving' }),
+      aMember(8, { reachability: 'stalled' }),
+      aMember(9, { reachability: 'unreachable' }),
+    ])
+    expect(node.sendToAll('t', NOTHING)).toBe(1)
+    expect(() => node.send('n200', 't', NOTHING)).toThrow(coded('ERR_SKEIN_NOT_MEMBER'))
+  })
+
+  it.each([
+    { type: 'quarantined', node: { ...OTHER, reason: 'operator' } },
+    { type: 'memberRemoved', member: OTHER, cause: 'downed' },
+  ] as const)('that wait for a member fail at once at $type', async (event) => {
+    const { node, life, run } = await member()
+    const failed = vi.fn()
+    node.request(OTHER, 't', NOTHING).catch(failed)
+    life().publish(event)
+    await run()
+    expect(failed.mock.calls).toEqual([[coded('ERR_SKEIN_QUARANTINED')]])
+  })
+})
+
+it('what waits on the links of all peers is added up', async () => {
+  const { node, life } = await member()
+  life().transport.peers = () => [3, 4].map((outboxBytes) => ({ outboxBytes }) as PeerStatus)
+  expect(node.queuedBytes()).toEqual({ control: 7, ordinary: 0, large: 0 })
+})
+
+it('a listener hears once, or until it is taken off', async () => {
+  const { node, life } = await member()
+  const [once, off] = [vi.fn(), vi.fn()]
+  node.once('selfPaused', once).on('selfPaused', off)
+  for (const gapMs of [1, 2]) {
+    life().publish({ type: 'selfPaused', gapMs })
+    node.off('selfPaused', off)
+  }
+  expect([once.mock.calls.length, off.mock.calls.length]).toEqual([1, 1])
+})
