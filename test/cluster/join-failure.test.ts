@@ -1,0 +1,66 @@
+/** What whoever could not join is told. */
+
+import { expect, it } from 'vitest'
+import { attemptText, JoinDiary, joinFailure } from '../../src/cluster/join-failure.js'
+import type { TransportEvent } from '../../src/transport/transport.js'
+import { aMember } from './views.js'
+
+const [own, a, b] = [aMember(1), aMember(2), aMember(3)]
+const attempt = { cluster: 'c', ...own, joinTimeoutMs: 100, diary: new JoinDiary([]), blockers: [] }
+const gated = (
+  reason: 'refused' | 'timeout' | 'handshake',
+  attempts = 1,
+  { address } = a,
+): TransportEvent => ({ type: 'gated', address, reason, attempts, retryInMs: 1 })
+const locked: TransportEvent = { type: 'refused', address: a.address, by: a.uid, reason: 'unauthenticated' }
+
+it.each<[TransportEvent[], string, string]>([
+  [[], 'no answer', 'Nothing is heard from 127.0.0.1:7002: check its host, and the way there'],
+  [
+    [gated('timeout')],
+    'no answer in time (1 attempt)',
+    'Nothing is heard from 127.0.0.1:7002: check its host, and the way there',
+  ],
+  [
+    [gated('timeout'), gated('refused', 2)],
+    'connection refused (2 attempts)',
+    'No process listens at 127.0.0.1:7002: start it',
+  ],
+  [
+    [
+      { ...locked, reason: 'busy' },
+      gated('handshake'),
+      { type: 'badInput', remote: '127.0.0.1:7002', reason: 'badCrc' },
+    ],
+    'busy',
+    '',
+  ],
+  [
+    [{ type: 'linkUp', peer: { ...a, bind: b.address }, session: 1 }],
+    'connected, and did not let this node in',
+    'If 127.0.0.1:7002 is in no cluster itself, `skein found` there founds one',
+  ],
+])('the newest word on a seed has its way out (%#)', (events, text, wayOut) => {
+  const diary = new JoinDiary([own.address, a.address], own.address)
+  for (const event of events) diary.note(event)
+  expect([String(diary), diary.wayOut, diary.isLockedOut]).toEqual([`127.0.0.1:7002: ${text}`, wayOut, false])
+})
+
+it('there is no other advice while all that answer want another secret', () => {
+  const diary = new JoinDiary([a.address, b.address])
+  const advised = [locked, gated('refused', 1, b)].map((event) => {
+    diary.note(event)
+    return joinFailure({ ...attempt, diary }, 'joinTimeout', '').message.includes('its own seeds')
+  })
+  expect(advised).toEqual([false, true])
+})
+
+it.each([
+  ['clusterFull', 'ERR_SKEIN_JOIN_REFUSED', true, 'bound of members'],
+  ['notTheOwner', 'ERR_SKEIN_IDENTITY', false, 'of its own'],
+  ['constructor', 'ERR_SKEIN_JOIN_REFUSED', false, ': constructor'],
+])('a refusal as %s is %s', (detail, code, retryable, end) => {
+  const error = joinFailure(attempt, 'joinRefused', detail)
+  expect(error).toMatchObject({ code, retryable })
+  expect([attemptText(error).endsWith(end), attemptText(detail)]).toEqual([true, detail])
+})
