@@ -59,7 +59,12 @@ describe('a bootstrap', () => {
       gaveUp: vi.fn(),
     }
     const bootstrap = new Bootstrap(
-      resolveBootstrapOptions({ discovery: parts.discovery, requiredContactPoints: 3, ...options }),
+      resolveBootstrapOptions({
+        discovery: parts.discovery,
+        requiredContactPoints: 3,
+        probeTimeoutMs: 60_000,
+        ...options,
+      }),
       parts,
     )
     onTestFinished(() => bootstrap.stop())

@@ -2,6 +2,7 @@
 
 import { describe, expect, it, vi } from 'vitest'
 import { Deferred } from '../../src/cluster/deferred.js'
+import type { ClusterEvent } from '../../src/core/model.js'
 import type { LastMember } from '../../src/core/settings.js'
 import type { PeerStatus } from '../../src/transport/transport.js'
 import { joining, member, OTHER, OWN } from './scripted-node.js'
@@ -181,8 +182,7 @@ describe('the members that are kept', () => {
     const lastMembers = keeper()
     const { life, run } = await member({}, { lastMembers })
     life().removed = [aMember(9)]
-    const event = { type, member: OTHER, cause: 'left' as const }
-    life().publish(event)
+    life().publish({ type, member: OTHER, cause: 'left' } as ClusterEvent)
     await run(999)
     expect(lastMembers.written).toEqual([])
     await run(1)

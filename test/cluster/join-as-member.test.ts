@@ -116,7 +116,7 @@ it('a description shows no secret', () => {
     nodeSecret: secret,
     detection: {},
     messaging: { handlers: { note: () => {} } },
-    transport: vi.fn(),
+    transport: vi.fn<() => never>(),
   })
   const paths = [
     'secret',

@@ -2,7 +2,7 @@
 
 import { onTestFinished, vi } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import type { Outsider } from '../../src/core/outsiders.js'
+import type { Outsider } from '../../src/operate/control-socket/outsider.js'
 import { Answers, type ManagementExtras } from '../../src/operate/management/answers.js'
 import { Authority } from '../../src/operate/management/authority.js'
 import { SharedEventFeed } from '../../src/operate/management/event-feed.js'
