@@ -1,0 +1,69 @@
+/** When requests begin to wait, and how many of them a turn takes. */
+
+import { describe, expect, it } from 'vitest'
+import { Backlog } from '../../src/messaging/backlog.js'
+
+function paced() {
+  const time = { nowMs: 1000, idleMs: 500 }
+  const turns: (() => void)[] = []
+  const backlog = new Backlog(() => time.nowMs, {
+    idleMs: () => time.idleMs,
+    nextTurn: (task) => turns.push(task),
+  })
+  let ran = 0
+  const add = (count: number, takesMs = 0, isInTime = true) => {
+    const run = () => {
+      ran += 1
+      time.nowMs += takesMs
+      return isInTime
+    }
+    for (let added = 0; added < count; added += 1) backlog.add({ bytes: new Uint8Array(1), run })
+  }
+  /** How many the next turn takes, so long after the last. */
+  const turnAfter = (ms: number) => {
+    ran = 0
+    time.nowMs += ms
+    turns.shift()!()
+    return ran
+  }
+  return { backlog, time, add, turnAfter }
+}
+
+describe('the backlog', () => {
+  it.each([
+    [20, 1, 399, true],
+    [19, 0, 0, false],
+    [20, 2, 0, false],
+    [20, 0, 400, false],
+  ])('after %i ms, %i of them idle, with %i requests is open: %s', (passedMs, idleMs, requests, isOpen) => {
+    const { backlog, time } = paced()
+    backlog.look(0, 0)
+    time.idleMs += 900
+    backlog.look(1000, 5000)
+    time.idleMs += idleMs
+    backlog.look(1000 + passedMs, 5000 + requests)
+    expect(backlog.isOpen).toBe(isOpen)
+  })
+
+  it('keeps its pace for turns of 4 to 8 ms, and never takes less than one', () => {
+    const { add, turnAfter } = paced()
+    add(100)
+    expect([0, 4, 8, 9, 9, 9, 9, 3].map(turnAfter)).toEqual([8, 8, 8, 4, 2, 1, 1, 2])
+  })
+
+  it('closes when it is empty, and begins at its first pace again', () => {
+    const { backlog, add, turnAfter } = paced()
+    for (let round = 0; round < 2; round += 1) {
+      backlog.isOpen = true
+      add(24)
+      expect([turnAfter(100), backlog.isOpen, turnAfter(0), backlog.isOpen]).toEqual([8, true, 16, false])
+    }
+  })
+
+  it('ends a turn when its time is over, and does not count those that came too late', () => {
+    const { add, turnAfter } = paced()
+    add(20, 0, false)
+    add(8, 2)
+    expect(turnAfter(0)).toBe(22)
+  })
+})

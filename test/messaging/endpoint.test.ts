@@ -1,0 +1,251 @@
+/** What is asked of all peers together, and of a node that leaves. */
+
+import { beforeEach, describe, expect, it, vi } from 'vitest'
+import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
+import { LiveEndpoint } from '../../src/messaging/live-endpoint.js'
+import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
+import { TopicTable, UNIT_TOPIC } from '../../src/messaging/topics.js'
+import { DataKind, encodePatience } from '../../src/wire/data-frame.js'
+import { LaneWorld, turn } from '../transport/data/lane-world.js'
+import { addEndpoint, type EndpointNode, OPTIONS } from './endpoint-world.js'
+import { failure, handle } from './stream-support.js'
+
+const BODY = Uint8Array.of(1, 2, 3)
+
+let world: LaneWorld
+let a: EndpointNode
+let b: EndpointNode
+
+function setUp(options: Partial<ResolvedMessagingOptions> = {}): void {
+  world = new LaneWorld()
+  a = addEndpoint(world, 0, options)
+  b = addEndpoint(world, 1)
+}
+beforeEach(() => setUp())
+
+const never = () => new Promise<void>(() => {})
+
+describe('a node that leaves', () => {
+  it('owes what users answer, not its own traffic or what it has asked itself', async () => {
+    const controller = new AbortController()
+    for (const topic of ['t', UNIT_TOPIC, 'skein:own']) {
+      b.endpoint.topics.handle(topic, never)
+      void failure(a.to(b).request(topic, BODY, controller))
+    }
+    for (const topic of ['s', 'skein:own']) {
+      handle(b, topic, never)
+      a.to(b).stream(topic, undefined, controller)
+    }
+    await world.pass(100)
+    expect([a.endpoint.owed(), b.endpoint.owed()]).toEqual([[], ['t', UNIT_TOPIC, 's']])
+    controller.abort()
+    await world.pass(100)
+    expect(b.endpoint.owed()).toEqual([])
+  })
+
+  it.each(['request', 'stream'])('begins no %s but those of its own traffic', async (kind) => {
+    const begin = (topic: string): Promise<unknown> => {
+      b.endpoint.topics.handle(topic, () => {})
+      handle(b, topic, async () => {})
+      return world.settle<unknown>(
+        kind === 'request' ? a.to(b).request(topic, BODY) : a.to(b).stream(topic).sent,
+      )
+    }
+    b.endpoint.isParting = true
+    await begin('skein:own')
+    expect(await failure(begin('t'))).toMatchObject({
+      code: 'ERR_SKEIN_NO_HANDLER',
+      message: expect.stringContaining('it leaves the cluster'),
+    })
+  })
+
+  it.each([
+    ['is acknowledged', () => b.endpoint.plane.hold(false)],
+    ['has no socket', () => world.cut(a.node, b.node)],
+    [
+      'was given up',
+      () => {
+        b.endpoint.plane.hold(false)
+        b.endpoint.plane.end(b.to(a).association, 'closed')
+      },
+    ],
+  ])('waits for what was queued until it %s, and not for what came after', async (_, happen) => {
+    a.to(b).send('t', BODY)
+    a.to(b).send('t', BODY, { lane: 'large' })
+    await world.pass(100)
+    b.endpoint.plane.hold(true)
+    a.to(b).send('t', BODY)
+    const hasArrived = a.endpoint.arrival()
+    await world.pass(100)
+    expect(hasArrived()).toBe(false)
+    happen()
+    await world.pass(500)
+    a.to(b).send('t', BODY)
+    await world.pass(5)
+    expect(hasArrived()).toBe(true)
+  })
+
+  it('begins nothing while it closes, and takes back the timer of that', async () => {
+    const timer = { cancel: vi.fn() }
+    a.to(b).send('t', BODY)
+    const closed = a.endpoint.close(() => timer, 1000)
+    expect(() => a.to(b).send('t', BODY)).toThrow(/closed/)
+    expect(() => a.to(b).stream('t')).toThrow(/closed/)
+    await world.settle(closed)
+    expect(timer.cancel).toHaveBeenCalledOnce()
+  })
+
+  it('still gets what it has sent to itself, and asks the transport for nothing', async () => {
+    const node = world.addNode(2)
+    const heard = vi.fn()
+    const live = new LiveEndpoint(
+      { ...OPTIONS, handlers: { t: heard } },
+      { ...node.ports, clock: world.clock },
+      node,
+      () => {},
+    )
+    live.introduce(node.hello)
+    live.endpoint.plane.ensureAt(node.address).client.send('t', BODY)
+    await world.settle(live.endpoint.close((delayMs, task) => world.clock.schedule(delayMs, task), 1000))
+    expect(heard).toHaveBeenCalledOnce()
+    expect([...node.connects, ...node.disconnects]).toEqual([])
+  })
+})
+
+describe('an endpoint', () => {
+  it('adds up what waits for all peers, cut into chunks or not', async () => {
+    const queue = (to: EndpointNode) => {
+      a.to(to).send('t', BODY)
+      a.to(to).send('t', new Uint8Array(1_000_000))
+      return a.endpoint.queuedBytes()
+    }
+    const { ordinary, large } = queue(b)
+    expect([ordinary, Math.round(large / 1000)]).toEqual([44, 1000])
+    expect(queue(addEndpoint(world, 2))).toEqual({ ordinary: 2 * ordinary, large: 2 * large })
+    await world.pass(100)
+    expect(a.endpoint.queuedBytes()).toEqual({ ordinary: 0, large: 0 })
+  })
+
+  it('tells of a lane that it has closed for what came on it', async () => {
+    a.to(b).send('t', BODY, { lane: 'large' })
+    await world.pass(100)
+    world.lanes[0]!.sockets[1].inject(new Uint8Array(4))
+    await world.pass(100)
+    expect(a.events).toEqual([
+      { type: 'laneRejected', peer: a.to(b).sender, lane: 'large', reason: 'frameTooShort' },
+    ])
+    expect([a, b].map(({ endpoint }) => endpoint.allCounters()['laneFaults'])).toEqual([1, 0])
+  })
+
+  it('checks a message without sending it', () => {
+    setUp({ messageBytesMax: 3 })
+    a.endpoint.checkMessage('t', BODY)
+    expect(() => a.endpoint.checkMessage('', BODY)).toThrow(/topic/)
+    expect(() => a.endpoint.checkMessage('t', new Uint16Array(1) as never)).toThrow(/Uint8Array/)
+    expect(() => a.endpoint.checkMessage('t', new Uint8Array(4))).toThrow(/messageBytesMax/)
+  })
+})
+
+describe('requests that came too late', () => {
+  it('are summed by peer and topic, a second after the first, again and again', async () => {
+    for (let round = 0; round < 2; round += 1) {
+      a.endpoint.requestExpired(b.node.hello, 't', 1)
+      await world.pass(999)
+      a.endpoint.requestExpired(b.node.hello, 't', 2)
+      a.endpoint.requestExpired(b.node.hello, 'u', 4)
+      a.endpoint.requestExpired(a.node.hello, 't', 8)
+      expect(a.events).toEqual([])
+      await world.pass(1)
+      expect(a.events.splice(0)).toMatchObject([
+        { count: 2, bytes: 3, reason: 'expired', maybeDelivered: false },
+        { bytes: 4 },
+        { bytes: 8 },
+      ])
+    }
+  })
+
+  it('are told at once when the sums are many', () => {
+    for (let count = 0; count < MESSAGING_LIMITS.deadLettersEventsMax; count += 1)
+      a.endpoint.requestExpired(b.node.hello, String(count), 1)
+    expect(a.events).toHaveLength(MESSAGING_LIMITS.deadLettersEventsMax)
+  })
+})
+
+describe('requests that come in', () => {
+  const take = (kind: DataKind, topic: string, id: number, patience = 0) => {
+    const link = a.to(b)
+    link.onFrame(link.lane('ordinary'), kind, patience, a.endpoint.topicOf(topic), id, BODY.slice(), 0, 3)
+  }
+
+  it('give back their place when their handler settles, though it fails or was given up', async () => {
+    a.endpoint.topics.handle('slow', never)
+    a.endpoint.topics.handle('good', async () => {})
+    a.endpoint.topics.handle('bad', () => Promise.reject(new Error('no')))
+    for (const [id, topic] of ['good', 'bad', 'good', 'bad'].entries()) take(DataKind.request, topic, id)
+    take(DataKind.cancel, '', 2)
+    take(DataKind.cancel, '', 3)
+    await turn()
+    for (let id = 0; id <= MESSAGING_LIMITS.inboundRequestsMax; id += 1) take(DataKind.request, 'slow', id)
+    expect(a.endpoint.owed().length).toBe(MESSAGING_LIMITS.inboundRequestsMax)
+  })
+
+  it('are not answered by the handler of an earlier one of their number', async () => {
+    a.endpoint.topics.handle('slow', never)
+    a.endpoint.topics.handle('good', async () => {})
+    take(DataKind.request, 'good', 1)
+    take(DataKind.cancel, '', 1)
+    take(DataKind.request, 'slow', 1)
+    await turn()
+    expect([a.endpoint.owed(), a.endpoint.queuedBytes().ordinary]).toEqual([['slow'], 0])
+  })
+
+  describe('while the loop is busy', () => {
+    let heard: string[]
+    beforeEach(() => {
+      heard = []
+      for (const topic of ['t', 'skein:own']) a.endpoint.topics.handle(topic, () => void heard.push(topic))
+      a.endpoint.backlog.isOpen = true
+      take(DataKind.request, 't', 1, encodePatience(16))
+    })
+
+    it('wait once, and are overtaken by the traffic of the node itself', async () => {
+      take(DataKind.request, 't', 1)
+      take(DataKind.message, 'skein:own', 0)
+      take(DataKind.request, 'skein:own', 2)
+      await world.pass(1)
+      expect(heard).toEqual(['skein:own', 'skein:own', 't'])
+      expect([a.endpoint.counters.requestsRepeated, a.endpoint.owed()]).toEqual([1, []])
+    })
+
+    it.each([
+      ['are given up', () => take(DataKind.cancel, '', 1), 1],
+      [
+        'are just too late',
+        () => {
+          a.node.busyMs = 16
+          take(DataKind.message, 't', 0)
+          heard.pop()
+        },
+        1,
+      ],
+      ['are forgotten by their sender', () => a.to(b).onPeerReset(a.to(b).lane('ordinary')), 0],
+    ])('and %s are neither handled nor owed', async (_, happen, letters) => {
+      happen()
+      await world.pass(1100)
+      expect([...heard, ...a.endpoint.owed()]).toEqual([])
+      expect(a.events).toMatchObject(Array(letters).fill({ reason: 'expired', topic: 't', bytes: 3 }))
+    })
+  })
+})
+
+describe('topics', () => {
+  it.each([0, 1])('keep one kind of handler when the other is taken away (%i)', (first) => {
+    const topics = new TopicTable()
+    const releases = [topics.handle('t', never), topics.handleStream('t', never)]
+    const topic = topics.named('t')
+    releases[first]!()
+    expect(topics.named('t')).toBe(topic)
+    releases[1 - first]!()
+    expect(topics.named('t')).not.toBe(topic)
+  })
+})

@@ -1,0 +1,306 @@
+/** What waits for one peer, and how it is let go of. */
+
+import { beforeEach, describe, expect, it, vi } from 'vitest'
+import { DeadLetterBox } from '../../src/messaging/dead-letters.js'
+import { peerText } from '../../src/messaging/failures.js'
+import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
+import { Messenger } from '../../src/messaging/messenger.js'
+import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
+import { DataKind, FailureCode } from '../../src/wire/data-frame.js'
+import { LaneWorld, turn } from '../transport/data/lane-world.js'
+import { addEndpoint, type EndpointNode } from './endpoint-world.js'
+import { failure, handle } from './stream-support.js'
+
+const BODY = Uint8Array.of(1, 2, 3)
+
+let world: LaneWorld
+let a: EndpointNode
+let b: EndpointNode
+
+function setUp(options: Partial<ResolvedMessagingOptions> = {}): void {
+  world = new LaneWorld()
+  a = addEndpoint(world, 0, options)
+  b = addEndpoint(world, 1)
+}
+beforeEach(() => setUp())
+
+const never = () => new Promise<void>(() => {})
+
+const MIB = 2 ** 20
+const LARGE = { lane: 'large' } as const
+
+function drained() {
+  const done = vi.fn()
+  void a.to(b).drain().then(done)
+  return done
+}
+
+describe('whoever waits for room', () => {
+  it('is asked to above the high-water mark, not at it', () => {
+    a.to(b).send('t', BODY)
+    const highWaterBytes = a.endpoint.queuedBytes().ordinary
+    setUp({ highWaterBytes, lowWaterBytes: 0 })
+    expect([a.to(b).send('t', BODY), a.to(b).send('t', BODY)]).toEqual([true, false])
+  })
+
+  it.each(['ordinary', 'large'] as const)(
+    'on the %s lane goes on at the low-water mark, each time',
+    async (lane) => {
+      setUp({ lowWaterBytes: 0 })
+      world.prepare = (socket) => {
+        socket.capacityBytes = 100_000
+      }
+      const link = a.to(b)
+      for (let round = 0; round < 2; round += 1) {
+        while (link.send('t', new Uint8Array(60_000), { lane }));
+        await world.settle(Promise.all([link.drain(), link.drain()]))
+        expect(link.waitingBytes + link.lane('ordinary').outbox.unsentBytes).toBe(0)
+      }
+    },
+  )
+
+  it('behind large messages that have not begun goes on when the peer leaves, and all of them are told of', async () => {
+    const link = a.to(b)
+    link.send('t', new Uint8Array(MIB))
+    for (let count = 0; count < 300; count += 1) link.send('t', new Uint8Array(5000), LARGE)
+    const done = drained()
+    a.endpoint.plane.endPeer(b.node.uid, 'left')
+    await turn()
+    expect(done).toHaveBeenCalled()
+    expect([link.waitingBytes, a.endpoint.counters.deadLetters]).toEqual([0, 301])
+    expect(a.events.at(-1)).toMatchObject({ reason: 'left', maybeDelivered: false })
+  })
+})
+
+describe('dead letters', () => {
+  it('of a second incident have its reason, and leave out what arrived, what was told, and requests', async () => {
+    a.to(b).send('arrived', BODY, LARGE)
+    await world.pass(100)
+    b.endpoint.plane.end(b.to(a).association, 'closed')
+    a.to(b).send('first', BODY, LARGE)
+    await world.pass(500)
+    a.to(b).send('second', BODY, LARGE)
+    const asked = [3, 100_000, MIB].map((bytes) => failure(a.to(b).request('asked', new Uint8Array(bytes))))
+    a.endpoint.plane.endPeer(b.node.uid, 'left')
+    await Promise.all(asked)
+    expect(a.events).toMatchObject([
+      { topic: 'first', reason: 'peerReset' },
+      { topic: 'second', reason: 'left' },
+    ])
+  })
+
+  it('beyond the bound are one sum, which may have arrived if any of them may', () => {
+    const box = new DeadLetterBox(a.endpoint, b.node.hello, 'left')
+    for (let count = 0; count < MESSAGING_LIMITS.deadLettersEventsMax; count += 1) box.add('t', 1, false)
+    box.add('t', 2, true)
+    box.add('t', 3, false)
+    box.close()
+    box.close()
+    expect(a.events.slice(MESSAGING_LIMITS.deadLettersEventsMax)).toMatchObject([
+      { topic: '', count: 2, bytes: 5, maybeDelivered: true },
+    ])
+  })
+})
+
+describe('a peer', () => {
+  it('that has left is sent nothing, neither answers nor failures, and its handlers are told', async () => {
+    const signals: AbortSignal[] = []
+    a.endpoint.topics.handle('t', (_, { signal }) => {
+      signals.push(signal)
+      return never()
+    })
+    void failure(b.to(a).request('t', BODY))
+    await world.pass(100)
+    const link = a.to(b)
+    a.endpoint.plane.endPeer(b.node.uid, 'left')
+    link.answer(1, 't', BODY)
+    link.fail(1, FailureCode.busy, '')
+    expect(() => link.stream('t')).toThrow(/left the cluster/)
+    expect(() => link.post(DataKind.message, 't', 0, BODY, undefined)).toThrow(/left the cluster/)
+    expect([link.association.hasUnacked, signals[0]!.aborted, ...link.owed()]).toEqual([false, true])
+  })
+
+  it('that has forgotten this node waits for no answer, and gives none', async () => {
+    for (const node of [a, b]) node.endpoint.topics.handle('t', never)
+    const asked = failure(a.to(b).request('t', BODY, LARGE))
+    void failure(b.to(a).request('t', BODY))
+    await world.pass(100)
+    b.endpoint.plane.end(b.to(a).association, 'closed')
+    b.to(a).send('other', BODY)
+    await world.pass(500)
+    expect(a.endpoint.owed()).toEqual([])
+    expect(await world.settle(asked)).toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE', retryable: true })
+  })
+
+  it('is called what is known of it by now', () => {
+    const link = a.endpoint.plane.ensureAt(b.node.address).client
+    expect(peerText(link.sender)).toBe('10.0.0.2:7000')
+    a.endpoint.plane.ensure(b.node.uid, b.node.address, '')
+    expect(link.sender.uid).toBe(b.node.uid)
+    world.link(a.node, b.node)
+    expect(peerText(link.sender)).toBe('node-1 at 10.0.0.2:7000')
+  })
+
+  it('tells handlers the topic and the lane of each message', async () => {
+    const sent = [
+      ['t', 'ordinary'],
+      ['t', 'large'],
+      ['u', 'large'],
+    ] as const
+    const seen: string[][] = []
+    for (const name of ['t', 'u'])
+      b.endpoint.topics.handle(name, (_, { topic, lane }) => void seen.push([topic, lane]))
+    for (const [topic, lane] of sent) {
+      a.to(b).send(topic, BODY, { lane })
+      await world.pass(5)
+    }
+    expect(seen).toEqual(sent)
+    expect([a.endpoint.counters.messagesOut, b.endpoint.counters.messagesIn]).toEqual([3, 3])
+  })
+
+  it('is waited for while a request or a stream is open', async () => {
+    const link = a.to(b)
+    for (const begin of [() => link.request('t', BODY), () => link.stream('t').sent]) {
+      const over = failure(begin())
+      expect(link.isWaiting).toBe(true)
+      await world.settle(over)
+      expect(link.isWaiting).toBe(false)
+    }
+  })
+})
+
+describe('a request', () => {
+  it('that could not be queued holds no place, and is not counted', async () => {
+    await failure(a.to(b).request('', BODY))
+    expect([a.to(b).isWaiting, a.endpoint.counters.requestsOut]).toEqual([false, 0])
+  })
+
+  it('goes by a lane that stands, though dials fail', async () => {
+    b.endpoint.topics.handle('t', () => BODY)
+    a.to(b).send('t', BODY)
+    await world.pass(100)
+    world.cutSilently(a.node, b.node)
+    await world.pass(10)
+    expect(await world.settle(a.to(b).request('t', BODY))).toEqual(BODY)
+  })
+
+  it('that is refused for failing dials hears when the next one is', async () => {
+    const link = a.to(b)
+    a.node.onEvent({ type: 'gated', address: b.node.address, reason: 'timeout', attempts: 1, retryInMs: 70 })
+    for (const leftMs of [30, 0]) {
+      await world.pass(40)
+      expect(await failure(link.request('t', BODY))).toMatchObject({
+        retryable: true,
+        message: expect.stringContaining(`in ${leftMs} ms`),
+      })
+    }
+  })
+
+  it('is timed out together with those that are due soon after each other', async () => {
+    b.endpoint.topics.handle('t', never)
+    for (const timeoutMs of [102, 100, 104]) void failure(a.to(b).request('t', BODY, { timeoutMs }))
+    await world.pass(109)
+    expect(a.endpoint.counters).toMatchObject({ requestsOut: 3, requestsTimedOut: 1 })
+    await world.pass(1)
+    expect(a.endpoint.counters.requestsTimedOut).toBe(3)
+  })
+
+  it('leaves no timer when its peer is given up', async () => {
+    world.cut(a.node, b.node)
+    void failure(a.to(b).request('t', BODY, { timeoutMs: 500_000 }))
+    await world.pass(11_000)
+    expect(world.clock.nextEventMs()).toBeUndefined()
+  })
+
+  it('that is given up opens no lane to say so', async () => {
+    b.endpoint.topics.handle('t', never)
+    void failure(a.to(b).request('t', BODY, { timeoutMs: 200 }))
+    await world.pass(100)
+    world.killLanes()
+    await world.pass(500)
+    expect(world.lanes).toHaveLength(1)
+  })
+
+  it.each([
+    ['ordinary', 120],
+    ['large', 220],
+  ] as const)('is given up on the %s lane while that has room', (name, bytes) => {
+    setUp({ outboxBytesMax: 100, largeOutboxBytesMax: 200 })
+    world.join(b.node, a.node, name, 1)
+    for (let id = 0; id < 20; id += 1) a.to(b).writeCancel(a.to(b).lane(name), id)
+    expect(a.endpoint.queuedBytes()[name]).toBe(bytes)
+  })
+
+  it('that is given up does not take a large message or answer of its number with it', () => {
+    const link = a.to(b)
+    link.send('t', new Uint8Array(MIB))
+    link.answer(0, 't', new Uint8Array(MIB))
+    link.send('t', BODY, LARGE)
+    const { waitingBytes } = link
+    link.transfers.cancel(0)
+    expect(link.waitingBytes).toBe(waitingBytes)
+  })
+
+  it.each([
+    [true, 0],
+    [false, 1],
+  ])(
+    'that fails after it was given up (which its handler knows: %s) has %i late answers',
+    async (isKnown, answersLate) => {
+      const controller = new AbortController()
+      let fail = () => {}
+      b.endpoint.topics.handle(
+        't',
+        () =>
+          new Promise((_, reject) => {
+            fail = reject
+          }),
+      )
+      void failure(a.to(b).request('t', BODY, { signal: controller.signal }))
+      await world.pass(100)
+      controller.abort()
+      if (isKnown) await world.pass(100)
+      fail()
+      await world.pass(100)
+      expect([a.endpoint.counters.answersLate, b.endpoint.counters.handlersFailed]).toEqual([answersLate, 1])
+    },
+  )
+})
+
+describe('a peer under a name', () => {
+  class Named extends Messenger<EndpointNode> {
+    constructor() {
+      super()
+      this.serve(a.endpoint.topics, a.to)
+    }
+  }
+
+  it.each(['send', 'request', 'stream'] as const)(
+    'is looked up anew by %s once it has ended',
+    async (how) => {
+      const peer = new Named().peer(b)
+      const heard = vi.fn(async () => {})
+      b.endpoint.topics.handle('t', heard)
+      handle(b, 't', heard)
+      a.endpoint.plane.end(a.to(b).association, 'unreachable')
+      void (how === 'stream' ? peer.stream('t') : peer[how]('t', BODY, LARGE))
+      await world.pass(100)
+      expect(heard).toHaveBeenCalledExactlyOnceWith(expect.anything(), expect.objectContaining(LARGE))
+    },
+  )
+
+  it('asks for waiting until it has left; then requests reject, and do not throw', async () => {
+    const named = new Named()
+    const peer = named.peer(b)
+    const done = vi.fn()
+    peer.send('t', new Uint8Array(2 * MIB))
+    void peer.drain().then(done)
+    await turn()
+    expect([peer.writableNeedDrain, done.mock.calls.length]).toEqual([true, 0])
+    a.endpoint.plane.endPeer(b.node.uid, 'left')
+    await peer.drain()
+    expect(peer.writableNeedDrain).toBe(false)
+    for (const asked of [peer.request('t', BODY), named.request(b, 't', BODY)].map(failure))
+      expect((await asked).code).toBe('ERR_SKEIN_QUARANTINED')
+  })
+})

@@ -1,0 +1,52 @@
+/** The socket whose other end is this node. */
+
+import { beforeEach, describe, expect, it } from 'vitest'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { LoopSocket } from '../../../src/transport/data/loop-socket.js'
+
+let clock: VirtualClock
+beforeEach(() => {
+  clock = new VirtualClock()
+})
+
+describe('a lane to this node itself', () => {
+  function loop() {
+    const told: (number | string)[] = []
+    const socket = new LoopSocket((run) => clock.schedule(0, run))
+    socket.attach({
+      onData: (_, from, to) => {
+        told.push(to - from)
+        return to - from
+      },
+      onWritable: () => told.push('room'),
+      onEnd: (how) => told.push(how),
+    })
+    return { socket, told, write: (bytes: number) => socket.write(new Uint8Array(bytes), 0, bytes) }
+  }
+
+  it('has all its room again after a turn, and says so only to whom it had refused', () => {
+    const { socket, told, write } = loop()
+    expect([2 ** 20 - 1, 1, 1].map(write)).toEqual([2 ** 20 - 1, 1, 0])
+    clock.runFor(1)
+    write(2)
+    write(3)
+    socket.shutdown()
+    clock.runFor(1)
+    socket.shutdown()
+    socket.destroy()
+    clock.runFor(1)
+    expect(told).toEqual([2 ** 20, 'room', 5, 'ended'])
+  })
+
+  it('keeps what is written while reading is off', () => {
+    const { socket, told, write } = loop()
+    socket.setReading(false)
+    clock.runFor(1)
+    write(1)
+    clock.runFor(1)
+    expect(told).toEqual([])
+    socket.setReading(true)
+    clock.runFor(1)
+    expect(told).toEqual([1])
+  })
+})

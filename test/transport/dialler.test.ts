@@ -1,0 +1,284 @@
+/** When an address is dialled again. Chance is one half: pauses are 50, 100, 200 ms and so on. */
+
+import { beforeEach, describe, expect, it } from 'vitest'
+import { encodeQuarantined, QuarantineReason, RefusalReason } from '../../src/wire/frame.js'
+import { ELSEWHERE, LATER_UID, LinkRig, OLDER_UID } from './link-rig.js'
+import { OWN_UID, PEER_ADDRESS, PEER_UID } from './plane-rig.js'
+
+let rig: LinkRig
+beforeEach(() => {
+  rig = new LinkRig()
+})
+
+describe('the back-off', () => {
+  it.each([
+    ['the same wish again', 50, () => rig.connect()],
+    ['a wish for an incarnation', 10, () => rig.connect(PEER_UID)],
+    ['a new watch', 10, () => rig.watch()],
+    ['a probe', 10, () => rig.probe()],
+  ])('lets %s wait for %i ms', (_, waitMs, wish) => {
+    rig.connect()
+    rig.failDial()
+    wish()
+    expect(rig.untilDial()).toBe(waitMs)
+  })
+
+  it('of a watch does not hold up a first wish to connect', () => {
+    rig.watch()
+    rig.failDial()
+    rig.connect()
+    expect(rig.untilDial()).toBe(10)
+  })
+
+  it('comes down to the lower cap as soon as the peer is watched', () => {
+    rig.connect()
+    for (let round = 0; round < 7; round += 1) {
+      rig.failDial()
+      rig.untilDial()
+    }
+    rig.watch()
+    rig.failDial()
+    expect(rig.untilDial()).toBe(500)
+  })
+
+  it.each([
+    [
+      'a link',
+      () => {
+        rig.reset(rig.answerDial())
+        rig.untilDial()
+      },
+    ],
+    [
+      'the wish was withdrawn',
+      () => {
+        rig.disconnect()
+        rig.connect()
+      },
+    ],
+  ])('and the count of attempts begin anew after %s', (_, between) => {
+    rig.connect()
+    for (let round = 0; round < 2; round += 1) {
+      rig.failDial()
+      rig.untilDial()
+    }
+    between()
+    rig.failDial()
+    expect(rig.eventsOf('gated').map(({ attempts, retryInMs }) => [attempts, retryInMs])).toEqual([
+      [1, 50],
+      [2, 100],
+      [1, 50],
+    ])
+    expect(rig.plane.counters()).toMatchObject({ dialsFailed: 3, dials: 4 })
+  })
+
+  it('is not touched by the links of others', () => {
+    rig.connect()
+    rig.failDial()
+    rig.reset(rig.linkFrom(LATER_UID, ELSEWHERE))
+    expect(rig.untilDial()).toBe(50)
+    rig.failDial()
+    expect(rig.untilDial()).toBe(100)
+  })
+
+  it('spares three dials that are superseded, and three again after a link', () => {
+    rig.connect()
+    for (let round = 0; round < 2; round += 1) {
+      const waits = [1, 2, 3, 4].map(() => {
+        rig.refuseDial(RefusalReason.superseded)
+        return rig.untilDial()
+      })
+      expect(waits).toEqual([10, 10, 10, 50])
+      rig.reset(rig.answerDial())
+      rig.untilDial()
+    }
+    expect(rig.eventsOf('refused')).toEqual([])
+  })
+})
+
+describe('a wish', () => {
+  it.each([
+    [
+      'its address',
+      () => {
+        rig.connect()
+        return rig.acceptLink()
+      },
+    ],
+    [
+      'who answered there',
+      () => {
+        rig.connect()
+        return rig.answerDial(PEER_UID, ELSEWHERE)
+      },
+    ],
+    [
+      'the incarnation named',
+      () => {
+        rig.connect(PEER_UID)
+        return rig.linkFrom(PEER_UID, ELSEWHERE)
+      },
+    ],
+    [
+      'the incarnation watched',
+      () => {
+        rig.watch()
+        return rig.linkFrom(PEER_UID, ELSEWHERE)
+      },
+    ],
+  ])('is served by a link with %s, until that is lost', (_, serve) => {
+    const link = serve()
+    expect(rig.plane.connectionCount).toBe(1)
+    rig.pass(500)
+    expect(rig.dials).toHaveLength(1)
+    rig.reset(link)
+    expect(rig.dials).toHaveLength(2)
+  })
+
+  it('for one incarnation is not served by another at its address', () => {
+    rig.acceptLink()
+    rig.connect(LATER_UID)
+    expect(rig.dials).toHaveLength(1)
+  })
+
+  it('that is withdrawn ends the link that it led to, whatever that advertises', () => {
+    rig.connect()
+    rig.answerDial(PEER_UID, ELSEWHERE)
+    rig.disconnect()
+    expect(rig.downs).toEqual(['disconnected'])
+  })
+
+  it('that is withdrawn leaves the dial to a watch', () => {
+    rig.connect()
+    rig.watch()
+    const dial = rig.openDial()
+    rig.disconnect()
+    expect(rig.endsOf(dial)).toEqual([])
+  })
+
+  it.each([false, true])('can be made again after its dial was given up (hello out: %s)', (isOut) => {
+    rig.connect()
+    if (isOut) rig.openDial()
+    rig.disconnect()
+    rig.connect()
+    expect(rig.plane.counters()).toMatchObject({ dials: 2, dialsAbandoned: 1 })
+  })
+
+  it('follows a watched peer that has moved, and ends with the watch', () => {
+    rig.watch()
+    const first = rig.lastDial
+    rig.watch()
+    expect(rig.endsOf(first)).toEqual([])
+    rig.watch(PEER_UID, ELSEWHERE)
+    expect(rig.endsOf(first)).toEqual(['destroy'])
+    expect(rig.dials.map(({ address }) => address)).toEqual([PEER_ADDRESS, ELSEWHERE])
+    expect(rig.plane.peers(rig.nowMs)).toMatchObject([{ address: ELSEWHERE, linked: false, watched: true }])
+    rig.unwatch()
+    expect(rig.plane.connectionCount).toBe(0)
+    expect(rig.untilDial()).toBeUndefined()
+  })
+
+  it('for somebody quarantined ends, and is not taken again; nor is a watch of ourselves', () => {
+    rig.connect(PEER_UID)
+    const dial = rig.openDial()
+    rig.quarantine()
+    expect(rig.endsOf(dial)).toEqual(['closeGracefully'])
+    rig.connect(PEER_UID)
+    rig.watch()
+    rig.watch(OWN_UID, ELSEWHERE)
+    rig.pass(5000)
+    expect(rig.dials).toHaveLength(1)
+  })
+
+  it('outlives the quarantine of somebody else', () => {
+    rig.connect(PEER_UID)
+    rig.failDial()
+    rig.quarantine(LATER_UID)
+    expect(rig.untilDial()).toBe(50)
+  })
+
+  it.each([
+    [PEER_UID, LATER_UID],
+    [LATER_UID, PEER_UID],
+  ])('for %s and %s at one address expects the later', (one, other) => {
+    rig.watch(one)
+    rig.watch(other)
+    rig.failDial()
+    rig.untilDial()
+    rig.answerDial(LATER_UID)
+    expect(rig.eventsOf('linkUp')).toHaveLength(1)
+    expect(rig.eventsOf('suspicion')).toMatchObject([{ uid: PEER_UID, cause: 'gone' }])
+  })
+
+  it('counts again once whoever was met in its place has been linked', () => {
+    rig.connect(LATER_UID)
+    rig.watch()
+    rig.answerDial()
+    rig.untilDial()
+    rig.reset(rig.answerDial())
+    rig.untilDial()
+    rig.answerDial(LATER_UID)
+    expect(rig.eventsOf('linkUp').map(({ peer }) => peer.uid)).toEqual([PEER_UID, LATER_UID])
+  })
+})
+
+describe('an address that has refused for good', () => {
+  it.each(['connect', 'watch', 'probe'] as const)('is dialled by %s for another incarnation only', (wish) => {
+    rig.connect()
+    rig.refuseDial(RefusalReason.quarantined)
+    rig.pass(100)
+    rig.connect()
+    rig[wish](PEER_UID)
+    expect(rig.plane.counters()).toMatchObject({ dials: 1, dialsFailed: 1, refusedIn: 1 })
+    expect(rig.outcomes).toEqual(wish === 'probe' ? ['unknown'] : [])
+    rig[wish](LATER_UID)
+    expect(rig.dials).toHaveLength(2)
+  })
+
+  it.each([
+    ['anybody there', undefined, PEER_ADDRESS, false],
+    ['who said it', PEER_UID, PEER_ADDRESS, false],
+    ['its successor', LATER_UID, PEER_ADDRESS, true],
+    ['another address', undefined, ELSEWHERE, true],
+  ])('on a link ends the dials to who said it, and no others: %s', (_, uid, address, goesOn) => {
+    const link = rig.acceptLink()
+    rig.connect(uid, address)
+    rig.data(link, encodeQuarantined(OWN_UID, QuarantineReason.operator))
+    expect(rig.endsOf(link)).toEqual(['closeGracefully'])
+    expect(rig.untilDial() !== undefined).toBe(goesOn)
+  })
+
+  it('is also one at which somebody quarantined answers', () => {
+    rig.quarantine()
+    rig.connect()
+    rig.probe(OLDER_UID)
+    expect(rig.endsOf(rig.answerDial())).toEqual(['closeGracefully'])
+    expect(rig.outcomes).toEqual(['gone'])
+    expect(rig.eventsOf('badInput')).toMatchObject([{ reason: 'quarantined' }])
+    expect(rig.untilDial()).toBeUndefined()
+  })
+})
+
+describe('the number of a dial', () => {
+  it.each([PEER_UID, undefined])('is above that of the link that was lost (expecting %s)', (uid) => {
+    rig.connect(uid)
+    rig.answerDial()
+    rig.reset(rig.acceptLink(PEER_UID, 7))
+    rig.untilDial()
+    expect(rig.dialNumber(rig.openDial())).toBe(8)
+  })
+
+  it('is not used again after a handshake that broke off', () => {
+    rig.watch()
+    rig.reset(rig.openDial())
+    rig.untilDial()
+    expect(rig.dialNumber(rig.openDial())).toBe(2)
+  })
+
+  it('is above what the peer has named at another address', () => {
+    rig.watch()
+    rig.refuseDial(RefusalReason.superseded, PEER_UID, 40)
+    rig.watch(PEER_UID, ELSEWHERE)
+    expect(rig.dialNumber(rig.openDial())).toBe(41)
+  })
+})

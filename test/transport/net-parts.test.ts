@@ -1,0 +1,41 @@
+/** Memory for frames that were cut, and what errors of sockets mean. */
+
+import { describe, expect, it } from 'vitest'
+import { HeldBytes } from '../../src/transport/net/held-bytes.js'
+import { dialFailure, isReset } from '../../src/transport/net/socket-errors.js'
+
+describe('bytes that are held', () => {
+  function holding(length: number): HeldBytes {
+    const held = new HeldBytes()
+    held.append(new Uint8Array(length), 0, length)
+    return held
+  }
+
+  it.each([
+    [4096, 4096],
+    [4097, 0],
+  ])('of %i keep %i of memory once they are taken', (length, kept) => {
+    const held = holding(length)
+    held.drop(length)
+    expect(held.bytes.length).toBe(kept)
+  })
+
+  it('leave their memory to one other lane, unless it is very large', () => {
+    const lanes = [2 ** 18, 2 ** 19, 5000].map(holding)
+    const { bytes } = lanes[0]!
+    for (const held of lanes) held.clear()
+    expect([10, 5000, 5000].map((length) => holding(length).bytes === bytes)).toEqual([false, true, false])
+  })
+})
+
+it.each([
+  ['ECONNREFUSED', 'refused', false],
+  ['ETIMEDOUT', 'timeout', false],
+  ['EHOSTUNREACH', 'unreachable', false],
+  ['ECONNRESET', 'unreachable', true],
+  ['EPIPE', 'unreachable', true],
+  ['ECONNABORTED', 'unreachable', true],
+])('%s fails a dial as %s, and is a reset: %s', (code, reason, resets) => {
+  const error = Object.assign(new Error(code), { code })
+  expect([dialFailure(error), isReset(error)]).toEqual([reason, resets])
+})
