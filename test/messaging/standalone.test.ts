@@ -1,0 +1,114 @@
+/** A transport without membership, on a simulated network and under simulated time. */
+
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { formatAddress } from '../../src/core/address.js'
+import { copyBytes } from '../../src/messaging/messaging.js'
+import { requestChannel } from '../../src/messaging/request-tracing.js'
+import {
+  createTransport,
+  type MessageTransport,
+  type MessageTransportEvent,
+} from '../../src/messaging/standalone.js'
+import { systemClock } from '../../src/time/clock.js'
+import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
+import type { TransportOptions } from '../../src/transport/transport.js'
+import { failure } from './stream-support.js'
+
+const BODY = Uint8Array.of(1, 2, 3)
+
+let a: MessageTransport
+let b: MessageTransport
+
+async function settled<T>(promise: Promise<T>): Promise<T> {
+  await Promise.allSettled([promise, vi.advanceTimersByTimeAsync(3000)])
+  return promise
+}
+
+beforeEach(async () => {
+  vi.useFakeTimers()
+  const network = new MemoryNetwork({ clock: systemClock, latency: { minMs: 1, maxMs: 1 } })
+  const transport = (options: TransportOptions) => network.createTransport(options)
+  a = await createTransport({ listen: '10.0.0.1:1', nodeId: 'a', transport })
+  b = await createTransport({ listen: '10.0.0.2:0', transport, messaging: { handlers: { echo: copyBytes } } })
+})
+
+afterEach(async () => {
+  try {
+    await settled(Promise.all([a.close(), b.close()]))
+  } finally {
+    vi.useRealTimers()
+  }
+})
+
+describe('a standalone transport', () => {
+  it('finds a peer by each of its names, and itself', async () => {
+    for (const to of [formatAddress(b.address), b.address, b])
+      expect(await settled(a.request(to, 'echo', BODY))).toEqual(BODY)
+    expect(await settled(b.request(b.address, 'echo', BODY))).toEqual(BODY)
+    expect(a.counters()).toMatchObject({ requestsOut: 3, linksUp: 1, laneFaults: 0 })
+    expect([a.nodeId, b.nodeId, a.kind]).toEqual(['a', `10.0.0.2/${b.uid}`, 'memory'])
+  })
+
+  it.each(['nowhere', { host: '10.0.0.2', port: 0 }, { host: '10.0.0.2', port: 65_536 }])(
+    'takes %j for no address',
+    (to) => {
+      expect(() => a.send(to, 't', BODY)).toThrow(
+        expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' }),
+      )
+    },
+  )
+
+  it('takes no certificates where it speaks no TLS', () => {
+    expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/speaks TLS/)
+  })
+
+  it('tells its listeners of links and letters, until they are taken off', async () => {
+    const told: string[] = []
+    const hear = ({ type }: MessageTransportEvent) => told.push(type)
+    b.on('linkUp', hear).on('deadLetter', hear).on('linkDown', hear).off('linkDown', hear)
+    a.send(b, 'nobody', BODY)
+    await settled(a.close())
+    expect(told).toEqual(['linkUp', 'deadLetter'])
+  })
+
+  it('tells the others when a listener throws, and throws that later', () => {
+    const hear = vi.fn()
+    a.on('deadLetter', () => {
+      throw new Error('of a listener')
+    }).on('deadLetter', hear)
+    a.send(b, 't', BODY)
+    a.quarantine(b.uid)
+    expect(hear).toHaveBeenCalledOnce()
+    expect(() => vi.advanceTimersByTime(1)).toThrow('of a listener')
+  })
+
+  it('quarantines for both ends', async () => {
+    await settled(a.request(b, 'echo', BODY))
+    a.quarantine(b.uid)
+    expect((await settled(failure(a.request(b, 'echo', BODY)))).code).toBe('ERR_SKEIN_QUARANTINED')
+    expect(() => b.send(a, 't', BODY)).toThrow(/quarantined/)
+  })
+
+  it('closes once, also by being disposed of, and has no peers from then on', async () => {
+    await settled(a.request(b, 'echo', BODY))
+    expect(a.peers()).toMatchObject([{ uid: b.uid }])
+    const closed = a[Symbol.asyncDispose]()
+    expect(a.peers()).toEqual([])
+    expect(a.close()).toBe(closed)
+    await settled(a.close())
+    expect(b.peers()).toEqual([])
+  })
+
+  it('has its requests traced', async () => {
+    const trace = vi.fn()
+    requestChannel.asyncEnd.subscribe(trace)
+    onTestFinished(() => void requestChannel.asyncEnd.unsubscribe(trace))
+    await settled(a.request(b, 'echo', BODY))
+    expect(trace.mock.calls[0]![0]).toMatchObject({
+      from: { uid: a.uid },
+      to: { uid: b.uid },
+      topic: 'echo',
+      result: BODY,
+    })
+  })
+})

@@ -1,0 +1,86 @@
+/** What the engine hears of a socket whose kernel is the test. */
+
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { NetSocket } from '../../src/transport/net/net-socket.js'
+import { turn } from './data/lane-world.js'
+
+function accepted(allowHalfOpen = true) {
+  const written: number[] = []
+  const told: (string | number)[] = []
+  const stream = new Duplex({
+    allowHalfOpen,
+    read() {},
+    write(chunk: Uint8Array, _, done) {
+      written.push(chunk.length)
+      done()
+    },
+  })
+  const raw = Object.assign(stream, { setNoDelay: vi.fn(), resetAndDestroy: vi.fn(() => stream.destroy()) })
+  const tell = (what: string | number) => void told.push(what)
+  const socket = NetSocket.accepted(raw as unknown as Socket, {
+    onOpened() {},
+    onFailed: tell,
+    onRejected: tell,
+    onData: () => tell('data'),
+    onEnded: () => tell('ended'),
+    onClosed: tell,
+    onWritten: tell,
+  })
+  onTestFinished(() => socket.destroy())
+  return { socket, raw, written, told }
+}
+
+describe('a socket of the engine', () => {
+  it('writes what each turn has queued together, unless it is much, and reports every byte once', async () => {
+    const { socket, raw, written, told } = accepted()
+    for (const lengths of [
+      [1, 2],
+      [2 ** 18, 1],
+      [3, 4],
+    ]) {
+      for (const length of lengths) socket.write(new Uint8Array(length))
+      await turn()
+    }
+    socket.write(new Uint8Array(5))
+    socket.end()
+    await turn()
+    expect(written).toEqual([3, 2 ** 18, 1, 7, 5])
+    expect([told, raw.writableEnded]).toEqual([written, true])
+    expect(raw.setNoDelay).toHaveBeenCalledWith(true)
+  })
+
+  it.each([
+    ['destroy', 0],
+    ['reset', 1],
+  ] as const)('writes and tells nothing after %s', async (end, resets) => {
+    const { socket, raw, written, told } = accepted()
+    socket.write(new Uint8Array(1))
+    socket[end]()
+    await turn()
+    expect([written, told, raw.destroyed]).toEqual([[], [], true])
+    expect(raw.resetAndDestroy).toHaveBeenCalledTimes(resets)
+  })
+
+  it.each([
+    [undefined, 'closed'],
+    ['EPIPE', 'reset'],
+    ['EIO', 'error'],
+  ])('that ends with %s is %s, and becomes no lane', async (code, how) => {
+    const { socket, raw, told } = accepted()
+    raw.destroy(code === undefined ? undefined : Object.assign(new Error(code), { code }))
+    await turn()
+    expect([told, socket.handOver(new Uint8Array(0))]).toEqual([[how], undefined])
+  })
+
+  it('that is not secured yet neither reads nor writes, and ends by closing', async () => {
+    const { socket, raw, written, told } = accepted(false)
+    raw.push(new Uint8Array(1))
+    socket.write(new Uint8Array(1))
+    await turn()
+    socket.end()
+    await turn()
+    expect([written, told]).toEqual([[], ['closed']])
+  })
+})
