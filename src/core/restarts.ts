@@ -14,6 +14,9 @@ const HEARD_WITHIN = 0.25
 /** An answer that says nothing comes at once where an address is not called for good. */
 const AGAIN_MS = 1000
 
+/** Longer than it takes to miss somebody, however short the quiet time is. */
+const DOUBT_MS = 10_000
+
 interface Call {
   readonly sinceMs: number
   isRefused: boolean
@@ -26,6 +29,8 @@ export class Restarts {
   private readonly newcomers: () => readonly UniqueAddress[]
   /** Members that are silent, and since when this node knows. */
   private readonly silentSinceMs = new Map<Uid, number>()
+  /** After a standstill of this process: whoever is not missed until then has been heard since. */
+  private readonly doubtedUntilMs = new Map<Uid, number>()
   private readonly proven = new Set<Uid>()
   /** Replaced members whose address is being called, to see who answers there; and whether it has refused since. */
   private readonly called = new Map<Uid, Call>()
@@ -39,7 +44,8 @@ export class Restarts {
 
   suspicion(uid: Uid, suspected: boolean): void {
     if (!suspected) this.silentSinceMs.delete(uid)
-    else if (!this.silentSinceMs.has(uid)) this.silentSinceMs.set(uid, this.env.nowMs)
+    else if (!this.silentSinceMs.has(uid)) this.silentSinceMs.set(uid, this.heardMs(uid))
+    this.doubtedUntilMs.delete(uid)
   }
 
   /** Somebody else answers where `expected` was. */
@@ -73,9 +79,15 @@ export class Restarts {
     }
   }
 
+  /** Of a member that is not missed. */
+  private heardMs(uid: Uid): number {
+    const { nowMs } = this.env
+    return nowMs < (this.doubtedUntilMs.get(uid) ?? nowMs) ? Number.NEGATIVE_INFINITY : nowMs
+  }
+
   private wasHeard(uid: Uid): boolean {
     const { nowMs, settings } = this.env
-    const silentMs = nowMs - (this.silentSinceMs.get(uid) ?? nowMs)
+    const silentMs = nowMs - (this.silentSinceMs.get(uid) ?? this.heardMs(uid))
     return this.isWatched(uid) && silentMs < HEARD_WITHIN * settings.downing.stableAfterMs
   }
 
@@ -92,7 +104,10 @@ export class Restarts {
   /** This process stood still: whom it has heard last says nothing any more. */
   forget(): void {
     this.proven.clear()
-    for (const { uid } of this.env.living()) this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
+    const untilMs = this.env.nowMs + Math.max(DOUBT_MS, this.env.settings.downing.stableAfterMs)
+    this.doubtedUntilMs.clear()
+    for (const { uid } of this.env.living()) this.doubtedUntilMs.set(uid, untilMs)
+    for (const uid of this.silentSinceMs.keys()) this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
   settle(): void {

@@ -90,3 +90,16 @@ it('has no proof, and gets none, after it stood still', () => {
   expect(hasEnded()).toBe(false)
   expect(s.did()).toEqual([])
 })
+
+it.each([
+  [9999, false],
+  [10_000, true],
+])('has proof again of a member that it has not missed for %i ms after a standstill: %s', (ms, expected) => {
+  const { s, restarts, hasEnded } = setUp()
+  restarts.forget()
+  s.time(ms)
+  restarts.suspicion(uid(2), true)
+  s.time(ms + 100)
+  restarts.answered(uid(2), peer(9, 2))
+  expect(hasEnded()).toBe(expected)
+})
