@@ -34,6 +34,8 @@ export interface DrivenMachine {
   self(): Member
   /** Members whose removal others may not know of. */
   recentlyRemoved(): readonly Pick<Member, 'nodeId' | 'address'>[]
+  /** Until when the member that was asked for admission has time to answer. */
+  readonly answerDueMs?: number
   /** How long until a `broadcast` input finds room; 0 when now. */
   broadcastRoomInMs(nowMs: number): number
   explain(nowMs: number): ClusterFacts

@@ -322,9 +322,11 @@ export class Incarnation {
       // The machine's own bound ends with admission; a newcomer may then still wait for the others to converge. One that
       // waits for the first members to be complete has joined all the same.
       if (!this.machine.state().formed && this.isInside) return
+      const leftMs = (this.machine.answerDueMs ?? 0) - this.#parts.clock.nowMs()
+      if (leftMs > 0) return this.#limitJoin(leftMs)
       if (!this.#waitsToFound) return this.fail(this.#joinFailure('joinTimeout', ''))
       this.#waitsToFound = false
-      this.#limitJoin(Math.max(timeoutMs, SHELL_LIMITS.foundingSilenceMs))
+      this.#limitJoin(Math.max(this.#options.joinTimeoutMs, SHELL_LIMITS.foundingSilenceMs))
     })
   }
 

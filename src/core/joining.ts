@@ -47,6 +47,8 @@ export class Joining {
   private patienceMs = 0
   /** Asks to be let in only where the configuration is the same. */
   private checked = true
+  /** Until when the first member that was asked has time to answer. */
+  answerDueMs = Number.NEGATIVE_INFINITY
 
   constructor(env: Env) {
     this.env = env
@@ -147,8 +149,8 @@ export class Joining {
   /** Whoever asks in its last moment, and gives up, leaves a dead member behind. */
   private allowForAnswer(): void {
     const { nowMs, settings } = this.env
-    const answerMs = Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
-    this.patienceMs = Math.max(this.patienceMs, nowMs + answerMs - settings.joinTimeoutMs)
+    this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
+    this.patienceMs = Math.max(this.patienceMs, this.answerDueMs - settings.joinTimeoutMs)
   }
 
   /** Another cluster was asked before, and may have let this incarnation in: nobody must be a member of two. */

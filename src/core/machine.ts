@@ -243,6 +243,10 @@ export class Machine {
     return this.env.agreement.recentlyRemoved()
   }
 
+  get answerDueMs(): number {
+    return this.joining.answerDueMs
+  }
+
   /** Removals up to this uid may be forgotten. */
   floor(): Uid {
     return this.env.state.floor
