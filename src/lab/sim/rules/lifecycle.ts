@@ -111,7 +111,8 @@ export class OneHolder implements Rule {
     if (after.members === before.members) return
     const holders = new Map<string, Member>()
     for (const member of after.members) {
-      if (member.status !== 'up' && member.status !== 'leaving') continue
+      // A newcomer that leaves has never been up.
+      if (member.status !== 'up' && (member.status !== 'leaving' || member.upNumber === 0)) continue
       for (const name of [member.nodeId, `${member.address.host}:${member.address.port}`]) {
         const other = holders.get(name)
         if (other !== undefined)
