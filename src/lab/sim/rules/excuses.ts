@@ -16,6 +16,8 @@ export type Excuse =
   | 'foundAloneAfterMs'
   /** A seed that has lost its `dataDir` cannot know that it was in a cluster. */
   | 'dataDirLost'
+  /** Seeds were moved, and a new one was given a list with the address of no member. */
+  | 'seedsMoved'
 
 export class Excuses {
   /** How long runs have leaned on each. */

@@ -225,7 +225,17 @@ export class OneCluster implements Rule {
     const { foundAloneAfterMs, dataDir } = this.settings
     if (foundAloneAfterMs > 0 && this.sim.nowMs - startedMs >= 0.9 * foundAloneAfterMs)
       return 'foundAloneAfterMs'
-    return dataDir === 'lost' && !isFirst ? 'dataDirLost' : undefined
+    if (isFirst) return this.hasStaleSeeds(founder) ? 'seedsMoved' : undefined
+    return dataDir === 'lost' ? 'dataDirLost' : undefined
+  }
+
+  private hasStaleSeeds(founder: SimNode): boolean {
+    const { asks = [] } = this.fleet().startOf(founder) ?? {}
+    const isAsked = ({ address }: SimNode) => asks.some((one) => sameAddress(one, address))
+    const members = this.sim.running.filter((node) => node !== founder && isUp(node))
+    const wasAsked = ({ nodeId }: SimNode) =>
+      this.sim.nodes.some((life) => life.nodeId === nodeId && isAsked(life))
+    return !members.some(isAsked) && members.some(wasAsked)
   }
 
   /** Of two clusters one gives way, and the other one is there to take its members in. */
