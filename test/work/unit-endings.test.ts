@@ -243,3 +243,54 @@ describe('snapshots', () => {
     })
   })
 })
+
+describe('a unit with a backlog', () => {
+  async function busy(savesAt?: number) {
+    const gates = [gate(), gate()] as const
+    const state = Uint8Array.of(0)
+    const unit = await live(({ save }) => ({
+      snapshot: () => (savesAt === undefined ? state : state.slice()),
+      handle: async (bytes) => {
+        state.set(bytes)
+        if (bytes[0] === savesAt) await save()
+        await gates[bytes[0]! - 1]?.passed
+        return undefined
+      },
+    }))
+    const kept: number[] = []
+    unit.disk.save = async (bytes) => kept.push(bytes[0]!)
+    for (const number of [1, 2, 3]) void unit.life.handle(Uint8Array.of(number)).catch(() => {})
+    return { ...unit, gates, kept }
+  }
+
+  test('is kept at its interval after the message in hand, and by save() after all', async () => {
+    const { node, life, gates, kept } = await busy()
+    const saved = life.save()
+    await node.pass(1000)
+    gates[0].open()
+    await node.pass(1)
+    expect(kept).toEqual([1])
+    gates[1].open()
+    await saved
+    expect(kept).toEqual([1, 3])
+  })
+
+  test('does not lose what the next message saves to the snapshot before it', async () => {
+    const { node, gates, kept } = await busy(2)
+    await node.pass(1000)
+    gates[0].open()
+    await node.pass(1)
+    expect(kept).toEqual([2])
+  })
+
+  test('writes no snapshot that was given up', async () => {
+    const { node, life, gates, kept } = await busy()
+    const saved = life.save().catch((error) => error.code)
+    life.stop('closed')
+    await node.pass(WORK_LIMITS.turnMs)
+    gates[0].open()
+    await life.ended
+    await node.pass(1)
+    expect([await saved, kept]).toEqual(['ERR_SKEIN_TIMEOUT', []])
+  })
+})

@@ -36,7 +36,7 @@ export interface UnitPorts {
 /** So much of how long a snapshot took is remembered at the next one. */
 const SLOW_FADES = 0.9
 
-type TakeSnapshot = () => Promise<Uint8Array>
+type TakeSnapshot = () => Promise<void>
 
 interface Incarnation {
   readonly unit: RunningUnit
@@ -99,7 +99,7 @@ export class UnitLife {
   }
 
   /**
-   * Keeps its state, between two messages. Resolves with the version; undefined where nothing is kept, or nothing has changed. Rejects with
+   * Keeps its state, after the messages that wait. Resolves with the version; undefined where nothing is kept, or nothing has changed. Rejects with
    * `ERR_SKEIN_TIMEOUT` if one message takes over `turnMs`: it may be the one that waits for this.
    */
   save(): Promise<number | undefined> {
@@ -107,16 +107,27 @@ export class UnitLife {
   }
 
   async #saveAs(
-    take: (snapshot: TakeSnapshot) => Promise<Uint8Array>,
+    take: (snapshot: TakeSnapshot) => Promise<void>,
     incarnation = this.#running,
   ): Promise<number | undefined> {
     const { unit, writer } = incarnation ?? {}
     if (unit?.save !== undefined) return unit.save()
     const { snapshot } = unit ?? {}
     if (writer === undefined || snapshot === undefined) return undefined
-    const bytes = await take(async () => snapshot())
-    if (!isBytes(bytes)) throw notBytes(bytes, `the snapshot of ${this.name}`)
-    return this.#written(writer.writeBytes(bytes))
+    let written: Promise<number | undefined> | undefined
+    let isAwaited = true
+    try {
+      await take(async () => {
+        const bytes = await snapshot()
+        if (!isAwaited) return
+        if (!isBytes(bytes)) throw notBytes(bytes, `the snapshot of ${this.name}`)
+        // Within its turn: the next message may change these bytes, or save later ones.
+        written = this.#written(writer.writeBytes(bytes))
+      })
+    } finally {
+      isAwaited = false
+    }
+    return written
   }
 
   /** Whoever hears that another node has the unit now must not go on until the next snapshot. */
@@ -257,7 +268,7 @@ export class UnitLife {
       await this.#saveAs((snapshot) => this.#mailbox.turn(snapshot))
   }
 
-  /** Snapshots at their interval, as long as this incarnation may write them. */
+  /** Snapshots at their interval, before the messages that wait, as long as this incarnation may write them. */
   #keep(reject: (error: unknown) => void, sinceMs: number, takesMs = 0): void {
     const { clock } = this.#ports.runtime
     const { intervalMs } = this.#program
@@ -266,7 +277,7 @@ export class UnitLife {
     this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
       const startedMs = clock.nowMs()
       try {
-        await this.save()
+        await this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot, true)))
       } catch (error) {
         if (isCode(error, 'ERR_SKEIN_STORAGE') || isCode(error, 'ERR_SKEIN_TIMEOUT'))
           this.#tell(error, 'its state could not be kept; the last one still is')
