@@ -294,3 +294,17 @@ describe('a unit with a backlog', () => {
     expect([await saved, kept]).toEqual(['ERR_SKEIN_TIMEOUT', []])
   })
 })
+
+test.each([false, true])(
+  'a fenced owner does not answer the message in hand; it was handing over: %s',
+  async (isGoing) => {
+    const { life, disk } = await live(({ save }) => ({
+      snapshot,
+      handle: () => save().then(snapshot, snapshot),
+    }))
+    disk.save = () => Promise.reject(failure('ERR_SKEIN_FENCED'))
+    const answer = life.handle(snapshot())
+    if (isGoing) life.stop('handedOver')
+    await expect(answer).rejects.toMatchObject({ topic: 'skein:unit/job', code: 'ERR_SKEIN_FENCED' })
+  },
+)

@@ -64,6 +64,8 @@ export class UnitLife {
   #startedMs = Number.NEGATIVE_INFINITY
   #timer: { cancel(): void } | undefined
   #reason: UnitStopReason | undefined
+  /** Also where it was stopping for another reason by then. */
+  #isFenced = false
   #hasEnded = false
 
   constructor(name: string, program: UnitProgram, ports: UnitPorts) {
@@ -91,7 +93,10 @@ export class UnitLife {
     try {
       const given =
         unit.isConcurrent === true ? answer() : this.#mailbox.message(bytes.length, refuseLate, answer)
-      return (await given) ?? undefined
+      const answered = await given
+      // Not `NotTaken`: it was handled, and must not be sent again unasked.
+      if (this.#isFenced) throw notAnswered(this.name)
+      return answered ?? undefined
     } catch (error) {
       if (error instanceof NotTaken || error instanceof HandlerFailure) throw error
       throw new HandlerFailure(topicOf({ unit: this.name }), error)
@@ -142,6 +147,7 @@ export class UnitLife {
 
   /** `closed`: at once, and nothing is kept, for another node may have it already. */
   stop(reason: UnitStopReason): void {
+    if (reason === 'fenced') this.#isFenced = true
     if (this.#reason !== undefined) return
     this.#reason = reason
     const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} is to stop here: ${reason}`)
@@ -348,6 +354,13 @@ function notKept(unit: string, cause: unknown): SkeinError {
     'ERR_SKEIN_FENCED',
     `${unit} has ended here (${textOf(cause)}): nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
     { cause },
+  )
+}
+
+function notAnswered(unit: string): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_FENCED',
+    `another node may have ${unit} by now: the message was handled here, but what it did may not be kept, and its answer is withheld`,
   )
 }
 
