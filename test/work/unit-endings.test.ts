@@ -308,3 +308,9 @@ test.each([false, true])(
     await expect(answer).rejects.toMatchObject({ topic: 'skein:unit/job', code: 'ERR_SKEIN_FENCED' })
   },
 )
+
+test('a unit that cannot be claimed says why, and is not said to be here', async () => {
+  const { life, log } = await live(() => ({}), { claim: fail })
+  await expect(life.handle(snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
+  expect(log).toEqual([])
+})

@@ -24,12 +24,15 @@ export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boole
   )
 }
 
+const UNCLAIMED = 'if a node cannot get its state, a unitFailed event there says why'
+
 const WHY: Readonly<Record<Obstacle, (hindrance: Hindrance) => string>> = {
-  start: () => 'no node has started it yet',
+  start: () => `no node has started it yet; ${UNCLAIMED}`,
   unreachable: ({ owner }) => `its owner ${owner} is unreachable, and owns it until it is down`,
   stalled: ({ owner }) =>
     `its owner ${owner} is stalled: the process answers, its JavaScript loop does not turn`,
-  successor: ({ owner }) => `its owner ${owner} is gone, and neither came back nor was replaced`,
+  successor: ({ owner }) =>
+    `its owner ${owner} is gone, and neither came back nor was replaced; ${UNCLAIMED}`,
   refused: ({ owner, why }) =>
     `its owner ${owner} does not take its messages now: ${why || 'it starts or stops there; if it cannot start, a unitFailed event there says why'}`,
 }

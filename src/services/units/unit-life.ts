@@ -189,7 +189,7 @@ export class UnitLife {
   async #start(): Promise<void> {
     const next = this.#fence === undefined ? this.#ports.fence : fenceAgain(this.#fence)
     this.#isClaimed = false
-    const claim = await this.#ports.claim(next)
+    const claim = await this.#claim(next)
     this.#isClaimed = true
     if (this.#reason !== undefined) return
     const fence = claim?.fence ?? next
@@ -233,6 +233,16 @@ export class UnitLife {
     this.#startedMs = this.#ports.runtime.clock.nowMs()
     this.#ports.started(fence)
     this.#ports.runtime.publish({ type: 'unitStarted', unit: this.name, fence })
+  }
+
+  /** Where it fails the directory is not told: a fence that no store has granted would stop an owner that has the state. */
+  async #claim(fence: number): Promise<SnapshotClaim | undefined> {
+    try {
+      return await this.#ports.claim(fence)
+    } catch (error) {
+      this.#trouble = `its state could not be claimed: ${textOf(error)}`
+      throw error
+    }
   }
 
   /** Where it fails, messages come here all the same, and hear why they wait. */
