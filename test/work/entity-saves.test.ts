@@ -1,6 +1,6 @@
 /** What is kept of entities that are slow, that end, or whose shard goes, just while their state is asked for. */
-import { describe, expect, test } from 'vitest'
-import type { EntityContext } from '../../src/services/units/entity.js'
+import { describe, expect, test, vi } from 'vitest'
+import type { Entity, EntityContext } from '../../src/services/units/entity.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { counter, counterOnly, INTERVAL_MS, settled, shard } from './shard.js'
 
@@ -132,5 +132,45 @@ describe('a slow entity', () => {
     await finish('first')
     await finish('second')
     expect([await answer, await countIn(await last, 'second')]).toEqual([1, 1])
+  })
+})
+
+describe('without snapshots of idle ones an entity is asked', () => {
+  function watched(kept?: Uint8Array) {
+    const snapshot = vi.fn<NonNullable<Entity['snapshot']>>(() => Uint8Array.of(1))
+    const all = shard(() => ({ handle: () => {}, snapshot }), kept, undefined, false)
+    const asked = async () => {
+      snapshot.mockClear()
+      await all.keep()
+      return snapshot.mock.calls.length
+    }
+    return { ...all, snapshot, asked }
+  }
+
+  test('once after a message, at a hand-over, and where it is made again', async () => {
+    const { add, asked, control, written } = watched()
+    await Promise.all(['one', 'two'].map(add))
+    expect([await asked(), await asked()]).toEqual([2, 0])
+    await add('one')
+    expect([await asked(), await asked()]).toEqual([1, 0])
+    control.abort()
+    expect(await asked()).toBe(2)
+    const next = watched(written())
+    await next.entities.ready()
+    expect([await next.asked(), await next.asked()]).toEqual([2, 0])
+  })
+
+  test('again after a message that its snapshot has overtaken', async () => {
+    const { add, asked } = watched()
+    await add('one')
+    await Promise.all([add('one'), add('one'), asked()])
+    expect([await asked(), await asked()]).toEqual([1, 0])
+  })
+
+  test('until it has told its state', async () => {
+    const { add, asked, snapshot } = watched()
+    await add('one')
+    snapshot.mockReturnValueOnce('no bytes' as never).mockRejectedValueOnce(new Error('not now'))
+    for (const count of [1, 1, 1, 0]) expect(await asked()).toBe(count)
   })
 })

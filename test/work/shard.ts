@@ -9,7 +9,12 @@ import { VirtualClock } from '../../src/time/virtual-clock.js'
 
 export const INTERVAL_MS = 1000
 
-export function shard(factory: EntityFactory, kept?: Uint8Array, passivateAfterMs?: number) {
+export function shard(
+  factory: EntityFactory,
+  kept?: Uint8Array,
+  passivateAfterMs?: number,
+  snapshotIdle = true,
+) {
   const clock = new VirtualClock()
   const failures: string[] = []
   const control = new AbortController()
@@ -27,6 +32,7 @@ export function shard(factory: EntityFactory, kept?: Uint8Array, passivateAfterM
     keep: (state) => writer.write(state),
     intervalMs: INTERVAL_MS,
     passivateAfterMs,
+    snapshotIdle,
     copies: () => [],
     isHere: (id) => !id.startsWith('elsewhere'),
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),

@@ -110,3 +110,21 @@ test('a unit whose state cannot be restored is not said to be without an owner',
     /its owner b does not take its messages now: .*(unitFailed|bad bytes)/,
   )
 })
+
+test.each([
+  [undefined, true],
+  [false, false],
+])('with snapshotIdle %s an idle entity is asked again: %s', async (snapshotIdle, isAskedAgain) => {
+  const asked: string[] = []
+  const factory = (id: string): Entity => ({
+    handle: () => {},
+    snapshot: () => Uint8Array.of(asked.push(id)),
+  })
+  const a = await start('a')
+  const carts = a.sharded('carts', { shards: 1, remember: true, intervalMs: 10, snapshotIdle, factory })
+  for (const id of ['idle', 'other']) {
+    await carts.entity(id).request(Buffer.of())
+    await waitFor(() => asked.includes(id))
+  }
+  expect(asked.lastIndexOf('idle') > 0).toBe(isAskedAgain)
+})

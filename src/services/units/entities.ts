@@ -42,6 +42,8 @@ export interface EntityPorts {
   readonly intervalMs: number
   /** Undefined: they stay. */
   readonly passivateAfterMs: number | undefined
+  /** False: only those that were made or had a message since are asked for their state again. */
+  readonly snapshotIdle: boolean
   /** Whether it is one of this shard. */
   isHere(id: string): boolean
   /** Something is wrong with this one; its neighbours go on. */
@@ -55,6 +57,8 @@ export class Entities {
   readonly #context: UnitContext
   readonly #ports: EntityPorts
   readonly #idle: IdleOnes<Resident>
+  /** Those that may have a state which they have not told. Undefined: all may. */
+  readonly #touched: Set<Resident> | undefined
   /** What is done from now on is not kept any more. */
   #isOver = false
   #hasStopped = false
@@ -69,6 +73,7 @@ export class Entities {
     this.#factory = factory
     this.#context = context
     this.#ports = ports
+    this.#touched = ports.snapshotIdle ? undefined : new Set()
     this.#states = new EntityStates(kept)
     this.#idle = new IdleOnes(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
   }
@@ -101,7 +106,7 @@ export class Entities {
     }
   }
 
-  /** Asks all for their state, and keeps it: see `UnitContext.save`. */
+  /** Asks all that may have changed for their state, and keeps it: see `UnitContext.save`. */
   async save(): Promise<number | undefined> {
     const { keep } = this.#ports
     if (keep === undefined) return undefined
@@ -109,7 +114,8 @@ export class Entities {
     const isLast = this.#context.signal.aborted
     const turnMs = isLast ? WORK_LIMITS.turnMs : WORK_LIMITS.entityTurnMs
     const slow: Promise<void>[] = []
-    for (const resident of this.#residents.values()) {
+    const asked = isLast || this.#touched === undefined ? this.#residents.values() : [...this.#touched]
+    for (const resident of asked) {
       const learnt = resident.isAwaited && !isLast ? undefined : this.#learnState(resident, turnMs)
       if (learnt !== undefined) slow.push(learnt)
     }
@@ -153,6 +159,7 @@ export class Entities {
     if (this.#context.signal.aborted) throw new NotTaken()
     const entity = resident.entity ?? (await this.#entityOf(resident))
     refuseLate()
+    this.#touched?.add(resident)
     const answer = await entity.handle(message)
     if (!this.#isOver || this.#ports.keep === undefined) return answer ?? undefined
     throw new Error(
@@ -167,8 +174,9 @@ export class Entities {
       return known
     }
     const mailbox = new Mailbox(() => {
-      if (resident.entity === undefined) this.#residents.delete(id)
-      else this.#idle.add(resident)
+      if (resident.entity !== undefined) return this.#idle.add(resident)
+      this.#residents.delete(id)
+      this.#touched?.delete(resident)
     })
     const resident: Resident = { id, mailbox, entity: undefined, asked: 0, noted: 0, isAwaited: false }
     this.#residents.set(id, resident)
@@ -182,6 +190,7 @@ export class Entities {
     if (typeof made?.handle !== 'function')
       throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
     resident.entity = made
+    this.#touched?.add(resident)
     if (this.#ports.keep !== undefined) this.#states.wake(id)
     return made
   }
@@ -212,11 +221,13 @@ export class Entities {
    * cost no promise and no timer.
    */
   #learnState(resident: Resident, turnMs: number): Promise<void> | undefined {
+    this.#touched?.delete(resident)
     if (!resident.mailbox.isIdle) return this.#learnInTurn(resident, turnMs)
     try {
       const told = this.#ask(resident)
       if (told !== undefined) return this.#learnInTurn(resident, turnMs, told)
     } catch (error) {
+      this.#touched?.add(resident)
       this.#ports.failed(resident.id, error)
     }
     return undefined
@@ -235,6 +246,7 @@ export class Entities {
       const turn = mailbox.turn(() => told ?? this.#ask(resident), true)
       await inTime(turn, this.#ports.clock, turnMs, late)
     } catch (error) {
+      this.#touched?.add(resident)
       this.#ports.failed(id, error)
     } finally {
       resident.isAwaited = false

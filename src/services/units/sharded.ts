@@ -26,6 +26,11 @@ export interface ShardedOptions {
    * stay, unless they call `context.passivate()`.
    */
   readonly passivateAfterMs?: number | undefined
+  /**
+   * Remembered entities are asked for their `snapshot` every `intervalMs` even without a message since the last one. With false idle ones cost no processor
+   * time, and one that changes by itself calls `context.save()`. Default true.
+   */
+  readonly snapshotIdle?: boolean | undefined
 }
 
 /** An entity under its name, wherever it runs. */
@@ -55,6 +60,7 @@ const KEYS = namesOf<ShardedOptions>({
   remember: true,
   intervalMs: true,
   passivateAfterMs: true,
+  snapshotIdle: true,
 })
 const shardCount = integer(1, WORK_LIMITS.shardsMax)
 const interval = integer(10, 86_400_000)
@@ -66,6 +72,7 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
   const factory = reader.required('factory', callable<EntityFactory>())
   const shards = reader.optional('shards', shardCount, WORK_LIMITS.shards)
   const passivateAfterMs = reader.optional('passivateAfterMs', patience, undefined)
+  const snapshotIdle = reader.optional('snapshotIdle', flag, true)
   const intervalMs = reader.optional('intervalMs', interval, WORK_LIMITS.snapshotIntervalMs)
   const shardOfEntity = (id: string) => shardOf(name, hashOf(id) % shards)
   const offer = { group: name, placement: 'spread', shards, standBy: undefined } as const
@@ -79,6 +86,7 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
         copies: () => work.life(context.name)?.copies(),
         intervalMs,
         passivateAfterMs,
+        snapshotIdle,
         isHere: (id) => shardOfEntity(id) === context.name,
         failed: (id, error) => work.tellFailure(pathOf({ unit: context.name, entity: id }), error),
       })
