@@ -1,5 +1,5 @@
 /** The files of a unit: which are made, which go, and what becomes of damaged ones. */
-import { appendFile, cp, mkdir, readdir, rm, utimes, writeFile } from 'node:fs/promises'
+import { appendFile, cp, mkdir, readdir, rm, symlink, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { shelfIn } from '../../src/services/snapshots/disk-shelf.js'
@@ -169,4 +169,14 @@ test('an old snapshot without a claim is no unit that is done', async () => {
   const { shelf, path } = await disk([], [MARK])
   await utimes(path(fileOf(MARK)), 1, 1)
   expect(await shelf.read('job', MARK)).toEqual(BYTES)
+})
+
+test('a folder that could not be looked through is not left locked', async () => {
+  const { path, open } = await disk()
+  await mkdir(path(), { recursive: true })
+  await symlink(path('nowhere'), path(claimOf(MARK)))
+  const shelf = open()
+  await expect(shelf.look('job')).rejects.toMatchObject(STORAGE)
+  await rm(path(claimOf(MARK)))
+  expect((await shelf.look('job')).snapshots).toEqual([])
 })

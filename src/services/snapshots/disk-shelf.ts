@@ -175,8 +175,13 @@ export class DiskShelf implements OwnShelf {
     await makeFolder(this.#folder)
     const lock = await lockFolder(this.#folder)
     const oldestMs = Date.now() - SNAPSHOT_LIMITS.doneKeptMs
-    const names = await readdir(this.#folder)
-    await Promise.all(names.map((name) => forgetDone(join(this.#folder, name), oldestMs)))
+    try {
+      const names = await readdir(this.#folder)
+      await Promise.all(names.map((name) => forgetDone(join(this.#folder, name), oldestMs)))
+    } catch (error) {
+      await lock.release()
+      throw error
+    }
     return lock
   }
 
