@@ -240,3 +240,20 @@ it.each([
   expect([read(), read(1), read(most)]).toEqual([usual, 1, most])
   for (const value of [0, most + 1]) expect(() => read(value)).toThrow(name)
 })
+
+it.each([
+  [0, 'ERR_SKEIN_SESSION_ENDED'],
+  [1, undefined],
+])('stored() after the receiver has left with %i of 1 handled gives %s', async (handled, code) => {
+  const { session, sessions, members, send, acknowledge } = await opened({
+    ...DURABLE,
+    onNewIncarnation: 'fail',
+  })
+  send()
+  await session.stored()
+  acknowledge(handled)
+  members.delete('b')
+  sessions.removed('b1', 'b', 'left')
+  await expect(session.flushed()).rejects.toEqual(errorOf('SESSION_ENDED'))
+  expect(await session.stored().catch((error) => error.code)).toBe(code)
+})

@@ -90,6 +90,8 @@ export class ReliableSession implements Session, StoreOwner {
   private readonly flushWaiters: Waiter[] = []
   private readonly storeWaiters: Waiter[] = []
   private error: SkeinError | undefined
+  /** Why messages were given up at its end, if any were. */
+  private lastLoss: SessionLoss | undefined
   private isClosing = false
   private closing = Promise.resolve()
 
@@ -169,6 +171,7 @@ export class ReliableSession implements Session, StoreOwner {
       )
     // The outbox is empty then too: what the disk did not take was given up.
     if (this.error?.code === 'ERR_SKEIN_STORAGE') return Promise.reject(this.error)
+    if (this.lastLoss !== undefined) return Promise.reject(this.error ?? endedError(this.to, this.lastLoss))
     if (this.outbox.batch(this.outbox.length - 1)?.isStored !== false) return Promise.resolve()
     return this.waitIn(this.storeWaiters)
   }
@@ -289,6 +292,7 @@ export class ReliableSession implements Session, StoreOwner {
   }
 
   private tell(reason: SessionLoss, given: readonly GivenUp[]): void {
+    if (this.machine.isOver) this.lastLoss = reason
     const messages = given.map((message): Undelivered => ({ ...message, reason }))
     this.owner.undelivered(this.peer, reason, messages)
     const { onUndelivered } = this.options
