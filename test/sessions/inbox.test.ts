@@ -299,3 +299,11 @@ it('a receiver waits out a fence that comes between two messages, each time', as
     expect(seen.splice(0)).toEqual([next])
   }
 })
+
+it('a session that moves away and back while a handler is busy goes on', async () => {
+  const { hear, pass, seen } = greeted()
+  for (const frame of [batchOf(1, 's'), end(), hello()]) hear(frame)
+  await pass()
+  hear(batchOf(2, 't'))
+  expect(seen).toEqual([2])
+})

@@ -65,6 +65,7 @@ export class Inbox implements ReceptionPorts {
       if (from.uid < reception.from.uid) return
       if (from.uid !== reception.from.uid) this.lastEpoch += 1
       reception.from = from
+      reception.isEnding = false
       reception.incoming.greeted(from.uid, this.lastEpoch, isDurable)
     } else this.open(from, session, base, isDurable)
     const { epoch, handled } = this.entries.get(session)!.reception.incoming
