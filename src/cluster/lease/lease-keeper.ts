@@ -55,7 +55,14 @@ export class LeaseKeeper {
   acquire(): void {
     const request = ++this.#request
     const askedAtMs = this.#clock.nowMs()
+    let granted: number | undefined
+    // Whoever asks next must not wait for it to run out.
+    const giveBack = (): void => {
+      if (granted !== undefined) void this.#lease.release(granted).catch(() => {})
+      granted = undefined
+    }
     const refuse = (detail: string, holder?: string): void => {
+      giveBack()
       if (request !== this.#request) return
       this.#forget()
       this.#answer({ outcome: 'refused', holder, detail })
@@ -66,11 +73,11 @@ export class LeaseKeeper {
     void this.#ask(request).then(
       async (reply) => {
         if (!reply.granted) return refuse(holderText(reply.holder), reply.holder)
+        granted = reply.token
         const removed = await this.#lease.note?.(reply.token, []).catch(() => undefined)
         // Whoever does not know whom others have removed must not decide.
         if (this.#lease.note !== undefined && removed === undefined) return refuse('its note cannot be read')
-        // Too late: whoever asks next must not wait for it to run out.
-        if (request !== this.#request) return void this.#lease.release(reply.token).catch(() => {})
+        if (request !== this.#request) return giveBack()
         this.#timer?.cancel()
         this.#token = reply.token
         this.#renewUntil(askedAtMs + this.#lease.ttlMs)

@@ -70,6 +70,7 @@ describe.each(FAILURES)('a note that %s', (_, note, ms) => {
     await acquire()
     await run(ms)
     expect([outcomes(), clock.nextEventMs()]).toEqual(['refused', undefined])
+    expect(lease.release.mock.calls).toEqual([[7]])
   })
 
   it('loses the lease', async () => {
