@@ -39,6 +39,8 @@ export interface CoordinatorSettings {
 
 /** A founder asks those that do not agree yet so many times in an interval. */
 const CANVASSES = 10
+/** Between the beginnings of lookups, where discovery has news during each. */
+const LOOKUP_GAP_MS = 100
 
 export class Coordinator {
   readonly #settings: CoordinatorSettings
@@ -48,6 +50,8 @@ export class Coordinator {
   #startedMs: number | undefined
   #changedMs = 0
   #isLookingUp = false
+  /** Discovery has had news since the last lookup began. */
+  #isLookupStale = false
   #lookupDueMs = 0
   #lookedUpMs = Number.NEGATIVE_INFINITY
   #lookupFailures = 0
@@ -143,6 +147,7 @@ export class Coordinator {
       case 'lookupFailed':
         return this.#lookupFailed(input.fault, nowMs)
       case 'discoveryChanged':
+        this.#isLookupStale = true
         this.#lookupDueMs = nowMs
         return
       case 'answered':
@@ -168,7 +173,7 @@ export class Coordinator {
     this.#isLookingUp = false
     this.#lookupFailures = 0
     this.#lookupFault = ''
-    this.#lookupDueMs = nowMs + Math.max(lookupIntervalMs, this.#points.intervalMs()) * (1 + 0.2 * random())
+    this.#planLookup(nowMs + Math.max(lookupIntervalMs, this.#points.intervalMs()) * (1 + 0.2 * random()))
     // Whoever was named as the founder may have founded a cluster meanwhile, though discovery has forgotten it.
     const { gone, hasChanged } = this.#points.replace(contactPoints, this.#ballot.named, nowMs)
     if (hasChanged) this.#changedMs = nowMs
@@ -183,7 +188,11 @@ export class Coordinator {
     this.#lookupFault = fault
     const ceilingMs = Math.max(lookupIntervalMs, BOOTSTRAP_LIMITS.lookupBackoffMaxMs)
     const backoffMs = Math.min(ceilingMs, lookupIntervalMs * 2 ** Math.min(this.#lookupFailures - 1, 32))
-    this.#lookupDueMs = nowMs + backoffMs * (0.5 + 0.5 * random())
+    this.#planLookup(nowMs + backoffMs * (0.5 + 0.5 * random()))
+  }
+
+  #planLookup(dueMs: number): void {
+    this.#lookupDueMs = this.#isLookupStale ? Math.min(dueMs, this.#lookedUpMs + LOOKUP_GAP_MS) : dueMs
   }
 
   #answered(address: Address, answer: ContactAnswer, nowMs: number): void {
@@ -310,6 +319,7 @@ export class Coordinator {
   #ask(nowMs: number): void {
     if (!this.#isLookingUp && nowMs >= this.#lookupDueMs) {
       this.#isLookingUp = true
+      this.#isLookupStale = false
       this.#lookedUpMs = nowMs
       this.#effects.push({ type: 'lookUp' })
     }

@@ -244,3 +244,13 @@ describe('the end', () => {
     expect(rig().at(0, order, { type: 'founded' })).toBe('found,over')
   })
 })
+
+it.each([found(), failed])('news during a lookup that ends as %j bring one more', (input) => {
+  const { node, at } = rig()
+  at(0)
+  at(1, { type: 'discoveryChanged' })
+  at(2, input)
+  expect([node.nextDeadline(), at(100)]).toEqual([100, 'lookUp'])
+  at(101, found())
+  expect(node.nextDeadline()).toBe(100_101)
+})
