@@ -23,7 +23,9 @@ export class ExitTasks {
   /** Runs all at once; calls `done` when each has ended, failed, or run out of time. */
   run(timeoutMs: number, done: () => void): void {
     if (this.#tasks.size === 0) return done()
+    let isLate = false
     const timer = this.#clock.schedule(timeoutMs, () => {
+      isLate = true
       this.#logger.warn(
         { timeoutMs },
         'tasks before the exit are not done in time; the node exits without them',
@@ -36,7 +38,7 @@ export class ExitTasks {
         if (result.status === 'rejected')
           this.#logger.error({ err: result.reason }, 'a task before the exit failed')
       }
-      done()
+      if (!isLate) done()
     })
   }
 }
