@@ -249,3 +249,37 @@ describe('topics', () => {
     expect(topics.named('t')).not.toBe(topic)
   })
 })
+
+describe('what a node that is held sends to itself', () => {
+  async function held() {
+    const { clock } = world
+    const [handler, told] = [vi.fn(), vi.fn()]
+    const environment = { clock, defer: (run: () => void) => void clock.schedule(0, run), random: () => 0 }
+    const live = new LiveEndpoint(OPTIONS, environment, a.node, told)
+    live.introduce(a.node.hello)
+    const { plane, topics } = live.endpoint
+    topics.handle('t', handler)
+    plane.hold(true)
+    plane.ensure(a.node.uid, a.node.address, 'a').client.send('t', BODY)
+    await world.pass(100)
+    return { plane, handler, told }
+  }
+
+  it('waits, however long it takes', async () => {
+    const { plane, handler, told } = await held()
+    world.clock.runFor(600_000)
+    expect(handler).not.toHaveBeenCalled()
+    plane.hold(false)
+    await world.pass(100)
+    expect([handler.mock.calls.length, told.mock.calls, plane.counters.lanesStuck]).toEqual([1, [], 0])
+  })
+
+  it('does not delay its closing, and is told as lost then', async () => {
+    const { plane, told } = await held()
+    const drained = vi.fn()
+    plane.close(drained)
+    expect(drained).toHaveBeenCalledOnce()
+    await world.pass(100)
+    expect(told.mock.calls).toMatchObject([[{ type: 'deadLetter', reason: 'closed' }]])
+  })
+})

@@ -67,7 +67,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private turnMs = 0
   private closing = false
   private held = false
-  private selfUid: Uid = ''
+  /** This node is never out of its own reach, and silent only while it is held. */
+  private selfUid: Uid | undefined
   /** Incarnations with which nothing is exchanged any more, the oldest forgotten first. */
   private readonly gone = new Set<Uid>()
   private onDrained: (() => void) | undefined
@@ -263,6 +264,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private settle(): void {
     if (this.onDrained === undefined) return
     for (const association of this.table.values()) {
+      if (this.held && association.uid === this.selfUid) continue
       const hopeless = association.gatedUntilMs !== undefined && !association.hasSocket
       if (association.hasUnacked && !hopeless) return
     }
@@ -399,7 +401,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   private startLost(association: Association<T, C>): void {
-    if (association.isLost || association.hasSocket) return
+    if (association.isLost || association.hasSocket || association.uid === this.selfUid) return
     this.set(association.lost, this.turnMs + this.options.unreachableTimeoutMs)
   }
 
@@ -550,7 +552,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     this.turnMs = this.ports.nowMs()
     for (const association of this.table.values()) {
       for (const lane of association.lanes()) {
-        if (!lane.isStuck()) continue
+        if (association.uid === this.selfUid || !lane.isStuck()) continue
         this.counters.lanesStuck += 1
         this.dropSocket(lane)
         this.planReopen(association)

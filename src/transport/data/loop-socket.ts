@@ -11,6 +11,7 @@ export class LoopSocket implements LaneSocket {
   private pieces: Uint8Array[] = []
   private bytes = 0
   private posted = false
+  private isReading = true
   private isFull = false
 
   /** `defer` runs a task when the turn's own code has run. */
@@ -32,7 +33,7 @@ export class LoopSocket implements LaneSocket {
   }
 
   setReading(on: boolean): void {
-    this.posted = !on
+    this.isReading = on
     if (on && this.bytes > 0) this.post()
   }
 
@@ -55,7 +56,7 @@ export class LoopSocket implements LaneSocket {
   private deliver(): void {
     this.posted = false
     const { handler, pieces } = this
-    if (handler === undefined || pieces.length === 0) return
+    if (!this.isReading || handler === undefined || pieces.length === 0) return
     const whole = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces, this.bytes)
     this.pieces = []
     this.bytes = 0
