@@ -70,7 +70,10 @@ export class Witnesses {
   async hear(unit: string): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
     await this.#until(`unit ${unit} was not claimed`, async () => {
+      const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
       answers = await this.#peers.hearAll(unit)
+      // Whoever has come meanwhile may be the only one left that knows.
+      if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid))) answers = await this.#peers.hearAll(unit)
       const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
       for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
       const heard = new Set(all.flatMap(namesOf))
