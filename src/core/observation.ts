@@ -59,8 +59,10 @@ export class Observation {
     else if (cause === 'gone') sighting.gone = true
     else {
       sighting.silent = true
+      // A fall that nobody else notices shows that the hold is long enough.
+      const isHeld = this.env.nowMs < (sighting.heldUntilMs ?? Number.NEGATIVE_INFINITY)
       sighting.heldUntilMs = undefined
-      if (this.isAlone()) sighting.damping.fall(this.env.nowMs)
+      if (!isHeld && this.isAlone()) sighting.damping.fall(this.env.nowMs)
     }
   }
 

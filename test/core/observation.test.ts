@@ -51,7 +51,12 @@ it('holds back a peer that flaps, and not for a process that was gone', () => {
   expect(rows()).toBe('')
   flap(2)
   flap(2)
-  expect(eyes.nextDeadline()).toBe(35_000)
+  expect(eyes.nextDeadline(), 'falls during a hold add nothing').toBe(18_503)
+  for (const atMs of [19_000, 49_000, 72_000, 102_000]) {
+    expect(rows(atMs)).toBe('')
+    flap(2)
+  }
+  expect(eyes.nextDeadline()).toBe(126_777)
   eyes.suspicion(uid(2), true, 'silence')
   expect(eyes.nextDeadline()).toBeUndefined()
 })
