@@ -33,6 +33,9 @@ const CONTACTS_MAX = 64
 /** Of the last cluster, that are called: a founder of a large one would call for ever at the addresses of all that are gone. */
 const MISSED_MAX = 15
 
+/** A cluster without a seed is found by nobody, and its leader may be new. So in one of up to so many each member calls those that it remembers. */
+const ALL_SEARCH_UP_TO = 16
+
 interface Contact {
   readonly peer: UniqueAddress
   readonly sinceMs: number
@@ -255,13 +258,14 @@ export class Meeting {
   private search(): void {
     const { state, calls, seeds } = this.env
     const { leads } = this
-    const basis = leads ? [state.membersVersion, leads, seeds] : [leads]
+    const maySearch = leads || this.env.living().length <= ALL_SEARCH_UP_TO
+    const basis = maySearch ? [state.membersVersion, leads, seeds] : [leads]
     const isSame = basis.length === this.searchedFor.length
     if (isSame && basis.every((value, i) => value === this.searchedFor[i])) return
     this.searchedFor = basis
-    if (!leads) return calls.only('search', [])
     const isFree = (address: Address) =>
       !this.env.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
+    if (!leads && !(maySearch && seeds.every(isFree))) return calls.only('search', [])
     const elsewhere = [...seeds, ...this.estrangement.addresses(), ...this.missed()]
     calls.only('search', elsewhere.filter(isFree))
     this.remindMs = this.env.nowMs

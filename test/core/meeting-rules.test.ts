@@ -36,6 +36,8 @@ it('calls seeds, lost members and fifteen of the last cluster, while it leads an
   s.env.seeds = [at(2), at(7)]
   expect(step().did()).toEqual(['connect 7'])
   node.leader = 4
+  expect(step().did(), 'no seed is a member').toEqual([])
+  s.env.seeds = [2, 4, 7].map(at)
   expect(step().did()).toHaveLength(18)
   node.leader = 1
   expect(step().did()).toHaveLength(18)
