@@ -18,6 +18,9 @@ const CANVASS_MS = 10
 /** Where a member has spoken there is a cluster, also when it is silent since: it is looked for for so long before another one is founded. */
 const CLUSTER_GONE_MS = 10_000
 
+/** A member that is there has a link again within this time. */
+const RELINKS_MS = 2000
+
 type Phase = 'idle' | 'seeking' | 'asking' | 'done'
 
 export class Joining {
@@ -32,6 +35,7 @@ export class Joining {
   private asked: { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number } | undefined
   /** When the target was chosen, or last spoke. */
   private heardMs = 0
+  private pendingMs = Number.NEGATIVE_INFINITY
   private readonly founding: Founding
   /** Peers that have spoken as members. */
   private readonly members = new Set<Uid>()
@@ -136,8 +140,11 @@ export class Joining {
     this.speaks(from)
     this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress)
     if (this.phase !== 'seeking') return
-    if (this.isElsewhere(from, founder))
+    if (this.isElsewhere(from, founder)) {
+      // Making room for this node may cost the link: it would go from one cluster to the next for ever.
+      if (this.env.nowMs < this.pendingMs + RELINKS_MS) return
       return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.env.self)
+    }
     if (this.asked === undefined) this.allowForAnswer()
     this.asked = { by: from, founder, atMs: this.env.nowMs }
     this.phase = 'asking'
@@ -184,7 +191,7 @@ export class Joining {
   /** A member is verifying an older incarnation: there is a cluster, and the request is repeated. */
   pending(from: Uid): void {
     if (this.linked.has(from)) this.speaks(from)
-    if (from === this.target) this.heardMs = this.env.nowMs
+    if (from === this.target) this.heardMs = this.pendingMs = this.env.nowMs
   }
 
   /** True when `from` was asked for admission and grants it: the state has this node in it. Each request is granted once. */
