@@ -100,8 +100,16 @@ export class FoundingQuorum {
   /** Of all voters: those that have gone may have been in a cluster with the silent ones until they did. */
   private areMostHeard(others: readonly Voter[]): boolean {
     const own = this.hasLeft ? 0 : 1
-    const heard = others.filter((voter) => this.heard(voter) !== undefined).length
+    const heard = others.filter((voter) => this.isSurelyHeard(voter)).length
     return (heard + own) * 2 > this.voterCount + own
+  }
+
+  /** Whoever speaks from another address may be a second process of that name, while the remembered one goes on with the silent. */
+  private isSurelyHeard(voter: Voter): boolean {
+    const address = this.heard(voter)?.peer.address
+    return (
+      address !== undefined && (sameAddress(address, voter.address) || this.hearing.refuses(voter.address))
+    )
   }
 
   /** After which those that were cut off from more than half have ended. */

@@ -18,6 +18,9 @@ import { calleesOf, type Electorate, electorateOf, type Voter } from './voters.j
 /** An address must refuse for so long where a process that is starting again is expected there. */
 const REMEMBERED_REFUSES_MS = 15_000
 
+/** An address that has been silent for so long is called only every few seconds. */
+const CALLS_RARE_MS = 5000
+
 const TELL_INTERVAL_MS = 10_000
 
 export class Founding {
@@ -35,8 +38,7 @@ export class Founding {
   private agreedTurn: number | undefined
   private agreedMs = 0
   asksAgain = false
-  /** Since when no other voter is left. */
-  private loneTurn: number | undefined
+  private calledAgainMs = Number.NEGATIVE_INFINITY
   private toldMs: number | undefined
   /** Where a member has spoken last. */
   private clusterAt: Address | undefined
@@ -132,6 +134,10 @@ export class Founding {
 
   linkUp({ address }: UniqueAddress): void {
     this.refusals.linkUp(address)
+    // A cut may have ended, also towards a cluster.
+    if (this.env.nowMs < Math.max(this.startedMs, this.calledAgainMs) + CALLS_RARE_MS) return
+    this.calledAgainMs = this.env.nowMs
+    for (const silent of this.silentCallees()) if (!sameAddress(silent, address)) this.env.calls.again(silent)
   }
 
   dialFailed(address: Address, isRefused: boolean): void {
@@ -178,8 +184,8 @@ export class Founding {
       this.tellOfWaiting([], silent, () => listensUntilMs - this.env.nowMs)
       return undefined
     }
-    if (others.length > 0) this.loneTurn = undefined
-    else if (this.mayBeForestalled()) return undefined
+    if (others.length > 0) this.nomination.alone = undefined
+    else if (this.nomination.mayBeForestalled()) return undefined
     else
       return this.electorate.others.length === 0
         ? 'there is nobody to ask'
@@ -304,6 +310,7 @@ export class Founding {
     const mayKnowBetter = (voter: Voter): boolean =>
       this.isOutside(voter) && (!hasAnswered(voter) || this.isForItself(voter) || this.isAgainstAll(voter))
     if (others.some(mayKnowBetter)) return false
+    if (this.env.nowMs < this.calledAgainMs + LISTEN_MS && this.silentCallees().length > 0) return false
     const isSure = (voter: Voter): boolean => this.supports(voter) && hasAnswered(voter)
     return this.quorum.isMet(others, isSure, this.startedMs)
   }
@@ -321,18 +328,6 @@ export class Founding {
   private isOutside(voter: Voter): boolean {
     const outsider = this.heard(voter)
     return outsider !== undefined && this.env.nowMs < outsider.answeredMs + WORD_HOLDS_MS
-  }
-
-  /**
-   * Somebody who has no vote here may found a cluster in this moment, by what it remembers itself: it must have answered a question that was asked
-   * since nobody else decides here.
-   */
-  private mayBeForestalled(): boolean {
-    this.loneTurn ??= this.outsiders.turn
-    const [turn, now] = [this.loneTurn, this.env.nowMs]
-    return this.outsiders
-      .rivals()
-      .some(({ answerTurn = 0, answeredMs }) => answerTurn <= turn && now < answeredMs + WORD_HOLDS_MS)
   }
 
   private supports(voter: Voter): boolean {

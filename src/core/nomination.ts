@@ -11,6 +11,9 @@ export const WORD_HOLDS_MS = 2000
 /** Voters that remember the same have long agreed by then. */
 const STALEMATE_MS = 5000
 
+/** Of those that may found a cluster alone, so many get their time before this node. */
+const TURNS_MAX = 3
+
 interface Voters {
   electorate(): Electorate
   /** Those that are heard, and outside. */
@@ -24,6 +27,8 @@ interface Voters {
 export class Nomination {
   /** Since when this node stands itself, as `turn`. */
   candidateTurn: number | undefined
+  /** Since when no other voter is left. */
+  alone: { readonly turn: number; readonly sinceMs: number } | undefined
   /** Whom this node has named to others, and when last. */
   private named: { readonly uid: Uid; readonly address: Address; turn: number } | undefined
 
@@ -47,6 +52,22 @@ export class Nomination {
     if (choice?.uid !== this.env.self) this.candidateTurn = undefined
     else this.candidateTurn ??= this.outsiders.turn
     return choice
+  }
+
+  /**
+   * Somebody who has no vote here may found a cluster in this moment, by what it remembers itself: it must have answered a question that was asked
+   * since nobody else decides here. Newcomers of a lost cluster are all left alone at once, and the lowest goes first.
+   */
+  mayBeForestalled(): boolean {
+    const { nowMs, settings } = this.env
+    this.alone ??= { turn: this.outsiders.turn, sinceMs: nowMs }
+    const { turn, sinceMs } = this.alone
+    const alike = this.voters.electorate().hasLeft ? this.outsiders.thatRemember() : []
+    const before = alike.filter(({ address }) => compareAddress(address, settings.self.address) < 0)
+    if (nowMs < sinceMs + Math.min(before.length, TURNS_MAX) * WORD_HOLDS_MS) return true
+    return this.outsiders
+      .rivals()
+      .some(({ answerTurn = 0, answeredMs }) => answerTurn <= turn && nowMs < answeredMs + WORD_HOLDS_MS)
   }
 
   private bound(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {

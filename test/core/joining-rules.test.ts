@@ -58,7 +58,7 @@ it('asks one member again and again, and gives it up when it is silent', () => {
   expect(step(7499).did()).toEqual([])
   joining.linkUp(peer(2))
   joining.linkUp(peer(3))
-  expect(s.did()).toEqual(['join 2'])
+  expect(s.did()).toEqual(['probe 3', 'join 2'])
   s.time(8000)
   joining.pending(uid(2))
   expect(step(13_500).did()).toEqual(['join 2'])
@@ -195,7 +195,7 @@ it('stops asking a peer that never answers, until its link is new', () => {
   for (const n of range(1, 40)) step(n * 500)
   expect(s.did()).toHaveLength(62)
   joining.linkUp(peer(2))
-  expect(s.did()).toEqual(['initJoin 2'])
+  expect(s.did()).toEqual(['probe 3', 'initJoin 2'])
 })
 
 it.each(['joining', 'weaklyUp'] as const)('asks again while %s, and takes one answer each time', (status) => {

@@ -22,7 +22,7 @@ it('#30 a node that joins itself is up, alone, leads, and agrees with itself', (
 it('#31 a node lets others in once it is a member itself', () => {
   const self = { uid: makeUid(2, 2), nodeId: 'n1', address: at(1) }
   const other = { uid: makeUid(1, 1), nodeId: 'n2', address: at(2) }
-  const machine = new Machine(settingsOf(self, { seeds: [at(1), at(3)], seedNodeTimeoutMs: 100 }))
+  const machine = new Machine(settingsOf(self, { seeds: [at(1), at(3)], foundAloneAfterMs: 100 }))
   const answers = (nowMs: number, ...inputs: Input[]) =>
     machine.handle(inputs, nowMs).flatMap((e) => (e.type === 'send' ? [e.message] : []))
   const ask = { type: 'message', from: other.uid, session: 1, message: { type: 'initJoin' } } as const
