@@ -55,6 +55,9 @@ export class Witnesses {
       this.#awaited = [...new Set([...holders.everybody(), ...returning])]
       this.#foundedMs = runtime.clock.nowMs()
     })
+    // Those who know may be too few among the members from now on.
+    for (const type of ['memberUp', 'memberExited', 'memberRemoved'] as const)
+      runtime.cluster.on(type, () => this.#known.clear())
     runtime.cluster.on('closed', () => {
       this.#isClosed = true
     })
