@@ -229,6 +229,10 @@ export class Founding {
     const known = isEarly || waits ? [...settings.clusterAt] : []
     if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
     if (nowMs < this.foundsAloneMs()) known.push(...this.referee())
+    // They have heard that this node is outside, which may be all that they lacked.
+    const cutOff =
+      waits && settings.lastMembers.length > 0 ? this.outsiders.silentSince(nowMs - WORD_HOLDS_MS) : []
+    if (cutOff.length > 1) return cutOff
     return known.filter((address) => !this.isOwn(address) && !this.hasSpokenAt(address))
   }
 

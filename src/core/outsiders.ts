@@ -104,6 +104,14 @@ export class Outsiders {
     return [...this.all.values()].filter(({ remembers }) => remembers).map(({ peer }) => peer)
   }
 
+  /** Where those of them are that have said nothing after this. */
+  silentSince(atMs: number): readonly Address[] {
+    const silent = [...this.all.values()].filter(
+      ({ remembers, answeredMs }) => remembers && answeredMs < atMs,
+    )
+    return silent.map(({ peer }) => peer.address)
+  }
+
   lowestThatRemembers(): UniqueAddress | undefined {
     let lowest: UniqueAddress | undefined
     for (const peer of this.thatRemember())
