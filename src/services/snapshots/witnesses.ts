@@ -33,6 +33,7 @@ export class Witnesses {
   readonly #known = new Map<string, number | undefined>()
   #foundedMs = Number.NEGATIVE_INFINITY
   #awaited: readonly string[] = []
+  #unheard = new Set<string>()
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
 
@@ -53,6 +54,7 @@ export class Witnesses {
     runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
       // A founder that has lost its disk knows of no holders.
       this.#awaited = [...new Set([...holders.everybody(), ...returning])]
+      this.#unheard = new Set(returning)
       this.#foundedMs = runtime.clock.nowMs()
     })
     // Those who know may be too few among the members from now on.
@@ -66,7 +68,16 @@ export class Witnesses {
   async testimony(unit: string): Promise<Testimony> {
     const formerly = await this.#formerly
     const isNew = this.#runtime.clock.nowMs() < this.#foundedMs + SNAPSHOT_LIMITS.foundedMs
-    return { holders: this.#holders.record(unit), formerly, awaits: isNew ? this.#awaited : undefined }
+    return { holders: this.#holders.record(unit), formerly, awaits: isNew ? this.#awaited : this.#overdue() }
+  }
+
+  /** Those that have come, and have not said yet what they know: they are waited for until they can have been removed. */
+  #overdue(): readonly string[] | undefined {
+    const { clock, cluster } = this.#runtime
+    if (clock.nowMs() >= this.#foundedMs + this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs)
+      return undefined
+    const overdue = cluster.state.members.map(({ nodeId }) => nodeId).filter((id) => this.#unheard.has(id))
+    return overdue.length > 0 ? overdue : undefined
   }
 
   /** What others have of a unit, once enough have answered. Rejects with `ERR_SKEIN_STORAGE`. */
@@ -80,6 +91,7 @@ export class Witnesses {
       const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
       for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
       const heard = new Set(all.flatMap(namesOf))
+      for (const nodeId of heard) this.#unheard.delete(nodeId)
       const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
       return (
         awaited.every((nodeId) => heard.has(nodeId)) && this.#areEnough(all.map(({ member }) => member.uid))
