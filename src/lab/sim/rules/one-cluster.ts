@@ -87,7 +87,7 @@ export class OneCluster implements Rule {
   /** Each of these may run what there is once in a cluster: a user has chosen it, or neither cluster has an address of the other. */
   mayBoth(a: SimNode, b: SimNode): boolean {
     const excuse = this.excuseOfPair(a, b)
-    const isParted = this.removed.get(a)?.has(b.uid) === true || this.removed.get(b)?.has(a.uid) === true
+    const isParted = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
     if (excuse === 'order' || (excuse === 'unsafeAutoDown' && isParted)) return true
     const clusters = this.clusters()
     // Whoever has been let in, and has yet to hear so, is in the cluster of those that know it.
