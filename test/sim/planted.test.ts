@@ -8,13 +8,14 @@ import { BUGS, type Bug } from './planted/bugs.js'
 import { PlantedBuild } from './planted/build.js'
 import { HOLES } from './planted/holes.js'
 import { LOST_WORK } from './planted/lost-work.js'
+import { RELAPSES } from './planted/relapses.js'
 
 const SEEDS = 200
 const isFull = process.env['SKEIN_PLANTED'] === 'all'
 
-function plansFor({ from, aim }: Bug, upTo = SEEDS) {
+function plansFor({ from, aim }: Bug) {
   const first = isFull ? 1 : from
-  return Array.from({ length: upTo - first + 1 }, (_, i) =>
+  return Array.from({ length: SEEDS - first + 1 }, (_, i) =>
     aim(drawSwarm({ seed: first + i, nodesMin: 3, nodesMax: 9, faultsMs: 60_000 })),
   )
 }
@@ -26,13 +27,15 @@ describe('planted bugs', () => {
   })
   afterAll(() => build.remove())
 
-  it.each([...BUGS, ...HOLES, ...LOST_WORK])(
+  it.each([...BUGS, ...HOLES, ...RELAPSES, ...LOST_WORK])(
     'catches: $title',
     async (bug) => {
-      const caught = await build.run(plansFor(bug), bug)
+      const plans = plansFor(bug)
+      const caught = await build.run(plans, bug)
       expect(caught, 'no rule was violated').toBeDefined()
       expect(caught?.rule).toBe(bug.rule)
-      expect(await build.run(plansFor(bug, isFull ? SEEDS : caught?.seed)), 'without the bug').toBeUndefined()
+      const tried = isFull ? plans : plans.filter(({ seed }) => seed <= (caught?.seed ?? 0))
+      expect(await build.run(tried), 'without the bug').toBeUndefined()
     },
     isFull ? 3_600_000 : 120_000,
   )
