@@ -33,7 +33,7 @@ export class Witnesses {
   readonly #known = new Map<string, number | undefined>()
   #foundedMs = Number.NEGATIVE_INFINITY
   #awaited: readonly string[] = []
-  #unheard = new Set<string>()
+  #returning = new Set<string>()
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
 
@@ -54,7 +54,7 @@ export class Witnesses {
     runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
       // A founder that has lost its disk knows of no holders.
       this.#awaited = [...new Set([...holders.everybody(), ...returning])]
-      this.#unheard = new Set(returning)
+      this.#returning = new Set(returning)
       this.#foundedMs = runtime.clock.nowMs()
     })
     // Those who know may be too few among the members from now on.
@@ -71,12 +71,12 @@ export class Witnesses {
     return { holders: this.#holders.record(unit), formerly, awaits: isNew ? this.#awaited : this.#overdue() }
   }
 
-  /** Those that have come, and have not said yet what they know: they are waited for until they can have been removed. */
+  /** Those that have come back may fall silent before they have said all that they know: they are waited for until they can have been removed. */
   #overdue(): readonly string[] | undefined {
     const { clock, cluster } = this.#runtime
     if (clock.nowMs() >= this.#foundedMs + this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs)
       return undefined
-    const overdue = cluster.state.members.map(({ nodeId }) => nodeId).filter((id) => this.#unheard.has(id))
+    const overdue = cluster.state.members.map(({ nodeId }) => nodeId).filter((id) => this.#returning.has(id))
     return overdue.length > 0 ? overdue : undefined
   }
 
@@ -91,7 +91,6 @@ export class Witnesses {
       const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
       for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
       const heard = new Set(all.flatMap(namesOf))
-      for (const nodeId of heard) this.#unheard.delete(nodeId)
       const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
       return (
         awaited.every((nodeId) => heard.has(nodeId)) && this.#areEnough(all.map(({ member }) => member.uid))
