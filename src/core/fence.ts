@@ -36,6 +36,7 @@ export class Fence {
   /** The standstill was long enough for a removal; and the roll call that was opened since. */
   private longGap: { rollCall?: number } | undefined
   private readonly minority: Minority
+  private wasTooFew = false
   /** Why work waits, as users were told. */
   private cause: Cause | undefined
 
@@ -71,6 +72,10 @@ export class Fence {
     if (!this.hasOthers() && !this.mayMeetOthers()) return
     this.hold('stoodStill', gapMs)
     if (this.isLong(gapMs)) this.longGap = {}
+    this.raise()
+  }
+
+  private raise(): void {
     this.up = true
     this.isNew = true
     this.answered = false
@@ -97,6 +102,12 @@ export class Fence {
     this.isNew = false
     if (this.isUp) this.confirm()
     const overdueMs = this.minority.overdueMs()
+    // What makes others seem reachable again may have been said before the cut, by processes that have ended.
+    if (this.wasTooFew && overdueMs === undefined && this.hasOthers()) {
+      this.longGap = {}
+      this.raise()
+    }
+    this.wasTooFew = overdueMs !== undefined
     if (overdueMs !== undefined) this.hold('tooFew', overdueMs)
     else if (this.holdsWork && !this.isUp && this.env.selfEntry?.status !== 'down') {
       this.cause = undefined

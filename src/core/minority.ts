@@ -19,15 +19,22 @@ export class Minority {
   private behind = { forMs: 0, atMs: 0 }
   private status: unknown
   private version = -1
+  /** So far that others may have gone on before it misses them: only those count that have answered the roll call. */
+  private isFarBehind = false
 
   constructor(private readonly env: Env) {}
 
   /** For how long, once others may be about to take over what runs here; else undefined. */
   overdueMs(): number | undefined {
     const { verdicts, agreement, nowMs } = this.env
-    if (verdicts.status !== this.status || agreement.version !== this.version) {
+    if (
+      (this.sinceMs !== undefined && this.isFarBehind) ||
+      verdicts.status !== this.status ||
+      agreement.version !== this.version
+    ) {
       this.status = verdicts.status
       this.version = agreement.version
+      this.isFarBehind = this.behindMs() >= this.limitMs()
       this.sinceMs = this.isTooFew() ? (this.sinceMs ?? nowMs - this.behindMs()) : undefined
     }
     return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
@@ -35,12 +42,13 @@ export class Minority {
 
   nextDeadline(): number | undefined {
     if (this.sinceMs === undefined) return undefined
-    const { stableAfterMs, downRemovalMarginMs = stableAfterMs, decidesByLease } = this.env.settings.downing
-    const atMs =
-      this.sinceMs +
-      stableAfterMs +
-      Math.max(downRemovalMarginMs, decidesByLease ? LEASE_ANSWER_MS : MARGIN_MS_MIN)
+    const atMs = this.sinceMs + this.limitMs()
     return atMs > this.env.nowMs ? atMs : undefined
+  }
+
+  private limitMs(): number {
+    const { stableAfterMs, downRemovalMarginMs = stableAfterMs, decidesByLease } = this.env.settings.downing
+    return stableAfterMs + Math.max(downRemovalMarginMs, decidesByLease ? LEASE_ANSWER_MS : MARGIN_MS_MIN)
   }
 
   /** A loop that is late again and again finds out late, and the other side does not wait for it. */
@@ -59,6 +67,10 @@ export class Minority {
     const { env } = this
     if (env.verdicts.status.size === 0 || !env.formed || env.settings.downing.stableAfterMs === 0)
       return false
-    return !env.agreement.isEnough((uid) => isReached(env, env.state.members.get(uid) as MemberEntry))
+    return !env.agreement.isEnough(
+      (uid) =>
+        isReached(env, env.state.members.get(uid) as MemberEntry) &&
+        (!this.isFarBehind || env.verdicts.confirmed.has(uid)),
+    )
   }
 }
