@@ -67,6 +67,8 @@ export class Minority {
     const { env } = this
     if (env.verdicts.status.size === 0 || !env.formed || env.settings.downing.stableAfterMs === 0)
       return false
+    if (env.settings.downing.name === 'downAll')
+      return env.living().some((m) => m.status === 'up' && env.isUnreachable(m.uid))
     return !env.agreement.isEnough(
       (uid) =>
         isReached(env, env.state.members.get(uid) as MemberEntry) &&

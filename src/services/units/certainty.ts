@@ -30,6 +30,8 @@ export class Certainty {
   #dueMs: number | undefined
   #sinceMs: number | undefined
   #isAsking = false
+  /** A word was asked for in good time, and has not come: the patience is spent. */
+  #wasInVain = false
   #waiting: (() => void)[] = []
 
   /** `limitMs`: how much time may be lost before others can have what runs here. */
@@ -79,7 +81,9 @@ export class Certainty {
     if (this.#lostMs >= ASKS_FROM_MS && !this.#isAsking) void this.#ask(this.#lostMs)
     if (this.#lostMs < this.#limitMs) this.#sinceMs = undefined
     else this.#sinceMs ??= nowMs
-    if (this.#sinceMs !== undefined && nowMs >= this.#sinceMs + PATIENCE_MS) {
+    if (this.#lostMs < ASKS_FROM_MS) this.#wasInVain = false
+    if (this.#sinceMs !== undefined && (this.#wasInVain || nowMs >= this.#sinceMs + PATIENCE_MS)) {
+      this.#wasInVain = false
       this.#sinceMs = nowMs
       this.#ports.lost()
     }
@@ -91,6 +95,7 @@ export class Certainty {
     this.#isAsking = true
     const isMember = await this.#ports.ask()
     this.#isAsking = false
+    if (isMember || this.isSure) this.#wasInVain = !isMember
     if (!isMember) return
     this.#lostMs = Math.max(0, this.#lostMs - lostMs)
     this.release()
