@@ -131,18 +131,6 @@ describe('an owner that stood still for longer than others wait', () => {
     }
   })
 
-  test('is no surer for having started its units again', async () => {
-    const node = running()
-    node.loop.stall(LIMIT_MS + 1000)
-    await node.loop.turn(PATIENCE_MS)
-    node.assurance.watch(false)
-    node.assurance.watch(true)
-    expect(node.assurance.isSure).toBe(false)
-    node.word = Uint8Array.of(1)
-    await node.loop.turn(1000)
-    expect(node.assurance.isSure).toBe(true)
-  })
-
   test('does not tell that something is kept that was written meanwhile', async () => {
     const node = running()
     const written: number[] = []

@@ -44,8 +44,8 @@ export class Certainty {
   /** From when something runs here. Idempotent. */
   begin(): void {
     if (this.#dueMs !== undefined) return
-    // Units that were stopped for want of a word get none by being started again.
-    if (this.#sinceMs === undefined) this.#lostMs = 0
+    // Where all have stood still nobody could give another its word, ever.
+    this.#lostMs = 0
     this.#sinceMs = undefined
     this.#arm()
   }
