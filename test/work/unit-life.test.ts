@@ -171,8 +171,26 @@ describe('a unit that keeps its state', () => {
     life.stop('handedOver')
     await life.ended
     state = 'late'
+    // Nobody waits for this one, and nothing is left unhandled.
+    void save()
     await expect(save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
     expect(kept).toEqual(['working', 'stopping'])
+  })
+
+  test('lets no slow snapshot replace a later one', async () => {
+    const asked: ((bytes: Uint8Array) => void)[] = []
+    let save = async (): Promise<unknown> => undefined
+    const { life, kept } = live((context) => {
+      save = context.save
+      return { snapshot: () => new Promise((resolve) => void asked.push(resolve)) }
+    })
+    await waitFor(() => life.isRunning)
+    const [slow, quick] = [save(), save()]
+    asked[1]?.(Buffer.from('later'))
+    await quick
+    asked[0]?.(Buffer.from('earlier'))
+    await slow
+    expect(kept).toEqual(['later'])
   })
 
   test('tries again what could not be kept', async () => {

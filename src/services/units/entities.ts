@@ -211,9 +211,11 @@ export class Entities {
   async #saveOne(resident: Resident): Promise<number | undefined> {
     const { keep } = this.#ports
     if (keep === undefined) return undefined
+    const isAsked = resident.entity !== undefined
     await this.#ask(resident)
     if (this.#hasStopped) throw notHere(resident.id)
-    return keep(this.#states)
+    const version = await keep(this.#states)
+    return isAsked ? version : undefined
   }
 
   /**

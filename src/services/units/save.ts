@@ -1,4 +1,5 @@
 /** `save`, as users call it. */
+import { isSkeinError } from '../../errors.js'
 
 /** Where a state is kept. */
 export interface SaveReceipt {
@@ -22,8 +23,15 @@ export function withReceipt(
   copies: () => SaveReceipt['copies'],
 ): Save {
   // It may be a listener, and be given anything.
-  return (async (options?: { readonly receipt?: unknown }) => {
-    const version = await save()
-    return options?.receipt === true ? { version, copies: copies() } : version
+  return ((options?: { readonly receipt?: unknown }) => {
+    const saved: Promise<unknown> = save().then(
+      (version) => (options?.receipt === true ? { version, copies: copies() } : version),
+      (error) => {
+        // A timer that outlives its unit, and waits for nothing, must not end the process: `unitStopped` tells of it.
+        if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') saved.catch(() => {})
+        throw error
+      },
+    )
+    return saved
   }) as Save
 }

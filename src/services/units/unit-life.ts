@@ -41,6 +41,8 @@ type TakeSnapshot = () => Promise<void>
 interface Incarnation {
   readonly unit: RunningUnit
   readonly writer: StateWriter | undefined
+  /** The last snapshot that has gone to the writer. */
+  newest?: { readonly asked: number; readonly written: Promise<number | undefined> }
 }
 
 export class UnitLife {
@@ -67,6 +69,8 @@ export class UnitLife {
   /** Also where it was stopping for another reason by then. */
   #isFenced = false
   #hasEnded = false
+  /** Counts snapshots as they are asked for. */
+  #asked = 0
 
   constructor(name: string, program: UnitProgram, ports: UnitPorts) {
     this.name = name
@@ -115,19 +119,24 @@ export class UnitLife {
     take: (snapshot: TakeSnapshot) => Promise<void>,
     incarnation = this.#running,
   ): Promise<number | undefined> {
-    const { unit, writer } = incarnation ?? {}
-    if (unit?.save !== undefined) return unit.save()
-    const { snapshot } = unit ?? {}
+    if (incarnation === undefined) return undefined
+    const { unit, writer } = incarnation
+    if (unit.save !== undefined) return unit.save()
+    const { snapshot } = unit
     if (writer === undefined || snapshot === undefined) return undefined
     let written: Promise<number | undefined> | undefined
     let isAwaited = true
     try {
       await take(async () => {
+        const asked = ++this.#asked
         const bytes = await snapshot()
         if (!isAwaited) return
         if (!isBytes(bytes)) throw notBytes(bytes, `the snapshot of ${this.name}`)
         // Within its turn: the next message may change these bytes, or save later ones.
-        written = this.#written(writer.writeBytes(bytes))
+        // One that took long must not replace a later one.
+        if (incarnation.newest === undefined || asked > incarnation.newest.asked)
+          incarnation.newest = { asked, written: this.#written(writer.writeBytes(bytes)) }
+        written = incarnation.newest.written
       })
     } finally {
       isAwaited = false
