@@ -74,6 +74,6 @@ test('members whose disks cannot be read are heard all the same', async () => {
     await rm(join(folder, nodeId, 'snapshots'), { recursive: true })
     await writeFile(join(folder, nodeId, 'snapshots'), 'no folder')
   }
-  const claim = await a.snapshots.claim('other', ownerOf(a))
-  expect(await claim.save(bytes('first'))).toBe(1)
+  const claim = await a.snapshots.claim('job', ownerOf(a))
+  expect(textOf(claim.snapshot?.bytes)).toBe('first')
 })

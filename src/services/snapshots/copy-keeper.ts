@@ -116,7 +116,7 @@ export function witnessCopies(cluster: Membership, holders: Holders): void {
   })
 }
 
-/** A member whose disk fails is a witness still. */
+/** A member whose disk fails is a witness still, where it can say who has the last snapshot: else that may be on this disk. */
 function nothingFromDisk(error: unknown): undefined {
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_STORAGE') throw error
 }
@@ -130,7 +130,10 @@ async function answer(
   if (type === 'newest') return newest(shelf, units)
   const name = checkUnit(unit, 'unit')
   if (type === 'look')
-    return { ...(await shelf.look(name).catch(nothingFromDisk)), ...(await testimony(name)) }
+    return {
+      ...(await shelf.look(name).catch(holders.of(name) && nothingFromDisk)),
+      ...(await testimony(name)),
+    }
   if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
   if (!isClaim(claim)) throw new Error('no question about a unit')
   if (type === 'claim') return shelf.claim(name, claim)
