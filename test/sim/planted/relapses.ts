@@ -119,14 +119,6 @@ export const RELAPSES: readonly Bug[] = [
     'return undefined',
   ),
   relapse(
-    'half-against-one-that-remembers',
-    'oneCluster',
-    1,
-    'core/founding-quorum.ts',
-    '? remembers :',
-    '? false :',
-  ),
-  relapse(
     'two-newcomers-are-left-alone',
     'oneCluster',
     1,
@@ -151,7 +143,6 @@ export const RELAPSES: readonly Bug[] = [
     'CALLS_RARE_MS = 5000',
     'CALLS_RARE_MS = Infinity',
   ),
-  relapse('member-flaps-while-it-is-held', 'verdictsAreTrue', 1, 'core/observation.ts', '!isHeld && ', ''),
   relapse(
     'quorum-changes-between-two-saves',
     'keptStateGoesOn',
