@@ -4,11 +4,9 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { drawSwarm } from '../../src/lab/sim/plan/swarm.js'
-import { BUGS, type Bug } from './planted/bugs.js'
+import { ALL_BUGS } from './planted/all.js'
+import type { Bug } from './planted/bugs.js'
 import { PlantedBuild } from './planted/build.js'
-import { HOLES } from './planted/holes.js'
-import { LOST_WORK } from './planted/lost-work.js'
-import { RELAPSES } from './planted/relapses.js'
 
 const SEEDS = 200
 const isFull = process.env['SKEIN_PLANTED'] === 'all'
@@ -27,7 +25,7 @@ describe('planted bugs', () => {
   })
   afterAll(() => build.remove())
 
-  it.each([...BUGS, ...HOLES, ...RELAPSES, ...LOST_WORK])(
+  it.each(ALL_BUGS)(
     'catches: $title',
     async (bug) => {
       const plans = plansFor(bug)

@@ -37,7 +37,7 @@ export class PlantedBuild {
   async run(plans: readonly Plan[], bug?: Edit): Promise<Caught | undefined> {
     const path = join(this.dir, (bug?.file ?? 'core/machine.ts').replace(/\.ts$/, '.js'))
     const clean = readFileSync(path)
-    if (bug !== undefined) writeFileSync(path, transpile(plant(read(bug.file), bug)))
+    if (bug !== undefined) writeFileSync(path, transpile(sourceWith(bug)))
     try {
       return await firstCaught(this.dir, plans)
     } finally {
@@ -50,12 +50,9 @@ export class PlantedBuild {
   }
 }
 
-function read(file: string): string {
-  return readFileSync(join(ROOT, 'src', file), 'utf8')
-}
-
-function plant(source: string, { file, find, replace }: Edit): string {
-  const parts = source.split(find)
+/** Throws where the source has moved on, and the edit has no place any more. */
+export function sourceWith({ file, find, replace }: Edit): string {
+  const parts = readFileSync(join(ROOT, 'src', file), 'utf8').split(find)
   if (parts.length !== 2)
     throw new Error(`src/${file} has this text ${parts.length - 1} times, not once: ${find}`)
   return parts.join(replace)

@@ -30,7 +30,7 @@ export const LOST_WORK: readonly Bug[] = [
   {
     title: 'a new cluster does not wait for those who had snapshots in the last one',
     file: 'services/snapshots/witnesses.ts',
-    find: 'awaits: isNew ? this.#awaited : undefined',
+    find: 'awaits: isNew ? this.#awaited : this.#overdue()',
     replace: 'awaits: undefined',
     rule: 'keptStateGoesOn',
     from: 1,

@@ -1,0 +1,8 @@
+/** `npm test` leaves the planted bugs out, since running them takes minutes. That a changed line has taken the place of one shows here at once. */
+import { expect, it } from 'vitest'
+import { ALL_BUGS } from './planted/all.js'
+import { sourceWith } from './planted/build.js'
+
+it('every planted bug has its one place in the source', () => {
+  for (const bug of ALL_BUGS) expect(sourceWith(bug), bug.title).toContain(bug.replace)
+})
