@@ -17,12 +17,26 @@ async function holding(nodeIds: string, at = 'a', mark = markOf('a')) {
 }
 
 function round(node: LinkedNode): Promise<void> {
-  node.emit('memberUp')
+  node.emit('reachable')
   return node.pass(1000)
 }
 
 describe('a round', () => {
-  test.each(['memberUp', 'memberLeft', 'memberDowned', 'memberRemoved', 'reachable', 'rejoined'])(
+  test('begins at once when a member comes up, and a second later for those that follow closely', async () => {
+    const { a, b, having } = await holding('ab')
+    for (const _ of [1, 2]) {
+      for (const who of ['ab', 'a']) {
+        b.disk.records.clear()
+        a.emit('memberUp')
+        await settled()
+        expect(having()).toBe(who)
+      }
+      await a.pass(1000)
+      expect(having()).toBe('ab')
+    }
+  })
+
+  test.each(['memberLeft', 'memberDowned', 'memberRemoved', 'reachable', 'rejoined'])(
     'follows each %s, and is not put off by the next',
     async (type) => {
       const { a, b, having } = await holding('ab')

@@ -36,6 +36,8 @@ export class CopyCare {
   readonly #parts: CareParts
   #timer: { cancel(): void } | undefined
   #dueMs = 0
+  /** When the last round for a newcomer began; infinite while it lasts. */
+  #hurriedMs = Number.NEGATIVE_INFINITY
   /** Rounds, one after another, in which somebody did not take what it lacks. */
   #failures = 0
   #round: Promise<unknown> = Promise.resolve()
@@ -45,6 +47,17 @@ export class CopyCare {
     this.#parts = parts
     const { cluster } = parts.runtime
     for (const type of MOVES) cluster.on(type, () => this.#lookSoon(SNAPSHOT_LIMITS.careAfterMs))
+    cluster.on('memberUp', () => this.#lookAtOnce())
+  }
+
+  /** Whoever replaces machines takes the next one away as soon as this one is up. Of many that come together the rest wait for the round that follows. */
+  #lookAtOnce(): void {
+    const nowMs = this.#parts.runtime.clock.nowMs()
+    if (this.#isOver || nowMs < this.#hurriedMs + SNAPSHOT_LIMITS.careApartMs) return
+    this.#hurriedMs = Number.POSITIVE_INFINITY
+    void this.#look(false).then(() => {
+      this.#hurriedMs = nowMs
+    })
   }
 
   /** Resolves when others have enough copies without this member, or nobody takes them in time. */

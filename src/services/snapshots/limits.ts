@@ -44,6 +44,8 @@ export const SNAPSHOT_LIMITS = {
   /** A member that leaves sees to its copies for so long, and looks again so soon where somebody has not answered. It is given 10 s in all. */
   handOverMs: 8000,
   handOverAgainMs: 200,
+  /** A member that comes up gets copies at once, unless another one did within this time. */
+  careApartMs: 250,
   /** Units that are looked after at once. */
   careUnits: 8,
   /** For so long a unit that is done is remembered by its last claim, so that a stale owner does not bring it back. */
