@@ -4,10 +4,11 @@
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
 import { differences, digestOf } from './configuration.js'
-import { counts, standingOf } from './downing/counting.js'
+import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
 import { Founding } from './founding.js'
 import type { Delta, JoinRefusal, JoinRequest, Message } from './model.js'
+import { Stranding } from './stranding.js'
 
 /** A member that was asked for admission and says nothing for this share of the whole time is given up for another. */
 const PATIENCE_SHARE = 0.2
@@ -37,6 +38,7 @@ export class Joining {
   private heardMs = 0
   private pendingMs = Number.NEGATIVE_INFINITY
   private readonly founding: Founding
+  private readonly stranding: Stranding
   /** Peers that have spoken as members. */
   private readonly members = new Set<Uid>()
   private memberHeardMs = Number.NEGATIVE_INFINITY
@@ -57,6 +59,7 @@ export class Joining {
   constructor(env: Env) {
     this.env = env
     this.founding = new Founding(env)
+    this.stranding = new Stranding(env, () => this.removed())
   }
 
   get done(): boolean {
@@ -245,7 +248,7 @@ export class Joining {
   }
 
   tick(): void {
-    if (this.done) this.tickNewcomer()
+    if (this.done) this.stranding.tick(this.startedMs)
     if (this.phase !== 'seeking' && this.phase !== 'asking') return
     const { nowMs, settings } = this.env
     // It may have named the founder of the cluster that it hears no more: another process would not know that.
@@ -271,11 +274,7 @@ export class Joining {
 
   nextDeadline(): number | undefined {
     const { settings } = this.env
-    if (this.done) {
-      const status = this.env.selfEntry?.status
-      const end = this.startedMs + settings.joinTimeoutMs
-      return (status === 'joining' || status === 'weaklyUp') && end > this.env.nowMs ? end : undefined
-    }
+    if (this.done) return this.stranding.nextDeadline(this.startedMs)
     if (this.phase === 'idle') return undefined
     return earliest(
       this.retryAtMs,
@@ -334,36 +333,6 @@ export class Joining {
   private seekAgain(): void {
     this.phase = 'seeking'
     this.target = undefined
-  }
-
-  /** A newcomer whose cluster has gone before it came up belongs to nobody: it must not go on as a cluster of its own. */
-  private tickNewcomer(): void {
-    const { env } = this
-    const { selfEntry } = env
-    const status = selfEntry && standingOf(selfEntry)
-    if (status !== 'joining' && status !== 'weaklyUp') return
-    if (this.isOrphan()) {
-      if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
-      else if (status === 'joining') this.removed()
-      else env.end('joinTimeout', 'all members that were up have gone down, and this one was still coming in')
-      return
-    }
-    // Nobody has come up yet: there is nothing to have lost, and the others are still to come.
-    if (!env.formed || env.nowMs < this.startedMs + env.settings.joinTimeoutMs) return
-    const settled = env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
-    if (settled) return
-    if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
-    else env.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
-  }
-
-  /** Whoever was up has gone down. Those that leave hand over. */
-  private isOrphan(): boolean {
-    const { env } = this
-    if (!env.formed || env.count('up', 'exiting') > 0) return false
-    if (env.living().some((m) => m.status === 'leaving' && m.upNumber > 0)) return false
-    return env.state.members
-      .values()
-      .some((m) => m.upNumber > 0 && (m.status === 'down' || m.cause === 'downed'))
   }
 
   private get hearsMember(): boolean {

@@ -64,7 +64,7 @@ export const RELAPSES: readonly Bug[] = [
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
     3,
-    'core/joining.ts',
+    'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',
   ),

@@ -1,0 +1,48 @@
+/** A newcomer whose cluster has gone before it came up belongs to nobody: it must not go on as a cluster of its own. */
+import { counts, standingOf } from './downing/counting.js'
+import type { Env } from './env.js'
+
+export class Stranding {
+  /** `startOver`: this node is to come back as another incarnation. */
+  constructor(
+    private readonly env: Env,
+    private readonly startOver: () => void,
+  ) {}
+
+  /** `startedMs`: when this node began to join. */
+  tick(startedMs: number): void {
+    const { env } = this
+    const { selfEntry } = env
+    const status = selfEntry && standingOf(selfEntry)
+    if (status !== 'joining' && status !== 'weaklyUp') return
+    if (this.isOrphan()) {
+      if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
+      else if (status === 'joining') this.startOver()
+      else env.end('joinTimeout', 'all members that were up have gone down, and this one was still coming in')
+      return
+    }
+    // Nobody has come up yet: there is nothing to have lost, and the others are still to come.
+    if (!env.formed || env.nowMs < startedMs + env.settings.joinTimeoutMs) return
+    const settled = env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
+    if (settled) return
+    if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
+    else env.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
+  }
+
+  nextDeadline(startedMs: number): number | undefined {
+    const { selfEntry, settings, nowMs } = this.env
+    const status = selfEntry?.status
+    const end = startedMs + settings.joinTimeoutMs
+    return (status === 'joining' || status === 'weaklyUp') && end > nowMs ? end : undefined
+  }
+
+  /** Whoever was up has gone down. Those that leave hand over. */
+  private isOrphan(): boolean {
+    const { env } = this
+    if (!env.formed || env.count('up', 'exiting') > 0) return false
+    if (env.living().some((m) => m.status === 'leaving' && m.upNumber > 0)) return false
+    return env.state.members
+      .values()
+      .some((m) => m.upNumber > 0 && (m.status === 'down' || m.cause === 'downed'))
+  }
+}
