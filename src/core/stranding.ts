@@ -2,7 +2,13 @@
 import { counts, standingOf } from './downing/counting.js'
 import type { Env } from './env.js'
 
+/** Whoever has missed a roll call is called itself (`seeking.ts`), and has answered within this time if it can be reached. */
+const SOUGHT_MS = 2000
+
 export class Stranding {
+  /** Since when no member that is up can be reached. */
+  private aloneSinceMs: number | undefined
+
   /** `startOver`: this node is to come back as another incarnation. */
   constructor(
     private readonly env: Env,
@@ -22,18 +28,24 @@ export class Stranding {
       return
     }
     // Nobody has come up yet: there is nothing to have lost, and the others are still to come.
-    if (!env.formed || env.nowMs < startedMs + env.settings.joinTimeoutMs) return
-    const settled = env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
-    if (settled) return
+    if (!env.formed) return
+    const isAlone = !env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
+    this.aloneSinceMs = isAlone ? (this.aloneSinceMs ?? env.nowMs) : undefined
+    if (!isAlone || env.nowMs < this.endMs(startedMs)) return
     if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
     else env.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
   }
 
   nextDeadline(startedMs: number): number | undefined {
-    const { selfEntry, settings, nowMs } = this.env
-    const status = selfEntry?.status
-    const end = startedMs + settings.joinTimeoutMs
+    const { selfEntry, nowMs } = this.env
+    const status = selfEntry && standingOf(selfEntry)
+    const end = this.endMs(startedMs)
     return (status === 'joining' || status === 'weaklyUp') && end > nowMs ? end : undefined
+  }
+
+  private endMs(startedMs: number): number {
+    const soughtMs = (this.aloneSinceMs ?? Number.NEGATIVE_INFINITY) + SOUGHT_MS
+    return Math.max(startedMs + this.env.settings.joinTimeoutMs, soughtMs)
   }
 
   /** Whoever was up has gone down. Those that leave hand over. */

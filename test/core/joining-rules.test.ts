@@ -229,8 +229,21 @@ it.each([
   expect(one.step().did()).toEqual([`terminate ${orphaned}`])
   const { s, step } = admitted(status)
   s.misses([2])
+  step(1000)
   expect(step(29_999).did()).toEqual([])
   expect(step(30_000).did()).toEqual([`terminate ${cutOff}`])
+})
+
+it('gives the last member that was reached the time to answer, each time anew', () => {
+  const { s, step, joining } = admitted()
+  for (const atMs of [29_500, 40_000]) {
+    s.misses([])
+    step(atMs - 1)
+    s.misses([2])
+    expect([step(atMs).did(), joining.nextDeadline()]).toEqual([[], atMs + 2000])
+    expect(step(atMs + 1999).did()).toEqual([])
+  }
+  expect(step(42_000).did()).toEqual(['terminate joinTimeout'])
 })
 
 it('is no orphan while somebody hands over, or where all have left', () => {

@@ -151,4 +151,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.#known.clear()',
     '{}',
   ),
+  relapse(
+    'newcomer-gives-up-during-a-roll-call',
+    'newcomersComeIn',
+    1,
+    'core/stranding.ts',
+    'SOUGHT_MS = 2000',
+    'SOUGHT_MS = 0',
+  ),
 ]
