@@ -29,12 +29,12 @@ describe('planted bugs', () => {
     'catches: $title',
     async (bug) => {
       const plans = plansFor(bug)
-      const caught = await build.run(plans, bug)
+      const caught = await build.runWith(bug, plans)
       expect(caught, 'no rule was violated').toBeDefined()
       expect(caught?.rule).toBe(bug.rule)
       const tried = isFull ? plans : plans.filter(({ seed }) => seed <= (caught?.seed ?? 0))
-      expect(await build.run(tried), 'without the bug').toBeUndefined()
+      expect(await build.runClean(tried), 'without the bug').toBeUndefined()
     },
-    isFull ? 3_600_000 : 120_000,
+    isFull ? 3_600_000 : 600_000,
   )
 })

@@ -1,13 +1,12 @@
 /** Builds of the simulator with a bug planted into them: production source knows nothing of it. */
-import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 import type { Plan } from '../../../src/lab/sim/plan/plan.js'
+import { type Caught, PlanRunner } from './plan-runner.js'
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), '../../..')
-const RUNNER = join(dirname(fileURLToPath(import.meta.url)), 'run-plans.mjs')
 
 /** One exact replacement in one file of `src`. */
 export interface Edit {
@@ -16,15 +15,11 @@ export interface Edit {
   readonly replace: string
 }
 
-export interface Caught {
-  readonly seed: number
-  readonly rule: string
-  readonly detail: string
-}
-
 export class PlantedBuild {
   /** Below the project, so that packages resolve. */
   private readonly dir: string
+  /** One for all bugs: most of the time of a short plan goes into warming a process up. */
+  private readonly clean = new PlanRunner(join(ROOT, 'dist'))
 
   constructor() {
     mkdirSync(join(ROOT, 'build'), { recursive: true })
@@ -34,18 +29,25 @@ export class PlantedBuild {
   }
 
   /** Plants the bug, runs the plans until a rule is violated, and takes the bug out again. */
-  async run(plans: readonly Plan[], bug?: Edit): Promise<Caught | undefined> {
-    const path = join(this.dir, (bug?.file ?? 'core/machine.ts').replace(/\.ts$/, '.js'))
-    const clean = readFileSync(path)
-    if (bug !== undefined) writeFileSync(path, transpile(sourceWith(bug)))
+  async runWith(bug: Edit, plans: readonly Plan[]): Promise<Caught | undefined> {
+    const path = join(this.dir, bug.file.replace(/\.ts$/, '.js'))
+    const before = readFileSync(path)
+    writeFileSync(path, transpile(sourceWith(bug)))
+    const runner = new PlanRunner(this.dir)
     try {
-      return await firstCaught(this.dir, plans)
+      return await runner.firstCaught(plans)
     } finally {
-      writeFileSync(path, clean)
+      runner.end()
+      writeFileSync(path, before)
     }
   }
 
+  runClean(plans: readonly Plan[]): Promise<Caught | undefined> {
+    return this.clean.firstCaught(plans)
+  }
+
   remove(): void {
+    this.clean.end()
     rmSync(this.dir, { recursive: true, force: true })
   }
 }
@@ -65,25 +67,4 @@ function transpile(source: string): string {
     verbatimModuleSyntax: true,
   }
   return ts.transpileModule(source, { compilerOptions }).outputText
-}
-
-async function firstCaught(dir: string, plans: readonly Plan[]): Promise<Caught | undefined> {
-  const child = spawn(process.execPath, [RUNNER, dir], { stdio: ['pipe', 'pipe', 'inherit'] })
-  // It ends at the first violation, whatever is left to read.
-  child.stdin.on('error', () => {})
-  child.stdin.end(plans.map((plan) => `${JSON.stringify(plan)}\n`).join(''))
-  let out = ''
-  for await (const chunk of child.stdout.setEncoding('utf8')) out += chunk
-  const results = out
-    .split('\n')
-    .filter((line) => line !== '')
-    .map(
-      (line) =>
-        JSON.parse(line) as { readonly seed: number; readonly rule?: string; readonly detail: string },
-    )
-  const last = results.at(-1)
-  if (last?.rule !== undefined) return { seed: last.seed, rule: last.rule, detail: last.detail }
-  if (results.length !== plans.length)
-    throw new Error(`the build ended after ${results.length} of ${plans.length} plans`)
-  return undefined
 }

@@ -1,5 +1,4 @@
-// Runs plans, one JSON document a line on stdin, with the build whose directory is the argument; prints what came of each, a line each,
-// and ends with the first violation.
+// Runs plans, one JSON document a line on stdin, with the build whose directory is the argument; prints what came of each, a line each.
 import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
 
@@ -7,9 +6,7 @@ const { runPlan } = await import(pathToFileURL(`${process.argv[2]}/lab/sim/run-p
 
 for await (const line of createInterface({ input: process.stdin })) {
   const plan = JSON.parse(line)
-  const violation = await describe(plan)
-  console.log(JSON.stringify({ seed: plan.seed, ...violation }))
-  if (violation !== undefined) break
+  console.log(JSON.stringify({ seed: plan.seed, ...(await describe(plan)) }))
 }
 
 /** A build with a bug may also break what it stands on: that is caught as well, by whoever asserts it. */
