@@ -64,7 +64,14 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: 'pure', include: PURE, maxWorkers: '100%', sequence: { groupOrder: 0 } },
+        test: {
+          name: 'pure',
+          include: PURE,
+          maxWorkers: '100%',
+          // In CI they get only the time that others leave, and no clock decides what comes of them.
+          testTimeout: 600_000,
+          sequence: { groupOrder: 0 },
+        },
       },
       {
         extends: true,

@@ -31,11 +31,11 @@ function swarm(firstSeed: number, seeds: number): Summary {
 
 const CLEAN = { summary: true, safetyViolations: 0, livenessViolations: 0 }
 
-it(`${FIXED} seeds break no rule`, { timeout: 600_000 }, () => {
+it(`${FIXED} seeds break no rule`, { timeout: 1_200_000 }, () => {
   expect(swarm(1, FIXED)).toMatchObject({ ...CLEAN, seeds: FIXED })
 })
 
-it(`${FRESH} fresh seeds break no rule`, { timeout: 120_000 }, () => {
+it(`${FRESH} fresh seeds break no rule`, () => {
   const first = 1_000_000 + Math.floor(Math.random() * 1e9)
   console.log(
     `fresh seeds: skein simulate --scenario swarm --nodes 3..9 --first-seed ${first} --seeds ${FRESH}`,
