@@ -153,6 +153,16 @@ test('preparing makes nothing, takes a folder that is there, and never fails', a
   await expect(second.look('job')).rejects.toThrow()
 })
 
+test('a folder that takes not even its lock has nothing of a new unit, and says why', async () => {
+  const { shelf, root, path } = await disk()
+  await mkdir(join(root, 'lock', 'LOCK'), { recursive: true })
+  expect(await shelf.look('job')).toEqual({ claim: undefined, snapshots: [] })
+  expect(shelf.fault).toMatch(/Is a directory/)
+  await expect(shelf.claim('job', MARK)).rejects.toMatchObject(STORAGE)
+  await mkdir(path())
+  await expect(shelf.look('job')).rejects.toMatchObject(STORAGE)
+})
+
 test('a close finishes what is under way, and takes no more', async () => {
   const { shelf, open } = await disk()
   await shelf.look('job')

@@ -4,10 +4,10 @@
  */
 import { open, readdir, readFile, rename, rm, stat, unlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { SkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
 import { makeFolder, syncFolder, UNFINISHED, writeDurably } from '../storage/durable-file.js'
 import { type OnFault, storageError, WriteWatch } from '../storage/faults.js'
-import { type FolderLock, lockFolder } from '../storage/folder-lock.js'
+import { type FolderLock, isInUse, lockFolder } from '../storage/folder-lock.js'
 import { forgetFirst } from './known-units.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { forbids, isDiscarded, lastDiscarded, mergeRecords, superfluous } from './order.js'
@@ -51,7 +51,18 @@ export class DiskShelf implements OwnShelf {
     return this.#writes.reason
   }
 
-  look(unit: string): Promise<UnitRecord> {
+  async look(unit: string): Promise<UnitRecord> {
+    try {
+      return await this.#look(unit)
+    } catch (error) {
+      // A disk that was full before its first snapshot takes no lock. That it has nothing of a unit can be told without one.
+      const isRefused = isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE' && !isInUse(error)
+      if (isRefused && (await isAbsent(join(this.#folder, folderOf(unit))))) return mergeRecords([])
+      throw error
+    }
+  }
+
+  #look(unit: string): Promise<UnitRecord> {
     return this.#inTurn(unit, 'cannot be read', async (folder) => {
       const names = await namesIn(folder)
       const snapshots: SnapshotMark[] = []
@@ -317,6 +328,13 @@ function placeOf(name: string): SnapshotPlace | undefined {
 /** None where there is no such folder. */
 async function namesIn(folder: string): Promise<readonly string[]> {
   return (await orMissing(readdir(folder))) ?? []
+}
+
+function isAbsent(path: string): Promise<boolean> {
+  return orMissing(stat(path)).then(
+    (found) => found === undefined,
+    () => false,
+  )
 }
 
 async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {

@@ -19,6 +19,7 @@ export function storageError(what: string, cause: unknown): SkeinError {
 /** LevelDB wraps the reason that counts. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
+  if (isSkeinError(error) && error.cause instanceof Error) return reasonOf(error.cause)
   return error.cause instanceof Error ? error.cause.message : error.message
 }
 

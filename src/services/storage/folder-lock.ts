@@ -44,6 +44,11 @@ export async function lockFolder(folder: string): Promise<FolderLock> {
   return { release: () => level.close().catch(() => {}) }
 }
 
+/** Of what `lockFolder` has rejected with: another process has the folder. */
+export function isInUse(error: SkeinError): boolean {
+  return error.cause instanceof Error && codeOf(error.cause) === 'LEVEL_LOCKED'
+}
+
 async function open(Level: typeof ClassicLevel, path: string): Promise<ClassicLevel> {
   const level = new Level(path)
   try {
