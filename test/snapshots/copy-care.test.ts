@@ -36,7 +36,7 @@ describe('a round', () => {
     }
   })
 
-  test.each(['memberLeft', 'memberDowned', 'memberRemoved', 'reachable', 'rejoined'])(
+  test.each(['memberLeft', 'memberDowned', 'memberRemoved', 'reachable', 'recovered', 'rejoined'])(
     'follows each %s, and is not put off by the next',
     async (type) => {
       const { a, b, having } = await holding('ab')
@@ -82,6 +82,21 @@ describe('a round', () => {
     a.disk.fault = 'broken'
     await round(a)
     expect([a.warnings.length, a.waitMs]).toEqual([warnings, waitMs])
+  })
+
+  test('follows each snapshot that somebody did not take, and no other', async () => {
+    const { a, b } = linked('ab')
+    const claim = await a.claim()
+    for (const version of [2, 4]) {
+      await claim.save(BYTES)
+      expect(a.waitMs).toBeUndefined()
+      b.instead['keep'] = LATE
+      await claim.save(BYTES)
+      b.instead = {}
+      await a.pass(10_000)
+      const [newest] = (await b.disk.look('job')).snapshots
+      expect([newest?.version, a.store.holders?.('job')]).toEqual([version, ['a', 'b']])
+    }
   })
 
   test('takes all units, a few at a time, and remembers a failure among the first', async () => {
@@ -189,6 +204,18 @@ describe('new holders', () => {
     a.believe(markOf(author), before)
     await round(a)
     expect([a.store.holders?.('job')?.join(''), a.waitMs]).toEqual([after, undefined])
+  })
+
+  test.each([
+    ['has come back with an empty disk', 'abc'],
+    ['is silent', 'abcd'],
+    ['is of an earlier release, and silent', 'abcd'],
+  ])('beside one that %s are %s', async (what, at) => {
+    const { a, d } = await holding('abcd', 'abc')
+    a.believe(markOf('a'), 'abcd')
+    if (what.endsWith('silent')) d.instead = { newest: what.includes('release') ? UNKNOWN : LATE, look: LATE }
+    await round(a)
+    expect(a.store.holders?.('job')?.join('')).toBe(at)
   })
 
   test('are noted where another one that is noted has the same', async () => {

@@ -24,6 +24,8 @@ export interface CopiedParts {
   /** Other members that are to have each snapshot. */
   readonly copies: number
   self(): Member
+  /** A snapshot has fewer copies than it could: somebody did not take it. */
+  refused?(): void
 }
 
 /** How many snapshots were kept otherwise than they should be. */
@@ -95,6 +97,7 @@ export class CopiedShelf implements Shelf {
     this.#begun.set(unit, mark)
     forgetFirst(this.#begun)
     const candidates = inOrder(unit, peers.places, [self()])
+    const wanted = Math.min(copies, candidates.length)
     const header = await snapshotHeader(unit, mark, bytes)
     const copy = async (): Promise<Kept | undefined> => {
       // Whoever cannot take it is replaced by the next one.
@@ -124,6 +127,7 @@ export class CopiedShelf implements Shelf {
     const next = holders.after(unit, mark)
     if (next !== undefined) return { fence: next.fence, owner: next.owner, from: 0 }
     this.#count(isRefused, others.length)
+    if (others.length < wanted) this.#parts.refused?.()
     return undefined
   }
 

@@ -50,8 +50,16 @@ export function copiedSnapshots(
   const holders = holdersIn(runtime, directory)
   const witnesses = new Witnesses({ runtime, peers, holders, downing, storage })
   keepCopies(cluster, { shelf: disk, holders, testimony: (unit) => witnesses.testimony(unit) })
-  const copied = new CopiedShelf({ local: disk, peers, holders, witnesses, copies, self: () => cluster.self })
-  const care = new CopyCare({ disk, copied, peers, holders, runtime, copies })
+  const copied = new CopiedShelf({
+    local: disk,
+    peers,
+    holders,
+    witnesses,
+    copies,
+    self: () => cluster.self,
+    refused: () => care.refused(),
+  })
+  const care: CopyCare = new CopyCare({ disk, copied, peers, holders, runtime, copies })
   const onMissing: OnMissing = (unit, found, { fence, version, at }) => {
     const last = { fence, version }
     publish({

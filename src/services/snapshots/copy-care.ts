@@ -13,7 +13,15 @@ import type { PeerShelves } from './peer-shelves.js'
 import type { OwnShelf, SnapshotMark } from './shelf.js'
 
 /** Each can take copies away, or bring somebody who has room for them. */
-const MOVES = ['memberUp', 'memberLeft', 'memberDowned', 'memberRemoved', 'reachable', 'rejoined'] as const
+const MOVES = [
+  'memberUp',
+  'memberLeft',
+  'memberDowned',
+  'memberRemoved',
+  'reachable',
+  'recovered',
+  'rejoined',
+] as const
 
 /** What another member has of some units, in their order. */
 interface Known {
@@ -41,6 +49,8 @@ export class CopyCare {
   /** Rounds, one after another, in which somebody did not take what it lacks. */
   #failures = 0
   #round: Promise<unknown> = Promise.resolve()
+  /** A snapshot has got too few copies since the last round began. */
+  #isShort = false
   #isOver = false
 
   constructor(parts: CareParts) {
@@ -58,6 +68,12 @@ export class CopyCare {
     void this.#look(false).then(() => {
       this.#hurriedMs = nowMs
     })
+  }
+
+  /** Somebody did not take a snapshot. It may be the last one of its unit, and no member may come or go after it. */
+  refused(): void {
+    if (!this.#isShort) this.#lookSoon(SNAPSHOT_LIMITS.careAgainMs)
+    this.#isShort = true
   }
 
   /** Resolves when others have enough copies without this member, or nobody takes them in time. */
@@ -99,6 +115,7 @@ export class CopyCare {
   /** Resolves with false where somebody who is there did not take what it lacks. */
   #look(isLeaving: boolean): Promise<boolean> {
     const round = this.#round.then(async () => {
+      this.#isShort = false
       try {
         const isWell = await this.#lookAtAll(isLeaving)
         if (isWell) this.#failures = 0
@@ -167,7 +184,7 @@ export class CopyCare {
     const missing = copiesMissing(taken, all, copies + 1)
     const given = missing === 0 ? [] : await this.#give(unit, mark, { missing, lacking, taken })
     if (given === undefined) return true
-    const isNoted = this.#note(unit, mark, [...taken, ...given], holders)
+    const isNoted = this.#note(unit, mark, [...taken, ...given], { holders, lacking })
     if (isLeaving) return isNoted && taken.length + given.length >= Math.min(copies, there.length + silent)
     return isNoted && given.length === missing
   }
@@ -203,7 +220,7 @@ export class CopyCare {
     unit: string,
     mark: SnapshotMark,
     at: readonly Member[],
-    holders: readonly { readonly member: Member }[],
+    { holders, lacking }: { readonly holders: readonly Known[]; readonly lacking: readonly Known[] },
   ): boolean {
     const { copied, runtime, holders: known } = this.#parts
     const { self, members } = runtime.cluster.state
@@ -219,6 +236,8 @@ export class CopyCare {
       unit,
       mark,
       at.map(({ nodeId }) => nodeId),
+      // One of an earlier release may only have been silent.
+      lacking.filter(({ cares }) => cares).map(({ member }) => member.nodeId),
     )
   }
 }

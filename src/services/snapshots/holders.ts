@@ -72,14 +72,17 @@ export class Holders {
     return this.#directory.stored()
   }
 
-  /** So are these, who were given it since; nobody writes a later one meanwhile. False: it is to be said again later. */
-  add(unit: string, place: SnapshotPlace, at: readonly string[]): boolean {
+  /**
+   * So are these, who were given it since; nobody writes a later one meanwhile. `lacked` it before that, whatever is noted of them: a nodeId may come back with
+   * an empty disk. False: it is to be said again later.
+   */
+  add(unit: string, place: SnapshotPlace, at: readonly string[], lacked: readonly string[] = []): boolean {
     const before = this.of(unit)
     if (before === undefined || compareClaims(place, before) !== 0) return true
     // Whoever has just come may know of nothing but what was true when it went.
     if (!this.#directory.isWhole) return false
     // The last ones are those that are there.
-    const others = before.at.filter((nodeId) => !at.includes(nodeId))
+    const others = before.at.filter((nodeId) => !at.includes(nodeId) && !lacked.includes(nodeId))
     this.note(unit, place, [...others, ...at].slice(-SNAPSHOT_LIMITS.holdersMax))
     return true
   }
