@@ -105,6 +105,23 @@ test('what could not be deleted goes with the next change, whoever makes it', as
   expect(snapshotsIn(s3)).toHaveLength((await after.history('job')).length)
 })
 
+test('a last snapshot that is gone is not passed over for an older one, or for none', async () => {
+  const s3 = await startS3()
+  const claim = await objectSnapshots(s3.store).claim('job', owner('a', 1))
+  for (const state of ['older', 'last']) await claim.save(bytes(state))
+  const [older, last] = snapshotsIn(s3) as [string, string]
+  const backup = s3.objects.get(last)!
+  const next = objectSnapshots(s3.store)
+  for (const key of [last, older]) {
+    s3.objects.delete(key)
+    const gone = { ...FAILED, message: expect.stringContaining(`${last} is gone`) }
+    await expect(next.claim('job', owner('b', 2))).rejects.toMatchObject(gone)
+  }
+  s3.objects.set(last, backup)
+  expect(textOf((await next.claim('job', owner('b', 2))).snapshot?.bytes)).toBe('last')
+  expect(await next.history('job')).toHaveLength(1)
+})
+
 test('a record that is gone is no new unit for whoever has seen it, and fences its earlier owner still', async () => {
   const s3 = await startS3()
   const store = objectSnapshots(s3.store)

@@ -73,10 +73,14 @@ export class ObjectShelf implements Shelf {
   }
 
   async read(unit: string, mark: SnapshotMark): Promise<Uint8Array | undefined> {
-    const object = await this.#tell(() => this.#store.get(this.#key(unit, mark)))
-    return (
-      object && readSnapshot(Buffer.from(object.bytes.buffer, object.bytes.byteOffset, object.bytes.length))
-    )
+    const key = this.#key(unit, mark)
+    const object = await this.#tell(() => this.#store.get(key))
+    if (object !== undefined)
+      return readSnapshot(Buffer.from(object.bytes.buffer, object.bytes.byteOffset, object.bytes.length))
+    // Its owner deletes none that is still named, and may have written later ones since it was looked for.
+    const [last] = (await this.look(unit)).snapshots
+    if (last !== undefined && newestFirst(last, mark) === 0) throw lastIsGone(key, this.#recordKey(unit))
+    return undefined
   }
 
   discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined> {
@@ -178,11 +182,20 @@ function mayNotRead(key: string, cause: unknown): SkeinError {
   )
 }
 
-function isGone(key: string): SkeinError {
-  const what = `${key} was there and is gone, and with it who has the unit; nothing was changed`
-  const how = 'What deletes or evicts by itself keeps no snapshots: Redis needs maxmemory-policy noeviction'
+const NO_EVICTION =
+  'What deletes or evicts by itself keeps no snapshots: Redis needs maxmemory-policy noeviction'
+
+function lastIsGone(key: string, recordKey: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `${what}. ${how}. Bring it back from a backup, or restart all nodes to begin the unit anew`,
+    `${key} is gone, and was the last state of its unit; nobody goes on from an older one. ${NO_EVICTION}. Bring it back from a backup, or delete ${recordKey} and restart all nodes to begin the unit anew`,
+  )
+}
+
+function isGone(key: string): SkeinError {
+  const what = `${key} was there and is gone, and with it who has the unit; nothing was changed`
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `${what}. ${NO_EVICTION}. Bring it back from a backup, or restart all nodes to begin the unit anew`,
   )
 }
