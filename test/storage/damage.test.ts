@@ -1,7 +1,7 @@
 /** A store whose files were changed behind its back: nothing is lost, or older than it was, without a word. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { appendFile, cp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { StorageFault } from '../../src/services/storage/faults.js'
@@ -171,6 +171,31 @@ test('a list of files whose last record was not finished is not damaged, as Leve
     expect(await keys(length)).toEqual({ length, faults: 0, keys: all })
   // Without its beginning it is none, and nothing is lost either.
   for (const length of [0, 5]) expect(await keys(length)).toEqual({ length, faults: 1, keys: all })
+})
+
+test.each([0, 255])(
+  'a list of files that ends in bytes of %i is not damaged, as LevelDB has it',
+  async (byte) => {
+    const folder = await makeFolder()
+    await makeStore(folder)
+    const store = join(folder, 'store')
+    const name = (await readdir(store)).find((other) => other.startsWith('MANIFEST'))!
+    await appendFile(join(store, name), Buffer.alloc(40, byte))
+    const { faults, values } = await valuesIn(folder)
+    expect([faults, values.size]).toEqual([[], KEYS.length])
+  },
+)
+
+test('a last record of the list of files that was acted on is missed', async () => {
+  const folder = await makeFolder()
+  await makeStore(folder)
+  const store = join(folder, 'store')
+  const name = (await readdir(store)).find((other) => other.startsWith('MANIFEST'))!
+  const bytes = await readFile(join(store, name))
+  const lastAt = bytes.length - readLog(bytes, false).records.at(-1)!.length - 7
+  await writeFile(join(store, name), bytes.fill(0, lastAt))
+  const { faults, values } = await valuesIn(folder)
+  expect([faults.length, values.size]).toEqual([1, KEYS.length])
 })
 
 test('a line that names the list of files and has no end is damaged, as LevelDB has it', async () => {

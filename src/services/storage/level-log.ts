@@ -60,6 +60,25 @@ export function readLog(log: Buffer, mayEndEarly: boolean): LogContents {
   return { records, isDamaged: isDamaged || (parts !== undefined && !mayEndEarly) }
 }
 
+/**
+ * Without an end that LevelDB takes for a write that was under way: zeros, as a loss of power leaves them where the file had grown already, or a head in the last
+ * block that states more than there is. Only for a log of which a lost end shows otherwise.
+ */
+export function withoutTornEnd(log: Buffer): Buffer {
+  let at = 0
+  while (at < log.length) {
+    const blockEnd = Math.min(log.length, at - (at % BLOCK_BYTES) + BLOCK_BYTES)
+    const end = blockEnd - at < HEAD_BYTES ? blockEnd : recordEnd(log, at, blockEnd)
+    if (end === undefined) {
+      const isBeyond = blockEnd === log.length && statedEnd(log, at, blockEnd)! > log.length
+      const isTorn = log.subarray(at).every((byte) => byte === 0) || (isBeyond && holdsNoRecord(log, at))
+      return isTorn ? log.subarray(0, at) : log
+    }
+    at = end
+  }
+  return log
+}
+
 /** Undefined where there is no whole record. */
 function recordEnd(log: Buffer, at: number, blockEnd: number): number | undefined {
   const end = statedEnd(log, at, blockEnd)
@@ -84,6 +103,11 @@ function isUnfinished(log: Buffer, at: number): boolean {
   const end = statedEnd(log, at, log.length)
   if (end === undefined) return true
   if (end <= log.length || end > at - (at % BLOCK_BYTES) + BLOCK_BYTES) return false
+  return holdsNoRecord(log, at)
+}
+
+/** From here to the end: neither one whose length was changed, nor any behind it. */
+function holdsNoRecord(log: Buffer, at: number): boolean {
   if (maskedSum(log, at + TYPE_AT, log.length) === log.readUInt32LE(at)) return false
   for (let other = at + 1; other < log.length; other += 1)
     if (recordEnd(log, other, log.length) !== undefined) return false

@@ -8,7 +8,7 @@ import type { Level, Operation } from './database.js'
 import { syncFolder } from './durable-file.js'
 import type { OnFault } from './faults.js'
 import { type LoggedWrite, readBatch } from './level-batch.js'
-import { readLog } from './level-log.js'
+import { readLog, withoutTornEnd } from './level-log.js'
 import { type LiveFiles, liveFilesOf } from './level-manifest.js'
 import { type Entry, readTable } from './level-table.js'
 import { openValue } from './sealed-value.js'
@@ -116,7 +116,8 @@ async function readList(
     return { live: undefined, fault: isDamaged ? 'CURRENT is damaged' : undefined }
   }
   // What its last record would have changed has not been done where the end of that is missing: LevelDB goes on without it, too.
-  const { records, isDamaged } = readLog(await readFile(join(path, manifest)), true)
+  // Where it has been done, files are missing.
+  const { records, isDamaged } = readLog(withoutTornEnd(await readFile(join(path, manifest))), true)
   const live = liveFilesOf(records)
   if (isDamaged || !live.isComplete) return { live: undefined, fault: `${manifest} is damaged` }
   const missing = [...live.tables, live.log].find((number) => number > 0 && !numbers.has(number))
