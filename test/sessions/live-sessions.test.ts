@@ -6,14 +6,15 @@ import { sessionsOn } from '../../src/services/sessions/live-sessions.js'
 import { SESSION_TOPIC } from '../../src/services/sessions/ports.js'
 import { memberOf, stagedNode, throwing, uidOf } from '../directory/staged-node.js'
 import { batchOf, SESSION } from './lone-node.js'
+import { MemoryStorage } from './world.js'
 
-function staged() {
+function staged(storage?: MemoryStorage) {
   const node = stagedNode()
   const { runtime, cluster } = node
   const sessions = sessionsOn({
     runtime,
     topicOf: (name) => cluster.topics.named(name),
-    storage: undefined,
+    storage,
     messageBytesMax: 100_000,
     comesBack: true,
   })
@@ -112,4 +113,17 @@ it('a receiver that went while this node was away is found to be gone', async ()
   cluster.change({ members: [cluster.self] })
   cluster.emit('rejoined')
   await expect(session.flushed()).rejects.toThrow('was removed')
+})
+
+it.each([
+  ['chosen', 0],
+  ['host:1', 1],
+  [`host/${uidOf(7)}`, 1],
+])('an outbox that was made as %s greets %i times under another nodeId', async (nodeId, greetings) => {
+  const storage = new MemoryStorage()
+  const [first, next] = [staged(storage), staged(storage)]
+  first.cluster.change({ self: memberOf(1, { nodeId }) })
+  await (await first.sessions.open('n2', { durable: 'jobs' })).close()
+  await next.sessions.open('n2', { durable: 'jobs' })
+  expect(next.said()).toHaveLength(greetings)
 })

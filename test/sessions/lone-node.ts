@@ -74,6 +74,7 @@ export function loneNode({ storage = new MemoryStorage(), comesBack = false } = 
   const ports = {
     clock,
     comesBack,
+    chosenNodeId: () => undefined,
     random: createRandom(1),
     logger: { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() },
     defer: (run) => void clock.schedule(0, run),

@@ -140,4 +140,34 @@ describe('a copy of an outbox', () => {
     expect(await world.runUntil(() => session.waiting.messages === 0, 1000)).toBe(true)
     expect(done.seen).toEqual([0, 1])
   })
+
+  it.each([true, false])(
+    'is refused before its receiver knows the original (is there: %s)',
+    async (isThere) => {
+      const world = new World()
+      world.areNamed = true
+      const storage = new MemoryStorage()
+      const first = await world.start('a', storage).sessions.open('b', options)
+      first.send('work', numbered(0))
+      await first.close()
+      const copy = copyOf(storage)
+      const done = new Ledger()
+      if (isThere) worker(world, 'b', done)
+      for (const _ of ['once', 'again']) {
+        const cloned = await world.start('clone', copy).sessions.open('b', options)
+        cloned.send('work', numbered(100))
+        const flushed = cloned.flushed().catch((error) => error)
+        await world.runUntil(() => false, 1000)
+        expect(await Promise.race([flushed, 'waits'])).toMatchObject({
+          code: 'ERR_SKEIN_SESSION_ENDED',
+          message: expect.stringMatching(/another nodeId, a,.*copy.*kept/),
+        })
+      }
+      expect([done.seen, copy.sessions.records.size]).toEqual([[], 4])
+      if (!isThere) worker(world, 'b', done)
+      const session = await world.start('a', storage).sessions.open('b', options)
+      expect(await world.runUntil(() => session.waiting.messages === 0, 1000)).toBe(true)
+      expect(done.seen).toEqual([0])
+    },
+  )
 })

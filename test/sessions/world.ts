@@ -64,6 +64,7 @@ export class TestNode {
       },
       random: world.random,
       comesBack: false,
+      chosenNodeId: () => (world.areNamed ? this.nodeId : undefined),
       logger: { debug: ignore, info: ignore, warn, error: warn },
       defer: (run) => void world.clock.schedule(0, () => this.isUp && run()),
       send: (to, frame) => world.carry(this, to, frame),
@@ -87,6 +88,8 @@ export class World {
   readonly random: Random
   faults = NO_FAULTS
   isCut = false
+  /** Their nodeIds were chosen, and do not come from their addresses. */
+  areNamed = false
   #generation = 0
 
   constructor(seed = 1) {

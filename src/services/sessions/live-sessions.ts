@@ -1,6 +1,6 @@
 /** Sessions on a live node. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { NO_UID } from '../../core/address.js'
+import { formatAddress, NO_UID } from '../../core/address.js'
 import type { Member } from '../../core/model.js'
 import { isSkeinError } from '../../errors.js'
 import { DeadLetterBox } from '../../messaging/dead-letters.js'
@@ -37,6 +37,10 @@ function portsOf(
     random,
     logger,
     topicOf,
+    chosenNodeId: () => {
+      const { nodeId, address } = cluster.self
+      return nodeId === formatAddress(address) || nodeId.startsWith(`${address.host}/`) ? undefined : nodeId
+    },
     defer: (run) => process.nextTick(run),
     send: (uid, frame) => {
       try {

@@ -35,7 +35,7 @@ export type OutgoingInput =
   | { readonly type: 'unknown'; readonly from: Uid; readonly epoch: number }
   /** Everything up to `upTo` is on disk. */
   | { readonly type: 'stored'; readonly upTo: number }
-  | { readonly type: 'close'; readonly loss: SessionLoss }
+  | { readonly type: 'close'; readonly loss: SessionLoss; readonly isKept?: true }
 
 export type OutgoingEffect =
   /** Lent: to be copied at once. */

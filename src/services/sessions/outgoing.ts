@@ -121,7 +121,7 @@ export class Outgoing {
       case 'stored':
         return this.stored(input.upTo)
       case 'close':
-        return this.end(input.loss)
+        return this.end(input.loss, input.isKept)
     }
   }
 

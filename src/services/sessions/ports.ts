@@ -19,6 +19,8 @@ export interface SessionPorts {
   readonly logger: Logger
   /** Another incarnation of this node goes on with its sessions, durable or not. */
   readonly comesBack: boolean
+  /** Of this node. Undefined where it comes from its address, and may be another one at its next start. */
+  chosenNodeId(): string | undefined
   /** Runs a task when the turn's own code has run. */
   readonly defer: (run: () => void) => void
   /** To the incarnation of that uid. The frame is copied. False: it could not be taken. */

@@ -5,6 +5,7 @@ import type { Sender } from '../../messaging/messaging.js'
 import { checkTopic } from '../../messaging/topics.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Deadline } from '../../time/deadlines.js'
+import { copiedError, endedError } from './end-errors.js'
 import { ENTRY_OVERHEAD_BYTES } from './entries.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { ResolvedSessionOptions } from './options.js'
@@ -77,6 +78,9 @@ export class ReliableSession implements Session, StoreOwner {
   to: string
   readonly machine: Outgoing
   store: OutboxStore | undefined
+  /** See `StoredSession`. */
+  from: string | undefined
+  private isCopy = false
   private readonly due = new Deadline(() => this.handle([]))
   private readonly forgetDue = new Deadline(() => this.store?.write())
   private readonly highWaterBytes: number
@@ -204,13 +208,24 @@ export class ReliableSession implements Session, StoreOwner {
     return this.closing
   }
 
+  /**
+   * Its outbox is that of another node. A receiver that does not know the session yet would take this one, and refuse the original: so nobody is greeted. It ends
+   * as if its receiver had refused it, after the turn in which it is opened.
+   */
+  refuseAsCopy(): void {
+    this.isCopy = true
+    this.owner.set(new Deadline(() => void this.finish()), this.owner.clock.nowMs())
+  }
+
   private async finish(): Promise<void> {
     if (this.store !== undefined && this.error === undefined) {
       this.handle([])
       this.store.write()
       await this.store.settled()
     }
-    this.handle([{ type: 'close', loss: 'closed' }])
+    this.handle([
+      this.isCopy ? { type: 'close', loss: 'refused', isKept: true } : { type: 'close', loss: 'closed' },
+    ])
     await this.store?.settled()
   }
 
@@ -220,7 +235,7 @@ export class ReliableSession implements Session, StoreOwner {
 
   /** Who has the receiver's nodeId now. */
   meet(peer: Sender): void {
-    if (this.moves > 0) return
+    if (this.moves > 0 || this.isCopy) return
     this.peer = peer
     this.handle([{ type: 'peer', uid: peer.uid }])
   }
@@ -236,7 +251,8 @@ export class ReliableSession implements Session, StoreOwner {
   // ---- what its store asks for
 
   record(): StoredSession {
-    return { session: this.id, to: this.to, boundTo: this.machine.boundTo, base: this.outbox.base }
+    const { id: session, from, to } = this
+    return { session, from, to, boundTo: this.machine.boundTo, base: this.outbox.base }
   }
 
   wallMs(atMs: number): number {
@@ -313,7 +329,10 @@ export class ReliableSession implements Session, StoreOwner {
     this.owner.clear(this.due)
     this.owner.clear(this.forgetDue)
     if (!isKept) this.store?.erase()
-    this.error ??= loss === 'refused' && isKept ? copiedError(this.to) : endedError(this.to, loss)
+    this.error ??=
+      loss === 'refused' && isKept
+        ? copiedError(this.to, this.isCopy ? this.from : undefined)
+        : endedError(this.to, loss)
     this.releaseDrain()
     for (const waiters of [this.flushWaiters, this.storeWaiters])
       for (const { reject } of waiters.splice(0)) reject(this.error)
@@ -352,25 +371,4 @@ export class ReliableSession implements Session, StoreOwner {
 
 function release(waiters: Waiter[], upTo: number): void {
   while (waiters[0] !== undefined && waiters[0].upTo <= upTo) waiters.shift()!.resolve()
-}
-
-function copiedError(to: string): SkeinError {
-  return new SkeinError(
-    'ERR_SKEIN_SESSION_ENDED',
-    `the session to ${to} has ended: ${to} has it with a node of another nodeId, so this outbox is a copy of that node's, or this node was renamed. What was on disk is kept there. Open it on the node of that nodeId; here open another name`,
-  )
-}
-
-function endedError(to: string, loss: SessionLoss): SkeinError {
-  const why = {
-    replaced: 'its receiver came back as a new incarnation',
-    left: 'its receiver has left',
-    quarantined: 'its receiver was removed',
-    refused: 'its receiver knows later messages than this outbox, which must be an old copy',
-  }
-  const reason = loss in why ? why[loss as keyof typeof why] : 'it was closed'
-  return new SkeinError(
-    'ERR_SKEIN_SESSION_ENDED',
-    `the session to ${to} has ended: ${reason}. onUndelivered has told what was not delivered; open another session`,
-  )
 }

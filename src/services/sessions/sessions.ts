@@ -253,6 +253,9 @@ export class Sessions implements SessionOwner, MembershipListener {
       if (this.isClosed) throw closedError()
       const session = this.goOn(peer, options, kept)
       session.store = new OutboxStore(part, name, session, kept?.batches)
+      const own = this.ports.chosenNodeId()
+      session.from = session.id === kept?.record.session ? kept.record.from : own
+      if (session.from !== undefined && session.from !== own) session.refuseAsCopy()
       return session
     } catch (error) {
       this.names.delete(name)

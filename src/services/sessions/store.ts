@@ -18,6 +18,8 @@ export const STORED_MESSAGE_BYTES_MAX = SESSION_LIMITS.recordBytesMax - HEAD_BYT
 /** What a session is, besides its messages. */
 export interface StoredSession {
   readonly session: string
+  /** The nodeId under which it was made, where that was chosen. Those of 9bb8f11 have none. */
+  readonly from?: string | undefined
   /** The receiver's nodeId, and the incarnation that it was last opened with. */
   readonly to: string
   readonly boundTo: Uid | undefined
@@ -174,14 +176,15 @@ function encodeRecord(record: StoredSession): Uint8Array {
 
 function decodeRecord(bytes: Uint8Array): StoredSession | undefined {
   try {
-    const { session, to, boundTo, base } = JSON.parse(Buffer.from(bytes).toString())
+    const { session, from, to, boundTo, base } = JSON.parse(Buffer.from(bytes).toString())
     const valid =
       /^[0-9a-f]{16}$/.test(session) &&
+      (from === undefined || typeof from === 'string') &&
       typeof to === 'string' &&
       (boundTo === undefined || typeof boundTo === 'string') &&
       Number.isSafeInteger(base) &&
       base > 0
-    return valid ? { session, to, boundTo, base } : undefined
+    return valid ? { session, from, to, boundTo, base } : undefined
   } catch {
     return undefined
   }
