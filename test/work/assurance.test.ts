@@ -161,3 +161,21 @@ test.each(['save', 'discard'] as const)(
     expect(lost).toHaveBeenCalledOnce()
   },
 )
+
+test.each([
+  [false, 'ERR_SKEIN_STORAGE'],
+  [true, 'ERR_SKEIN_FENCED'],
+])('a write that fails while the membership is over (%s) rejects with %s', async (ends, code) => {
+  const { assurance } = owner()
+  let isOver = false
+  const fail = () => {
+    isOver = ends
+    return Promise.reject(failure('ERR_SKEIN_STORAGE'))
+  }
+  const claim = assurance.guard(
+    'job',
+    { fence: 1, snapshot: undefined, save: fail, discard: fail },
+    () => isOver,
+  )
+  await expect(claim.save(Uint8Array.of())).rejects.toMatchObject({ code })
+})

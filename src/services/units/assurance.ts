@@ -78,7 +78,11 @@ export class Assurance {
   guard(unit: string, claim: SnapshotClaim, isOver: () => boolean): SnapshotClaim {
     const surely = async <T>(task: () => Promise<T>): Promise<T> => {
       await this.await(unit, isOver)
-      const result = await this.#unlessLost(unit, task())
+      const result = await this.#unlessLost(unit, task()).catch(async (error) => {
+        // A store fails whoever is no member any more. To write again would be in vain then.
+        if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') await this.await(unit, isOver)
+        throw error
+      })
       await this.await(unit, isOver)
       return result
     }
