@@ -24,6 +24,7 @@ import {
 } from './services/snapshots/copied-snapshots.js'
 import { shelfIn } from './services/snapshots/disk-shelf.js'
 import type { SnapshotStore } from './services/snapshots/snapshot-store.js'
+import { StoreWatch } from './services/snapshots/store-watch.js'
 import type { StorageFault } from './services/storage/faults.js'
 import type { Storage } from './services/storage/storage.js'
 import type { ServiceRegistry } from './services/topics/registry.js'
@@ -92,6 +93,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #storage: Storage | undefined
   /** Closed with this node. */
   readonly #ownSnapshots: LeavingStore | undefined
+  readonly #watch: StoreWatch | undefined
   readonly #allClosed: Promise<Closed>
 
   constructor(
@@ -124,10 +126,13 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.snapshots = snapshots ?? this.#ownSnapshots
     const { directory } = this
     const own = this.#ownSnapshots
+    // The own disk tells of its faults itself.
+    const onFault = own === undefined ? (fault: StorageFault) => this.tellOf(fault) : () => {}
+    this.#watch = this.snapshots && new StoreWatch(this.snapshots, onFault)
     const handOver = own && (() => own.handOver())
     const { stableAfterMs, downRemovalMarginMs: removalMarginMs = stableAfterMs } = options.downing
     this.#work = new LiveWork(
-      { runtime, directory, snapshots: this.snapshots, handOver, removalMarginMs },
+      { runtime, directory, snapshots: this.#watch?.watched, handOver, removalMarginMs },
       identity,
     )
     this.#allClosed = this.#closeAll()
@@ -198,14 +203,13 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   override counters(): Readonly<Record<string, number>> {
     const own = { ...this.directory.counters(), ...this.#sessions.allCounters(), ...this.#tools.counters() }
-    return { ...super.counters(), ...own, ...this.#ownSnapshots?.counters() }
+    return { ...super.counters(), ...own, ...this.#ownSnapshots?.counters(), ...this.#watch?.counters() }
   }
 
   override explain(): ClusterExplanation {
     const explanation = super.explain()
-    return this.#ownSnapshots === undefined
-      ? explanation
-      : { ...explanation, snapshots: this.#ownSnapshots.facts() }
+    const snapshots = (this.#ownSnapshots ?? this.#watch)?.facts()
+    return snapshots === undefined ? explanation : { ...explanation, snapshots }
   }
 
   tellOf(fault: StorageFault): void {

@@ -89,7 +89,7 @@ export type ShellEvent =
   | { readonly type: 'detectionFeasible'; readonly targets: DetectionTargets }
   /** Somebody asked `by` to join under a nodeId that is bound to the secret of another node, and was refused. Every member tells. */
   | { readonly type: 'impostorRefused'; readonly node: UniqueAddress; readonly by: UniqueAddress }
-  /** A file in `dataDir` is damaged, or cannot be written. What was damaged is kept as `setAside`. */
+  /** A file in `dataDir` is damaged, or cannot be written; or, with the path `snapshots`, the store of that option. What was damaged is kept as `setAside`. */
   | {
       readonly type: 'storageFault'
       readonly path: string

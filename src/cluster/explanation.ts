@@ -19,7 +19,7 @@ export type Explained<T> = T & { readonly why: string }
 
 /** Of the disk of this node, and of the copies that others have. */
 export interface SnapshotFacts {
-  /** Why the disk of this node takes no snapshots now; undefined while it does. */
+  /** Why the disk of this node, or the store that it was given, takes no snapshots now; undefined while it does. */
   readonly fault: string | undefined
   /** Units of this node whose last snapshot only others have. */
   readonly elsewhere: number
@@ -50,7 +50,7 @@ export interface ClusterExplanation {
   readonly admissions: readonly Explained<AdmissionFacts>[]
   /** Incarnations that are refused for ever, and the way out. */
   readonly quarantined: readonly Explained<QuarantineFacts>[]
-  /** Where the state of units stands; left out without a `dataDir`. */
+  /** Where the state of units stands; left out without a `dataDir` or `snapshots`. */
   readonly snapshots?: Explained<SnapshotFacts>
   /** Other clusters of this name that this node is in contact with, and which of the two gives way. */
   readonly otherClusters: readonly Explained<OtherCluster>[]

@@ -1,33 +1,8 @@
-import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { objectSnapshots } from '../../src/services/snapshots/object-snapshots.js'
 import type { ObjectStore } from '../../src/services/snapshots/object-store.js'
+import { makeObjects } from './objects.js'
 import { bytes, owner, storeContract, textOf } from './store-contract.js'
-
-/** Checks conditions as S3 does, and lets others in between any two calls. */
-function makeObjects(): ObjectStore {
-  const objects = new Map<string, { bytes: Uint8Array; etag: string }>()
-  let writes = 0
-  return {
-    get: async (key) => {
-      await setImmediate()
-      return objects.get(key)
-    },
-    put: async (key, bytes, { ifMatch, ifNoneMatch }) => {
-      await setImmediate()
-      const current = objects.get(key)
-      if (ifMatch !== undefined && current?.etag !== ifMatch) return false
-      if (ifNoneMatch !== undefined && current !== undefined) return false
-      writes += 1
-      objects.set(key, { bytes: bytes.slice(), etag: `"${writes}"` })
-      return true
-    },
-    delete: async (key) => {
-      await setImmediate()
-      objects.delete(key)
-    },
-  }
-}
 
 /** Sends the next write to a record twice, as a client does that got no answer to the first. */
 function resendOnce(objects: ObjectStore, meanwhile: () => Promise<unknown>): ObjectStore {

@@ -187,6 +187,7 @@ const TRAFFIC: readonly Metric[] = [
     { help: 'Snapshots that no other member has taken a copy of' },
     of('snapshotsUncopied'),
   ),
+  counter('snapshots_failed', { help: 'Snapshots that could not be kept' }, of('snapshotsFailed')),
   counter(
     'dead_letters',
     { label: 'reason', help: 'Messages that were not delivered, or are not known to be' },

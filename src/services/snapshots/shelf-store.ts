@@ -95,25 +95,34 @@ export class ShelfStore implements SnapshotStore {
       if (bytes === undefined) continue
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
-      return new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes))
+      const damaged = i === 0 ? undefined : snapshots[0]?.version
+      return new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged)
     }
-    return new ShelfClaim(this.#shelf, unit, current, undefined)
+    return new ShelfClaim(this.#shelf, unit, current, undefined, snapshots[0]?.version)
   }
 }
 
 class ShelfClaim implements SnapshotClaim {
   readonly snapshot: Snapshot | undefined
+  readonly damaged: number | undefined
   readonly #shelf: Shelf
   readonly #unit: string
   #claim: ClaimMark
   #version: number
   #isBusy = false
 
-  constructor(shelf: Shelf, unit: string, claim: ClaimMark, snapshot: Snapshot | undefined) {
+  constructor(
+    shelf: Shelf,
+    unit: string,
+    claim: ClaimMark,
+    snapshot: Snapshot | undefined,
+    damaged: number | undefined,
+  ) {
     this.#shelf = shelf
     this.#unit = unit
     this.#claim = claim
     this.snapshot = snapshot
+    this.damaged = damaged
     this.#version = snapshot?.version ?? 0
   }
 

@@ -26,6 +26,8 @@ export interface SnapshotClaim {
   readonly fence: number
   /** The newest complete one; undefined when there is none. */
   readonly snapshot: Snapshot | undefined
+  /** The version of a newer one that could not be read. */
+  readonly damaged?: number | undefined
   /**
    * Resolves with its version once it is kept as safely as the store does; until then `bytes` must not change. One at a time, at most 1 GiB. Rejects with `ERR_SKEIN_FENCED` when somebody has claimed the
    * unit since, with `ERR_SKEIN_STORAGE` when it could not be kept: then the one before still is.
