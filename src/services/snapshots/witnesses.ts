@@ -6,6 +6,7 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { compareAddress, type Uid } from '../../core/address.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { SkeinError } from '../../errors.js'
+import { AwakeTime } from '../../time/awake-time.js'
 import type { Storage } from '../storage/storage.js'
 import type { Testimony } from './copy-keeper.js'
 import { formerNames, readNames } from './former-names.js'
@@ -31,7 +32,8 @@ export class Witnesses {
   readonly #isEnough: DowningStrategy['isEnough']
   /** Of each unit the record of its holders that enough members have, by its version. */
   readonly #known = new Map<string, number | undefined>()
-  #foundedMs = Number.NEGATIVE_INFINITY
+  /** Since this node has founded a cluster for which it waits for somebody. Nobody can come in while it stands still. */
+  readonly #founded: AwakeTime
   #awaited: readonly string[] = []
   #returning = new Set<string>()
   #formerly: Promise<readonly string[]> | undefined
@@ -42,6 +44,7 @@ export class Witnesses {
     this.#peers = peers
     this.#holders = holders
     this.#downing = downing
+    this.#founded = new AwakeTime(runtime.clock)
     // Nobody goes on after a cut there, and anybody may be the first to begin again.
     this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
     runtime.cluster.once('listening', () => {
@@ -55,27 +58,29 @@ export class Witnesses {
       // A founder that has lost its disk knows of no holders.
       this.#awaited = [...new Set([...holders.everybody(), ...returning])]
       this.#returning = new Set(returning)
-      this.#foundedMs = runtime.clock.nowMs()
+      const { foundedMs, witnessesMs } = SNAPSHOT_LIMITS
+      if (this.#awaited.length > 0)
+        this.#founded.start(Math.max(foundedMs, downing.stableAfterMs + witnessesMs))
     })
     // Those who know may be too few among the members from now on.
     for (const type of ['memberUp', 'memberExited', 'memberRemoved'] as const)
       runtime.cluster.on(type, () => this.#known.clear())
     runtime.cluster.on('closed', () => {
       this.#isClosed = true
+      this.#founded.stop()
     })
   }
 
   async testimony(unit: string): Promise<Testimony> {
     const formerly = await this.#formerly
-    const isNew = this.#runtime.clock.nowMs() < this.#foundedMs + SNAPSHOT_LIMITS.foundedMs
+    const isNew = this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs
     return { holders: this.#holders.record(unit), formerly, awaits: isNew ? this.#awaited : this.#overdue() }
   }
 
   /** Those that have come back may fall silent before they have said all that they know: they are waited for until they can have been removed. */
   #overdue(): readonly string[] | undefined {
-    const { clock, cluster } = this.#runtime
-    if (clock.nowMs() >= this.#foundedMs + this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs)
-      return undefined
+    if (this.#founded.elapsedMs >= this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs) return undefined
+    const { cluster } = this.#runtime
     const overdue = cluster.state.members.map(({ nodeId }) => nodeId).filter((id) => this.#returning.has(id))
     return overdue.length > 0 ? overdue : undefined
   }

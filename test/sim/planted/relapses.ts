@@ -159,4 +159,12 @@ export const RELAPSES: readonly Bug[] = [
     'SOUGHT_MS = 2000',
     'SOUGHT_MS = 0',
   ),
+  relapse(
+    'founder-stands-still-while-others-return',
+    'keptStateGoesOn',
+    1,
+    'time/awake-time.ts',
+    'this.timer = this.clock.schedule(TICK_MS, () => {',
+    'const atMs = this.clock.nowMs() + TICK_MS; this.timer = this.clock.schedule(TICK_MS, () => { this.elapsedMs += this.clock.nowMs() - atMs',
+  ),
 ]

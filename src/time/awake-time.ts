@@ -1,0 +1,33 @@
+/** Time in which this process could hear others. A pause, or a clock that jumps, counts as no more than one tick. */
+import type { ShellClock } from './clock.js'
+
+const TICK_MS = 500
+
+export class AwakeTime {
+  /** Infinite before the first start, and after the end of each. */
+  elapsedMs = Number.POSITIVE_INFINITY
+  private timer: { cancel(): void } | undefined
+
+  constructor(private readonly clock: ShellClock) {}
+
+  /** Counts from 0, and ends after `forMs`. */
+  start(forMs: number): void {
+    this.stop()
+    this.elapsedMs = 0
+    this.tick(forMs)
+  }
+
+  stop(): void {
+    this.timer?.cancel()
+    this.timer = undefined
+    this.elapsedMs = Number.POSITIVE_INFINITY
+  }
+
+  private tick(forMs: number): void {
+    if (this.elapsedMs >= forMs) return this.stop()
+    this.timer = this.clock.schedule(TICK_MS, () => {
+      this.elapsedMs += TICK_MS
+      this.tick(forMs)
+    })
+  }
+}
