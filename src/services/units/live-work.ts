@@ -18,7 +18,7 @@ import { WorkMachine } from './machine.js'
 import { groupOf, type Offer, SHARD_SIGN } from './offer.js'
 import type { UnitProgram } from './unit.js'
 import { UnitLife } from './unit-life.js'
-import { ownerOf, UNIT_PREFIX } from './whereabouts.js'
+import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './whereabouts.js'
 import { decodeWork, encodeWork } from './work-codec.js'
 import type { WorkEffect, WorkInput, WorkMessage } from './work-io.js'
 
@@ -148,6 +148,11 @@ export class LiveWork {
   countOf(group: string): number {
     const lives = [...this.#lives.values()]
     return lives.filter(({ name, isRunning }) => isRunning && groupOf(name, this.#groups) === group).length
+  }
+
+  /** See `UnitContext.ready`. */
+  ready(signal: AbortSignal): Promise<void> {
+    return this.#assurance.ready(signal)
   }
 
   /** Of what does not end the whole unit. */
@@ -380,16 +385,13 @@ export class LiveWork {
     if (life === undefined) throw new NotTaken()
     const message = bytes.slice(2 + length)
     const machine = this.#machine
-    const answer = await life.handle(message, () => {
+    const refuseLate = () => {
       if (isGivenUp(context, this.clock.nowMs())) throw new GivenUp(`${UNIT_TOPIC}/${name}`, message.length)
-    })
+    }
+    const isLate = !life.isRunning && stopsToo(context.from.uid, this.#given.runtime.cluster.state)
+    const answer = await (isLate ? life.handleLate(message, refuseLate) : life.handle(message, refuseLate))
     if (!this.#assurance.isSure)
       await this.#assurance.await(name, () => this.#isIdle || machine !== this.#machine)
     return answer
   }
-}
-
-function fenceIn(record: DirectoryRecord | undefined): number {
-  const { fence } = (record?.value ?? {}) as { fence?: unknown }
-  return Number.isSafeInteger(fence) ? Math.max(0, fence as number) : 0
 }

@@ -84,6 +84,7 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
         clock: work.clock,
         keep,
         copies: () => work.life(context.name)?.copies(),
+        ready: (signal) => work.ready(signal),
         intervalMs,
         passivateAfterMs,
         snapshotIdle,
@@ -94,6 +95,7 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
       return {
         isConcurrent: true,
         handle: (bytes, refuseLate) => entities.handle(bytes, refuseLate),
+        handleLate: (bytes, refuseLate) => entities.handleLate(bytes, refuseLate),
         save: () => entities.save(),
         stop: () => entities.stop(),
       }

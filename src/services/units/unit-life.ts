@@ -5,17 +5,18 @@
 import type { UnitStopReason } from '../../cluster/events.js'
 import { HandlerFailure } from '../../cluster/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { isSkeinError, SkeinError } from '../../errors.js'
+import { SkeinError } from '../../errors.js'
 import { isBytes, notBytes } from '../../messaging/bytes.js'
 import { NotTaken, textOf } from '../../messaging/failures.js'
 import type { Snapshot, SnapshotClaim } from '../snapshots/snapshot-store.js'
 import { fenceAgain } from './fence.js'
 import { inTime } from './in-time.js'
+import { isCode, notAnswered, notKept } from './life-errors.js'
 import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
 import { withReceipt } from './save.js'
 import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
-import type { KeepState, RefuseLate, RunningUnit, UnitContext, UnitProgram } from './unit.js'
+import type { KeepState, RefuseLate, RunningUnit, StartedUnit, UnitContext, UnitProgram } from './unit.js'
 import { topicOf } from './unit-names.js'
 
 export interface UnitPorts {
@@ -68,6 +69,8 @@ export class UnitLife {
   #reason: UnitStopReason | undefined
   /** Also where it was stopping for another reason by then. */
   #isFenced = false
+  /** Of its last incarnation here, as long as no other node may have it. */
+  #handleLate: StartedUnit['handleLate']
   #hasEnded = false
   /** Counts snapshots as they are asked for. */
   #asked = 0
@@ -94,10 +97,26 @@ export class UnitLife {
       if (unit.handle === undefined) throw new Error(`${this.name} takes no messages`)
       return unit.handle(bytes, refuseLate)
     }
+    return this.#answer(
+      unit.isConcurrent === true ? answer : () => this.#mailbox.message(bytes.length, refuseLate, answer),
+    )
+  }
+
+  /** The same while it is handed over, for a message that one of its handlers may wait for. */
+  async handleLate(bytes: Uint8Array, refuseLate: RefuseLate): Promise<Uint8Array | undefined> {
+    const handle = this.#handleLate
+    if (handle === undefined) throw new NotTaken(this.#trouble)
+    return this.#answer(() =>
+      handle(bytes, () => {
+        if (handle !== this.#handleLate) throw new NotTaken()
+        refuseLate()
+      }),
+    )
+  }
+
+  async #answer(give: () => ReturnType<NonNullable<RunningUnit['handle']>>): Promise<Uint8Array | undefined> {
     try {
-      const given =
-        unit.isConcurrent === true ? answer() : this.#mailbox.message(bytes.length, refuseLate, answer)
-      const answered = await given
+      const answered = await give()
       // Not `NotTaken`: it was handled, and must not be sent again unasked.
       if (this.#isFenced) throw notAnswered(this.name)
       return answered ?? undefined
@@ -157,6 +176,7 @@ export class UnitLife {
   /** `closed`: at once, and nothing is kept, for another node may have it already. */
   stop(reason: UnitStopReason): void {
     if (reason === 'fenced') this.#isFenced = true
+    if (reason === 'fenced' || reason === 'closed') this.#handleLate = undefined
     if (this.#reason !== undefined) return
     this.#reason = reason
     const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} is to stop here: ${reason}`)
@@ -238,6 +258,7 @@ export class UnitLife {
     unit.work?.catch(() => {})
     incarnation = { unit, writer }
     this.#running = incarnation
+    if (this.#reason === undefined) this.#handleLate = unit.handleLate
     this.#trouble = ''
     this.#startedMs = this.#ports.runtime.clock.nowMs()
     this.#ports.started(fence)
@@ -259,7 +280,7 @@ export class UnitLife {
     context: UnitContext,
     snapshot: Snapshot | undefined,
     keep: KeepState | undefined,
-  ): Promise<RunningUnit> {
+  ): Promise<StartedUnit> {
     try {
       return await this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), keep)
     } catch (error) {
@@ -339,6 +360,7 @@ export class UnitLife {
       if (this.#running !== undefined && this.#ports.runtime.clock.nowMs() > this.#startedMs + retryMaxMs)
         this.#failures = 0
       this.#failures += 1
+      this.#handleLate = undefined
       this.#control.abort(error)
       this.#control = new AbortController()
       this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error })
@@ -366,23 +388,4 @@ export class UnitLife {
   #tell(error: unknown, what: string): void {
     this.#ports.runtime.logger.warn({ unit: this.name, err: error }, `${this.name}: ${what}`)
   }
-}
-
-function notKept(unit: string, cause: unknown): SkeinError {
-  return new SkeinError(
-    'ERR_SKEIN_FENCED',
-    `${unit} has ended here (${textOf(cause)}): nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
-    { cause },
-  )
-}
-
-function notAnswered(unit: string): SkeinError {
-  return new SkeinError(
-    'ERR_SKEIN_FENCED',
-    `another node may have ${unit} by now: the message was handled here, but what it did may not be kept, and its answer is withheld`,
-  )
-}
-
-function isCode(error: unknown, code: SkeinError['code']): boolean {
-  return isSkeinError(error) && error.code === code
 }

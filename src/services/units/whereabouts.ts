@@ -32,3 +32,14 @@ export function placeOf(record: DirectoryRecord | undefined, state: ClusterState
   if (member.reachability !== 'reachable') return { isOpen: false, obstacle: member.reachability, uid, mark }
   return { isOpen: true, uid, mark }
 }
+
+export function fenceIn(record: DirectoryRecord | undefined): number {
+  const { fence } = (record?.value ?? {}) as { fence?: unknown }
+  return Number.isSafeInteger(fence) ? Math.max(0, fence as number) : 0
+}
+
+/** Whether a member may have shards that are handed over together with those of this node: it is this node, or it leaves. */
+export function stopsToo(uid: Uid, { self, members }: ClusterState): boolean {
+  const status = members.find((member) => member.uid === uid)?.status
+  return uid === self.uid || status === 'leaving' || status === 'exiting'
+}
