@@ -181,6 +181,17 @@ test('whoever is alone has nobody who could replace it', async () => {
   expect([node.stops, node.assurance.isSure]).toEqual([0, true])
 })
 
+test('a word ends the wait for it, though the loop stands still again before its next tick', async () => {
+  const node = new Node()
+  node.word = Uint8Array.of(1)
+  node.assurance.watch(true)
+  for (let stalls = 0; stalls < 3; stalls++) {
+    node.loop.stall(2 * LIMIT_MS)
+    await node.loop.turn()
+  }
+  expect([node.stops, node.assurance.isSure]).toEqual([0, true])
+})
+
 test('gives its word only to members, and only while it is sure itself', () => {
   const node = running()
   const wordFor = (uid: string) => node.handler?.(Uint8Array.of(), { from: { uid } })[0]

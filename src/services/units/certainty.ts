@@ -98,6 +98,8 @@ export class Certainty {
     if (isMember || this.isSure) this.#wasInVain = !isMember
     if (!isMember) return
     this.#lostMs = Math.max(0, this.#lostMs - lostMs)
+    // The next tick may be late again: its patience begins anew.
+    if (this.isSure) this.#sinceMs = undefined
     this.release()
   }
 
