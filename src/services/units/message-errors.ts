@@ -57,7 +57,8 @@ function textFor(to: Addressee, message: string): string {
   const at = message.indexOf(TOPIC)
   if (at < 0) return message
   const before = message.slice(0, at).replace(/request $/, '')
-  return `${before}${aMessage(to)}${message.slice(at + TOPIC.length)}`
+  const rest = message.slice(at + TOPIC.length).replace(`what was to be sent to ${TOPIC}`, 'its answer')
+  return `${before}${aMessage(to)}${rest}`
 }
 
 /** `error`: what broke the way. Its code is kept. */
