@@ -213,6 +213,13 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     return [...this.plane.associations()].flatMap(({ client }) => [...client.owed()])
   }
 
+  /** Whether it begins nothing more for this one. Handlers that still answer others may ask their own node: what they ask can go nowhere else. */
+  isPartingFrom(link: PeerLink): boolean {
+    if (!this.isParting) return false
+    if (link.sender.uid !== this.self?.uid) return true
+    return [...this.plane.associations()].every(({ client }) => client === link || client.owed().next().done)
+  }
+
   /** What tells whether all that was queued until now has been taken; whoever cannot be reached does not count. */
   arrival(): () => boolean {
     const marks = [...this.plane.associations()]

@@ -43,7 +43,7 @@ export class InboundRequests {
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.handlerOf(named, to - from))
     if (handler === undefined) return link.fail(correlation, FailureCode.noHandler, '')
     const topic = named!.name
-    if (endpoint.isParting && !topic.startsWith(RESERVED_TOPICS))
+    if (endpoint.isPartingFrom(link) && !topic.startsWith(RESERVED_TOPICS))
       return link.fail(correlation, FailureCode.noHandler, 'it leaves the cluster')
     const deadlineMs =
       patience === 0 ? Number.POSITIVE_INFINITY : endpoint.plane.nowMs() + decodePatience(patience)

@@ -208,7 +208,7 @@ export class StreamTable {
     const windowBytes = readCredit(bytes, from, to)
     if (handler === undefined) return this.refuse(id, FailureCode.noHandler, '')
     if (windowBytes === undefined) return this.refuse(id, FailureCode.remoteError, 'the opening is too short')
-    if (this.link.endpoint.isParting && !topic!.name.startsWith(RESERVED_TOPICS))
+    if (this.link.endpoint.isPartingFrom(this.link) && !topic!.name.startsWith(RESERVED_TOPICS))
       return this.refuse(id, FailureCode.noHandler, 'it leaves the cluster')
     // Even an acceptance is a frame. A peer that takes none gets none, and opens nothing.
     if (this.isFull(this.lane)) return this.noteReset()
