@@ -241,3 +241,21 @@ describe('what a downed member may run', () => {
     expect([keeper.nextDeadline(), pass(999), pass(1)]).toEqual([1000, [], ['orders b']])
   })
 })
+
+test('one member at a time gives shards away, and one that hangs holds up the others for a while only', () => {
+  const { keeper, orders, pass, report, loads } = keeping('abc')
+  const offer = { ...SHARDS, shards: 40 }
+  const all = unitsOf(offer)
+  report('a', offer, { holds: all.slice(0, 20) })
+  report('b', offer, { holds: all.slice(20) })
+  report('c', offer)
+  expect(loads()).toEqual([16, 20, 0])
+  const follow = (nodeId: string, held: readonly string[] = []) =>
+    report(nodeId, offer, { holds: [...(orders[nodeId]?.units ?? []), ...held] })
+  const hanging = all.slice(0, 20).filter((unit) => !orders['a']?.units.includes(unit))
+  for (const _ of [1, 2])
+    for (const nodeId of 'abc') follow(nodeId, nodeId === 'a' ? hanging.slice(0, 1) : [])
+  expect([loads(), keeper.nextDeadline()]).toEqual([[14, 20, 5], WORK_LIMITS.turnMs])
+  pass(WORK_LIMITS.turnMs)
+  expect(loads()).toEqual([14, 17, 5])
+})

@@ -39,6 +39,8 @@ export class Keeper {
   readonly #freeSince = new Map<string, number>()
   /** How often each unit was given to somebody in this term. */
   readonly #gifts = new Map<string, number>()
+  /** Who was asked last to let go of a shard for the sake of even shares, and until when others wait for it. */
+  #giving: { readonly peer: KnownMember; readonly untilMs: number } | undefined
   #giftsBefore = 0
   #isSpent = false
   #deadlineMs = Number.POSITIVE_INFINITY
@@ -166,10 +168,24 @@ export class Keeper {
     if (shares.isRollout && nowMs < calmMs) return this.#wakeAt(calmMs)
     const shardsOf = (uid: Uid) => units.filter((unit) => this.#peers.get(uid)?.ordered.has(unit))
     for (let moves = 0; moves < movesMax; moves++) {
-      const [from, shard] = shares.take(shardsOf) ?? []
-      if (from === undefined || shard === undefined) return
-      this.#peers.get(from)?.take(shard)
+      const [from, shard] = shares.take(shardsOf, this.#giver(nowMs)) ?? []
+      const peer = from === undefined ? undefined : this.#peers.get(from)
+      if (peer === undefined || shard === undefined) return
+      peer.take(shard)
+      this.#giving = { peer, untilMs: nowMs + WORK_LIMITS.turnMs }
     }
+  }
+
+  /**
+   * One member at a time gives shards away. Entities may wait for each other while they are handed over, which a member can resolve among its own
+   * (`latecomers.ts`), and two cannot. One that hangs holds up the others for a while only.
+   */
+  #giver(nowMs: number): Uid | undefined {
+    if (this.#giving === undefined || nowMs >= this.#giving.untilMs) return undefined
+    const { peer, untilMs } = this.#giving
+    if (this.#peers.get(peer.uid) !== peer || !peer.isLettingGo) return undefined
+    this.#wakeAt(untilMs)
+    return peer.uid
   }
 
   #holders(): ReadonlyMap<string, readonly KnownMember[]> {

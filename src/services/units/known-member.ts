@@ -37,6 +37,11 @@ export class KnownMember {
     return this.#claims.keys()
   }
 
+  /** It may still hold something that it is not to. */
+  get isLettingGo(): boolean {
+    return this.#claims.size > this.ordered.size
+  }
+
   mayHold(unit: string): boolean {
     return this.#claims.has(unit)
   }

@@ -43,19 +43,24 @@ export class Shares {
     return place
   }
 
-  /** Takes one from whoever has too many, where others have too few. `shardsOf`: what somebody could let go of. */
-  take(shardsOf: (uid: Uid) => readonly string[]): readonly [from: Uid, shard: string] | undefined {
+  /** Takes one from whoever has too many, where others have too few. `shardsOf`: what somebody could let go of. `only`: from nobody else. */
+  take(
+    shardsOf: (uid: Uid) => readonly string[],
+    only?: Uid,
+  ): readonly [from: Uid, shard: string] | undefined {
     const [least, most] = this.#bounds()
     const loads = [...this.#loads.values()]
     const missing = loads.reduce((sum, load) => sum + Math.max(0, least - load), 0)
     if (missing <= this.#free && !loads.some((load) => load > most)) return undefined
     const [first] = this.#candidates
-    const from = this.#candidates.reduce(
+    const fullest = this.#candidates.reduce(
       (a, b) => (a === undefined || this.#loadOf(b.uid) > this.#loadOf(a.uid) ? b : a),
       first,
     )
+    const from = only === undefined ? fullest : this.#candidates.find(({ uid }) => uid === only)
     const to = this.#least('', this.#candidates)
-    if (from === undefined || to === undefined) return undefined
+    if (fullest === undefined || from === undefined || to === undefined) return undefined
+    if (this.#loadOf(from.uid) <= most && this.#loadOf(from.uid) < this.#loadOf(fullest.uid)) return undefined
     const shard = best(shardsOf(from.uid), (one) => weight(one, to.nodeId))
     if (shard === undefined) return undefined
     this.#loads.set(from.uid, this.#loadOf(from.uid) - 1)
