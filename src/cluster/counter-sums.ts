@@ -9,7 +9,8 @@ export class CounterSums {
   }
 
   /** All that was counted, with what is counted now. */
-  with(counters: Readonly<Record<string, number>>): Record<string, number> {
+  with(counters: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
+    if (this.#sums.size === 0) return counters
     const all = { ...counters }
     for (const [name, count] of this.#sums) all[name] = (all[name] ?? 0) + count
     return all

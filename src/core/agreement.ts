@@ -5,10 +5,11 @@
  *
  * What a node knows of all this is its *view*: who is up, who is marked, whose last word was heard. Members agree when their views are equal.
  */
-import { compareAddress, sameAddress, type Uid } from './address.js'
-import type { DowningStrategy, ObservedMember } from './downing/strategy.js'
+import { sameAddress, type Uid } from './address.js'
+import type { DowningStrategy } from './downing/strategy.js'
 import { VectorDigest } from './hash.js'
 import type { Digest, MemberEntry } from './model.js'
+import { Quorum } from './quorum.js'
 import type { ReplicatedState } from './state.js'
 
 /** What a view holds of one member; 0: nothing. */
@@ -21,6 +22,7 @@ interface Count {
   readonly known: readonly MemberEntry[]
   readonly all: readonly MemberEntry[]
   readonly settled: readonly MemberEntry[]
+  readonly quorum: Quorum
 }
 
 export class Agreement {
@@ -99,15 +101,15 @@ export class Agreement {
 
   /** Whether those that are `reached` may remove the others that count. Whoever remains when nobody is missing always may. */
   isEnough(reached: (uid: Uid) => boolean): boolean {
-    const { all, settled, known } = this.counting()
+    const { all, settled, known, quorum } = this.counting()
     if (known.length > all.length && this.couldFound(known, (m) => this.isOver(m) || !reached(m.uid)))
       return false
-    const missing = all.filter((m) => !reached(m.uid))
-    if (missing.length === 0) return true
+    if (all.every((m) => reached(m.uid))) return true
     // Nobody is up yet: without the founder the others start over (`formation.ts`), whatever the strategy.
     if (all.every((m) => m.upNumber === 0)) return false
-    const here = new Set(all.filter((m) => reached(m.uid)).map((m) => m.uid))
-    if (!this.isQuorum(all, here) || (this.asksSettled() && !this.isQuorum(settled, here))) return false
+    const here = new Set<Uid>()
+    for (const { uid } of all) if (reached(uid)) here.add(uid)
+    if (!quorum.isMetBy(here) || (!this.isSettled && !this.isQuorum(settled, here))) return false
     const removed = this.recentlyRemoved()
     return removed.length === 0 || this.isQuorum([...all, ...removed], here)
   }
@@ -140,18 +142,7 @@ export class Agreement {
   }
 
   private isQuorum(members: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
-    if (members.every((m) => here.has(m.uid))) return true
-    try {
-      return (
-        this.strategy.isEnough?.(
-          members.toSorted((a, b) => compareAddress(a.address, b.address)).map((m) => observed(m, here)),
-          here,
-        ) ?? true
-      )
-    } catch {
-      // A strategy of the user's own may have a fault: it is taken for one that does not say.
-      return true
-    }
+    return new Quorum(members, this.strategy).isMetBy(here)
   }
 
   /** Whom the holder of a lease has downed counts no more: there is one holder at a time, and the lease remembers whom. */
@@ -175,7 +166,7 @@ export class Agreement {
     const keepsEnded = hasEnded && this.couldFound(known, (m) => this.isOver(m))
     const all = keepsEnded || !hasEnded ? known : known.filter((m) => !this.isOver(m))
     const settled = all.filter((m) => this.state.settled.has(m.uid))
-    const count = { keepsEnded, known, all, settled }
+    const count = { keepsEnded, known, all, settled, quorum: new Quorum(all, this.strategy) }
     this.count = { version, count }
     return count
   }
@@ -235,9 +226,4 @@ export class Agreement {
 
 export function sameView(a: Digest, b: Digest): boolean {
   return a.high === b.high && a.low === b.low
-}
-
-function observed(member: MemberEntry, here: ReadonlySet<Uid>): ObservedMember {
-  const { uid, nodeId, address, status, roles, upNumber } = member
-  return { uid, nodeId, address, status, roles, upNumber, reachable: here.has(uid) }
 }

@@ -79,14 +79,15 @@ export class Evidence {
     this.confirmed = new ConfirmedMembers(topology)
     this.collectWords(state)
     const { rollCall } = state.newest
-    for (const [i, { uid, status }] of living.entries()) {
+    for (const uid of unheard) this.flag(this.unheard, uid)
+    for (const uid of unsettled) this.flag(this.unsettled, uid)
+    for (let i = 0; i < living.length; i++) {
+      const { uid, status } = living[i] as MemberEntry
       // Both are ordered by uid, mostly.
       const place = topology.uids[i] === uid ? i : (topology.placeOf(uid) as number)
       if (rollCall === 0 || (state.presences.get(uid)?.rollCall ?? 0) >= rollCall) this.answered[place] = 1
-      if (unheard.has(uid)) this.unheard[place] = 1
-      if (unsettled.has(uid)) this.unsettled[place] = 1
       const works = status === 'up' || status === 'leaving' || status === 'exiting'
-      if (place === this.self || (works && !unheard.has(uid) && !this.isStalled(place)))
+      if (place === this.self || (works && !this.isUnheard(place) && !this.isStalled(place)))
         this.witnesses[place] = 1
     }
     this.isAnybodyDeaf = unheard.size > 0 && this.findDeaf()
@@ -94,10 +95,11 @@ export class Evidence {
   }
 
   /** Those of whom somebody says something bad, and those that are unheard. */
-  *suspects(): Generator<number, undefined> {
+  suspects(): readonly number[] {
+    const suspects: number[] = []
     for (let place = 0; place < this.words.length; place++)
-      if (this.words[place] !== undefined || this.isUnheard(place)) yield place
-    return undefined
+      if (this.words[place] !== undefined || this.isUnheard(place)) suspects.push(place)
+    return suspects
   }
 
   wordsOn(subject: number): readonly Word[] {
@@ -219,6 +221,11 @@ export class Evidence {
         (observer === this.self || this.hasAnswered(observer)) &&
         this.confirmed.hasPlace(observer),
     )
+  }
+
+  private flag(flags: Uint8Array, uid: Uid): void {
+    const place = this.topology.placeOf(uid)
+    if (place !== undefined) flags[place] = 1
   }
 
   private collectWords(state: ReplicatedState): void {

@@ -69,9 +69,10 @@ export class Minority {
       return false
     if (env.settings.downing.name === 'downAll')
       return env.living().some((m) => m.status === 'up' && env.isUnreachable(m.uid))
+    const areMarked = env.count('down') > 0
     return !env.agreement.isEnough(
       (uid) =>
-        isReached(env, env.state.members.get(uid) as MemberEntry) &&
+        (areMarked ? isReached(env, env.state.members.get(uid) as MemberEntry) : !env.isUnreachable(uid)) &&
         (!this.isFarBehind || env.verdicts.confirmed.has(uid)),
     )
   }
