@@ -61,6 +61,7 @@ describe('entities', () => {
     const [first, second] = [tell('slow'), tell('slow')]
     await settled()
     expect(await outcome(Promise.resolve(group[Symbol.asyncDispose]()))).toBe('pending')
+    await node.pass(WORK_LIMITS.drainMs)
     expect(stop).toHaveBeenCalledTimes(1)
     slow.open()
     expect(await Promise.all([first, second].map(outcome))).toEqual([undefined, expect.any(NotTaken)])

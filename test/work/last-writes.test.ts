@@ -49,7 +49,7 @@ describe('an entity', () => {
       const answer = tell()
       await settled()
       const closed = group.close()
-      await node.pass(WORK_LIMITS.turnMs)
+      await node.pass(WORK_LIMITS.drainMs + WORK_LIMITS.turnMs)
       expect(failures()).toMatchObject([{ unit: 'carts#0/x', error: { code: 'ERR_SKEIN_TIMEOUT' } }])
       slow.open()
       const isAnswered = (await outcome(answer)) === undefined

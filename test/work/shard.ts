@@ -34,7 +34,6 @@ export function shard(
     passivateAfterMs,
     snapshotIdle,
     copies: () => [],
-    ready: async (signal) => signal.throwIfAborted(),
     isHere: (id) => !id.startsWith('elsewhere'),
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
   })

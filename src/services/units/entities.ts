@@ -13,7 +13,6 @@ import { answerQuery, type EntityInfo } from './entity-list.js'
 import { EntityStates } from './entity-states.js'
 import { IdleOnes } from './idle-ones.js'
 import { inTime } from './in-time.js'
-import { Latecomers } from './latecomers.js'
 import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
 import { readEntityMessage } from './message-words.js'
@@ -31,8 +30,6 @@ interface Resident {
   noted: number
   /** A snapshot of the shard has asked for its state, and has no answer yet. */
   isAwaited: boolean
-  /** Its entity was made after the shard was to stop. */
-  isLate: boolean
 }
 
 export interface EntityPorts {
@@ -41,8 +38,6 @@ export interface EntityPorts {
   readonly keep: KeepState | undefined
   /** Other members that have what is remembered. */
   readonly copies: () => readonly string[] | undefined
-  /** See `UnitContext.ready`. */
-  ready(signal: AbortSignal): Promise<void>
   /** How often that is kept. */
   readonly intervalMs: number
   /** Undefined: they stay. */
@@ -62,7 +57,6 @@ export class Entities {
   readonly #context: UnitContext
   readonly #ports: EntityPorts
   readonly #idle: IdleOnes<Resident>
-  readonly #latecomers: Latecomers
   /** Those that may have a state which they have not told. Undefined: all may. */
   readonly #touched: Set<Resident> | undefined
   /** What is done from now on is not kept any more. */
@@ -81,7 +75,6 @@ export class Entities {
     this.#ports = ports
     this.#touched = ports.snapshotIdle ? undefined : new Set()
     this.#states = new EntityStates(kept)
-    this.#latecomers = new Latecomers(ports.clock, context.signal)
     this.#idle = new IdleOnes(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
   }
 
@@ -96,21 +89,7 @@ export class Entities {
     await Promise.all(made)
   }
 
-  /** While the shard is handed over, where a message in hand may wait for this one. */
-  async handleLate(bytes: Uint8Array, refuseLate: RefuseLate = () => {}): Promise<Uint8Array | undefined> {
-    const refuseOverdue = await this.#latecomers.enter()
-    const refuse = () => {
-      refuseOverdue()
-      refuseLate()
-    }
-    return this.handle(bytes, refuse, true)
-  }
-
-  async handle(
-    bytes: Uint8Array,
-    refuseLate: RefuseLate = () => {},
-    isLate = false,
-  ): Promise<Uint8Array | undefined> {
+  async handle(bytes: Uint8Array, refuseLate: RefuseLate = () => {}): Promise<Uint8Array | undefined> {
     const { id, message } = readEntityMessage(bytes)
     if (id === undefined) return answerQuery(message, this.#all(), this.#count)
     if (!this.#ports.isHere(id))
@@ -118,16 +97,7 @@ export class Entities {
         `${id} is in another shard here; offer this name with the same number of shards on all members`,
       )
     const resident = this.#residentOf(id)
-    const answer = async () => {
-      this.#latecomers.begin()
-      try {
-        return await (isLate
-          ? this.#answerLate(resident, message, refuseLate)
-          : this.#answer(resident, message, refuseLate))
-      } finally {
-        this.#latecomers.end()
-      }
-    }
+    const answer = () => this.#answer(resident, message, refuseLate)
     try {
       return await resident.mailbox.message(message.length, refuseLate, answer)
     } catch (error) {
@@ -173,12 +143,10 @@ export class Entities {
   async stop(): Promise<void> {
     this.#isOver = true
     this.#idle.end()
-    const stopAll = () =>
-      Promise.allSettled([...this.#residents.values()].map((one) => one.mailbox.turn(() => stopOne(one))))
-    await stopAll()
-    // Others may have been made for latecomers meanwhile.
-    await this.#latecomers.closed()
-    await stopAll()
+    const stops = [...this.#residents.values()].map((resident) =>
+      resident.mailbox.turn(() => stopOne(resident)),
+    )
+    await Promise.allSettled(stops)
     this.#hasStopped = true
   }
 
@@ -199,24 +167,6 @@ export class Entities {
     )
   }
 
-  /** An entity that was told to stop gets no more messages: it is made anew. The last write of the shard may be over, so it has its own. */
-  async #answerLate(
-    resident: Resident,
-    message: Uint8Array,
-    refuseLate: RefuseLate,
-  ): Promise<Uint8Array | undefined> {
-    if (!resident.isLate) {
-      if (this.#ports.keep !== undefined) await this.#ask(resident)
-      await stopOne(resident).catch((error) => this.#ports.failed(resident.id, error))
-      resident.isLate = true
-    }
-    const entity = resident.entity ?? (await this.#entityOf(resident))
-    refuseLate()
-    const answer = await entity.handle(message)
-    await this.#saveOne(resident)
-    return answer ?? undefined
-  }
-
   #residentOf(id: string): Resident {
     const known = this.#residents.get(id)
     if (known !== undefined) {
@@ -228,15 +178,7 @@ export class Entities {
       this.#residents.delete(id)
       this.#touched?.delete(resident)
     })
-    const resident: Resident = {
-      id,
-      mailbox,
-      entity: undefined,
-      asked: 0,
-      noted: 0,
-      isAwaited: false,
-      isLate: false,
-    }
+    const resident: Resident = { id, mailbox, entity: undefined, asked: 0, noted: 0, isAwaited: false }
     this.#residents.set(id, resident)
     return resident
   }
@@ -254,13 +196,12 @@ export class Entities {
   }
 
   #contextOf(resident: Resident): EntityContext {
-    const { name, fence } = this.#context
-    const { signal } = resident.isLate ? this.#latecomers : this.#context
+    const { name, fence, signal, ready } = this.#context
     return {
       name,
       fence,
       signal,
-      ready: resident.isLate ? () => this.#ports.ready(signal) : this.#context.ready,
+      ready,
       save: withReceipt(() => this.#saveOne(resident), this.#ports.copies),
       passivate: () => void this.#end(resident),
     }

@@ -178,7 +178,7 @@ export class Keeper {
 
   /**
    * One member at a time gives shards away. Entities may wait for each other while they are handed over, which a member can resolve among its own
-   * (`latecomers.ts`), and two cannot. One that hangs holds up the others for a while only.
+   * (`drain.ts`), and two cannot. One that hangs holds up the others for a while only.
    */
   #giver(nowMs: number): Uid | undefined {
     if (this.#giving === undefined || nowMs >= this.#giving.untilMs) return undefined

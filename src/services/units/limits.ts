@@ -42,9 +42,8 @@ export const WORK_LIMITS = {
   turnMs: 10_000,
   /** The same for one entity, unless its shard is to stop. */
   entityTurnMs: 5000,
-  /** A shard that is still busy so long after it was to stop lets in what its handlers may wait for; again after twice as long, so many times in all. */
-  latecomersMs: 100,
-  latecomerRounds: 4,
+  /** A shard that is to be handed over goes on for so long at most, until it has no message in hand. */
+  drainMs: 500,
   /** Its neighbours are kept without it after the interval divided by this. */
   entityWaitShare: 4,
   /**

@@ -150,11 +150,6 @@ export class LiveWork {
     return lives.filter(({ name, isRunning }) => isRunning && groupOf(name, this.#groups) === group).length
   }
 
-  /** See `UnitContext.ready`. */
-  ready(signal: AbortSignal): Promise<void> {
-    return this.#assurance.ready(signal)
-  }
-
   /** Of what does not end the whole unit. */
   tellFailure(unit: string, error: unknown): void {
     this.#given.runtime.publish({ type: 'unitFailed', unit, error })
@@ -385,11 +380,16 @@ export class LiveWork {
     if (life === undefined) throw new NotTaken()
     const message = bytes.slice(2 + length)
     const machine = this.#machine
-    const refuseLate = () => {
-      if (isGivenUp(context, this.clock.nowMs())) throw new GivenUp(`${UNIT_TOPIC}/${name}`, message.length)
+    // It goes to the next owner.
+    const refuseIfDraining = () => {
+      if (life.isDraining && !stopsToo(context.from.uid, this.#given.runtime.cluster.state))
+        throw new NotTaken()
     }
-    const isLate = !life.isRunning && stopsToo(context.from.uid, this.#given.runtime.cluster.state)
-    const answer = await (isLate ? life.handleLate(message, refuseLate) : life.handle(message, refuseLate))
+    refuseIfDraining()
+    const answer = await life.handle(message, () => {
+      refuseIfDraining()
+      if (isGivenUp(context, this.clock.nowMs())) throw new GivenUp(`${UNIT_TOPIC}/${name}`, message.length)
+    })
     if (!this.#assurance.isSure)
       await this.#assurance.await(name, () => this.#isIdle || machine !== this.#machine)
     return answer

@@ -84,7 +84,6 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
         clock: work.clock,
         keep,
         copies: () => work.life(context.name)?.copies(),
-        ready: (signal) => work.ready(signal),
         intervalMs,
         passivateAfterMs,
         snapshotIdle,
@@ -95,7 +94,6 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
       return {
         isConcurrent: true,
         handle: (bytes, refuseLate) => entities.handle(bytes, refuseLate),
-        handleLate: (bytes, refuseLate) => entities.handleLate(bytes, refuseLate),
         save: () => entities.save(),
         stop: () => entities.stop(),
       }

@@ -9,6 +9,7 @@ import { SkeinError } from '../../errors.js'
 import { isBytes, notBytes } from '../../messaging/bytes.js'
 import { NotTaken, textOf } from '../../messaging/failures.js'
 import type { Snapshot, SnapshotClaim } from '../snapshots/snapshot-store.js'
+import { Drain } from './drain.js'
 import { fenceAgain } from './fence.js'
 import { inTime } from './in-time.js'
 import { isCode, notAnswered, notKept } from './life-errors.js'
@@ -16,7 +17,7 @@ import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
 import { withReceipt } from './save.js'
 import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
-import type { KeepState, RefuseLate, RunningUnit, StartedUnit, UnitContext, UnitProgram } from './unit.js'
+import type { KeepState, RefuseLate, RunningUnit, UnitContext, UnitProgram } from './unit.js'
 import { topicOf } from './unit-names.js'
 
 export interface UnitPorts {
@@ -56,6 +57,7 @@ export class UnitLife {
   #running: Incarnation | undefined
   /** Messages and snapshots have their turn with the unit. */
   readonly #mailbox = new Mailbox()
+  readonly #drain: Drain
   /** Why it does not run now; empty while it does. */
   #trouble = ''
   /** Of its last incarnation here. */
@@ -69,8 +71,6 @@ export class UnitLife {
   #reason: UnitStopReason | undefined
   /** Also where it was stopping for another reason by then. */
   #isFenced = false
-  /** Of its last incarnation here, as long as no other node may have it. */
-  #handleLate: StartedUnit['handleLate']
   #hasEnded = false
   /** Counts snapshots as they are asked for. */
   #asked = 0
@@ -79,11 +79,17 @@ export class UnitLife {
     this.name = name
     this.#program = program
     this.#ports = ports
+    this.#drain = new Drain(ports.runtime.clock)
     this.ended = this.#live()
   }
 
   get isRunning(): boolean {
     return this.#running !== undefined && this.#reason === undefined
+  }
+
+  /** It is to be handed over, and goes on for those that its own handlers may wait for. */
+  get isDraining(): boolean {
+    return this.#drain.isOn
   }
 
   /** Answers with what the unit does, when those before it have been handled. */
@@ -97,32 +103,19 @@ export class UnitLife {
       if (unit.handle === undefined) throw new Error(`${this.name} takes no messages`)
       return unit.handle(bytes, refuseLate)
     }
-    return this.#answer(
-      unit.isConcurrent === true ? answer : () => this.#mailbox.message(bytes.length, refuseLate, answer),
-    )
-  }
-
-  /** The same while it is handed over, for a message that one of its handlers may wait for. */
-  async handleLate(bytes: Uint8Array, refuseLate: RefuseLate): Promise<Uint8Array | undefined> {
-    const handle = this.#handleLate
-    if (handle === undefined) throw new NotTaken(this.#trouble)
-    return this.#answer(() =>
-      handle(bytes, () => {
-        if (handle !== this.#handleLate) throw new NotTaken()
-        refuseLate()
-      }),
-    )
-  }
-
-  async #answer(give: () => ReturnType<NonNullable<RunningUnit['handle']>>): Promise<Uint8Array | undefined> {
+    this.#drain.enter()
     try {
-      const answered = await give()
+      const given =
+        unit.isConcurrent === true ? answer() : this.#mailbox.message(bytes.length, refuseLate, answer)
+      const answered = await given
       // Not `NotTaken`: it was handled, and must not be sent again unasked.
       if (this.#isFenced) throw notAnswered(this.name)
       return answered ?? undefined
     } catch (error) {
       if (error instanceof NotTaken || error instanceof HandlerFailure) throw error
       throw new HandlerFailure(topicOf({ unit: this.name }), error)
+    } finally {
+      this.#drain.leave()
     }
   }
 
@@ -175,8 +168,15 @@ export class UnitLife {
 
   /** `closed`: at once, and nothing is kept, for another node may have it already. */
   stop(reason: UnitStopReason): void {
+    const isOrderly = reason !== 'closed' && reason !== 'fenced'
+    if (isOrderly && this.isRunning && this.#running?.unit.isConcurrent === true)
+      this.#drain.begin(() => this.#stopNow(reason))
+    else this.#stopNow(reason)
+  }
+
+  #stopNow(reason: UnitStopReason): void {
+    this.#drain.end()
     if (reason === 'fenced') this.#isFenced = true
-    if (reason === 'fenced' || reason === 'closed') this.#handleLate = undefined
     if (this.#reason !== undefined) return
     this.#reason = reason
     const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} is to stop here: ${reason}`)
@@ -258,7 +258,6 @@ export class UnitLife {
     unit.work?.catch(() => {})
     incarnation = { unit, writer }
     this.#running = incarnation
-    if (this.#reason === undefined) this.#handleLate = unit.handleLate
     this.#trouble = ''
     this.#startedMs = this.#ports.runtime.clock.nowMs()
     this.#ports.started(fence)
@@ -280,7 +279,7 @@ export class UnitLife {
     context: UnitContext,
     snapshot: Snapshot | undefined,
     keep: KeepState | undefined,
-  ): Promise<StartedUnit> {
+  ): Promise<RunningUnit> {
     try {
       return await this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), keep)
     } catch (error) {
@@ -360,7 +359,6 @@ export class UnitLife {
       if (this.#running !== undefined && this.#ports.runtime.clock.nowMs() > this.#startedMs + retryMaxMs)
         this.#failures = 0
       this.#failures += 1
-      this.#handleLate = undefined
       this.#control.abort(error)
       this.#control = new AbortController()
       this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error })

@@ -45,12 +45,6 @@ export interface RunningUnit {
   readonly stop?: (() => void | Promise<void>) | undefined
 }
 
-/** As the node runs it. */
-export interface StartedUnit extends RunningUnit {
-  /** Instead of `handle` while it is handed over, for messages that its own handlers may wait for. */
-  readonly handleLate?: RunningUnit['handle']
-}
-
 export interface UnitProgram {
   /** Whether `start` is to be given what was kept last. */
   readonly isKept: boolean
@@ -60,5 +54,5 @@ export interface UnitProgram {
     context: UnitContext,
     snapshot: Uint8Array | undefined,
     keep: KeepState | undefined,
-  ): StartedUnit | Promise<StartedUnit>
+  ): RunningUnit | Promise<RunningUnit>
 }
