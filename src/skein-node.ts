@@ -129,6 +129,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     // The own disk tells of its faults itself.
     const onFault = own === undefined ? (fault: StorageFault) => this.tellOf(fault) : () => {}
     this.#watch = this.snapshots && new StoreWatch(this.snapshots, onFault)
+    if (this.#watch !== undefined) this.on('unitStopped', ({ unit }) => this.#watch?.forget(unit))
     const handOver = own && (() => own.handOver())
     const { stableAfterMs, downRemovalMarginMs: removalMarginMs = stableAfterMs } = options.downing
     this.#work = new LiveWork(

@@ -116,6 +116,7 @@ test('a last snapshot that is gone is not passed over for an older one, or for n
     s3.objects.delete(key)
     const gone = { ...FAILED, message: expect.stringContaining(`${last} is gone`) }
     await expect(next.claim('job', owner('b', 2))).rejects.toMatchObject(gone)
+    expect(await next.history('job')).toHaveLength(key === last ? 1 : 0)
   }
   s3.objects.set(last, backup)
   expect(textOf((await next.claim('job', owner('b', 2))).snapshot?.bytes)).toBe('last')

@@ -17,15 +17,15 @@ async function start() {
   onTestFinished(async () => void (await node.close()))
   const faults: string[] = []
   node.on('storageFault', ({ path, fault }) => faults.push(`${path}: ${fault}`))
-  const host = () =>
-    node.host('job', {
+  const host = (name = 'job') =>
+    node.host(name, {
       create: () => ({ count: 0 }),
       restore: (kept) => ({ count: Number(Buffer.from(kept)) }),
       snapshot: ({ count }) => bytes(`${count}`),
       handle: (state) => Uint8Array.of(++state.count),
       intervalMs: 600_000,
     })
-  const count = async () => (await node.unit('job').request(Uint8Array.of()))[0]
+  const count = async (name = 'job') => (await node.unit(name).request(Uint8Array.of()))[0]
   return { node, objects, store, snapshots, faults, host, count }
 }
 
@@ -47,6 +47,24 @@ test('a full store is told once each time, explained while it lasts, and counted
     expect(node.explain().snapshots).toMatchObject({ fault: undefined })
     expect(node.counters()['snapshotsFailed']).toBe(2 * times)
   }
+})
+
+test('one unit that fails among others that do not is told once, and forgotten when it stops', async () => {
+  const { node, store, faults, host, count } = await start()
+  const job = host()
+  const other = host('other')
+  await count()
+  for (const _ of [1, 2]) {
+    await count('other')
+    store.isFull = true
+    await job.save().catch(() => {})
+    store.isFull = false
+    await other.save()
+  }
+  expect([faults.length, node.explain().snapshots?.fault]).toEqual([1, 'out of memory'])
+  store.isFull = true
+  await job.close()
+  expect(node.explain().snapshots?.fault).toBeUndefined()
 })
 
 test('a later claim is no fault of the store', async () => {

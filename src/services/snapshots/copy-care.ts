@@ -72,7 +72,8 @@ export class CopyCare {
 
   /** Somebody did not take a snapshot. It may be the last one of its unit, and no member may come or go after it. */
   refused(): void {
-    if (!this.#isShort) this.#lookSoon(SNAPSHOT_LIMITS.careAgainMs)
+    // After a round that has failed the next one is due already, and later each time.
+    if (!this.#isShort && this.#failures === 0) this.#lookSoon(SNAPSHOT_LIMITS.careAgainMs)
     this.#isShort = true
   }
 

@@ -72,11 +72,12 @@ export class ObjectShelf implements Shelf {
     })
   }
 
-  async read(unit: string, mark: SnapshotMark): Promise<Uint8Array | undefined> {
+  async read(unit: string, mark: SnapshotMark, isToClaim = false): Promise<Uint8Array | undefined> {
     const key = this.#key(unit, mark)
     const object = await this.#tell(() => this.#store.get(key))
     if (object !== undefined)
       return readSnapshot(Buffer.from(object.bytes.buffer, object.bytes.byteOffset, object.bytes.length))
+    if (!isToClaim) return undefined
     // Its owner deletes none that is still named, and may have written later ones since it was looked for.
     const [last] = (await this.look(unit)).snapshots
     if (last !== undefined && newestFirst(last, mark) === 0) throw lastIsGone(key, this.#recordKey(unit))

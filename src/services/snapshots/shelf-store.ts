@@ -91,7 +91,7 @@ export class ShelfStore implements SnapshotStore {
     const { snapshots } = record
     const current = { ...claim, ...historyOf(record) }
     for (const [i, mark] of snapshots.entries()) {
-      const bytes = await this.#shelf.read(unit, mark)
+      const bytes = await this.#shelf.read(unit, mark, true)
       if (bytes === undefined) continue
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })

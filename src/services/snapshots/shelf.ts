@@ -53,8 +53,8 @@ export interface Shelf {
   claim(unit: string, claim: ClaimMark): Promise<ClaimMark>
   /** Resolves with undefined once it is kept, or with the later claim that forbids it. */
   keep(unit: string, mark: SnapshotMark, bytes: Uint8Array): Promise<ClaimMark | undefined>
-  /** Undefined where it is gone or damaged. */
-  read(unit: string, mark: SnapshotMark): Promise<Uint8Array | undefined>
+  /** Undefined where it is gone or damaged. `isToClaim`: may reject instead, where an older one must not be gone on with. */
+  read(unit: string, mark: SnapshotMark, isToClaim?: boolean): Promise<Uint8Array | undefined>
   /** Forgets all snapshots, not the claim, nor what that says is discarded. Resolves like `keep`. */
   discard(unit: string, claim: ClaimMark): Promise<ClaimMark | undefined>
   close(): Promise<void>

@@ -12,8 +12,8 @@ export class StoreWatch {
   readonly watched: SnapshotStore
   readonly #onFault: OnFault
   #failed = 0
-  /** Of the last write, where it has failed. */
-  #fault: string | undefined
+  /** Units whose last write has failed, and why. */
+  readonly #failing = new Map<string, string>()
 
   constructor(store: SnapshotStore, onFault: OnFault) {
     this.#onFault = onFault
@@ -25,12 +25,17 @@ export class StoreWatch {
     }
   }
 
+  /** It writes no more here. */
+  forget(unit: string): void {
+    this.#failing.delete(unit)
+  }
+
   counters(): Readonly<Record<string, number>> {
     return { snapshotsFailed: this.#failed }
   }
 
   facts(): Explained<SnapshotFacts> {
-    const fault = this.#fault
+    const [fault] = this.#failing.values()
     const why =
       fault === undefined
         ? 'the store of this node takes snapshots'
@@ -52,18 +57,19 @@ export class StoreWatch {
     }
   }
 
-  /** Told once, and again only after the store has taken a write. */
+  /** Told once, and again only after all units have been written since. */
   async #write(unit: string, write: Promise<number>): Promise<number> {
     try {
       const version = await write
-      this.#fault = undefined
+      this.#failing.delete(unit)
       return version
     } catch (error) {
       if (isSkeinError(error) && error.code === 'ERR_SKEIN_FENCED') throw error
-      const isNews = this.#fault === undefined
+      const isNews = this.#failing.size === 0
+      const reason = reasonOf(error)
       this.#failed += 1
-      this.#fault = reasonOf(error)
-      if (isNews) this.#tell(`the state of ${unit} cannot be written, and the last one stays: ${this.#fault}`)
+      this.#failing.set(unit, reason)
+      if (isNews) this.#tell(`the state of ${unit} cannot be written, and the last one stays: ${reason}`)
       throw error
     }
   }
