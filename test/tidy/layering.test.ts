@@ -191,6 +191,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       /^src\/messaging\/routing\/hash\.ts$/,
       CLUSTER,
       OPTIONS,
+      CLOCK,
       /^src\/services\/storage\//,
       /^src\/services\/directory\/(directory|known-node)\.ts$/,
       ERRORS,
