@@ -546,7 +546,7 @@ export class Machine {
     attendShutdown(this.env)
     this.epochs.report()
     this.admission.settle()
-    this.meeting.settle()
+    this.meeting.settle(this.downing.isDue)
     if (this.env.ended) return
     this.restarts.settle()
     this.downing.observe()

@@ -225,8 +225,11 @@ export class Meeting {
     this.elsewhere.delete(uid)
   }
 
-  /** Looks for others, and draws the conclusions of having met some. */
-  settle(): void {
+  /**
+   * Looks for others, and draws the conclusions of having met some. `isDowningDue`: the strategy is about to decide on those that are missing. In a
+   * cluster that gives way they have gone ahead, and this node follows them instead.
+   */
+  settle(isDowningDue = false): void {
     this.search()
     this.remindSought()
     this.callAgain()
@@ -236,7 +239,7 @@ export class Meeting {
     if (env.ended || yieldsTo.length === 0) return
     this.yieldingSinceMs ??= env.nowMs
     const isOverdue = env.nowMs >= this.yieldingSinceMs + YIELD_WAIT_MS
-    if (isOverdue || shutdownPhase(env) === 'ready') this.goOver(yieldsTo)
+    if (isOverdue || isDowningDue || shutdownPhase(env) === 'ready') this.goOver(yieldsTo)
   }
 
   nextDeadline(): number | undefined {

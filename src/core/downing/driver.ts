@@ -292,6 +292,10 @@ export class DowningDriver {
     }
   }
 
+  get isDue(): boolean {
+    return this.timing.due(this.env.nowMs, 'up', true) !== undefined
+  }
+
   private get ownStatus(): MemberStatus | undefined {
     const { selfEntry } = this.env
     return selfEntry && standingOf(selfEntry)

@@ -167,4 +167,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.timer = this.clock.schedule(TICK_MS, () => {',
     'const atMs = this.clock.nowMs() + TICK_MS; this.timer = this.clock.schedule(TICK_MS, () => { this.elapsedMs += this.clock.nowMs() - atMs',
   ),
+  relapse(
+    'members-go-ahead-to-the-other-cluster',
+    'endsHaveCauses',
+    1,
+    'core/meeting.ts',
+    'isOverdue || isDowningDue',
+    'isOverdue',
+  ),
 ]
