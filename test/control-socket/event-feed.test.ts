@@ -39,9 +39,11 @@ it('tells the events of its own node, in the form of the lines of an agent', asy
 it('keeps the newest for who does not read, counts the others, and stops listening', () => {
   const feed = new SocketEventFeed(self.uid, 2)
   const hub = hubOf()
-  for (const name of ['a', 'b', 'c'])
-    hub.publish({ type: 'broadcast', from: self, name, bytes: new Uint8Array() })
-  expect(feed.take()).toMatchObject({ missed: 1, events: [{ name: 'b' }, { name: 'c' }] })
+  for (const _ of [1, 2]) {
+    for (const name of ['a', 'b', 'c'])
+      hub.publish({ type: 'broadcast', from: self, name, bytes: new Uint8Array() })
+    expect(feed.take()).toMatchObject({ missed: 1, events: [{ name: 'b' }, { name: 'c' }] })
+  }
   expect(feed.take()).toBeUndefined()
   feed.stop()
   hub.publish({ type: 'shutdownReady' })
