@@ -19,7 +19,8 @@ export class Fleet {
     this.wrap = wrap
     this.nodes = []
     this.folder = mkdtempSync(join(tmpdir(), 'skein-one-'))
-    process.once('exit', () => this.kill())
+    this.atExit = () => this.kill()
+    process.once('exit', this.atExit)
   }
 
   start(options, { hasDisk = true } = {}) {
@@ -103,6 +104,7 @@ export class Fleet {
   }
 
   async close() {
+    process.off('exit', this.atExit)
     this.kill()
     await Promise.all(this.nodes.map(({ ended }) => ended))
     rmSync(this.folder, { recursive: true, force: true })
