@@ -13,6 +13,17 @@ const THOROUGH = [
 /** Computes: without clocks, sockets and state of its own outside a test. */
 const PURE = ['core', 'detectors', 'sim', 'wire'].map((folder) => `test/${folder}/**/*.test.ts`)
 
+/** The longest of these, and one test after the other: CI begins it first, or it would end alone. */
+const PLANTED = ['test/sim/planted.test.ts']
+
+/** In CI they get only the time that others leave, and no clock decides what comes of them. */
+const COMPUTING = {
+  maxWorkers: '100%',
+  testTimeout: 1_200_000,
+  hookTimeout: 1_200_000,
+  sequence: { groupOrder: 0 },
+}
+
 /** Those that mostly wait: whoever shares the processor with them makes them slower, and nothing else. */
 const PATIENT = [
   ...[
@@ -67,12 +78,11 @@ export default defineConfig({
         test: {
           name: 'pure',
           include: PURE,
-          maxWorkers: '100%',
-          // In CI they get only the time that others leave, and no clock decides what comes of them.
-          testTimeout: 600_000,
-          sequence: { groupOrder: 0 },
+          exclude: [...configDefaults.exclude, ...leftOut, ...PLANTED],
+          ...COMPUTING,
         },
       },
+      { extends: true, test: { name: 'planted', include: PLANTED, ...COMPUTING } },
       {
         extends: true,
         test: {

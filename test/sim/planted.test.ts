@@ -35,6 +35,6 @@ describe('planted bugs', () => {
       const tried = isFull ? plans : plans.filter(({ seed }) => seed <= (caught?.seed ?? 0))
       expect(await build.runClean(tried), 'without the bug').toBeUndefined()
     },
-    isFull ? 3_600_000 : 600_000,
+    isFull ? 3_600_000 : 1_200_000,
   )
 })
