@@ -78,7 +78,8 @@ describe('installed from a git URL', () => {
     expect(refused.stderr).toContain('not found: a C++ compiler (g++), make, python3')
 
     skip(!withNative, NO_BINARY)
-    run('sh', ['-c', command!], scratch)
+    // The same sources were compiled as for users above; this is about the command.
+    run('sh', ['-c', command!], scratch, { ...process.env, CXXFLAGS: '-O0' })
     expect(run('node', ['which.mjs'], project, bare)).toBe('native\n')
   })
 })

@@ -7,21 +7,22 @@ import { drawSwarm } from '../../src/lab/sim/plan/swarm.js'
 import { ALL_BUGS } from './planted/all.js'
 import type { Bug } from './planted/bugs.js'
 import { PlantedBuild } from './planted/build.js'
+import { RELAPSES } from './planted/relapses.js'
 
 const SEEDS = 200
 const isFull = process.env['SKEIN_PLANTED'] === 'all'
 
+const drawPlan = (seed: number) => drawSwarm({ seed, nodesMin: 3, nodesMax: 9, faultsMs: 60_000 })
+
 function plansFor({ from, aim }: Bug) {
   const first = isFull ? 1 : from
-  return Array.from({ length: SEEDS - first + 1 }, (_, i) =>
-    aim(drawSwarm({ seed: first + i, nodesMin: 3, nodesMax: 9, faultsMs: 60_000 })),
-  )
+  return Array.from({ length: SEEDS - first + 1 }, (_, i) => aim(drawPlan(first + i)))
 }
 
 describe('planted bugs', () => {
   let build: PlantedBuild
   beforeAll(() => {
-    build = new PlantedBuild()
+    build = new PlantedBuild(!isFull)
   })
   afterAll(() => build.remove())
 
@@ -33,6 +34,8 @@ describe('planted bugs', () => {
       expect(caught, 'no rule was violated').toBeDefined()
       expect(caught?.rule).toBe(bug.rule)
       const tried = isFull ? plans : plans.filter(({ seed }) => seed <= (caught?.seed ?? 0))
+      // `plans.test.ts` runs the very same.
+      if (RELAPSES.includes(bug) && caught?.seed === bug.aim(drawPlan(1)).seed && !isFull) return
       expect(await build.runClean(tried), 'without the bug').toBeUndefined()
     },
     isFull ? 3_600_000 : 1_200_000,
