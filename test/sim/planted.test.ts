@@ -22,7 +22,7 @@ function plansFor({ from, aim }: Bug) {
 describe('planted bugs', () => {
   let build: PlantedBuild
   beforeAll(() => {
-    build = new PlantedBuild(!isFull)
+    build = new PlantedBuild()
   })
   afterAll(() => build.remove())
 

@@ -21,8 +21,7 @@ export class PlantedBuild {
   /** One for all bugs: most of the time of a short plan goes into warming a process up. */
   private readonly clean = new PlanRunner(join(ROOT, 'dist'))
 
-  /** `isBrief`: each bug is caught by its first plan or so, sooner than the optimizing compiler pays off. */
-  constructor(private readonly isBrief: boolean) {
+  constructor() {
     mkdirSync(join(ROOT, 'build'), { recursive: true })
     this.dir = mkdtempSync(join(ROOT, 'build/planted-'))
     const isCode = (path: string): boolean => extname(path) === '' || path.endsWith('.js')
@@ -34,7 +33,7 @@ export class PlantedBuild {
     const path = join(this.dir, bug.file.replace(/\.ts$/, '.js'))
     const before = readFileSync(path)
     writeFileSync(path, transpile(sourceWith(bug)))
-    const runner = new PlanRunner(this.dir, this.isBrief ? ['--no-opt'] : [])
+    const runner = new PlanRunner(this.dir)
     try {
       return await runner.firstCaught(plans)
     } finally {

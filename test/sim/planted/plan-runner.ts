@@ -16,9 +16,8 @@ export class PlanRunner {
   private readonly child
   private readonly results: AsyncIterator<string>
 
-  /** `flags`: of Node.js. */
-  constructor(dir: string, flags: readonly string[] = []) {
-    this.child = spawn(process.execPath, [...flags, PROGRAM, dir], { stdio: ['pipe', 'pipe', 'inherit'] })
+  constructor(dir: string) {
+    this.child = spawn(process.execPath, [PROGRAM, dir], { stdio: ['pipe', 'pipe', 'inherit'] })
     // A process that has ended is told by the lack of a result.
     this.child.stdin.on('error', () => {})
     this.results = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]()
