@@ -37,7 +37,14 @@ export function isUid(value: unknown): value is Uid {
 export function makeUid(startedAtMs: number, random22: number, after: Uid = NO_UID): Uid {
   const fresh = (BigInt(startedAtMs) << RANDOM_BITS) | BigInt(random22 & 0x3fffff)
   const floor = BigInt(`0x${after}`) + 1n
-  return (fresh > floor ? fresh : floor).toString(16).padStart(16, '0')
+  return interned((fresh > floor ? fresh : floor).toString(16).padStart(16, '0'))
+}
+
+/** The one string that V8 keeps for all keys of this text. Two of those are compared by their addresses, others letter by letter. */
+export function interned(text: string): string {
+  const holder: Record<string, true> = Object.create(null)
+  holder[text] = true
+  return Object.keys(holder)[0] as string
 }
 
 /** When the incarnation was started: milliseconds since 1970 by its own host's clock. */

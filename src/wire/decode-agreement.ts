@@ -5,7 +5,7 @@ import type { Delta, Digest, Lineage } from '../core/model.js'
 import { type DecodeTables, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'
-import { uidText } from './uids.js'
+import { uidText } from './uid-text.js'
 
 type Agreement = Pick<Delta, 'settled' | 'settledTo' | 'lineage' | 'yieldsTo'>
 

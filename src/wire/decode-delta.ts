@@ -20,6 +20,7 @@ import { RowRecord } from './generated/row-record.js'
 import { RowStatus } from './generated/row-status.js'
 import { RowsRecord } from './generated/rows-record.js'
 import { VectorRecord } from './generated/vector-record.js'
+import { sharedMember, sharedPresence, sharedRows } from './known-entries.js'
 
 export function readDelta(root: Message, tables: DecodeTables): Delta {
   const entries = {
@@ -38,7 +39,7 @@ export function readVector(root: Message, tables: DecodeTables): Delta['vector']
   const vector: [origin: string, seq: number][] = []
   const record = new VectorRecord()
   const seen = new SeenOnce()
-  for (let i = 0; i < root.vectorLength(); i++) {
+  for (let i = 0, count = root.vectorLength(); i < count; i++) {
     root.vector(i, record)
     const origin = record.origin()
     const uid = tables.uid(origin, 'vector.origin')
@@ -61,7 +62,7 @@ function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
     const status = nameOf(MemberStatus, record.status(), 'members.status')
     const cause = nameOf(RemovalCause, record.cause(), 'members.cause')
     if ((status === 'removed') !== (cause !== 'none')) malformed(`members.cause: ${cause} of ${status}`)
-    members.push({
+    const entry: MemberEntry = {
       uid,
       nodeId: tables.string(record.nodeId(), CORE_LIMITS.nodeIdBytesMax, 'members.nodeId'),
       address: { host: tables.string(record.host(), CORE_LIMITS.hostBytesMax, 'members.host'), port },
@@ -77,7 +78,8 @@ function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
       downReason: nameOf(DownReason, record.downReason(), 'members.downReason'),
       origin: tables.uid(record.origin(), 'members.origin'),
       seq: sequence(record.seq(), 'members.seq'),
-    })
+    }
+    members.push(sharedMember(entry))
   }
   return members
 }
@@ -87,17 +89,18 @@ function readObservers(root: Message, tables: DecodeTables): RowsEntry[] {
   const record = new RowsRecord()
   const seen = new SeenOnce()
   const rows = new RowReader(root, tables)
-  for (let i = 0; i < root.observersLength(); i++) {
+  for (let i = 0, count = root.observersLength(); i < count; i++) {
     root.observers(i, record)
     const reference = record.observer()
     const observer = tables.uid(reference, 'observers.observer')
     seen.add(reference, 'observers.observer')
-    observers.push({
+    const entry = {
       observer,
       seq: sequence(record.seq(), 'observers.seq'),
       rollCall: record.rollCall(),
       rows: rows.take(record.rowCount(), reference),
-    })
+    }
+    observers.push(sharedRows(entry))
   }
   rows.finish()
   return observers
@@ -148,14 +151,14 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
   const record = new PresenceRecord()
   const seen = new SeenOnce()
   const views = new Views(root)
-  for (let i = 0; i < root.presencesLength(); i++) {
+  for (let i = 0, count = root.presencesLength(); i < count; i++) {
     root.presences(i, record)
     const uid = tables.uid(record.uid(), 'presences.uid')
     seen.add(record.uid(), 'presences.uid')
     const reportNumber = record.reportNumber()
     if ((reportNumber === 0) !== (record.reportLeader() === 0)) malformed('presences.report: half an epoch')
     const view = views.of(i)
-    presences.push({
+    const entry: { -readonly [Key in keyof PresenceEntry]: PresenceEntry[Key] } = {
       uid,
       seq: sequence(record.seq(), 'presences.seq'),
       rollCall: record.rollCall(),
@@ -165,8 +168,9 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
       exitConfirmed: record.exitConfirmed(),
       shuttingDown: record.shuttingDown(),
       floor: tables.uidOrNone(record.floor(), 'presences.floor'),
-      ...(view === undefined ? {} : { view }),
-    })
+    }
+    if (view !== undefined) entry.view = view
+    presences.push(sharedPresence(entry))
   }
   return presences
 }

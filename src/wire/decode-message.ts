@@ -16,6 +16,7 @@ import { MessageKind } from './generated/message-kind.js'
 import { NackReason } from './generated/nack-reason.js'
 import { Notice } from './generated/notice.js'
 import { PendingReason } from './generated/pending-reason.js'
+import { keepMessage, knownMessage } from './known-messages.js'
 import { MESSAGE_IDENTIFIER, MESSAGE_SHAPE } from './message-shape.js'
 import { verifyBuffer } from './verify.js'
 
@@ -25,7 +26,7 @@ export type Decoded =
   | { readonly ok: false; readonly reason: 'malformed'; readonly detail: string }
 
 /**
- * Reads one message. Nothing of the result refers to `bytes`.
+ * Reads one message. Nothing of the result refers to `bytes`. It is not to be changed: others may be handed the same.
  *
  * What holds of every message that comes out: enum values are known ones; uids are non-zero and sequences at least 1;
  * hosts, nodeIds and roles are 1 to CORE_LIMITS bytes of UTF-8, ports 1 to 65535; no list has more than CORE_LIMITS (or
@@ -34,10 +35,14 @@ export type Decoded =
  * it has a number.
  */
 export function decodeMessage(bytes: Uint8Array): Decoded {
+  const known = knownMessage(bytes)
+  if (known !== undefined) return { ok: true, message: known }
   const misshapen = verifyBuffer(bytes, MESSAGE_SHAPE, MESSAGE_IDENTIFIER)
   if (misshapen !== undefined) return { ok: false, reason: 'malformed', detail: misshapen }
   try {
-    return { ok: true, message: readMessage(Root.getRootAsMessage(new ByteBuffer(bytes))) }
+    const message = readMessage(Root.getRootAsMessage(new ByteBuffer(bytes)))
+    keepMessage(bytes, message)
+    return { ok: true, message }
   } catch (error) {
     if (error instanceof MalformedError) return { ok: false, reason: 'malformed', detail: error.message }
     throw error

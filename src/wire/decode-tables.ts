@@ -9,7 +9,7 @@ import { CORE_LIMITS } from '../core/limits.js'
 import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'
 import { WIRE_LIMITS } from './limits.js'
-import { uidText } from './uids.js'
+import { uidText } from './uid-text.js'
 
 const NO_ROLES: readonly string[] = Object.freeze([])
 // A byte order mark is part of a name: without `ignoreBOM` it would vanish and the name would not survive a round trip.

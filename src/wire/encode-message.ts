@@ -37,14 +37,16 @@ import { RowStatus } from './generated/row-status.js'
 import { RowsRecord } from './generated/rows-record.js'
 import { VectorRecord } from './generated/vector-record.js'
 import { WIRE_LIMITS } from './limits.js'
+import { pooledCopy } from './pool.js'
+import { isSameMessage } from './same-message.js'
 
 type Vector = readonly (readonly [origin: Uid, seq: number])[]
 
 /** Messages that are nothing but their kind: a third of all, while links open. */
 const bare = new Map<Message['type'], Uint8Array>()
 
-/** A welcome goes to many, and is encoded once. */
-let latest: { readonly message: WeakRef<Message>; readonly bytes: Uint8Array } | undefined
+/** The last one of each kind. A welcome goes to many, and news over several links: each is encoded once. */
+const latest = new Map<Message['type'], { readonly message: Message; readonly bytes: Uint8Array }>()
 
 /** For one message at a time; its buffer grows to that of the largest. */
 const builder = new Builder(64 * 1024)
@@ -59,10 +61,10 @@ export function encodeMessage(message: Message): Uint8Array {
     if (!bare.has(type)) bare.set(type, encode(message))
     return bare.get(type) as Uint8Array
   }
-  if (type !== 'welcome') return encode(message)
-  if (latest?.message.deref() === message) return latest.bytes
+  const before = latest.get(type)
+  if (before !== undefined && isSameMessage(before.message, message)) return before.bytes
   const bytes = encode(message)
-  latest = { message: new WeakRef(message), bytes }
+  latest.set(type, { message, bytes })
   return bytes
 }
 
@@ -264,9 +266,8 @@ function finish(builder: Builder, type: Message['type'], fields: () => void): Ui
   fields()
   Root.addKind(builder, MessageKind[type])
   Root.finishMessageBuffer(builder, Root.endMessage(builder))
-  // Out of the pool of small buffers: memory of its own costs more than to encode most messages.
-  const { buffer, byteOffset, length } = Buffer.from(builder.asUint8Array())
-  return new Uint8Array(buffer, byteOffset, length)
+  const buffer = builder.dataBuffer()
+  return pooledCopy(buffer.bytes(), buffer.position(), builder.offset())
 }
 
 function writeMembers(builder: Builder, tables: EncodeTables, members: readonly MemberEntry[]): Offset {

@@ -2,7 +2,7 @@
  * Frames of the control link: `u32 length | FrameHeader | body`, and the fixed structs that bodies are made of.
  * Encoders return whole frames; decoders take the body and answer undefined when it is too short for its struct
  * (a longer body is a later version's, its tail is ignored). Nothing here throws on what came off a wire.
- * Writers spell the layout out; a test holds them equal to the accessors generated from the schema.
+ * Writers, and the readers of what comes most often, spell the layout out; a test holds them equal to the accessors generated from the schema.
  */
 import { ByteBuffer } from 'flatbuffers'
 import type { Uid } from '../core/address.js'
@@ -19,6 +19,8 @@ import { QuarantineReason } from './generated/quarantine-reason.js'
 import { Refusal } from './generated/refusal.js'
 import { RefusalReason } from './generated/refusal-reason.js'
 import { Watch } from './generated/watch.js'
+import { pooled } from './pool.js'
+import { uidText } from './uid-text.js'
 
 export { FrameFlag, FrameKind, GoodbyeReason, Lane, QuarantineReason, RefusalReason }
 
@@ -51,7 +53,7 @@ export interface FrameFields {
 
 /** A frame around `body`, which is copied. The CRC is filled on the control lane only. */
 export function encodeFrame(kind: FrameKind, body: Uint8Array = EMPTY, fields: FrameFields = {}): Uint8Array {
-  const bytes = new Uint8Array(FRAME_OVERHEAD_BYTES + body.length)
+  const bytes = pooled(FRAME_OVERHEAD_BYTES + body.length)
   bytes.set(body, FRAME_OVERHEAD_BYTES)
   return sealFrame(bytes, kind, fields)
 }
@@ -59,33 +61,31 @@ export function encodeFrame(kind: FrameKind, body: Uint8Array = EMPTY, fields: F
 /** Fills length, header and CRC of a frame whose body is already in place. */
 function sealFrame(bytes: Uint8Array, kind: FrameKind, fields: FrameFields): Uint8Array {
   const lane = fields.lane ?? Lane.control
-  const view = viewOf(bytes)
-  view.setUint32(0, bytes.length - FRAME_LENGTH_BYTES, true)
+  putU32(bytes, 0, bytes.length - FRAME_LENGTH_BYTES)
   bytes[8] = kind
   bytes[9] = fields.flags ?? 0
   bytes[10] = lane
-  view.setUint32(12, fields.correlation ?? 0, true)
-  view.setUint32(16, fields.sequence ?? 0, true)
-  if (lane === Lane.control) view.setUint32(4, crc32c(bytes, 8), true)
+  putU32(bytes, 12, fields.correlation ?? 0)
+  putU32(bytes, 16, fields.sequence ?? 0)
+  if (lane === Lane.control) putU32(bytes, 4, crc32c(bytes, 8))
   return bytes
 }
 
 /** `bytes` is a frame without its length field, at least a header long. */
 export function decodeFrame(bytes: Uint8Array): Frame {
-  const header = new FrameHeader().__init(0, new ByteBuffer(bytes))
   return {
-    kind: header.kind(),
-    flags: header.flags(),
-    lane: header.lane(),
-    correlation: header.correlation(),
-    sequence: header.sequence(),
+    kind: bytes[4] as number,
+    flags: bytes[5] as number,
+    lane: bytes[6] as number,
+    correlation: u32At(bytes, 8),
+    sequence: u32At(bytes, 12),
     body: bytes.subarray(FRAME_HEADER_BYTES),
   }
 }
 
 /** Whether the CRC of a frame (without its length field, at least a header long) is that of its content. */
 export function frameCrcMatches(bytes: Uint8Array): boolean {
-  return viewOf(bytes).getUint32(0, true) === crc32c(bytes, 4)
+  return u32At(bytes, 0) === crc32c(bytes, 4)
 }
 
 /** True for a kind that this version has a name for. */
@@ -101,12 +101,11 @@ export interface HeartbeatBody {
 }
 
 export function encodeHeartbeat(beat: HeartbeatBody, sequence: number, echoWanted: boolean): Uint8Array {
-  const bytes = new Uint8Array(FRAME_OVERHEAD_BYTES + Heartbeat.sizeOf())
-  const view = viewOf(bytes)
-  view.setUint32(20, beat.sentUs % U32_RANGE, true)
-  view.setUint32(24, Math.floor(beat.sentUs / U32_RANGE), true)
-  view.setUint32(28, clampU32(beat.loopAgeMs), true)
-  view.setUint32(32, clampU32(beat.intervalMs), true)
+  const bytes = pooled(FRAME_OVERHEAD_BYTES + Heartbeat.sizeOf())
+  putU32(bytes, 20, beat.sentUs % U32_RANGE)
+  putU32(bytes, 24, Math.floor(beat.sentUs / U32_RANGE))
+  putU32(bytes, 28, clampU32(beat.loopAgeMs))
+  putU32(bytes, 32, clampU32(beat.intervalMs))
   return sealFrame(bytes, FrameKind.heartbeat, {
     flags: echoWanted ? FrameFlag.echoWanted : FrameFlag.none,
     sequence,
@@ -115,16 +114,16 @@ export function encodeHeartbeat(beat: HeartbeatBody, sequence: number, echoWante
 
 /** The answer to `beat`: its body, with the answering side's own loop age. */
 export function encodeEcho(beat: Frame, loopAgeMs: number): Uint8Array {
-  const bytes = new Uint8Array(FRAME_OVERHEAD_BYTES + Heartbeat.sizeOf())
+  const bytes = pooled(FRAME_OVERHEAD_BYTES + Heartbeat.sizeOf())
   bytes.set(beat.body.subarray(0, Heartbeat.sizeOf()), FRAME_OVERHEAD_BYTES)
-  viewOf(bytes).setUint32(28, clampU32(loopAgeMs), true)
+  putU32(bytes, 28, clampU32(loopAgeMs))
   return sealFrame(bytes, FrameKind.echo, { sequence: beat.sequence })
 }
 
 export function decodeHeartbeat(body: Uint8Array): HeartbeatBody | undefined {
   if (body.length < Heartbeat.sizeOf()) return undefined
-  const beat = new Heartbeat().__init(0, new ByteBuffer(body))
-  return { sentUs: Number(beat.sentUs()), loopAgeMs: beat.loopAgeMs(), intervalMs: beat.intervalMs() }
+  const sentUs = u32At(body, 4) * U32_RANGE + u32At(body, 0)
+  return { sentUs, loopAgeMs: u32At(body, 8), intervalMs: u32At(body, 12) }
 }
 
 /** `intervalMs` 0 ends the watch. */
@@ -215,11 +214,23 @@ export function uidToBits(uid: Uid): bigint {
 }
 
 export function bitsToUid(bits: bigint): Uid {
-  return bits.toString(16).padStart(16, '0')
+  return uidText(Number(bits >> 32n), Number(bits & 0xffff_ffffn))
 }
 
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+}
+
+/** Little-endian. A `DataView` for each frame would cost more than the frame. */
+function u32At(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
+}
+
+function putU32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value
+  bytes[at + 1] = value >>> 8
+  bytes[at + 2] = value >>> 16
+  bytes[at + 3] = value >>> 24
 }
 
 function clampU32(value: number): number {

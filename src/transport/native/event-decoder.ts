@@ -3,6 +3,8 @@
  * returns holds copies: the ring is overwritten once it was consumed.
  */
 import type { Address, Uid } from '../../core/address.js'
+import { pooledCopy } from '../../wire/pool.js'
+import { uidText } from '../../wire/uid-text.js'
 import type { DataLane, PeerHello, Stranger, TransportEvent } from '../transport.js'
 import {
   BAD_INPUT_REASONS,
@@ -46,9 +48,6 @@ export class EventDecoder {
   private readonly textDecoder = new TextDecoder()
   /** The message whose chunks are arriving; chunks of two messages never mix. */
   private assembling: Uint8Array | undefined
-  private lastUidHigh = 0
-  private lastUidLow = 0
-  private lastUid: Uid = '0000000000000000'
 
   /** The length of `ring` is a power of two. */
   constructor(ring: ArrayBuffer) {
@@ -97,7 +96,7 @@ export class EventDecoder {
     const chunkOffset = view.getUint32(at + 24, true)
     const chunkBytes = view.getUint32(at + 28, true)
     const start = at + MESSAGE_HEAD_BYTES
-    if (chunkBytes === messageBytes) return this.message(at, this.bytes.slice(start, start + chunkBytes))
+    if (chunkBytes === messageBytes) return this.message(at, pooledCopy(this.bytes, start, chunkBytes))
     if (chunkOffset === 0) this.assembling = new Uint8Array(messageBytes)
     const whole = this.assembling!
     whole.set(this.bytes.subarray(start, start + chunkBytes), chunkOffset)
@@ -205,15 +204,7 @@ export class EventDecoder {
   }
 
   private uidAt(at: number): Uid {
-    const low = this.view.getUint32(at, true)
-    const high = this.view.getUint32(at + 4, true)
-    // Events come in runs from one peer, and making the text costs more than the rest of a small message.
-    if (low !== this.lastUidLow || high !== this.lastUidHigh) {
-      this.lastUidLow = low
-      this.lastUidHigh = high
-      this.lastUid = high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0')
-    }
-    return this.lastUid
+    return uidText(this.view.getUint32(at + 4, true), this.view.getUint32(at, true))
   }
 
   // Strings follow the head in this order: address host, peer host, bind host, node id, text.

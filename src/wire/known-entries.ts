@@ -1,0 +1,93 @@
+/**
+ * Entries that were read before. Each comes over several links, and to every node of a process: one object for all of them takes a thousandth of
+ * the memory where a thousand nodes share a process, stays in the processor's cache, and is told from another one by its address.
+ */
+import type { Uid } from '../core/address.js'
+import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model.js'
+
+/** Of so many members, and as many before them, entries are kept. */
+const MEMBERS_MAX = 4096
+
+/** While a change spreads the entry before it is still about, and the one before that. */
+const VERSIONS_MAX = 3
+
+/** Longer lists are rare, and large. */
+const ROWS_MAX = 32
+
+class KnownEntries<T> {
+  private recent = new Map<Uid, T[]>()
+  private older = new Map<Uid, T[]>()
+
+  constructor(private readonly isSame: (a: T, b: T) => boolean) {}
+
+  /** An equal one that was read before, else this one. */
+  shared(uid: Uid, entry: T): T {
+    const versions = this.recent.get(uid) ?? this.admit(uid)
+    for (const known of versions) if (this.isSame(known, entry)) return known
+    if (versions.unshift(entry) > VERSIONS_MAX) versions.pop()
+    return entry
+  }
+
+  private admit(uid: Uid): T[] {
+    const versions = this.older.get(uid) ?? []
+    if (this.recent.size === MEMBERS_MAX) {
+      this.older = this.recent
+      this.recent = new Map()
+    }
+    this.recent.set(uid, versions)
+    return versions
+  }
+}
+
+const members = new KnownEntries<MemberEntry>(
+  (a, b) =>
+    a.seq === b.seq &&
+    a.origin === b.origin &&
+    a.status === b.status &&
+    a.upNumber === b.upNumber &&
+    a.cause === b.cause &&
+    a.downReason === b.downReason &&
+    a.nodeId === b.nodeId &&
+    a.address.port === b.address.port &&
+    a.address.host === b.address.host &&
+    a.appVersion === b.appVersion &&
+    a.roles.length === b.roles.length &&
+    a.roles.every((role, i) => role === b.roles[i]),
+)
+
+const presences = new KnownEntries<PresenceEntry>(
+  (a, b) =>
+    a.seq === b.seq &&
+    a.rollCall === b.rollCall &&
+    a.cut === b.cut &&
+    a.reportNumber === b.reportNumber &&
+    a.reportLeader === b.reportLeader &&
+    a.exitConfirmed === b.exitConfirmed &&
+    a.shuttingDown === b.shuttingDown &&
+    a.floor === b.floor &&
+    a.view?.high === b.view?.high &&
+    a.view?.low === b.view?.low,
+)
+
+const observers = new KnownEntries<RowsEntry>(
+  (a, b) =>
+    a.seq === b.seq &&
+    a.rollCall === b.rollCall &&
+    a.rows.length === b.rows.length &&
+    a.rows.every(({ subject, status, quarantine }, i) => {
+      const other = b.rows[i]
+      return subject === other?.subject && status === other.status && quarantine === other.quarantine
+    }),
+)
+
+export function sharedMember(entry: MemberEntry): MemberEntry {
+  return members.shared(entry.uid, entry)
+}
+
+export function sharedPresence(entry: PresenceEntry): PresenceEntry {
+  return presences.shared(entry.uid, entry)
+}
+
+export function sharedRows(entry: RowsEntry): RowsEntry {
+  return entry.rows.length > ROWS_MAX ? entry : observers.shared(entry.observer, entry)
+}

@@ -1,0 +1,50 @@
+/** Whether two messages have the same bytes, where that can be told at a glance: a node says the same on each of its links. */
+import type { Delta, Message } from '../core/model.js'
+
+type Vector = Delta['vector']
+
+/** False also where it would take a look into the entries. */
+export function isSameMessage(a: Message, b: Message): boolean {
+  if (a === b) return true
+  if (a.type === 'gossip' && b.type === 'gossip')
+    return a.answers === b.answers && isSameDelta(a.delta, b.delta)
+  if (a.type === 'vector' && b.type === 'vector')
+    return (
+      a.reply === b.reply &&
+      a.insists === b.insists &&
+      a.floor === b.floor &&
+      isSameVector(a.vector, b.vector)
+    )
+  if (a.type === 'initJoinNack' && b.type === 'initJoinNack')
+    return a.reason === b.reason && a.named === b.named && a.remembers === b.remembers
+  if (a.type === 'initJoinAck' && b.type === 'initJoinAck')
+    return a.founder !== undefined && a.founder === b.founder
+  return false
+}
+
+function isSameDelta(a: Delta, b: Delta): boolean {
+  return (
+    isSameList(a.presences, b.presences) &&
+    isSameList(a.rows, b.rows) &&
+    isSameList(a.members, b.members) &&
+    isSameList(a.metadata, b.metadata) &&
+    isSameList(a.broadcasts, b.broadcasts) &&
+    isSameList(a.settled, b.settled) &&
+    isSameVector(a.vector, b.vector) &&
+    a.settledTo?.upNumber === b.settledTo?.upNumber &&
+    a.settledTo?.digest === b.settledTo?.digest &&
+    a.lineage === b.lineage &&
+    a.yieldsTo === b.yieldsTo
+  )
+}
+
+function isSameList<T>(a: readonly T[] | undefined, b: readonly T[] | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b
+  if (a.length !== b.length) return false
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
+  return true
+}
+
+function isSameVector(a: Vector, b: Vector): boolean {
+  return a.length === b.length && a.every((one, i) => one[0] === b[i]?.[0] && one[1] === b[i]?.[1])
+}
