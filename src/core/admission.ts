@@ -180,12 +180,13 @@ export class Admission {
     if (membersVersion !== this.expectedVersion)
       for (const uid of this.expected) if (members.has(uid)) this.expected.delete(uid)
     this.expectedVersion = membersVersion
-    for (const [uid, { address, untilMs }] of [...this.invited]) {
+    for (const [uid, { address, untilMs }] of this.invited) {
       const isOver = this.env.state.members.has(uid) || this.isSucceeded(uid, address)
       if (!isOver && this.env.nowMs < untilMs) continue
       this.invited.delete(uid)
       this.env.calls.disconnect('invitation', address)
     }
+    if (this.unidentified.size === 0 && this.pending.size === 0) return
     const unidentified = [...this.unidentified.values()]
     this.unidentified.clear()
     for (const { peer, request } of unidentified) this.join(peer, request)
@@ -239,6 +240,8 @@ export class Admission {
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
+    if (this.pending.size + this.invited.size + this.newcomers.size + this.unidentified.size === 0)
+      return undefined
     const ends = [...this.pending.values()].map(({ sinceMs }) => sinceMs + VERIFY_TIMEOUT_MS)
     for (const { untilMs } of this.invited.values()) ends.push(untilMs)
     if (this.newcomers.size > 0) ends.push(this.welcomeAtMs())
@@ -383,7 +386,7 @@ export class Admission {
    * take it for removed. Only where the clock of its host is behind does a uid lie below a tombstone.
    */
   private mayBeForgotten(uid: Uid): boolean {
-    return this.env.state.members.values().some((m) => m.status === 'removed' && m.uid > uid)
+    return this.env.state.tombstones().some((m) => m.uid > uid)
   }
 
   /**

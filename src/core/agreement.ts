@@ -85,7 +85,8 @@ export class Agreement {
   private mayCount(member: MemberEntry): boolean {
     const { uid, status, upNumber } = member
     if (upNumber === 0 && !this.state.settled.has(uid)) return false
-    if (status === 'removed' || this.restarted.has(uid) || this.isRuledOut(member)) return false
+    const isRestarted = this.restarted.size > 0 && this.restarted.has(uid)
+    if (status === 'removed' || isRestarted || this.isRuledOut(member)) return false
     return status === 'down' || !this.isOver(member)
   }
 
@@ -116,11 +117,10 @@ export class Agreement {
 
   /** All that count know the same: nobody who ends now could found another cluster with those that were removed. */
   noteConverged(): void {
-    const { membersVersion, members } = this.state
-    if (membersVersion === this.buriedVersion) return
-    this.buriedVersion = membersVersion
-    const removed = members.values().filter(({ status }) => status === 'removed')
-    this.buried = new Set(removed.map(({ uid }) => uid))
+    const { state } = this
+    if (state.membersVersion === this.buriedVersion) return
+    this.buriedVersion = state.membersVersion
+    this.buried = new Set(state.tombstones().map(({ uid }) => uid))
   }
 
   /** By a strategy, and perhaps still members to somebody who has ended since. */
@@ -129,9 +129,9 @@ export class Agreement {
     if (buried === undefined || strategy.decidesByLease === true) return []
     // Whoever is back at its address has one vote in a founding, not two.
     const isBack = ({ address }: MemberEntry) => this.counted().some((m) => sameAddress(m.address, address))
-    return state.members
-      .values()
-      .filter((m) => m.status === 'removed' && m.downReason === 'strategy' && !buried.has(m.uid))
+    return state
+      .tombstones()
+      .filter((m) => m.downReason === 'strategy' && !buried.has(m.uid))
       .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 
@@ -152,6 +152,7 @@ export class Agreement {
 
   /** Members of 9bb8f11 and older pass on nothing of who is settled. Beside one of them only those that count are asked. */
   asksSettled(): boolean {
+    if (!this.state.hasHeardOld) return true
     return this.counting().all.every(({ uid }) => {
       const presence = this.state.presences.get(uid)
       return presence === undefined || presence.reportNumber === 0 || presence.view !== undefined
@@ -165,10 +166,20 @@ export class Agreement {
     const hasEnded = this.state.lastWordsVersion > 0 && known.some((m) => this.isOver(m))
     const keepsEnded = hasEnded && this.couldFound(known, (m) => this.isOver(m))
     const all = keepsEnded || !hasEnded ? known : known.filter((m) => !this.isOver(m))
-    const settled = all.filter((m) => this.state.settled.has(m.uid))
+    const settled = this.settledOf(all)
     const count = { keepsEnded, known, all, settled, quorum: new Quorum(all, this.strategy) }
     this.count = { version, count }
     return count
+  }
+
+  /** Both lists are ordered by uid: no place has to be looked up. */
+  private settledOf(members: readonly MemberEntry[]): readonly MemberEntry[] {
+    const { members: all, settled } = this.state
+    let place = 0
+    return members.filter((member) => {
+      while (all.at(place) !== member) place++
+      return settled.hasPlace(place)
+    })
   }
 
   /**

@@ -1,4 +1,6 @@
 /** What the rules ask about all living members together, counted once for each set of them. */
+import { compareAddress, type Uid } from './address.js'
+import { standingOf } from './downing/counting.js'
 import type { MemberEntry, MemberStatus } from './model.js'
 
 export interface Census {
@@ -6,6 +8,10 @@ export interface Census {
   readonly counts: ReadonlyMap<MemberStatus, number>
   /** All roles that anybody has, in order. */
   readonly roles: readonly string[]
+  /** Ordered. */
+  readonly uids: readonly Uid[]
+  /** The lowest address of those that are up, or were and are leaving. */
+  readonly lowestUp: MemberEntry | undefined
 }
 
 /** A set of members, and what there is to say of it. */
@@ -14,20 +20,32 @@ export interface Counted {
   readonly census: Census
 }
 
-/** The last one made: nodes of one process that were handed the same entries need one, not one each. */
-let latest: Counted = { members: [], census: { counts: new Map(), roles: [] } }
+/** While changes spread, the nodes of a process know a few sets of members between them. */
+const RECENT_MAX = 16
+
+/** The last ones made: nodes of one process that were handed the same entries need one, not one each. */
+const recent: Counted[] = []
 
 export function countMembers(living: readonly MemberEntry[]): Counted {
-  const { members } = latest
-  const isSame = living.length === members.length && living.every((entry, i) => entry === members[i])
-  if (!isSame) latest = { members: living, census: censusOf(living) }
-  return latest
+  const known = recent.find(({ members }) => areSame(members, living))
+  if (known !== undefined) return known
+  const counted = { members: living, census: censusOf(living) }
+  if (recent.unshift(counted) > RECENT_MAX) recent.pop()
+  return counted
+}
+
+/** From the end: newcomers are there. */
+function areSame(a: readonly MemberEntry[], b: readonly MemberEntry[]): boolean {
+  if (a.length !== b.length) return false
+  for (let i = a.length - 1; i >= 0; i--) if (a[i] !== b[i]) return false
+  return true
 }
 
 function censusOf(living: readonly MemberEntry[]): Census {
   const counts = new Map<MemberStatus, number>()
   const roles = new Set<string>()
   let up = 0
+  let lowestUp: MemberEntry | undefined
   let noted: readonly string[] | undefined
   // Most members are up, and have the roles of the one before them.
   for (const member of living) {
@@ -35,7 +53,10 @@ function censusOf(living: readonly MemberEntry[]): Census {
     else counts.set(member.status, (counts.get(member.status) ?? 0) + 1)
     if (member.roles !== noted) for (const role of member.roles) roles.add(role)
     noted = member.roles
+    const standing = standingOf(member)
+    if (standing !== 'up' && standing !== 'leaving') continue
+    if (lowestUp === undefined || compareAddress(member.address, lowestUp.address) < 0) lowestUp = member
   }
   counts.set('up', up)
-  return { counts, roles: [...roles].sort() }
+  return { counts, roles: [...roles].sort(), uids: living.map(({ uid }) => uid), lowestUp }
 }

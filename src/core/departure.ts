@@ -55,12 +55,12 @@ export class Departure {
     const version = env.state.membersVersion + this.links.version
     if (version !== this.seenVersion) {
       this.seenVersion = version
-      for (const { uid, cause } of env.state.members.values()) {
+      for (const { uid, cause } of env.state.tombstones()) {
         if (cause === 'left' && this.links.peer(uid) !== undefined && !this.farewells.has(uid))
           this.farewells.set(uid, env.nowMs + FAREWELL_MS)
       }
     }
-    for (const [uid, at] of [...this.farewells]) {
+    for (const [uid, at] of this.farewells) {
       if (env.nowMs < at) continue
       this.farewells.delete(uid)
       const peer = this.links.peer(uid)

@@ -89,7 +89,7 @@ export class Env {
 
   /** Begins a step; it was due by `deadline`. A batch that came before that tells nothing. */
   beginStep(nowMs: number, deadline: number | undefined): void {
-    this.worstLagMs *= 0.5 ** ((nowMs - this.nowMs) / LAG_HALF_LIFE_MS)
+    if (this.worstLagMs > 0) this.worstLagMs *= 0.5 ** ((nowMs - this.nowMs) / LAG_HALF_LIFE_MS)
     this.nowMs = nowMs
     const lagMs = deadline === undefined ? 0 : nowMs - deadline
     if (lagMs <= this.worstLagMs) return
@@ -131,7 +131,9 @@ export class Env {
   /** How many living members are so. */
   count(...statuses: readonly MemberStatus[]): number {
     const { counts } = this.census()
-    return statuses.reduce((sum, status) => sum + (counts.get(status) ?? 0), 0)
+    let sum = 0
+    for (const status of statuses) sum += counts.get(status) ?? 0
+    return sum
   }
 
   /** True once anybody has ever come up here. */
@@ -139,7 +141,7 @@ export class Env {
     const { membersVersion, members } = this.state
     if (!this.hasFormed && this.formedVersion !== membersVersion) {
       this.formedVersion = membersVersion
-      this.hasFormed = [...members.values()].some((m) => m.upNumber > 0)
+      this.hasFormed = members.values().some((m) => m.upNumber > 0)
     }
     return this.hasFormed
   }
@@ -156,7 +158,8 @@ export class Env {
   }
 
   isUnreachable(uid: Uid): boolean {
-    return this.verdicts.status.get(uid) === 'unreachable'
+    const { status } = this.verdicts
+    return status.size > 0 && status.get(uid) === 'unreachable'
   }
 
   emit(effect: Effect): void {
@@ -201,4 +204,11 @@ export function earliest(...deadlines: readonly (number | undefined)[]): number 
     if (at !== undefined && (first === undefined || at < first)) first = at
   }
   return first
+}
+
+/** The earlier of those that are still to come. */
+export function nextAfter(nowMs: number, one: number | undefined, other?: number): number | undefined {
+  const isAhead = other !== undefined && other > nowMs
+  if (one === undefined || one <= nowMs) return isAhead ? other : undefined
+  return isAhead && other < one ? other : one
 }

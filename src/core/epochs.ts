@@ -5,7 +5,7 @@
  */
 import { compareAddress, type Uid } from './address.js'
 import { standingOf } from './downing/counting.js'
-import { type Env, earliest } from './env.js'
+import { type Env, nextAfter } from './env.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from './model.js'
 import { compareEpochs, type Epoch, NO_EPOCH, reportOf } from './newest.js'
 import { PACE } from './pace.js'
@@ -82,6 +82,8 @@ export class Epochs {
   leader(): MemberEntry | undefined {
     const { status } = this.env.verdicts
     const living = this.env.living()
+    const { lowestUp } = this.env.census()
+    if (lowestUp !== undefined && !status.has(lowestUp.uid)) return lowestUp
     if (this.led?.living !== living || this.led.status !== status) {
       this.led = { living, status, leader: this.leaderAmong(() => true) }
     }
@@ -340,10 +342,8 @@ export class Epochs {
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
-    const outbidMs = this.lastOutbidMs + OUTBID_INTERVAL_MS
     // What is due already waits for something else.
-    const isAhead = (at: number | undefined): at is number => at !== undefined && at > nowMs
-    return earliest(...[outbidMs, this.cutDueMs].filter(isAhead))
+    return nextAfter(nowMs, this.lastOutbidMs + OUTBID_INTERVAL_MS, this.cutDueMs)
   }
 
   private cutAbove(ceiling: Epoch, own: ReplicatedState['ownPresence']): void {

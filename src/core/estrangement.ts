@@ -134,6 +134,7 @@ export class Estrangement {
   /** What comes of it; undefined while there is no such side. */
   judge(): OtherCluster | undefined {
     this.note()
+    if (this.others.size === 0) return this.settled()
     const first = this.others.values().next().value?.lost
     if (first === undefined || ![...this.others.values()].some(({ refuses }) => refuses))
       return this.settled()
@@ -205,7 +206,7 @@ export class Estrangement {
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
     let companions: ReadonlySet<Uid> | undefined
-    for (const { uid, nodeId, address, cause } of state.members.values()) {
+    for (const { uid, nodeId, address, cause } of state.tombstones()) {
       if (cause !== 'downed' || this.known.has(uid)) continue
       companions ??= new Set(this.env.living().map((m) => m.uid))
       this.known.add(uid)

@@ -32,7 +32,7 @@ export class Formation {
 
   settle(): void {
     const { env, silentSinceMs } = this
-    if (env.formed) return silentSinceMs.clear()
+    if (env.formed) return silentSinceMs.size === 0 ? undefined : silentSinceMs.clear()
     const silent = this.silent()
     for (const uid of silentSinceMs.keys()) if (!silent.has(uid)) silentSinceMs.delete(uid)
     for (const uid of silent) if (!silentSinceMs.has(uid)) silentSinceMs.set(uid, env.nowMs)
@@ -55,6 +55,7 @@ export class Formation {
   }
 
   nextDeadline(): number | undefined {
+    if (this.silentSinceMs.size === 0) return undefined
     const ends = [...this.silentSinceMs.values()].map((sinceMs) => sinceMs + this.patienceMs())
     return earliest(...ends.filter((at) => at > this.env.nowMs))
   }

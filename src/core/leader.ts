@@ -1,6 +1,6 @@
 /** What a leader does: once an epoch has converged, on the entries that the cut covers and on no others. */
 import { compareAddress, type Uid } from './address.js'
-import { type Env, earliest } from './env.js'
+import { type Env, nextAfter } from './env.js'
 import type { Epochs } from './epochs.js'
 import { silentMayFound } from './formation.js'
 import { begunAnew } from './lineage.js'
@@ -54,8 +54,10 @@ export class Leadership {
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
-    const stays = [...this.downSinceMs.values()].map((sinceMs) => sinceMs + DOWN_STAYS_MS)
-    return earliest(...[this.weaklyUpAtMs(), ...stays].filter((at) => at !== undefined && at > nowMs))
+    let deadline = nextAfter(nowMs, this.weaklyUpAtMs())
+    for (const sinceMs of this.downSinceMs.values())
+      deadline = nextAfter(nowMs, deadline, sinceMs + DOWN_STAYS_MS)
+    return deadline
   }
 
   private noteDown(): void {
@@ -64,6 +66,7 @@ export class Leadership {
     this.notedVersion = state.membersVersion
     for (const uid of this.downSinceMs.keys())
       if (state.living(uid) === undefined) this.downSinceMs.delete(uid)
+    if (this.env.count('down') === 0) return
     for (const { uid, status } of this.env.living())
       if (status === 'down' && !this.downSinceMs.has(uid)) this.downSinceMs.set(uid, nowMs)
   }

@@ -538,7 +538,7 @@ export class Machine {
     const living = this.env.living()
     if (living === this.overlaid) return
     this.overlaid = living
-    this.env.overlay.update(living.map((m) => m.uid))
+    this.env.overlay.update(this.env.census().uids)
   }
 
   private drawConsequences(): void {

@@ -244,10 +244,9 @@ export class Meeting {
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
-    const ends = [...this.contacts.values()].flatMap((contact) => [
-      contact.greetedMs + GREET_INTERVAL_MS,
-      contact.sinceMs + STRANGE_AFTER_MS,
-    ])
+    const ends: number[] = []
+    for (const { greetedMs, sinceMs } of this.contacts.values())
+      ends.push(greetedMs + GREET_INTERVAL_MS, sinceMs + STRANGE_AFTER_MS)
     for (const { untilMs } of this.closed.values()) ends.push(untilMs)
     if (this.remindMs !== undefined) ends.push(this.remindMs)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)

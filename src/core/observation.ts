@@ -2,7 +2,7 @@
  * What this node sees for itself: the peers it watches, the transport's verdicts on them, and its own rows made of these.
  */
 import type { Address, Uid } from './address.js'
-import { type Env, earliest } from './env.js'
+import { type Env, earliest, nextAfter } from './env.js'
 import { FlapDamping } from './flap-damping.js'
 import type { MemberEntry, Row } from './model.js'
 import { PACE } from './pace.js'
@@ -118,8 +118,8 @@ export class Observation {
       env.emit({ type: 'unwatch', uid })
     }
     for (const uid of wanted) {
-      const entry = env.state.living(uid)
-      if (entry === undefined || this.watched.has(uid)) continue
+      const entry = this.watched.has(uid) ? undefined : env.state.living(uid)
+      if (entry === undefined) continue
       this.watched.set(uid, entry.address)
       this.sightings.set(uid, {
         silent: false,
@@ -178,7 +178,7 @@ export class Observation {
   }
 
   nextDeadline(): number | undefined {
-    let deadline = earliest(...[this.nextTaleMs, this.nextStallTaleMs].filter((at) => at > this.env.nowMs))
+    let deadline = nextAfter(this.env.nowMs, this.nextTaleMs, this.nextStallTaleMs)
     for (const { stalledSinceMs, heldUntilMs } of this.sightings.values()) {
       if (heldUntilMs !== undefined && heldUntilMs > this.env.nowMs)
         deadline = earliest(deadline, heldUntilMs)
@@ -197,7 +197,10 @@ export class Observation {
 
   private accuses(uid: Uid): boolean {
     const sighting = this.sightings.get(uid)
-    if (sighting === undefined) return false
+    return sighting !== undefined && this.isAgainst(sighting)
+  }
+
+  private isAgainst(sighting: Sighting): boolean {
     const { silent, gone, stalledSinceMs } = sighting
     return silent || gone || stalledSinceMs !== undefined || this.isHeld(sighting)
   }
@@ -208,10 +211,11 @@ export class Observation {
       if (this.env.state.living(uid) === undefined) continue
       rows.push({ subject: uid, status: 'unreachable', quarantine: reason })
     }
-    for (const uid of this.watched.keys()) {
+    for (const [uid, sighting] of this.sightings) {
+      if (!this.isAgainst(sighting)) continue
       const entry = this.env.state.living(uid)
       if (entry === undefined || this.quarantine.has(uid)) continue
-      const status = this.judge(entry, this.sightings.get(uid) as Sighting)
+      const status = this.judge(entry, sighting)
       if (status !== undefined) rows.push({ subject: uid, status, quarantine: 'none' })
     }
     return rows.sort((a, b) => (a.subject < b.subject ? -1 : 1))

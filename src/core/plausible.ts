@@ -29,5 +29,9 @@ export function isPlausible(state: ReplicatedState, delta: Delta): boolean {
 function isSound(state: ReplicatedState, entry: MemberEntry): boolean {
   if ((entry.status === 'removed') !== (entry.cause !== 'none')) return false
   const known = state.members.get(entry.uid)
-  return known === undefined || (known.nodeId === entry.nodeId && sameAddress(known.address, entry.address))
+  return (
+    known === undefined ||
+    known === entry ||
+    (known.nodeId === entry.nodeId && sameAddress(known.address, entry.address))
+  )
 }

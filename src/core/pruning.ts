@@ -68,9 +68,7 @@ export class Pruning {
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
     for (const uid of this.since.keys()) if (!state.members.has(uid)) this.since.delete(uid)
-    for (const { uid, status } of state.members.values()) {
-      if (status === 'removed' && !this.since.has(uid)) this.since.set(uid, nowMs)
-    }
+    for (const { uid } of state.tombstones()) if (!this.since.has(uid)) this.since.set(uid, nowMs)
   }
 
   /** The highest tombstone below all that must still be kept. Never above a start that a newcomer may still have. */

@@ -43,6 +43,7 @@ export class Quarantine {
 
   /** After what led to it: a removal is told before its consequence. */
   tell(): void {
+    if (this.untold.length === 0) return
     for (const node of this.untold.splice(0)) this.env.publish({ type: 'quarantined', node })
   }
 
@@ -51,8 +52,7 @@ export class Quarantine {
     const { state } = this.env
     if (state.membersVersion === this.seenVersion) return
     this.seenVersion = state.membersVersion
-    for (const entry of state.members.values())
-      if (entry.cause === 'downed') this.add(entry, 'removedAfterDown')
+    for (const entry of state.tombstones()) if (entry.cause === 'downed') this.add(entry, 'removedAfterDown')
     for (const uid of this.nodes.keys()) {
       if (!state.isForgotten(uid)) continue
       this.nodes.delete(uid)

@@ -9,7 +9,7 @@
  */
 import type { Uid } from './address.js'
 import { sameView } from './agreement.js'
-import { type Env, earliest } from './env.js'
+import { type Env, nextAfter } from './env.js'
 import type { Digest, Message } from './model.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from './newest.js'
 import { PACE } from './pace.js'
@@ -113,7 +113,7 @@ export class Reports {
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
     const waits = this.hasUnsent && this.epoch.leader !== this.env.self
-    return earliest(...[waits ? this.dueMs() : 0, this.overdueMs()].filter((at) => at > nowMs))
+    return nextAfter(nowMs, waits ? this.dueMs() : undefined, this.overdueMs())
   }
 
   private get hasUnsent(): boolean {

@@ -24,6 +24,7 @@ export class Returns {
   unsettled(): ReadonlySet<Uid> {
     const { nowMs } = this.env
     for (const [uid, backMs] of this.backMs) if (nowMs >= backMs + SETTLE_MS) this.backMs.delete(uid)
+    if (this.away.length + this.backMs.size + this.unsettledSet.size === 0) return this.unsettledSet
     const uids = new Set([...this.away, ...this.backMs.keys()])
     if (uids.size !== this.unsettledSet.size || [...uids].some((uid) => !this.unsettledSet.has(uid)))
       this.unsettledSet = uids

@@ -49,6 +49,7 @@ export function rosterOf(uids: readonly Uid[]): Roster {
 
 /** From the end: newcomers are there. */
 export function sameUids(a: readonly Uid[], b: readonly Uid[]): boolean {
+  if (a === b) return true
   if (a.length !== b.length) return false
   for (let place = a.length - 1; place >= 0; place--) if (a[place] !== b[place]) return false
   return true

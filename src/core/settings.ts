@@ -1,7 +1,7 @@
 /** What a machine is told once, at its start. The shell validates and fills it; the simulator writes it by hand. */
 import type { Address, UniqueAddress } from './address.js'
 import type { DowningStrategy } from './downing/strategy.js'
-import type { IdentityProof, Member, MemberEntry, Metadata } from './model.js'
+import type { IdentityProof, Metadata } from './model.js'
 
 /** How observers' rows become one verdict. `quorum`: more than half of those whose word counts; `any`: one suffices. */
 export type AggregationPolicy = 'quorum' | 'any'
@@ -88,8 +88,6 @@ export interface MachineSettings extends IdentityRules {
   /** Pause between two comparisons of digests with a neighbour. */
   readonly digestIntervalMs: number
   readonly random: Random
-  /** For nodes of one simulation that are handed the same entries: what users see of them, made once for all. */
-  readonly sharedViews?: WeakMap<MemberEntry, Member>
   /** Check the invariants after every step: for tests and simulations, O(members) a step. */
   readonly assertInvariants?: boolean
 }

@@ -152,6 +152,11 @@ export class ReplicatedState {
   /** Who told of the highest epoch; undefined where this node has cut it. */
   newestCutFrom: Uid | undefined
 
+  /** Somebody has reported an epoch without a view, as members of 9bb8f11 and older do. */
+  hasHeardOld = false
+
+  private removed: { readonly version: number; readonly entries: readonly MemberEntry[] } | undefined
+
   /** Undefined when somebody has gone who may have held the highest of something. */
   private summary: Newest | undefined
 
@@ -172,6 +177,14 @@ export class ReplicatedState {
   living(uid: Uid): MemberEntry | undefined {
     const entry = this.members.get(uid)
     return entry?.status === 'removed' ? undefined : entry
+  }
+
+  /** Ordered by uid. */
+  tombstones(): readonly MemberEntry[] {
+    const version = this.membersVersion
+    if (this.removed?.version !== version)
+      this.removed = { version, entries: this.members.values().filter(({ status }) => status === 'removed') }
+    return this.removed.entries
   }
 
   /** True for an incarnation that was removed and forgotten, or that is too old to become a member. */
@@ -273,14 +286,15 @@ export class ReplicatedState {
     this.lineage = mergeLineages(this.lineage, delta.lineage)
     if (this.yieldsTo.length === 0) this.yieldsTo = delta.yieldsTo ?? NOWHERE
     for (const { floor } of delta.presences) this.raiseFloor(floor)
-    this.seats.seat(this.strangersOf(delta, floorBefore))
+    const strangers = this.strangersOf(delta, floorBefore)
+    if (strangers.length > 0) this.seats.seat(strangers)
     const hidden: Uid[] = []
     for (const entry of delta.members) {
       // An old word on somebody forgotten. A newcomer, which knows nothing yet, takes all members that it is given.
       const isPast = entry.status === 'removed' || entry.uid <= floorBefore
       if (isPast && this.isForgotten(entry.uid)) continue
       const current = this.members.get(entry.uid)
-      const isNews = current === undefined || compareMemberEntries(entry, current) > 0
+      const isNews = current === undefined || (current !== entry && compareMemberEntries(entry, current) > 0)
       if (current !== undefined && hidesThatItWasUp(entry, current)) hidden.push(entry.uid)
       if (isNews) this.storeMember(entry, from)
       else if (current.seq === entry.seq && current.origin === entry.origin)
@@ -358,14 +372,14 @@ export class ReplicatedState {
     return deltaOf(words, { settled }, {})
   }
 
-  /** Members of whom, or of whose metadata, something was learned at or after `cursor`. */
-  changedSince(cursor: number): Set<Uid> {
+  /** The places of members of whom, and of those of whose metadata, something was learned at or after `cursor`. */
+  changedSince(cursor: number): number[] {
     this.viewedEnd = this.log.end
-    const uids = new Set<Uid>()
+    const places: number[] = []
     this.log.since(cursor, NO_UID, (kind, place) => {
-      if (kind === 'member' || kind === 'metadata') uids.add(this.seats.roster.uids[place] as Uid)
+      if (kind === 'member' || kind === 'metadata') places.push(place)
     })
-    return uids
+    return places
   }
 
   /** Everything a node with this vector and this floor may lack, whole. */
@@ -475,6 +489,7 @@ export class ReplicatedState {
     const before = this.presences.at(place)
     if ((before?.rollCall ?? 0) !== entry.rollCall) this.rollCallVersion++
     if ((before?.exitConfirmed ?? false) !== entry.exitConfirmed) this.lastWordsVersion++
+    this.hasHeardOld ||= entry.reportNumber !== 0 && entry.view === undefined
     const isAnswer = entry.rollCall <= this.newest.rollCall && onlyAnswers(before, entry)
     this.presences.put(place, entry)
     const { cut } = this.newest

@@ -37,11 +37,13 @@ const STATUS_EVENT = {
 const FORGOTTEN = { cause: 'downed', downReason: 'none' } as const
 const NO_METADATA: Member['metadata'] = Object.freeze({})
 
+const sharedViews = new WeakMap<MemberEntry, Member>()
+
 /** Of a member that can be reached and says nothing of itself there is one for all who were handed the same entry. */
 export function memberView(entry: MemberEntry, env: Env): Member {
-  const { sharedViews } = env.settings
-  if (sharedViews === undefined || env.told.has(entry.uid) || env.state.metadata.has(entry.uid))
-    return viewOf(entry, env)
+  const { told, state } = env
+  const isTold = told.size > 0 && told.has(entry.uid)
+  if (isTold || (state.metadata.size > 0 && state.metadata.has(entry.uid))) return viewOf(entry, env)
   let member = sharedViews.get(entry)
   if (member === undefined) {
     member = viewOf(entry, env)
@@ -209,8 +211,10 @@ export class View {
     const changes = this.takeChanges()
     if (changes.length > 0) this.ordered = undefined
     this.facts = this.findFacts()
-    this.publishMembership(changes)
-    this.publishReachability(changes)
+    if (changes.length > 0) {
+      this.publishMembership(changes)
+      this.publishReachability(changes)
+    }
     this.publishLeaders(before)
     const { shutdown } = this.facts
     if (shutdown === before.shutdown) return
@@ -222,13 +226,11 @@ export class View {
     const { env, byUid } = this
     const changes: Change[] = []
     const { seats, members } = env.state
-    for (const uid of this.newsOf()) {
-      const place = seats.placeOf(uid)
-      if (place === undefined) continue
+    for (const place of this.newsOf()) {
       const before = byUid.at(place)
       const entry = members.at(place)
       const after = entry === undefined || entry.status === 'removed' ? undefined : memberView(entry, env)
-      if (after === undefined) byUid.delete(uid)
+      if (after === undefined) byUid.delete(seats.roster.uids[place] as Uid)
       else if (before === undefined || !sameMember(before, after)) byUid.put(place, after)
       else continue
       if (before !== undefined || after !== undefined) changes.push({ before, after })
@@ -236,14 +238,19 @@ export class View {
     return changes.sort((a, b) => byAddress((a.after ?? a.before) as Member, (b.after ?? b.before) as Member))
   }
 
-  private newsOf(): ReadonlySet<Uid> {
+  /** By their places; some may be named twice. */
+  private newsOf(): readonly number[] {
     const { state, told } = this.env
-    const uids = state.changedSince(this.cursor)
+    const places = state.changedSince(this.cursor)
     this.cursor = state.log.end
-    if (told === this.builtTold) return uids
-    for (const [uid, status] of told) if (this.builtTold.get(uid) !== status) uids.add(uid)
-    for (const uid of this.builtTold.keys()) if (!told.has(uid)) uids.add(uid)
-    return uids
+    if (told === this.builtTold) return places
+    const add = (uid: Uid): void => {
+      const place = state.seats.placeOf(uid)
+      if (place !== undefined) places.push(place)
+    }
+    for (const [uid, status] of told) if (this.builtTold.get(uid) !== status) add(uid)
+    for (const uid of this.builtTold.keys()) if (!told.has(uid)) add(uid)
+    return places
   }
 
   private findFacts(): Facts {
@@ -271,8 +278,8 @@ export class View {
   }
 
   private build(): ClusterState {
-    const { env, byUid } = this
-    const { leader, roleLeaders, isBlocked, ...facts } = this.facts
+    const { env, byUid, facts } = this
+    const { leader, roleLeaders, isBlocked } = facts
     this.ordered ??= byUid.values().toSorted(byAddress)
     const members = this.ordered
     return {
@@ -286,13 +293,20 @@ export class View {
         [...roleLeaders].map(([role, uid]) => [role, byUid.get(uid) as Member]),
       ),
       blockers: isBlocked ? this.epochs.blockers(this.epochs.highest()) : [],
-      ...facts,
+      formed: facts.formed,
+      shutdown: facts.shutdown,
+      fenced: facts.fenced,
+      converged: facts.converged,
+      quarantined: facts.quarantined,
+      otherClusters: facts.otherClusters,
     }
   }
 
   private roleLeaders(): ReadonlyMap<string, Uid> {
+    const { roles } = this.env.census()
+    if (roles.length === 0) return NO_FACTS.roleLeaders
     const leaders = new Map<string, Uid>()
-    for (const role of this.env.census().roles) {
+    for (const role of roles) {
       const leader = this.epochs.leaderAmong((m) => m.roles.includes(role))
       if (leader !== undefined) leaders.set(role, leader.uid)
     }
@@ -320,6 +334,7 @@ export class View {
     const viewOf = (uid: Uid | undefined): Member | undefined =>
       uid === undefined ? undefined : byUid.get(uid)
     if (before.leader !== facts.leader) env.publish({ type: 'leaderChanged', leader: viewOf(facts.leader) })
+    if (before.roleLeaders.size === 0 && facts.roleLeaders.size === 0) return
     const roles = new Set([...before.roleLeaders.keys(), ...facts.roleLeaders.keys()])
     for (const role of [...roles].sort()) {
       const leader = facts.roleLeaders.get(role)
@@ -350,16 +365,19 @@ export class View {
   }
 
   private publishReachability(changes: readonly Change[]): void {
+    const moved = changes.filter(
+      ({ before, after }) =>
+        after !== undefined && after.reachability !== (before?.reachability ?? 'reachable'),
+    )
+    if (moved.length === 0) return
     const tell = (
       type: 'unreachable' | 'reachable' | 'stalled' | 'recovered',
       applies: (was: RowStatus, is: RowStatus) => boolean,
     ): void => {
       const members: Member[] = []
-      for (const { before, after } of changes) {
-        const was = before?.reachability ?? 'reachable'
-        if (after !== undefined && after.reachability !== was && applies(was, after.reachability))
+      for (const { before, after } of moved)
+        if (after !== undefined && applies(before?.reachability ?? 'reachable', after.reachability))
           members.push(after)
-      }
       if (members.length > 0) this.env.publish({ type, members })
     }
     tell('unreachable', (_, is) => is === 'unreachable')

@@ -131,7 +131,6 @@ it('tells of the leader of each role, also when there is none any more', () => {
 
 it('keeps its snapshot until anything in it changes', () => {
   const { s, view, quarantine, fence, meeting, step } = setUp(4, {
-    sharedViews: new WeakMap(),
     yieldsToOthers: false,
     metadata: [['k', 'v']],
   })

@@ -33,6 +33,9 @@ describe('planted bugs', () => {
       const caught = await build.runWith(bug, plans)
       expect(caught, 'no rule was violated').toBeDefined()
       expect(caught?.rule).toBe(bug.rule)
+      const from = bug.from + plans.findIndex(({ seed }) => seed === caught?.seed)
+      // A change of the protocol moves what a seed brings about, and each plan before the right one costs CI a second.
+      if (!isFull && from !== bug.from) console.log(`'${bug.title}' is caught sooner with from: ${from}`)
       const tried = isFull ? plans : plans.filter(({ seed }) => seed <= (caught?.seed ?? 0))
       // `plans.test.ts` runs the very same.
       if (RELAPSES.includes(bug) && caught?.seed === bug.aim(drawPlan(1)).seed && !isFull) return

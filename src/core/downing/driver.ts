@@ -100,8 +100,11 @@ export class DowningDriver {
     this.observedCount = version
     this.isOnRightSide = false
     let isWhole = true
+    const areMarked = env.count('down') > 0
     const isReachable = ({ uid }: TimedMember): boolean => {
-      const reachable = isReached(env, env.state.members.get(uid) as MemberEntry)
+      const reachable = areMarked
+        ? isReached(env, env.state.members.get(uid) as MemberEntry)
+        : !env.isUnreachable(uid)
       isWhole &&= reachable
       return reachable
     }

@@ -27,7 +27,9 @@ let sampling: NodeJS.Timeout | undefined
 diagnostics.subscribe(EVENT_CHANNEL, (message) => {
   const { nodeId, uid, event } = message as DiagnosticsMessage
   if (event.type === 'listening') nodes.listens(nodeId, uid)
-  if (!observer.note(uid, event, sharedClockMs()) || isSettling) return
+  // Only a false alarm is timed by itself, and forming has a million other events.
+  const nowMs = event.type === 'unreachable' ? sharedClockMs() : 0
+  if (!observer.note(uid, event, nowMs) || isSettling) return
   isSettling = true
   // When the turn is over, so that what changed at once is one view.
   queueMicrotask(() => {

@@ -9,7 +9,7 @@ import { keepMajority } from '../../core/downing/keep-majority.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { Machine } from '../../core/machine.js'
 import type { Input, LeaseAnswer } from '../../core/machine-io.js'
-import type { ClusterEvent, Member, MemberEntry } from '../../core/model.js'
+import type { ClusterEvent } from '../../core/model.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../../core/settings.js'
 import type { ShellClock } from '../../time/clock.js'
 import { createRandom, forkRandom, type Random } from '../../time/random.js'
@@ -107,7 +107,6 @@ export class Simulation {
   readonly random: Random
   private readonly options: SimulationOptions
   private readonly codec: MessageCodec
-  private readonly sharedViews: WeakMap<MemberEntry, Member> | undefined
   private lastUid: Uid | undefined
 
   constructor(options: SimulationOptions) {
@@ -117,7 +116,6 @@ export class Simulation {
     this.engine = options.engine ?? (nativeAvailable() ? 'native' : 'typescript')
     this.codec =
       options.encoded === false ? new References() : { encode: encodeMessage, decode: decodeMessage }
-    this.sharedViews = options.encoded === false ? new WeakMap() : undefined
     this.random = createRandom(options.seed)
     this.lease = new SimulatedLease(options.lease)
     this.network = new MemoryNetwork({
@@ -195,7 +193,6 @@ export class Simulation {
       downing: this.downing,
       assertInvariants: watched,
       random: forkRandom(this.random),
-      ...(this.sharedViews === undefined ? {} : { sharedViews: this.sharedViews }),
       ...this.options.settings,
       ...options.settings,
     })
@@ -375,7 +372,8 @@ export class Simulation {
 
   private note(node: SimNode, [inputs, effects, before]: Parameters<Watcher>): void {
     this.steps += 1
-    const events = effects.flatMap((effect) => (effect.type === 'publish' ? [effect.event] : []))
+    const events: ClusterEvent[] = []
+    for (const effect of effects) if (effect.type === 'publish') events.push(effect.event)
     const step = { node, inputs, effects, events, before, after: node.state }
     for (const rule of this.rules) rule.step?.(step)
   }
