@@ -8,7 +8,7 @@ import { digestOf } from './configuration.js'
 import { type Env, earliest } from './env.js'
 import { CORE_LIMITS } from './limits.js'
 import type { Digest, JoinRefusal, JoinRequest, MemberEntry, Message } from './model.js'
-import { PACE } from './pace.js'
+import { LARGE_FROM_MEMBERS, PACE } from './pace.js'
 import { shutdownPhase } from './shutdown.js'
 
 interface PendingJoin {
@@ -38,6 +38,9 @@ const EXPECTED_WAIT_MS = 100
 
 /** Newcomers wait no longer for others to come in with them. */
 const WELCOME_WAIT_MS = 1000
+
+/** Nor does a crowd, whose machines have too much to do: a newcomer asks elsewhere after a fifth of its time to join. */
+const CROWD_WAIT_MS = 5000
 
 /** A node that has just come hears within a round trip which nodeIds are bound. */
 const IDENTIFY_AGAIN_MS = 10
@@ -231,6 +234,11 @@ export class Admission {
 
   private welcomeAtMs(): number {
     const { size } = this.newcomers
+    const crowd = size + this.expected.size
+    if (this.expected.size > 0 && crowd >= LARGE_FROM_MEMBERS) {
+      const patienceMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.env.worstLagMs * 2
+      return Math.min(this.newestMs + patienceMs, this.newcomersSinceMs + CROWD_WAIT_MS)
+    }
     const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + this.expected.size * PACE.welcomeMs
     return Math.min(
       Math.max(this.newcomersSinceMs + waitMs, this.newestMs + size * PACE.gatherMs),

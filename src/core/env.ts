@@ -18,6 +18,7 @@ import type {
   TerminationReason,
 } from './model.js'
 import { Overlay } from './overlay.js'
+import { LARGE_FROM_MEMBERS } from './pace.js'
 import type { Verdicts } from './reachability.js'
 import type { MachineSettings } from './settings.js'
 import { ReplicatedState } from './state.js'
@@ -120,6 +121,10 @@ export class Env {
       this.counted = countMembers(this.state.members.values().filter((m) => m.status !== 'removed'))
     }
     return this.counted.members
+  }
+
+  get isLarge(): boolean {
+    return this.living().length >= LARGE_FROM_MEMBERS
   }
 
   /** Of the living members. */

@@ -10,7 +10,7 @@ import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from '
 import { compareEpochs, type Epoch, NO_EPOCH, reportOf } from './newest.js'
 import { PACE } from './pace.js'
 import type { Verdicts } from './reachability.js'
-import { isOneOf, type Reports, TREE_FROM_MEMBERS } from './reports.js'
+import { isOneOf, type Reports } from './reports.js'
 import type { ReplicatedState } from './state.js'
 
 interface Cut {
@@ -157,9 +157,9 @@ export class Epochs {
     return isReported(this.env.state.presences.get(epoch.leader), epoch)
   }
 
-  /** Under `any` a strategy asks every member whom it has heard. */
+  /** In a small cluster gossip is as cheap. Under `any` a strategy asks every member whom it has heard. */
   private goesByTree(): boolean {
-    return this.env.settings.aggregation === 'quorum' && this.env.living().length >= TREE_FROM_MEMBERS
+    return this.env.settings.aggregation === 'quorum' && this.env.isLarge
   }
 
   /** Who stands in the way of convergence on `epoch`, tested now; ordered by uid. */

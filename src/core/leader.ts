@@ -52,6 +52,12 @@ export class Leadership {
     if (newcomers.length > 0) promote(env, epochs, newcomers)
   }
 
+  /** Time that was not ours is not time in which others failed to agree. Only where there are many does one more step for each newcomer matter. */
+  excuse(gapMs: number): void {
+    if (this.stuckSinceMs !== undefined && this.env.isLarge)
+      this.stuckSinceMs = Math.min(this.env.nowMs, this.stuckSinceMs + gapMs)
+  }
+
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
     let deadline = nextAfter(nowMs, this.weaklyUpAtMs())

@@ -43,7 +43,7 @@ import { Parts } from './parts.js'
 import { isPlausible } from './plausible.js'
 import { Pruning } from './pruning.js'
 import { Quarantine } from './quarantine.js'
-import { Reports, reportWaitMs, TREE_FROM_MEMBERS } from './reports.js'
+import { Reports, reportWaitMs } from './reports.js'
 import { Restarts } from './restarts.js'
 import { Returns } from './returns.js'
 import { RollCall } from './roll-call.js'
@@ -585,7 +585,7 @@ export class Machine {
       this.broadcasts.skip()
       this.admission.opened()
       // Others hear of the newest epoch from this node, and report it by the way that it knows.
-      this.seedsUntilMs = env.nowMs + (env.living().length < TREE_FROM_MEMBERS ? 0 : reportWaitMs(env))
+      this.seedsUntilMs = env.nowMs + (env.isLarge ? reportWaitMs(env) : 0)
     }
     if (this.seedsUntilMs === undefined || env.nowMs < this.seedsUntilMs) return
     this.seedsUntilMs = undefined

@@ -4,7 +4,6 @@
  * already; an expander, so that news reaches N nodes in O(log N) steps over O(K) links each.
  */
 import type { Uid } from './address.js'
-import { positionOnRing, ringPosition, ringSalt } from './hash.js'
 import { type Roster, rosterOf } from './roster.js'
 import { Topology } from './topology.js'
 
@@ -17,7 +16,6 @@ export class Overlay {
   private readonly observersMax: number
   private roster = rosterOf([])
   private known: Topology | undefined
-  private rings: RingWalk | undefined
 
   /** `observersMax` is K, the number of rings. */
   constructor(observersMax: number) {
@@ -30,7 +28,6 @@ export class Overlay {
     if (roster === this.roster) return
     this.roster = roster
     this.known = undefined
-    this.rings = undefined
   }
 
   /** The whole of it; made when somebody asks. */
@@ -64,11 +61,12 @@ export class Overlay {
   watchedBy(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
     const { roster, observersMax } = this
     const { uids } = roster
-    if (roster.placeOf(observer) === undefined) return []
+    const place = roster.placeOf(observer)
+    if (place === undefined) return []
     if (uids.length <= observersMax + 1) return uids.filter((uid) => uid !== observer)
-    this.rings ??= new RingWalk(roster)
     const chosen = new Set<Uid>()
-    for (let ring = 0; ring < observersMax; ring++) this.rings.walk(ring, observer, unreachable, chosen)
+    for (let ring = 0; ring < observersMax; ring++)
+      walk(roster, roster.positionsOn(ring), place, unreachable, chosen)
     return [...chosen]
   }
 
@@ -77,32 +75,36 @@ export class Overlay {
   }
 }
 
-/** Reads all members instead of keeping their order on each ring: that would cost more than the members themselves. */
-class RingWalk {
-  constructor(private readonly roster: Roster) {}
+/** Turns an unsigned distance into a signed number of the same order: V8 takes memory for half of all unsigned ones. */
+const SIGN = 1 << 31
 
-  /** Adds to `chosen` the first reachable successor that it lacks, and the unreachable ones before it. */
-  walk(ring: number, observer: Uid, unreachable: (uid: Uid) => boolean, chosen: Set<Uid>): void {
-    const { uids, highs, lows } = this.roster
-    const salt = ringSalt(ring)
-    const start = ringPosition(observer, ring)
-    const distanceTo = (place: number): number =>
-      (positionOnRing(highs[place]!, lows[place]!, salt) - start) >>> 0
-    let nearest = -1
-    let nearestDistance = Number.POSITIVE_INFINITY
-    const met: { readonly place: number; readonly distance: number }[] = []
-    for (let place = 0; place < uids.length; place++) {
-      const distance = distanceTo(place)
-      const uid = uids[place] as Uid
-      if (distance >= nearestDistance || uid === observer || chosen.has(uid)) continue
-      if (unreachable(uid)) met.push({ place, distance })
-      else {
-        nearest = place
-        nearestDistance = distance
-      }
+/**
+ * Adds to `chosen` the first reachable successor that it lacks, and the unreachable ones before it. Reads all members instead of keeping their order
+ * on each ring: to sort them would cost more, and they come and go often.
+ */
+function walk(
+  { uids }: Roster,
+  positions: Int32Array,
+  observer: number,
+  unreachable: (uid: Uid) => boolean,
+  chosen: Set<Uid>,
+): void {
+  const start = positions[observer] as number
+  let nearest = -1
+  let nearestDistance = 0
+  const met: { readonly place: number; readonly distance: number }[] = []
+  for (let place = 0; place < uids.length; place++) {
+    const distance = (((positions[place] as number) - start) | 0) ^ SIGN
+    if ((nearest >= 0 && distance >= nearestDistance) || place === observer) continue
+    const uid = uids[place] as Uid
+    if (chosen.has(uid)) continue
+    if (unreachable(uid)) met.push({ place, distance })
+    else {
+      nearest = place
+      nearestDistance = distance
     }
-    for (const { place, distance } of met.sort((a, b) => a.distance - b.distance))
-      if (distance < nearestDistance) chosen.add(uids[place] as Uid)
-    if (nearest >= 0) chosen.add(uids[nearest] as Uid)
   }
+  for (const { place, distance } of met.sort((a, b) => a.distance - b.distance))
+    if (nearest < 0 || distance < nearestDistance) chosen.add(uids[place] as Uid)
+  if (nearest >= 0) chosen.add(uids[nearest] as Uid)
 }

@@ -40,4 +40,9 @@ export const PACE = {
   welcomeAgainMs: 5,
   /** After the last of them has come in, for each that has: others may be a little later. */
   gatherMs: 0.5,
+  /** Before a crowd of newcomers is welcomed without those that are still expected: to add them afterwards costs more than all of forming. */
+  crowdMs: 5,
 } as const
+
+/** From so many members on news takes several hops, and what everybody has to answer is dear. */
+export const LARGE_FROM_MEMBERS = 32

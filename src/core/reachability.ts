@@ -108,15 +108,20 @@ export function degradedLinks(
 
 /** All living members, without a set of them. */
 class Everybody implements Confirmed {
+  /** Most who ask go through the members in their order. */
+  private next = 0
+
   constructor(private readonly living: readonly MemberEntry[]) {}
 
   has(uid: Uid): boolean {
-    let [low, high] = [0, this.living.length]
+    let low = this.living[this.next]?.uid === uid ? this.next : 0
+    let high = low > 0 ? low : this.living.length
     while (low < high) {
       const middle = (low + high) >>> 1
       if ((this.living[middle] as MemberEntry).uid < uid) low = middle + 1
       else high = middle
     }
+    this.next = low + 1
     return this.living[low]?.uid === uid
   }
 

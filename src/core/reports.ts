@@ -14,9 +14,6 @@ import type { Digest, Message } from './model.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from './newest.js'
 import { PACE } from './pace.js'
 
-/** In a smaller cluster gossip is as cheap, and there everybody knows who has reported. */
-export const TREE_FROM_MEMBERS = 32
-
 /** Before gossip is used as well, besides what the cluster's size adds. */
 const WORD_WAIT_MS = 1000
 

@@ -11,12 +11,14 @@
  * by counting on. Who answers hears it, by whatever way, and the accusation is about a link. Who does not is taken for what it takes others
  * for: a way that is open in one direction only is a cut, and both its sides see the same one.
  */
+import { Accusations } from './accusations.js'
 import type { Uid } from './address.js'
-import { type Env, earliest } from './env.js'
+import { type Env, earliest, nextAfter } from './env.js'
 import type { MemberEntry } from './model.js'
 import { PACE } from './pace.js'
 
 interface Debt {
+  readonly uid: Uid
   /** The oldest call left unanswered. */
   readonly call: number
   sinceMs: number
@@ -40,8 +42,8 @@ const GONE_WAIT_MS = 2 * SPREAD_MS
 /** Whoever is not accused by anybody has so many times as long to answer: less than strategies wait before they decide. */
 const SLOW_TIMES = 3
 
-/** Of the peers that are watched, silent from so large a share on it may be a cut. */
-const CUT_SHARE = 0.15
+/** In a large cluster a call and its answer pass so many nodes, each of which may be as late as this one. */
+const HOPS = 8
 
 /** So many members may stay hidden in the mean. */
 const HIDDEN_MAX = 0.001
@@ -61,17 +63,6 @@ const DOUBT_MS_MAX = 60_000
 
 const NOBODY: ReadonlySet<Uid> = new Set()
 
-interface Accusations {
-  /** `rowsVersion` that they were read from. */
-  readonly version: number
-  /** Members of whom anybody says that they are unreachable. */
-  readonly silent: ReadonlySet<Uid>
-  /** Whoever says it of this node, and of whom this node says it. */
-  readonly accusers: readonly Uid[]
-  readonly own: ReadonlySet<Uid>
-  readonly isCutOff: boolean
-}
-
 export class RollCall {
   private readonly env: Env
   private readonly ports: RollCallPorts
@@ -84,13 +75,7 @@ export class RollCall {
   private trackedCall = 0
   private trackedMembers: readonly MemberEntry[] = []
   private unheardSet: ReadonlySet<Uid> = new Set()
-  private accused: Accusations = {
-    version: -1,
-    silent: new Set(),
-    accusers: [],
-    own: new Set(),
-    isCutOff: false,
-  }
+  private accused: Accusations | undefined
   /** Accusers of this node that were called upon to answer, and when others are to be. */
   private challenged: ReadonlySet<Uid> = new Set()
   private challengeMs: number | undefined
@@ -109,6 +94,8 @@ export class RollCall {
    */
   open(cause: 'silence' | 'gone' | 'stall', accused: number): number {
     const { state, nowMs } = this.env
+    // Where many stall, machines are short of time. Whom these watch is found out when they go on, or are given up.
+    if (cause === 'stall' && this.env.isLarge) return state.newest.rollCall
     if (!this.mayHideOthers(accused)) return state.newest.rollCall
     const intervalMs = cause === 'stall' ? this.env.pauseMs(PACE.stallTellMs) : this.intervalMs()
     const callMs =
@@ -149,8 +136,8 @@ export class RollCall {
       this.awaited.callMs = Math.min(this.awaited.callMs, this.newestSinceMs + this.intervalMs())
     if (this.awaited !== undefined && nowMs >= this.awaited.callMs) {
       // It is known by now who is missing, or that nobody is, and where there are many a call is dear.
-      const isLarge = this.env.living().length > this.env.settings.observersMax + 1
-      if (isLarge && this.suspects().size === 0) this.awaited = undefined
+      const isSparse = this.env.living().length > this.env.settings.observersMax + 1
+      if (isSparse && this.suspects().size === 0) this.awaited = undefined
       else this.callAgain()
     }
     this.challengeAccusers()
@@ -160,7 +147,9 @@ export class RollCall {
     const own = state.ownPresence
     if (own.rollCall < newest) state.putPresence({ ...own, rollCall: newest })
     this.track(newest)
-    for (const uid of this.debts.keys()) this.ask(uid)
+    const askedSinceMs = nowMs - ASK_AT * this.env.settings.rollCallTimeoutMs
+    for (const { uid, asked, sinceMs } of this.debts.values())
+      if (!asked && sinceMs < askedSinceMs + 1) this.ask(uid)
   }
 
   /** Whom this node hears, and who says that it does not hear this node, has to answer a call. */
@@ -228,18 +217,12 @@ export class RollCall {
   /** Members that owe an answer for too long; the same set until it changes. */
   unheard(): ReadonlySet<Uid> {
     const { nowMs } = this.env
-    let count = 0
-    let same = true
-    const times = this.timesToAnswer()
-    for (const debtor of this.debts) {
-      if (nowMs < this.dueMs(debtor, times)) continue
-      count++
-      same &&= this.unheardSet.has(debtor[0])
-    }
-    if (!same || count !== this.unheardSet.size)
-      this.unheardSet = new Set(
-        [...this.debts].filter((d) => nowMs >= this.dueMs(d, times)).map(([uid]) => uid),
-      )
+    if (this.debts.size + this.unheardSet.size === 0) return this.unheardSet
+    const dueMs = this.dueTimes()
+    const unheard: Uid[] = []
+    for (const debt of this.debts.values()) if (nowMs >= dueMs(debt)) unheard.push(debt.uid)
+    if (unheard.length !== this.unheardSet.size || unheard.some((uid) => !this.unheardSet.has(uid)))
+      this.unheardSet = new Set(unheard)
     return this.unheardSet
   }
 
@@ -258,51 +241,28 @@ export class RollCall {
    * Until when an answer is waited for. Longer where nobody accuses the member and this node hears those that it watches: then it is
    * not behind a cut, by all that is known, but slow, as everybody is on machines that have too much to do.
    */
-  private dueMs([uid, { sinceMs }]: readonly [Uid, Debt], times: number): number {
+  private dueTimes(): (debt: Debt) => number {
     const { rollCallTimeoutMs } = this.env.settings
-    const isInDoubt = this.isAccused(uid) || this.accusesTheLiving(uid)
-    return sinceMs + rollCallTimeoutMs * (isInDoubt ? 1 : times)
+    const { silent } = this.accusations()
+    const deaf = this.accusations().deaf()
+    const slowMs = this.slowMs(deaf)
+    const hasDoubts = silent.size > 0 && slowMs !== rollCallTimeoutMs
+    return ({ uid, sinceMs }) =>
+      sinceMs + (hasDoubts && (silent.has(uid) || deaf.has(uid)) ? rollCallTimeoutMs : slowMs)
   }
 
   /** For members that nothing speaks against. */
-  private timesToAnswer(): number {
-    if (this.debts.size === 0) return SLOW_TIMES
-    if (this.accusations().isCutOff && !this.isNew()) return 1
-    const patienceMs = this.env.settings.rollCallTimeoutMs
-    const isDeaf = ([uid, { sinceMs }]: readonly [Uid, Debt]): boolean =>
-      this.env.nowMs >= sinceMs + patienceMs && this.accusesTheLiving(uid)
-    return [...this.debts].some(isDeaf) ? 1 : SLOW_TIMES
-  }
-
-  /** It does not hear somebody who has answered, or this node. */
-  private accusesTheLiving(uid: Uid): boolean {
-    const { state, self } = this.env
-    const isLiving = (subject: Uid): boolean =>
-      subject === self || (state.presences.get(subject)?.rollCall ?? 0) >= state.newest.rollCall
-    const rows = state.rows.get(uid)?.rows ?? []
-    return rows.some(({ subject, status }) => status === 'unreachable' && isLiving(subject))
+  private slowMs(deaf: ReadonlySet<Uid>): number {
+    const { nowMs, settings, isLarge, worstLagMs } = this.env
+    const patienceMs = settings.rollCallTimeoutMs
+    if (this.accusations().isCutOff && !this.isNew()) return patienceMs
+    for (const uid of deaf)
+      if (nowMs >= (this.debts.get(uid)?.sinceMs ?? nowMs) + patienceMs) return patienceMs
+    return patienceMs * SLOW_TIMES + (isLarge ? worstLagMs * HOPS : 0)
   }
 
   private accusations(): Accusations {
-    const { state, self, settings } = this.env
-    if (this.accused.version === state.rowsVersion) return this.accused
-    const silent = new Set<Uid>()
-    const accusers: Uid[] = []
-    for (const { observer, rows } of state.rows.values()) {
-      for (const { subject, status } of rows) {
-        if (status !== 'unreachable') continue
-        silent.add(subject)
-        if (subject !== self) continue
-        const accuser = state.living(observer)
-        if (accuser !== undefined && accuser.status !== 'down') accusers.push(observer)
-      }
-    }
-    const own = new Set(
-      state.rows.get(self)?.rows.flatMap((r) => (r.status === 'unreachable' ? r.subject : [])),
-    )
-    const watched = Math.min(settings.observersMax, this.env.living().length - 1)
-    const isCutOff = own.size > watched * CUT_SHARE
-    this.accused = { version: state.rowsVersion, silent, accusers, own, isCutOff }
+    if (this.accused?.version !== this.env.state.rowsVersion) this.accused = new Accusations(this.env)
     return this.accused
   }
 
@@ -335,12 +295,17 @@ export class RollCall {
   nextDeadline(): number | undefined {
     let deadline = earliest(this.awaited?.callMs, this.challengeMs, this.doubt?.dueMs)
     const { nowMs, settings } = this.env
-    const times = this.timesToAnswer()
-    for (const debtor of this.debts) {
-      const { sinceMs, asked } = debtor[1]
-      const askMs = asked ? sinceMs : sinceMs + ASK_AT * settings.rollCallTimeoutMs
-      for (const at of [askMs, sinceMs + settings.rollCallTimeoutMs, this.dueMs(debtor, times)])
-        if (at > nowMs) deadline = earliest(deadline, at)
+    if (this.debts.size === 0) return deadline
+    const dueMs = this.dueTimes()
+    for (const debt of this.debts.values()) {
+      const { sinceMs, asked } = debt
+      const askMs = asked ? undefined : sinceMs + ASK_AT * settings.rollCallTimeoutMs
+      const atMs = nextAfter(
+        nowMs,
+        nextAfter(nowMs, askMs, sinceMs + settings.rollCallTimeoutMs),
+        dueMs(debt),
+      )
+      if (atMs !== undefined && (deadline === undefined || atMs < deadline)) deadline = atMs
     }
     return deadline
   }
@@ -384,6 +349,6 @@ export class RollCall {
     const answered = state.presences.get(uid)?.rollCall ?? 0
     if (uid === self || answered >= newest) this.debts.delete(uid)
     else if (answered >= (this.debts.get(uid)?.call ?? 0))
-      this.debts.set(uid, { call: newest, sinceMs: nowMs, asked: false })
+      this.debts.set(uid, { uid, call: newest, sinceMs: nowMs, asked: false })
   }
 }

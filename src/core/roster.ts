@@ -4,7 +4,7 @@
  * share one.
  */
 import type { Uid } from './address.js'
-import { half } from './hash.js'
+import { half, positionOnRing, ringSalt } from './hash.js'
 
 export class Roster {
   /** Ordered, distinct. */
@@ -13,6 +13,7 @@ export class Roster {
   readonly highs: Int32Array
   readonly lows: Int32Array
   private readonly places = new Map<Uid, number>()
+  private readonly rings: Int32Array[] = []
 
   constructor(uids: readonly Uid[]) {
     this.uids = uids
@@ -28,6 +29,14 @@ export class Roster {
 
   placeOf(uid: Uid): number | undefined {
     return this.places.get(uid)
+  }
+
+  /** Where each stands on this ring of the overlay: the bits of `ringPosition`. */
+  positionsOn(ring: number): Int32Array {
+    const { highs, lows } = this
+    const salt = ringSalt(ring)
+    this.rings[ring] ??= highs.map((high, place) => positionOnRing(high, lows[place] as number, salt))
+    return this.rings[ring]
   }
 }
 

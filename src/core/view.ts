@@ -201,9 +201,12 @@ export class View {
     return earliest(this.links.nextDeadline(), blocked !== undefined && blocked > nowMs ? blocked : undefined)
   }
 
-  /** The more there are, the longer all of them take as a rule. */
+  /** The more there are, the longer all of them take as a rule; and hundreds on a busy machine longer still. */
   private blockedAfterMs(): number {
-    return CONVERGENCE_BLOCKED_AFTER_MS + this.byUid.size * PACE.blockedMs
+    const { env, byUid } = this
+    return (
+      CONVERGENCE_BLOCKED_AFTER_MS + (env.isLarge ? env.pauseMs(PACE.blockedMs) : byUid.size * PACE.blockedMs)
+    )
   }
 
   private renew(before: Facts): void {
@@ -402,9 +405,11 @@ export class View {
     if (nowMs < Math.max(this.blockedSinceMs, this.blockedToldMs) + this.blockedAfterMs()) return
     const blockers = this.epochs.blockers(this.epochs.highest())
     const told = blockers.map((b: Blocker) => `${b.uid}${b.reason}`).join()
-    if (told === this.blockedTold) return
+    const isNews = told !== this.blockedTold
+    // To list hundreds costs more than the rest of a step: the next look can wait as well.
+    if (isNews || this.env.isLarge) this.blockedToldMs = nowMs
+    if (!isNews) return
     this.blockedTold = told
-    this.blockedToldMs = nowMs
     this.env.publish({ type: 'convergenceBlocked', by: blockers })
   }
 }

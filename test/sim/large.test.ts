@@ -1,9 +1,9 @@
 /** What a cluster does otherwise when it is large: so that a change costs a node about as much among a thousand as among ten. */
 import { describe, expect, it } from 'vitest'
-import { TREE_FROM_MEMBERS } from '../../src/core/reports.js'
+import { LARGE_FROM_MEMBERS } from '../../src/core/pace.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
-const SIZE = TREE_FROM_MEMBERS + 8
+const SIZE = LARGE_FROM_MEMBERS + 8
 
 /** Who is known to have reported an epoch by gossip. */
 function reportersAt({ machine }: SimNode): number {

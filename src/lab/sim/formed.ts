@@ -10,8 +10,7 @@ import { manual } from '../../core/downing/manual.js'
 import type { Machine } from '../../core/machine.js'
 import type { Effect, Input } from '../../core/machine-io.js'
 import type { Delta, Digest, Message } from '../../core/model.js'
-import { PACE } from '../../core/pace.js'
-import { TREE_FROM_MEMBERS } from '../../core/reports.js'
+import { LARGE_FROM_MEMBERS, PACE } from '../../core/pace.js'
 import { ReplicatedState } from '../../core/state.js'
 
 export interface Actor {
@@ -76,7 +75,7 @@ export class PlayedFormation {
     const number = own?.cut ?? 0
     const view = viewOf(state)
     const [messenger] = others as [Actor, ...Actor[]]
-    if (this.actors.length >= TREE_FROM_MEMBERS) {
+    if (this.actors.length >= LARGE_FROM_MEMBERS) {
       const members = others.map(({ self }) => self.uid)
       this.say(messenger.self, founder, { type: 'report', number, leader: founder.self.uid, members, view })
     } else this.say(messenger.self, founder, this.reportsByGossip(founder, others, number, view))

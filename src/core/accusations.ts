@@ -1,0 +1,54 @@
+/** Who says of whom that it is silent, read from the rows once for each change of them. */
+import type { Uid } from './address.js'
+import type { Env } from './env.js'
+
+/** Of the peers that are watched, silent from so large a share on it may be a cut. */
+const CUT_SHARE = 0.15
+
+export class Accusations {
+  /** `rowsVersion` that they were read from. */
+  readonly version: number
+  /** Members of whom anybody says that they are unreachable. */
+  readonly silent = new Set<Uid>()
+  /** Whoever says it of this node, and of whom this node says it. */
+  readonly accusers: Uid[] = []
+  readonly own = new Set<Uid>()
+  readonly isCutOff: boolean
+  private deafSet: { readonly basis: readonly number[]; readonly uids: ReadonlySet<Uid> } | undefined
+
+  constructor(private readonly env: Env) {
+    const { state, self, settings } = env
+    this.version = state.rowsVersion
+    for (const { observer, rows } of state.rows.values()) {
+      for (const { subject, status } of rows) {
+        if (status !== 'unreachable') continue
+        this.silent.add(subject)
+        if (observer === self) this.own.add(subject)
+        if (subject !== self) continue
+        const accuser = state.living(observer)
+        if (accuser !== undefined && accuser.status !== 'down') this.accusers.push(observer)
+      }
+    }
+    const watched = Math.min(settings.observersMax, env.living().length - 1)
+    this.isCutOff = this.own.size > Math.max(0, watched) * CUT_SHARE
+  }
+
+  /** Those that do not hear somebody who has answered the newest roll call, or this node. */
+  deaf(): ReadonlySet<Uid> {
+    const { state, self } = this.env
+    if (this.silent.size === 0) return this.silent
+    const { rollCall } = state.newest
+    const basis = [state.rollCallVersion, state.membersVersion, rollCall]
+    if (this.deafSet?.basis.every((value, i) => value === basis[i])) return this.deafSet.uids
+    const living = new Set<Uid>()
+    for (const uid of this.silent)
+      if (uid === self || (state.presences.get(uid)?.rollCall ?? 0) >= rollCall) living.add(uid)
+    const uids = new Set<Uid>()
+    if (living.size > 0)
+      for (const { observer, rows } of state.rows.values())
+        if (rows.some(({ subject, status }) => status === 'unreachable' && living.has(subject)))
+          uids.add(observer)
+    this.deafSet = { basis, uids }
+    return uids
+  }
+}
