@@ -6,6 +6,7 @@
 import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { digestOf } from './configuration.js'
 import { type Env, earliest } from './env.js'
+import { PATIENCE_SHARE } from './joining.js'
 import { CORE_LIMITS } from './limits.js'
 import type { Digest, JoinRefusal, JoinRequest, MemberEntry, Message } from './model.js'
 import { LARGE_FROM_MEMBERS, PACE } from './pace.js'
@@ -39,7 +40,7 @@ const EXPECTED_WAIT_MS = 100
 /** Newcomers wait no longer for others to come in with them. */
 const WELCOME_WAIT_MS = 1000
 
-/** Nor does a crowd, whose machines have too much to do: a newcomer asks elsewhere after a fifth of its time to join. */
+/** A crowd, whose machines have too much to do, waits so long; and no longer than it takes a newcomer to ask elsewhere. */
 const CROWD_WAIT_MS = 5000
 
 /** A node that has just come hears within a round trip which nodeIds are bound. */
@@ -237,7 +238,8 @@ export class Admission {
     const crowd = size + this.expected.size
     if (this.expected.size > 0 && crowd >= LARGE_FROM_MEMBERS) {
       const patienceMs = WELCOME_WAIT_MS + this.expected.size * PACE.crowdMs + this.env.worstLagMs * 2
-      return Math.min(this.newestMs + patienceMs, this.newcomersSinceMs + CROWD_WAIT_MS)
+      const longestMs = Math.min(CROWD_WAIT_MS, this.env.settings.joinTimeoutMs * PATIENCE_SHARE)
+      return Math.min(this.newestMs + patienceMs, this.newcomersSinceMs + longestMs)
     }
     const waitMs = this.expected.size === 0 ? 0 : EXPECTED_WAIT_MS + this.expected.size * PACE.welcomeMs
     return Math.min(

@@ -11,7 +11,7 @@ import type { Delta, JoinRefusal, JoinRequest, Message } from './model.js'
 import { Stranding } from './stranding.js'
 
 /** A member that was asked for admission and says nothing for this share of the whole time is given up for another. */
-const PATIENCE_SHARE = 0.2
+export const PATIENCE_SHARE = 0.2
 
 /** A candidate for founding asks again so soon for words that it needs, then later each time. */
 const CANVASS_MS = 10

@@ -214,11 +214,14 @@ it('gathers newcomers while others are expected, each time', () => {
   expect(step(6012).did()).toEqual(['welcome 10', 'welcome 8'])
 })
 
-it('keeps nobody waiting for longer than a second', () => {
-  const { door, join } = setUp()
+it.each([
+  [35_000, 5000],
+  [10_000, 2000],
+])('with %i ms to join it keeps nobody waiting for longer than %i ms', (joinTimeoutMs, longestMs) => {
+  const { door, join } = setUp(3, { joinTimeoutMs })
   for (const n of range(10, 1000)) door.initJoin(uid(n))
   join(peer(5))
-  expect(door.nextDeadline()).toBe(1000)
+  expect(door.nextDeadline()).toBe(longestMs)
 })
 
 it('welcomes again after a pause, or on a new link', () => {
@@ -233,4 +236,20 @@ it('welcomes again after a pause, or on a new link', () => {
   door.linkDown(uid(5))
   join(peer(5))
   expect(step(23).did()).toEqual(['welcome 5'])
+})
+
+it('waits for the rest of a crowd while more of it come, the longer the later its own turns are', () => {
+  const { s, door, join, step } = setUp()
+  for (const n of range(4, 43)) door.initJoin(uid(n))
+  for (const n of range(4, 23)) join(peer(n))
+  s.did()
+  expect(door.nextDeadline()).toBe(1100)
+  s.time(1000)
+  join(peer(24))
+  expect(step(2000).did()).toEqual([])
+  s.env.worstLagMs = 500
+  expect(door.nextDeadline()).toBe(3095)
+  s.env.worstLagMs = 60_000
+  expect(step(4999).did()).toEqual([])
+  expect(step(5000).did()).toHaveLength(21)
 })

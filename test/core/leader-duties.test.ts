@@ -229,3 +229,19 @@ it('forgets below the floor of another what is half as old, and what lies at it'
   prune(5000)
   expect([...s.state.members.keys()].map(numberOf)).toEqual([1, 3, 5])
 })
+
+it.each([
+  [30, 7100],
+  [31, 9100],
+])(
+  'of %i members and a newcomer, a leader that was late by 2 s brings it up weakly at %i ms',
+  (count, atMs) => {
+    const { s, leader, act } = setUp(count)
+    s.admit(40)
+    s.misses([3])
+    act(100)
+    s.time(3000)
+    leader.excuse(2000)
+    expect(leader.nextDeadline()).toBe(atMs)
+  },
+)

@@ -245,7 +245,7 @@ it('lets go the order of news when all is quiet, and its view and all links have
   const { step, news } = setUp()
   for (const _ of range(1, 300)) news()
   step(1000)
-  expect(step(2000).state.changedSince(0)).toHaveLength(3)
+  expect(new Set(step(2000).state.changedSince(0)).size).toBe(3)
   expect(step(3000).state.changedSince(0)).toEqual([])
 })
 

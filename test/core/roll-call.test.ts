@@ -207,3 +207,28 @@ it('asks a member again in the next call', () => {
     expect(step(rollCall * 500).did()).toEqual(['digest 3'])
   }
 })
+
+it.each([
+  [31, 1],
+  [32, 0],
+])('among %i members stalled loops open %i calls', (count, opened) => {
+  const { calls, step } = setUp(count)
+  step(60_000)
+  expect([calls.open('stall', 10), calls.open('silence', 10)]).toEqual([opened, 1])
+})
+
+it.each([
+  [31, 3000],
+  [32, 11_000],
+])(
+  'among %i members a node that is late by a second waits %i ms for those that nobody accuses',
+  (count, ms) => {
+    const { s, step, unheard } = setUp(count)
+    s.says(2, { rollCall: 1 })
+    s.accuses(2, [3])
+    step()
+    s.env.worstLagMs = 1000
+    expect([1000, ms - 1].map(unheard)).toEqual([[3], [3]])
+    expect(unheard(ms)).toHaveLength(count - 2)
+  },
+)
