@@ -54,6 +54,8 @@ async function buildTypeScript() {
     join(root, 'node_modules/typescript/bin/tsc'),
     '-p',
     join(root, 'tsconfig.build.json'),
+    // Half of the time, for whoever installs a commit, or checks the types by themselves.
+    ...(process.argv.includes('--no-check') ? ['--noCheck'] : []),
   ])
   await buildEntries(distDir, sources)
   await buildPages(root, sources.filter(isOfPage))

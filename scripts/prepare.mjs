@@ -20,7 +20,8 @@ function prepare() {
     for (const path of [binaryPath(root), prebuildPath(root)]) rmSync(path, { force: true })
     console.error('prepare: the package has no native binary; the net transport serves without it')
   }
-  if (!run('build.mjs', 'ts') || !run('prebuild.mjs', '--if-built')) process.exit(1)
+  if (!run('build.mjs', 'ts', ...(isInstalled ? ['--no-check'] : [])) || !run('prebuild.mjs', '--if-built'))
+    process.exit(1)
 }
 
 function run(script, ...args) {

@@ -1,9 +1,16 @@
 /** Plans that once broke a rule, as small as they got. */
 import { readdirSync, readFileSync } from 'node:fs'
-import { expect, it } from 'vitest'
+import { fileURLToPath } from 'node:url'
+import { afterAll, expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
-import { runPlan } from '../../src/lab/sim/run-plan.js'
 import { ONCE_BROKEN } from './once-broken.js'
+import { PlanRunner } from './planted/plan-runner.js'
+
+/** With the build: source as tests import it takes more than twice as long. */
+const runner = new PlanRunner(fileURLToPath(new URL('../../dist', import.meta.url)))
+afterAll(() => runner.end())
+
+const violationOf = (plan: string) => runner.firstCaught([readPlan(plan)])
 
 const PLANS: readonly (readonly [title: string, plan: object])[] = [
   [
@@ -80,16 +87,15 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
 ]
 
 it.each(PLANS)('no rule is broken where %s', async (_, plan) => {
-  expect((await runPlan(readPlan(JSON.stringify(plan)))).violation).toBeUndefined()
+  expect(await violationOf(JSON.stringify(plan))).toBeUndefined()
 })
 
 it.each(ONCE_BROKEN)('%s', async (_, plan) => {
-  expect((await runPlan(readPlan(plan))).violation).toBeUndefined()
+  expect(await violationOf(plan)).toBeUndefined()
 })
 
 const NAMED = new URL('plans/', import.meta.url)
 
 it.each(readdirSync(NAMED))('no rule is broken by %s', async (name) => {
-  const plan = readPlan(readFileSync(new URL(name, NAMED), 'utf8'))
-  expect((await runPlan(plan)).violation).toBeUndefined()
+  expect(await violationOf(readFileSync(new URL(name, NAMED), 'utf8'))).toBeUndefined()
 })

@@ -34,7 +34,7 @@ export const BUGS: readonly Bug[] = [
     find: 'if (nowMs >= callMs) return state.newest.rollCall + 1',
     replace: 'return state.newest.rollCall',
     rule: 'verdictsAreTrue',
-    from: 1,
+    from: 43,
     // Each side has members that only the other side watches.
     aim: (plan) =>
       struckBy({ ...plan, nodes: 9 }, [{ kind: 'cut', forMs: 25_000, nodes: [6, 7, 8, 9] }], {
@@ -49,7 +49,7 @@ export const BUGS: readonly Bug[] = [
     find: 'if (confirmed.hasPlace(observer) && isVoice(observer, subject, evidence, mayAnswer))',
     replace: 'if (evidence.accuses(observer, subject) || isVoice(observer, subject, evidence, mayAnswer))',
     rule: 'verdictsAreTrue',
-    from: 11,
+    from: 37,
     // Accused while nobody heard it, by nodes that are cut off themselves when it is heard again.
     aim: (plan) =>
       struckBy(
@@ -148,7 +148,7 @@ export const BUGS: readonly Bug[] = [
     replace: `const isUnfinished = (c) => c !== connection && ['connecting', 'helloSent', 'awaitReady'].includes(c.phase) && (c.expected ?? c.hello?.uid) === hello.uid
     if (isLink && ([...this.links.connections.all()].some(isUnfinished) || !this.links.wouldWin(this.peers.get(hello.uid), hello.dial, hello.uid))) {`,
     rule: 'verdictsAreTrue',
-    from: 19,
+    from: 141,
     // Both ends dial at once when the cut heals, and news travels so slowly that the dials cross.
     aim: (plan) =>
       struckBy(

@@ -92,7 +92,7 @@ export const RELAPSES: readonly Bug[] = [
     'this.founding.returning()',
     '[]',
   ),
-  relapse('only-a-newcomer-remembers', 'comesToRest', 1, 'core/nomination.ts', '!isAlike ||', '!hasLeft ||'),
+  relapse('only-a-newcomer-remembers', 'comesToRest', 61, 'core/nomination.ts', '!isAlike ||', '!hasLeft ||'),
   relapse(
     'founder-loses-its-first-newcomers',
     'oneCluster',
