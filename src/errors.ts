@@ -37,7 +37,7 @@ export type SkeinErrorCode =
   | 'ERR_SKEIN_UNREACHABLE'
   /** The peer's incarnation is quarantined here, or this one there: nothing goes between them ever again. */
   | 'ERR_SKEIN_QUARANTINED'
-  /** No answer within `timeoutMs`. The request may have been handled. */
+  /** No answer within `timeoutMs`: the request may have been handled. Or what was waited for has not come about. */
   | 'ERR_SKEIN_TIMEOUT'
   /** The peer has no handler for the topic. The request was not handled. */
   | 'ERR_SKEIN_NO_HANDLER'
@@ -45,6 +45,8 @@ export type SkeinErrorCode =
   | 'ERR_SKEIN_BUSY'
   /** The peer's handler threw, or answered what this side cannot take. */
   | 'ERR_SKEIN_REMOTE_ERROR'
+  /** A value is not what its `message()` says. Of an input: it was not handled. `issues` says where it differs. */
+  | 'ERR_SKEIN_INVALID_MESSAGE'
   /** The other end ended a stream before it was complete. */
   | 'ERR_SKEIN_STREAM_RESET'
   /** The cluster refers to no such member. Nothing changed. */
@@ -82,7 +84,18 @@ export interface SkeinErrorDetails {
 
 export class SkeinError extends Error {
   readonly code: SkeinErrorCode
+  /** True when the same call may succeed later without a change of its arguments. */
   readonly retryable: boolean
+  /** Of a message or a request: false where it is certain that no handler has had it, so that sending it again repeats nothing. */
+  declare readonly maybeHandled?: boolean
+  /** Of a message or a request: whom it was for, where that is known. */
+  declare readonly peer?: {
+    readonly uid: string
+    readonly nodeId: string
+    readonly address: { readonly host: string; readonly port: number }
+  }
+  /** Of a message or a request. */
+  declare readonly topic?: string
 
   constructor(code: SkeinErrorCode, message: string, details: SkeinErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause })

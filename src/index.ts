@@ -90,6 +90,7 @@ export type { Troubles } from './core/troubles.js'
 export type { DetectionSetting, DetectionTargets } from './detectors/quality/configurator.js'
 export { isSkeinError, SkeinError, type SkeinErrorCode } from './errors.js'
 export { type JoinOptions, joinCluster } from './join-cluster.js'
+export { json, type Payload, text } from './messaging/bytes.js'
 export { type Codec, CodecError } from './messaging/codec.js'
 export { type FlatbuffersCodecOptions, flatbuffersCodec } from './messaging/codec-flatbuffers.js'
 export { type JsonCodecOptions, jsonCodec } from './messaging/codec-json.js'
@@ -101,6 +102,15 @@ export {
   withCodec,
 } from './messaging/codec-messaging.js'
 export type { MessagingEvent } from './messaging/endpoint.js'
+export type { MessageHeaders } from './messaging/headers.js'
+export type { Call, Interceptor } from './messaging/interceptors.js'
+export { InvalidMessageError, type MessageIssue } from './messaging/invalid-message.js'
+export {
+  type MessageHandler,
+  type MessageOptions,
+  type MessageType,
+  message,
+} from './messaging/message-type.js'
 export type {
   BorrowedBytes,
   DeadLetter,
@@ -119,6 +129,7 @@ export type {
 } from './messaging/messaging.js'
 export { copyBytes } from './messaging/messaging.js'
 export type { MessagingOptions } from './messaging/options.js'
+export type { ListenOptions, Registration } from './messaging/registration.js'
 export type { RequestTrace } from './messaging/request-tracing.js'
 export type { Router, RouterCounters } from './messaging/routing/router.js'
 export type {
@@ -127,6 +138,7 @@ export type {
   RouterSendOptions,
 } from './messaging/routing/router-options.js'
 export type { RoutingStrategyName } from './messaging/routing/strategy.js'
+export type { Shape, StandardSchema } from './messaging/shape.js'
 export {
   createTransport,
   type MessageTransport,

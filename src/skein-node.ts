@@ -110,7 +110,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     const isDurable = storage !== undefined
     this.#registry = new Registry(runtime, this.directory, { cluster, nodeSecret, isDurable })
     const { messageBytesMax } = options.messaging
-    const topicOf = (name: string) => this.topics.named(name)
+    const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, comesBack: options.rejoin })
     this.#tools = new Tools(runtime, this.directory)
     this.#ownSnapshots =

@@ -63,7 +63,7 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
     const { logger } = options
     this.#hub = new EventHub({ cluster: options.name, ...identity, logger })
     this.#beats = new BeatRecord(transport)
-    const topics = new TopicTable(options.messaging.handlers, true)
+    const topics = new TopicTable(options.messaging.handlers, true, options.messaging.lendBytes)
     this.#exitTasks = new ExitTasks(clock, logger)
     const state = () => this.state
     this.#removals = new Removals(this.#hub, clock, state)
@@ -263,7 +263,14 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
   protected runtime(): ServiceRuntime {
     const { clock, random } = this.#parts
     const { logger } = this.#options
-    return { cluster: this, clock, random, logger, publish: (event) => this.#hub.publish(event) }
+    return {
+      cluster: this,
+      clock,
+      random,
+      logger,
+      publish: (event) => this.#hub.publish(event),
+      setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
+    }
   }
 
   /** For each incarnation, once its address is known. */

@@ -1,4 +1,5 @@
 /** What a node gives to whatever stands on it: sessions, the directory, units. */
+import type { Handler } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import type { ShellEvent } from './events.js'
@@ -12,4 +13,6 @@ export interface ServiceRuntime {
   readonly random: () => number
   readonly logger: Logger
   publish(event: ShellEvent): void
+  /** What is sent to this topic goes to `handler` while nothing else handles it; undefined ends that. */
+  setSubscribers?(topic: string, handler: Handler | undefined): void
 }

@@ -18,6 +18,7 @@ const KNOWN = namesOf<MessagingOptions>({
   unreachableTimeoutMs: true,
   laneIdleMs: true,
   lanesMax: true,
+  lendBytes: true,
   debugPoison: true,
   handlers: true,
 })
@@ -75,6 +76,7 @@ export function readMessaging(parent: Reader): ResolvedMessagingOptions {
     ),
     laneIdleMs: reader.optional('laneIdleMs', integer(100, 24 * HOUR_MS), LIMITS.laneIdleMs),
     lanesMax: reader.optional('lanesMax', integer(1, 65_536), LIMITS.lanesMax),
+    lendBytes: reader.optional('lendBytes', flag, true),
     debugPoison: reader.optional('debugPoison', flag, false),
     handlers: reader.optional('handlers', handlerMap, {}),
   }

@@ -11,8 +11,9 @@ const ENCODER = new TextEncoder()
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const NO_BYTES = new Uint8Array(0)
 
-/** `undefined` is no bytes at all, so that a handler that answers nothing can be asked. */
-export function jsonCodec<T>(options: JsonCodecOptions<T> = {}): Codec<T> {
+/** `undefined` is no bytes at all, so that a handler that answers nothing can be asked. Without a type its values are as those of `JSON.parse`. */
+// biome-ignore lint/suspicious/noExplicitAny: with `unknown` no handler could look into its value
+export function jsonCodec<T = any>(options: JsonCodecOptions<T> = {}): Codec<T> {
   const { validate } = options
   return {
     name: 'json',

@@ -2,9 +2,9 @@
 import { type Codec, decodeValue, encodeValue } from './codec.js'
 import { decodeStream, encodeStream } from './codec-stream.js'
 import type {
+  ByteMessaging,
   MessageContext,
   MessageStream,
-  Messaging,
   RequestOptions,
   SendOptions,
   StreamOptions,
@@ -24,7 +24,9 @@ export type TypedStreamHandler<In, Out> = (
 
 /** See `MessageStream`. What cannot be decoded throws `CodecError` into its loop, which cancels the stream. */
 export interface TypedStream<Out> extends AsyncIterable<Out> {
+  /** Resolves when the peer's reader has taken all that `source` gave. */
   readonly sent: Promise<void>
+  /** Breaks both directions. */
   cancel(reason?: string): void
 }
 
@@ -34,23 +36,28 @@ export interface TypedStream<Out> extends AsyncIterable<Out> {
  * handler that failed, with a `CodecError`, and of a request the sender gets `ERR_SKEIN_REMOTE_ERROR`.
  */
 export interface TypedMessaging<To, In, Out> {
+  /** Queues a value, without an answer. False asks for `peer(to).drain()` of what it was made from. */
   send(to: To, topic: string, value: In, options?: SendOptions): boolean
+  /** Asks with a value, and resolves with the decoded answer. */
   request(to: To, topic: string, value: In, options?: RequestOptions): Promise<Out>
+  /** Opens a stream of values in both directions; each arrives whole. */
   stream(to: To, topic: string, source?: AsyncIterable<In>, options?: StreamOptions): TypedStream<Out>
-  /** Of an answer of `undefined` the sender gets no bytes, as from a handler of bytes. */
+  /** Handles the values of a topic; returns what takes it away. Of an answer of `undefined` the sender gets no bytes, as from a handler of bytes. */
   handle(topic: string, handler: TypedHandler<In, Out>): () => void
+  /** Handles the streams of a topic: `handler` reads values, and yields its own. Returns what takes it away. */
   handleStream(topic: string, handler: TypedStreamHandler<In, Out>): () => void
 }
 
-/** `answers` where they are of another type than what is asked. */
-export function withCodec<To, T>(messaging: Messaging<To>, codec: Codec<T>): TypedMessaging<To, T, T>
+/** A cluster or a transport that sends and answers values of one codec, on any topic. For a type of each topic there is `message()`. */
+export function withCodec<To, T>(messaging: ByteMessaging<To>, codec: Codec<T>): TypedMessaging<To, T, T>
+/** The same where answers are of another type than what is asked. */
 export function withCodec<To, In, Out>(
-  messaging: Messaging<To>,
+  messaging: ByteMessaging<To>,
   codec: Codec<In>,
   answers: Codec<Out>,
 ): TypedMessaging<To, In, Out>
 export function withCodec<To, T>(
-  messaging: Messaging<To>,
+  messaging: ByteMessaging<To>,
   codec: Codec<T>,
   answers: Codec<T> = codec,
 ): TypedMessaging<To, T, T> {
@@ -58,11 +65,11 @@ export function withCodec<To, T>(
 }
 
 class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
-  readonly #messaging: Messaging<To>
+  readonly #messaging: ByteMessaging<To>
   readonly #asked: Codec<In>
   readonly #answered: Codec<Out>
 
-  constructor(messaging: Messaging<To>, asked: Codec<In>, answered: Codec<Out>) {
+  constructor(messaging: ByteMessaging<To>, asked: Codec<In>, answered: Codec<Out>) {
     this.#messaging = messaging
     this.#asked = asked
     this.#answered = answered

@@ -19,7 +19,8 @@ export interface Codec<T> {
  */
 export class CodecError extends SkeinError {
   readonly codec: string
-  readonly topic: string
+  override readonly topic: string
+  override readonly maybeHandled: boolean
 
   constructor(
     code: 'ERR_SKEIN_INVALID_OPTION' | 'ERR_SKEIN_REMOTE_ERROR',
@@ -31,11 +32,16 @@ export class CodecError extends SkeinError {
     super(code, `codec ${codec}, topic ${JSON.stringify(topic)}: ${message}`, { cause })
     this.codec = codec
     this.topic = topic
+    this.maybeHandled = code === 'ERR_SKEIN_REMOTE_ERROR'
   }
 }
 
 /** Throws `CodecError`, whatever the codec throws. */
-export function encodeValue<T>(codec: Codec<T>, topic: string, value: T): Uint8Array {
+export function encodeValue<T>(
+  codec: Pick<Codec<T>, 'name' | 'encode'>,
+  topic: string,
+  value: T,
+): Uint8Array {
   let bytes: unknown
   try {
     bytes = codec.encode(value)

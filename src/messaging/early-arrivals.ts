@@ -4,6 +4,7 @@
  */
 import { GivenUp, NotTaken } from './failures.js'
 import { MESSAGING_LIMITS } from './limits.js'
+import { isAsked } from './message-context.js'
 import type { BorrowedBytes, Handler, StreamHandler } from './messaging.js'
 import type { Topic } from './topics.js'
 
@@ -15,8 +16,11 @@ export class EarlyArrivals {
     this.begin = resolve
   })
 
-  /** `current`: the topic as it is handled by then. */
-  constructor(private readonly current: (topic: Topic) => Topic) {}
+  /** `current`: the topic as it is handled by then; `subscribed`: what takes its messages where nothing does. */
+  constructor(
+    private readonly current: (topic: Topic) => Topic,
+    private readonly subscribed: (topic: Topic) => Handler | undefined = () => undefined,
+  ) {}
 
   /** What waits goes on, in the order in which it came, before anything that comes after. */
   end(): void {
@@ -34,7 +38,7 @@ export class EarlyArrivals {
       await this.begun
       this.count -= 1
       this.bytes -= bytes
-      const { handler } = this.current(topic)
+      const handler = this.current(topic).handler ?? (isAsked(context) ? undefined : this.subscribed(topic))
       if (handler === undefined) throw new NotTaken()
       if (context.signal.aborted) throw new GivenUp(topic.name, bytes)
       return handler(kept, context)

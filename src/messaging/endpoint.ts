@@ -15,10 +15,11 @@ import type { LaneFault } from '../transport/data/lane.js'
 import type { DataLane, PeerHello } from '../transport/transport.js'
 import { FailureCode } from '../wire/data-frame.js'
 import { Backlog } from './backlog.js'
-import { isBytes, notBytes } from './bytes.js'
+import { bytesFor, type Payload } from './bytes.js'
 import { timeoutCheck } from './check-options.js'
 import { ExpiredRequests } from './expired-requests.js'
 import { GivenUp, NotTaken } from './failures.js'
+import { refusedIssues } from './invalid-message.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import type { InboundContext } from './message-context.js'
 import type { DeadLetter, MessageContext, Sender } from './messaging.js'
@@ -66,6 +67,7 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     outboxFull: 0,
     deadLetters: 0,
     handlersFailed: 0,
+    headersRefused: 0,
     transfersRefused: 0,
     streamsOpened: 0,
     streamsReset: 0,
@@ -85,7 +87,7 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     private readonly ports: EndpointPorts,
     transport: LaneDialler,
     private readonly emit: (event: MessagingEvent) => void,
-    readonly topics = new TopicTable(options.handlers),
+    readonly topics = new TopicTable(options.handlers, false, options.lendBytes),
   ) {
     this.plane = new DataPlane(options, ports, transport, this)
     this.backlog = new Backlog(() => ports.nowMs(), ports.loop)
@@ -96,11 +98,12 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     })
   }
 
-  /** Throws for what no peer could be sent. */
-  checkMessage(topic: string, bytes: Uint8Array): void {
+  /** Its bytes. Throws for what no peer could be sent. */
+  checkMessage(topic: string, payload: Payload): Uint8Array {
     checkTopic(topic)
-    if (!isBytes(bytes)) throw notBytes(bytes, `what was to be sent to ${JSON.stringify(topic)}`)
+    const bytes = bytesFor(topic, payload)
     this.checkLength(bytes.length)
+    return bytes
   }
 
   checkLength(bytes: number): void {
@@ -169,7 +172,14 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     if (error instanceof NotTaken) return FailureCode.noHandler
     this.counters.handlersFailed += 1
     this.emit({ type: 'handlerFailed', topic: context.topic, from: context.from, error })
-    return FailureCode.remoteError
+    return refusedIssues(error) === undefined ? FailureCode.remoteError : FailureCode.invalid
+  }
+
+  /** An asynchronous interceptor has failed after its message, or its stream, was taken: there is nobody to throw to. */
+  interceptorFailed(error: unknown, topic: string): void {
+    this.counters.handlersFailed += 1
+    const { uid, nodeId, address } = this.self!
+    this.emit({ type: 'handlerFailed', topic, from: { uid, nodeId, address }, error })
   }
 
   /** Of a message that nobody waits for. */

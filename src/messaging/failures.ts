@@ -1,9 +1,10 @@
 /** Why a message could not be sent or answered, as errors. */
 
 import { formatAddress } from '../core/address.js'
-import { SkeinError } from '../errors.js'
+import { isSkeinError, SkeinError } from '../errors.js'
 import type { AssociationEnd } from '../transport/data/association.js'
 import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'
+import { decodeIssues, encodeIssues, InvalidMessageError, refusedIssues } from './invalid-message.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import { InboundContext } from './message-context.js'
 import type { MessageContext, Sender } from './messaging.js'
@@ -82,7 +83,32 @@ export function remoteFailure(peer: Sender, topic: string, code: number, text: s
       `${who} is busy and did not handle ${JSON.stringify(topic)}: ${text}. Try again later, or elsewhere`,
       { retryable: true },
     )
+  if (code === FailureCode.invalid) {
+    const what = `${who} has refused the input of ${JSON.stringify(topic)}`
+    return new InvalidMessageError(what, decodeIssues(text), 'It was not handled; correct the value')
+  }
   return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${JSON.stringify(topic)} failed on ${who}: ${text}`)
+}
+
+/** What a peer says that has not begun to handle it. */
+export function isRefusal(code: number): boolean {
+  return code === FailureCode.noHandler || code === FailureCode.busy || code === FailureCode.invalid
+}
+
+/** Writes into an error what its text says of a message. What it has been told before stands. */
+export function about<E>(error: E, peer: Sender | undefined, topic: string, maybeHandled: boolean): E {
+  if (!isSkeinError(error)) return error
+  return Object.assign(error, {
+    maybeHandled: error.maybeHandled ?? maybeHandled,
+    topic: error.topic ?? topic,
+    ...(peer !== undefined && error.peer === undefined && { peer }),
+  })
+}
+
+/** What whoever asked is told of what a handler has thrown. */
+export function failureText(error: unknown): string {
+  const issues = refusedIssues(error)
+  return issues === undefined ? textOf(error) : encodeIssues(issues)
 }
 
 /** What was thrown, as a text; anything may be thrown, also what has none. */

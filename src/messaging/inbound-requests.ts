@@ -2,8 +2,9 @@
 import type { DataLane } from '../transport/transport.js'
 import { decodePatience, FailureCode } from '../wire/data-frame.js'
 import type { WaitingRequest } from './backlog.js'
-import { isThenable } from './bytes.js'
-import { textOf } from './failures.js'
+import { isThenable, type Payload } from './bytes.js'
+import { failureText } from './failures.js'
+import type { MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import { InboundContext } from './message-context.js'
 import type { BorrowedBytes, Handler } from './messaging.js'
@@ -33,6 +34,7 @@ export class InboundRequests {
     from: number,
     to: number,
     lent: boolean,
+    headers: MessageHeaders | undefined,
   ): void {
     const { link } = this
     const { endpoint } = link
@@ -48,7 +50,7 @@ export class InboundRequests {
     const deadlineMs =
       patience === 0 ? Number.POSITIVE_INFINITY : endpoint.plane.nowMs() + decodePatience(patience)
     if (endpoint.isPast(deadlineMs)) return endpoint.requestExpired(link.sender, topic, to - from)
-    const context = new InboundContext(link.sender, topic, lane, true, deadlineMs)
+    const context = new InboundContext(link.sender, topic, lane, true, headers, deadlineMs)
     if (endpoint.backlog.isOpen && !topic.startsWith(RESERVED_TOPICS)) {
       // Not `slice`: that of a Buffer copies nothing.
       const kept = lent ? new Uint8Array(bytes.subarray(from, to)) : bytes
@@ -96,7 +98,7 @@ export class InboundRequests {
         this.answerLater(correlation, context, Promise.resolve(result))
       else link.answer(correlation, context.topic, result ?? NO_BYTES)
     } catch (error) {
-      link.fail(correlation, link.endpoint.handlerFailed(error, context), textOf(error))
+      link.fail(correlation, link.endpoint.handlerFailed(error, context), failureText(error))
     }
   }
 
@@ -132,7 +134,7 @@ export class InboundRequests {
   private answerLater(
     correlation: number,
     context: InboundContext,
-    result: Promise<Uint8Array | undefined | void>,
+    result: Promise<Payload | undefined | void>,
   ): void {
     const { link } = this
     this.busy.set(correlation, context)
@@ -148,7 +150,7 @@ export class InboundRequests {
       (error) => {
         const isWaitedFor = settled()
         const code = link.endpoint.handlerFailed(error, context)
-        if (isWaitedFor) link.fail(correlation, code, textOf(error))
+        if (isWaitedFor) link.fail(correlation, code, failureText(error))
       },
     )
   }

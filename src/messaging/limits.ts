@@ -27,6 +27,10 @@ export const MESSAGING_LIMITS = {
   streamsMax: 1024,
   /** What one direction of a stream may send ahead of its reader. */
   streamWindowBytes: 256 * 1024,
+  /** The headers of one message, as JSON. */
+  headersBytesMax: 8192,
+  /** Interceptors of one node: each is a level of the stack. */
+  interceptorsMax: 64,
   /** Text of an error that crosses the wire. */
   errorTextBytesMax: 1024,
   /** Dead letters of one incident that are told one by one; the rest are counted in a last event. */

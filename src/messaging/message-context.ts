@@ -1,5 +1,6 @@
 /** What a handler is told besides the bytes. Made for each message, so it stays small. */
 import type { DataLane } from '../transport/transport.js'
+import { type MessageHeaders, NO_HEADERS } from './headers.js'
 import type { MessageContext, Sender } from './messaging.js'
 
 const NEVER = new AbortController().signal
@@ -12,7 +13,8 @@ export class InboundContext implements MessageContext {
     readonly from: Sender,
     readonly topic: string,
     readonly lane: DataLane,
-    private readonly abortable: boolean,
+    readonly abortable: boolean,
+    readonly headers: MessageHeaders = NO_HEADERS,
     /** When its sender has given it up at the latest, by the owner's clock. */
     private readonly deadlineMs = Number.POSITIVE_INFINITY,
   ) {}
@@ -36,4 +38,9 @@ export class InboundContext implements MessageContext {
     this.aborted = true
     this.controller?.abort()
   }
+}
+
+/** Somebody waits for what its handler returns. */
+export function isAsked(context: MessageContext): boolean {
+  return context instanceof InboundContext && context.abortable
 }

@@ -1,4 +1,8 @@
-/** The messaging API over one endpoint: names are turned into peers, the rest is theirs. */
+/** The messaging API over one endpoint: names are turned into peers and values into bytes, the rest is theirs. */
+import type { Payload } from './bytes.js'
+import { about } from './failures.js'
+import type { Interceptor } from './interceptors.js'
+import { type AnyMessageType, askTyped, handlerOf, type MessageHandler, typeOf } from './message-type.js'
 import type {
   Handler,
   MessageStream,
@@ -10,84 +14,122 @@ import type {
   StreamOptions,
 } from './messaging.js'
 import type { PeerLink } from './peer-link.js'
+import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 import type { TopicTable } from './topics.js'
 
+/** What each overload of the public types is: they say which values go with which topic. */
+export type AnyTopic = string | AnyMessageType
+
 export abstract class Messenger<To> implements Messaging<To> {
-  protected topics!: TopicTable
-  private resolve!: (to: To) => PeerLink
+  #topics!: TopicTable
+  #resolve!: (to: To) => PeerLink
 
   /** Once, before anything else. `resolve`: the peer that a name stands for now; throws when there is none. */
   protected serve(topics: TopicTable, resolve: (to: To) => PeerLink): void {
-    this.topics = topics
-    this.resolve = resolve
+    this.#topics = topics
+    this.#resolve = resolve
   }
 
-  send(to: To, topic: string, bytes: Uint8Array, options?: SendOptions): boolean {
-    return this.resolve(to).send(topic, bytes, options)
+  protected get topics(): TopicTable {
+    return this.#topics
   }
 
-  request(to: To, topic: string, bytes: Uint8Array, options?: RequestOptions): Promise<Uint8Array> {
+  send(to: To, topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
+    if (typeof topic === 'string') return this.#linkFor(to, topic).send(topic, value as Payload, options)
+    const type = typeOf(topic)
+    return this.#linkFor(to, type.topic).send(type.topic, type.input.encode(value), options)
+  }
+
+  request<Out>(to: To, topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
+    if (typeof topic !== 'string')
+      return askTyped(topic, value, (name, bytes) => this.request(to, name, bytes, options)) as Promise<Out>
     try {
-      return this.resolve(to).request(topic, bytes, options)
+      return this.#linkFor(to, topic).request(topic, value as Payload, options) as Promise<Out>
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
-  stream(to: To, topic: string, source?: AsyncIterable<Uint8Array>, options?: StreamOptions): MessageStream {
-    return this.resolve(to).stream(topic, source, options)
+  stream(to: To, topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
+    return this.#linkFor(to, topic).stream(topic, source, options)
   }
 
   peer(to: To): Peer {
-    return new NamedPeer(to, this.resolve)
+    return new NamedPeer(to, this.#resolve)
   }
 
-  handle(topic: string, handler: Handler): () => void {
-    return this.topics.handle(topic, handler)
+  handle(topic: AnyTopic, handler: MessageHandler<never, unknown>, options?: ListenOptions): Registration {
+    const signal = signalOf(options)
+    if (typeof topic === 'string')
+      return registered(() => this.#topics.handle(topic, handler as Handler), signal)
+    const type = typeOf(topic)
+    const typed = handlerOf(type, handler as MessageHandler<unknown, unknown>)
+    return registered(() => this.#topics.handle(type.topic, typed), signal)
   }
 
-  handleStream(topic: string, handler: StreamHandler): () => void {
-    return this.topics.handleStream(topic, handler)
+  handleStream(topic: string, handler: StreamHandler, options?: ListenOptions): Registration {
+    return registered(() => this.#topics.handleStream(topic, handler), signalOf(options))
+  }
+
+  use(interceptor: Interceptor, options?: ListenOptions): Registration {
+    return registered(() => this.#topics.interceptors.add(interceptor), signalOf(options))
+  }
+
+  #linkFor(to: To, topic: string): PeerLink {
+    try {
+      return this.#resolve(to)
+    } catch (error) {
+      throw about(error, undefined, topic, false)
+    }
   }
 }
 
 /** A name and the peer it was found to be; looked up again when that one has ended. */
 class NamedPeer<To> implements Peer {
-  private link: PeerLink
+  readonly #to: To
+  readonly #resolve: (to: To) => PeerLink
+  #link: PeerLink
 
-  constructor(
-    private readonly to: To,
-    private readonly resolve: (to: To) => PeerLink,
-  ) {
-    this.link = resolve(to)
+  constructor(to: To, resolve: (to: To) => PeerLink) {
+    this.#to = to
+    this.#resolve = resolve
+    this.#link = resolve(to)
   }
 
-  send(topic: string, bytes: Uint8Array, options?: SendOptions): boolean {
-    return this.current().send(topic, bytes, options)
+  send(topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
+    if (typeof topic === 'string') return this.#current(topic).send(topic, value as Payload, options)
+    const type = typeOf(topic)
+    return this.send(type.topic, type.input.encode(value), options)
   }
 
-  request(topic: string, bytes: Uint8Array, options?: RequestOptions): Promise<Uint8Array> {
+  request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
+    if (typeof topic !== 'string')
+      return askTyped(topic, value, (name, bytes) => this.request(name, bytes, options)) as Promise<Out>
     try {
-      return this.current().request(topic, bytes, options)
+      return this.#current(topic).request(topic, value as Payload, options) as Promise<Out>
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
-  stream(topic: string, source?: AsyncIterable<Uint8Array>, options?: StreamOptions): MessageStream {
-    return this.current().stream(topic, source, options)
+  stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
+    return this.#current(topic).stream(topic, source, options)
   }
 
   get writableNeedDrain(): boolean {
-    return this.link.association.ended === undefined && this.link.writableNeedDrain
+    return this.#link.association.ended === undefined && this.#link.writableNeedDrain
   }
 
   drain(): Promise<void> {
-    return this.link.association.ended === undefined ? this.link.drain() : Promise.resolve()
+    return this.#link.association.ended === undefined ? this.#link.drain() : Promise.resolve()
   }
 
-  private current(): PeerLink {
-    if (this.link.association.ended !== undefined) this.link = this.resolve(this.to)
-    return this.link
+  #current(topic: string): PeerLink {
+    try {
+      if (this.#link.association.ended !== undefined) this.#link = this.#resolve(this.#to)
+      return this.#link
+    } catch (error) {
+      throw about(error, this.#link.sender, topic, false)
+    }
   }
 }

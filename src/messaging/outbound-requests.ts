@@ -2,8 +2,11 @@
 import { SkeinError } from '../errors.js'
 import { Deadline } from '../time/deadlines.js'
 import { DataKind, encodePatience, FailureCode } from '../wire/data-frame.js'
+import type { Payload } from './bytes.js'
 import {
   abortedError,
+  about,
+  isRefusal,
   peerText,
   readFailure,
   remoteFailure,
@@ -15,7 +18,7 @@ import { MESSAGING_LIMITS } from './limits.js'
 import type { RequestOptions } from './messaging.js'
 import type { PeerLink } from './peer-link.js'
 import { type PendingRequest, RequestTable } from './request-table.js'
-import { requestChannel } from './request-tracing.js'
+import { type RequestTrace, requestChannel } from './request-tracing.js'
 
 export class OutboundRequests {
   private readonly table: RequestTable
@@ -40,26 +43,33 @@ export class OutboundRequests {
     return this.sweepMade
   }
 
-  ask(topic: string, bytes: Uint8Array, options: RequestOptions | undefined): Promise<Uint8Array> {
+  ask(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
     if (requestChannel.hasSubscribers) return this.askTraced(topic, bytes, options)
-    return new Promise((resolve, reject) => this.begin(topic, bytes, options, resolve, reject))
+    return this.askNow(topic, bytes, options)
   }
 
-  private askTraced(
-    topic: string,
-    bytes: Uint8Array,
-    options: RequestOptions | undefined,
-  ): Promise<Uint8Array> {
+  private askNow(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      try {
+        this.begin(topic, bytes, options, resolve, reject)
+      } catch (error) {
+        reject(about(error, this.link.sender, topic, false))
+      }
+    })
+  }
+
+  private askTraced(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
     const { endpoint, sender } = this.link
+    const trace: RequestTrace = { from: endpoint.self!, to: sender, topic, headers: options?.headers }
     return requestChannel.tracePromise(
-      () => new Promise((resolve, reject) => this.begin(topic, bytes, options, resolve, reject)),
-      { from: endpoint.self!, to: sender, topic },
+      () => this.askNow(topic, bytes, { ...options, headers: trace.headers }),
+      trace,
     )
   }
 
   private begin(
     topic: string,
-    bytes: Uint8Array,
+    bytes: Payload,
     options: RequestOptions | undefined,
     resolve: (bytes: Uint8Array) => void,
     reject: (error: unknown) => void,
@@ -84,7 +94,7 @@ export class OutboundRequests {
     try {
       const patience = encodePatience(timeoutMs)
       pending.isLarge =
-        this.link.post(DataKind.request, topic, correlation, bytes, options?.lane, patience) === 'large'
+        this.link.post(DataKind.request, topic, correlation, bytes, options, patience) === 'large'
     } catch (error) {
       this.table.take(correlation)
       throw error
@@ -101,7 +111,15 @@ export class OutboundRequests {
     const pending = this.table.take(correlation)
     if (pending === undefined) return
     this.sayCancel(correlation, pending)
-    pending.reject(error)
+    this.fail(pending, error)
+  }
+
+  private fail(
+    { topic, reject }: PendingRequest,
+    error: SkeinError,
+    maybeHandled = !(error instanceof UnsentError),
+  ): void {
+    reject(about(error, this.link.sender, topic, maybeHandled))
   }
 
   private sayCancel(correlation: number, { isLarge }: PendingRequest): void {
@@ -118,7 +136,7 @@ export class OutboundRequests {
     const earliest = this.table.takeDue(nowMs, (correlation, pending) => {
       this.link.endpoint.counters.requestsTimedOut += 1
       this.sayCancel(correlation, pending)
-      pending.reject(timeoutError(this.link.sender, pending.topic))
+      this.fail(pending, timeoutError(this.link.sender, pending.topic))
     })
     if (earliest === Number.POSITIVE_INFINITY) return
     this.link.endpoint.plane.set(this.sweep, Math.max(earliest, nowMs + MESSAGING_LIMITS.sweepMs))
@@ -148,13 +166,15 @@ export class OutboundRequests {
       return
     }
     const { code, text } = readFailure(bytes, from, to)
-    pending.reject(remoteFailure(this.link.sender, pending.topic, code, text))
+    this.fail(pending, remoteFailure(this.link.sender, pending.topic, code, text), !isRefusal(code))
   }
 
   /** It was handled, and its answer, which came in parts, was not taken. */
   onRefused(correlation: number, code: FailureCode, why: string): void {
     const pending = this.table.take(correlation)
-    pending?.reject(
+    if (pending === undefined) return
+    this.fail(
+      pending,
       new SkeinError(
         'ERR_SKEIN_REMOTE_ERROR',
         `${peerText(this.link.sender)} has handled ${JSON.stringify(pending.topic)}, but its answer was not taken: ${why}`,
@@ -165,11 +185,11 @@ export class OutboundRequests {
 
   reject(correlation: number, error: (what: string) => SkeinError): void {
     const pending = this.table.take(correlation)
-    pending?.reject(error(whatOf(pending)))
+    if (pending !== undefined) this.fail(pending, error(whatOf(pending)))
   }
 
   rejectAll(error: (what: string) => SkeinError): void {
-    this.table.takeAll((pending) => pending.reject(error(whatOf(pending))))
+    this.table.takeAll((pending) => this.fail(pending, error(whatOf(pending))))
   }
 
   /** There is nobody to ask any more. */

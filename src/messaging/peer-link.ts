@@ -9,16 +9,17 @@ import type { Lane, LaneFault } from '../transport/data/lane.js'
 import type { UnackedFrame } from '../transport/data/outbox.js'
 import type { DataLane } from '../transport/transport.js'
 import { DATA_OVERHEAD_BYTES, DataKind, FailureCode } from '../wire/data-frame.js'
-import { isBytes, isThenable, notBytes } from './bytes.js'
+import { bytesFor, isThenable, type Payload } from './bytes.js'
 import { DeadLetterBox } from './dead-letters.js'
 import type { MessagingEndpoint } from './endpoint.js'
-import { endError, failureBody, peerText, textOf, UnsentError, unreachableError } from './failures.js'
+import { about, endError, failureBody, peerText, textOf, UnsentError, unreachableError } from './failures.js'
+import { decodeHeaders, encodeHeaders, type MessageHeaders } from './headers.js'
 import { InboundRequests, POISON } from './inbound-requests.js'
+import { interceptRequest, interceptSend, interceptStream } from './intercepted.js'
 import { InboundContext } from './message-context.js'
 import type {
   BorrowedBytes,
   MessageStream,
-  Peer,
   RequestOptions,
   Sender,
   SendOptions,
@@ -26,14 +27,21 @@ import type {
 } from './messaging.js'
 import { OutboundRequests } from './outbound-requests.js'
 import { StreamTable } from './streams.js'
-import { checkTopic, RESERVED_TOPICS, type Topic } from './topics.js'
+import { checkTopic, isOfUsers, RESERVED_TOPICS, type Topic } from './topics.js'
 import { type Refusal, Transfers } from './transfers.js'
 
-const { message: MESSAGE, request: REQUEST, response: RESPONSE, failure: FAILURE, cancel: CANCEL } = DataKind
+const {
+  message: MESSAGE,
+  request: REQUEST,
+  response: RESPONSE,
+  failure: FAILURE,
+  cancel: CANCEL,
+  headers: HEADERS,
+} = DataKind
 const NO_BYTES = new Uint8Array(0)
 
-export class PeerLink implements Peer, AssociationClient<Topic> {
-  private readonly requests: OutboundRequests
+export class PeerLink implements AssociationClient<Topic> {
+  readonly requests: OutboundRequests
   private inboundMade: InboundRequests | undefined
   private transfersMade: Transfers | undefined
   private streamsMade: StreamTable | undefined
@@ -43,6 +51,8 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
   private lastContextOf: Topic | undefined
   /** What handlers are told of the peer. */
   private known: Sender | undefined
+  /** Of the frame that comes next on each lane; undefined until a peer has sent any. */
+  private announced: Partial<Record<DataLane, MessageHeaders | undefined>> | undefined
 
   constructor(
     readonly endpoint: MessagingEndpoint,
@@ -84,21 +94,37 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
 
   // ---- out
 
-  send(topic: string, bytes: Uint8Array, options?: SendOptions): boolean {
-    this.refuseIfClosing('send')
-    this.post(MESSAGE, topic, 0, bytes, options?.lane)
+  send(topic: string, bytes: Payload, options?: SendOptions): boolean {
+    if (this.isIntercepted(topic)) return interceptSend(this, topic, bytes, options)
+    return this.sendNow(topic, bytes, options)
+  }
+
+  /** Behind all interceptors. */
+  sendNow(topic: string, bytes: Payload, options: SendOptions | undefined): boolean {
+    try {
+      this.refuseIfClosing('send')
+      this.post(MESSAGE, topic, 0, bytes, options)
+    } catch (error) {
+      throw about(error, this.sender, topic, false)
+    }
     this.endpoint.counters.messagesOut += 1
     return !this.writableNeedDrain
   }
 
-  request(topic: string, bytes: Uint8Array, options?: RequestOptions): Promise<Uint8Array> {
+  request(topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array> {
+    if (this.isIntercepted(topic)) return interceptRequest(this, topic, bytes, options)
     return this.requests.ask(topic, bytes, options)
   }
 
-  stream(topic: string, source?: AsyncIterable<Uint8Array>, options?: StreamOptions): MessageStream {
+  stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
     this.refuseIfClosing('stream')
     checkTopic(topic)
+    if (this.isIntercepted(topic)) return interceptStream(this, topic, source, options)
     return this.streams.open(topic, source, options)
+  }
+
+  private isIntercepted(topic: string): boolean {
+    return this.endpoint.topics.interceptors.isOn && typeof topic === 'string' && isOfUsers(topic)
   }
 
   get writableNeedDrain(): boolean {
@@ -134,15 +160,16 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
     kind: number,
     topic: string,
     correlation: number,
-    bytes: Uint8Array,
-    wanted: DataLane | undefined,
+    payload: Payload,
+    given: SendOptions | undefined,
     patience = 0,
   ): DataLane {
     this.refuseIfEnded('send')
-    if (!isBytes(bytes)) throw notBytes(bytes, `what was to be sent to ${JSON.stringify(topic)}`)
+    const bytes = bytesFor(topic, payload)
+    const headers = given === undefined ? undefined : encodeHeaders(given.headers)
     const { options } = this.endpoint
-    if (bytes.length > options.largeMessageBytes || wanted === 'large') {
-      this.transfers.send(kind, topic, correlation, bytes, patience)
+    if (bytes.length > options.largeMessageBytes || given?.lane === 'large') {
+      this.transfers.send(kind, topic, correlation, bytes, patience, headers)
       return 'large'
     }
     const lane = this.association.ordinary ?? this.lane('ordinary')
@@ -151,9 +178,16 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
       outbox.unackedBytes + bytes.length + DATA_OVERHEAD_BYTES > options.outboxBytesMax ||
       outbox.unackedFrames >= options.outboxMessagesMax
     if (full) throw this.outboxFull(lane)
-    outbox.append(kind, patience, this.numberOf(lane, topic), correlation, bytes, 0, bytes.length)
+    const number = this.numberOf(lane, topic)
+    if (headers !== undefined) this.announce(lane, headers)
+    outbox.append(kind, patience, number, correlation, bytes, 0, bytes.length)
     this.endpoint.plane.queued(this.association, lane)
     return 'ordinary'
+  }
+
+  /** The frame that they belong to must follow at once. */
+  announce(lane: Lane<Topic>, headers: Uint8Array): void {
+    lane.outbox.append(HEADERS, 0, 0, 0, headers, 0, headers.length)
   }
 
   /** Number of a topic on a lane. Throws for what is no topic, and for one topic too many. */
@@ -213,11 +247,12 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
     from: number,
     to: number,
   ): void {
+    const headers = this.announced === undefined ? undefined : this.takeAnnounced(lane.name)
     switch (kind) {
       case MESSAGE:
-        return this.onMessage(lane.name, topic, bytes, from, to, true)
+        return this.onMessage(lane.name, topic, bytes, from, to, true, headers)
       case REQUEST:
-        return this.inbound.onRequest(lane.name, topic, correlation, flags, bytes, from, to, true)
+        return this.inbound.onRequest(lane.name, topic, correlation, flags, bytes, from, to, true, headers)
       case RESPONSE:
         return this.requests.onResponse(correlation, bytes, from, to)
       case FAILURE:
@@ -225,10 +260,25 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
       case CANCEL:
         return this.inboundMade?.onCancel(correlation)
       case DataKind.chunk:
-        return this.onChunk(lane, flags, topic, correlation, bytes, from, to)
+        return this.onChunk(lane, flags, topic, correlation, bytes, from, to, headers)
+      case HEADERS:
+        return this.onHeaders(lane.name, bytes.subarray(from, to))
       default:
-        return this.streams.onFrame(kind, flags, topic, correlation, bytes, from, to)
+        return this.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
     }
+  }
+
+  private onHeaders(lane: DataLane, bytes: Uint8Array): void {
+    const headers = decodeHeaders(bytes)
+    if (headers === undefined) this.endpoint.counters.headersRefused += 1
+    this.announced = { ...this.announced, [lane]: headers }
+  }
+
+  /** Whatever frame comes takes them: a request that was given up before it left has become a `cancel`. */
+  private takeAnnounced(lane: DataLane): MessageHeaders | undefined {
+    const headers = this.announced?.[lane]
+    if (headers !== undefined) this.announced![lane] = undefined
+    return headers
   }
 
   /** `lent`: the bytes lie in a receive buffer, and go back to it when the handler returns. */
@@ -239,16 +289,20 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
     from: number,
     to: number,
     lent: boolean,
+    headers: MessageHeaders | undefined,
   ): void {
     const { endpoint } = this
     endpoint.counters.messagesIn += 1
     const handler =
-      named?.handler ?? (named === undefined ? undefined : endpoint.topics.handlerOf(named, to - from))
+      named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
     if (handler === undefined)
       return endpoint.notTaken('noHandler', this.sender, named?.name ?? '', to - from)
     if (endpoint.backlog.isOpen && !named!.name.startsWith(RESERVED_TOPICS)) this.inboundMade?.beginWaiting()
     const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
-    const context = this.contextOf(named!, lane)
+    const context =
+      headers === undefined
+        ? this.contextOf(named!, lane)
+        : new InboundContext(this.sender, named!.name, lane, false, headers)
     try {
       const result = handler(view, context)
       if (result !== undefined && isThenable(result)) this.hearOut(result, context, to - from)
@@ -273,7 +327,7 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
     return context
   }
 
-  answer(correlation: number, topic: string, bytes: Uint8Array): void {
+  answer(correlation: number, topic: string, bytes: Payload): void {
     if (this.association.ended !== undefined) return
     try {
       this.post(RESPONSE, topic, correlation, bytes, undefined)
@@ -304,11 +358,13 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
     bytes: Uint8Array,
     from: number,
     to: number,
+    headers: MessageHeaders | undefined,
   ): void {
-    const whole = this.transfers.onChunk(flags, topic, transfer, bytes, from, to)
+    const whole = this.transfers.onChunk(flags, topic, transfer, bytes, from, to, headers)
     if (whole === undefined) return
     const { length } = whole.bytes
-    if (whole.kind === MESSAGE) this.onMessage(lane.name, whole.topic, whole.bytes, 0, length, false)
+    if (whole.kind === MESSAGE)
+      this.onMessage(lane.name, whole.topic, whole.bytes, 0, length, false, whole.headers)
     else if (whole.kind === REQUEST)
       this.inbound.onRequest(
         lane.name,
@@ -319,6 +375,7 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
         0,
         length,
         false,
+        whole.headers,
       )
     else if (whole.kind === RESPONSE) this.requests.onResponse(whole.correlation, whole.bytes, 0, length)
   }
@@ -356,6 +413,7 @@ export class PeerLink implements Peer, AssociationClient<Topic> {
   }
 
   onPeerReset(lane: Lane<Topic>): void {
+    this.takeAnnounced(lane.name)
     if (lane.name === 'large') {
       this.transfersMade?.onPeerReset()
       this.streamsMade?.onPeerReset()

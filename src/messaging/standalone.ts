@@ -1,5 +1,6 @@
 /** Messaging without membership: a transport of its own, peers by address. */
 import { EventEmitter } from 'node:events'
+import { type InspectOptions, inspect } from 'node:util'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/address.js'
 import { integer, logger, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -30,12 +31,14 @@ import type {
 } from '../transport/transport.js'
 import { readMessaging } from './check-options.js'
 import type { MessagingEndpoint, MessagingEvent } from './endpoint.js'
+import type { Interceptor } from './interceptors.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import { LiveEndpoint } from './live-endpoint.js'
 import type { Messaging, Sender } from './messaging.js'
 import { Messenger } from './messenger.js'
 import type { MessagingOptions } from './options.js'
 import type { PeerLink } from './peer-link.js'
+import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 
 export interface MessageTransportOptions {
   readonly listen: AddressOption
@@ -75,14 +78,24 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
   readonly nodeId: string
   /** As others dial it. */
   readonly address: Address
+  /** Calls `listener` for every later event of this type, until the signal fires or what this returns is called or disposed of. */
+  on<T extends MessageTransportEvent['type']>(
+    type: T,
+    listener: (event: MessageTransportEventOf<T>) => void,
+    options: ListenOptions,
+  ): Registration
+  /** Calls `listener` for every later event of this type, until `off`. */
   on<T extends MessageTransportEvent['type']>(
     type: T,
     listener: (event: MessageTransportEventOf<T>) => void,
   ): this
+  /** Takes a listener away. */
   off<T extends MessageTransportEvent['type']>(
     type: T,
     listener: (event: MessageTransportEventOf<T>) => void,
   ): this
+  /** Puts `interceptor` around every message, request and stream that goes out or comes in; the first one is the outermost. Returns what takes it away. */
+  use(interceptor: Interceptor, options?: ListenOptions): Registration
   /** Never exchanges anything with this incarnation again. */
   quarantine(uid: Uid): void
   /** What is known of each linked peer. */
@@ -155,75 +168,99 @@ const portCheck = integer(1, 65_535)
 class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport {
   readonly uid: Uid
   readonly nodeId: string
-  private bound: Address | undefined
-  private readonly emitter = new EventEmitter()
-  private closing: Promise<void> | undefined
-  private readonly live: LiveEndpoint
-  private readonly endpoint: MessagingEndpoint
+  readonly #transport: Transport
+  readonly #log: Logger
+  #bound: Address | undefined
+  readonly #emitter = new EventEmitter()
+  #closing: Promise<void> | undefined
+  readonly #live: LiveEndpoint
+  readonly #endpoint: MessagingEndpoint
 
   constructor(
-    private readonly transport: Transport,
+    transport: Transport,
     identity: { readonly uid: Uid; readonly nodeId: string },
-    private readonly log: Logger,
+    log: Logger,
     make: (self: StandaloneNode) => LiveEndpoint,
   ) {
     super()
+    this.#transport = transport
+    this.#log = log
     this.uid = identity.uid
     this.nodeId = identity.nodeId
     const live = make(this)
-    this.live = live
-    this.endpoint = live.endpoint
-    this.serve(this.endpoint.topics, (to) => this.linkTo(to))
+    this.#live = live
+    this.#endpoint = live.endpoint
+    this.serve(this.#endpoint.topics, (to) => this.#linkTo(to))
   }
 
   get kind(): TransportKind {
-    return this.transport.kind
+    return this.#transport.kind
   }
 
   get address(): Address {
-    return this.bound!
+    return this.#bound!
   }
 
   async start(): Promise<void> {
-    this.bound = await this.transport.start((batch) => {
-      for (const event of batch) this.receive(event)
+    this.#bound = await this.#transport.start((batch) => {
+      for (const event of batch) this.#receive(event)
     })
-    const { uid, nodeId, bound: address } = this
-    this.live.introduce({ uid, nodeId, address, bind: address })
+    const { uid, nodeId, address } = this
+    this.#live.introduce({ uid, nodeId, address, bind: address })
   }
 
-  on(type: string, listener: (event: never) => void): this {
-    this.emitter.on(type, listener as (event: MessageTransportEvent) => void)
-    return this
+  on(type: string, listener: (event: never) => void): this
+  on(type: string, listener: (event: never) => void, options: ListenOptions): Registration
+  on(type: string, listener: (event: never) => void, options?: ListenOptions): this | Registration {
+    const listen = () => {
+      this.#emitter.on(type, listener as (event: MessageTransportEvent) => void)
+      return () => void this.off(type, listener)
+    }
+    const registration = registered(listen, signalOf(options))
+    return options === undefined ? this : registration
+  }
+
+  /** Who it is, for logs. */
+  toJSON(): {
+    readonly nodeId: string
+    readonly uid: Uid
+    readonly address: string
+    readonly kind: TransportKind
+  } {
+    return { nodeId: this.nodeId, uid: this.uid, address: formatAddress(this.address), kind: this.kind }
+  }
+
+  [inspect.custom](_depth: number, options: InspectOptions): string {
+    return `MessageTransport ${inspect(this.toJSON(), options)}`
   }
 
   off(type: string, listener: (event: never) => void): this {
-    this.emitter.off(type, listener as (event: MessageTransportEvent) => void)
+    this.#emitter.off(type, listener as (event: MessageTransportEvent) => void)
     return this
   }
 
   quarantine(uid: Uid): void {
-    this.transport.quarantine(uid, 'operator')
-    this.endpoint.plane.endPeer(uid, 'quarantined')
+    this.#transport.quarantine(uid, 'operator')
+    this.#endpoint.plane.endPeer(uid, 'quarantined')
   }
 
   peers(): readonly PeerStatus[] {
-    return this.closing === undefined ? this.transport.peers() : []
+    return this.#closing === undefined ? this.#transport.peers() : []
   }
 
   counters(): Readonly<Record<string, number>> {
-    return { ...this.transport.counters(), ...this.endpoint.allCounters() }
+    return { ...this.#transport.counters(), ...this.#endpoint.allCounters() }
   }
 
   setTls(tls: TlsOptions): void {
-    if (this.transport.setTls === undefined)
+    if (this.#transport.setTls === undefined)
       throw new InvalidOptionError('tls', '(not shown)', "nothing: only transport 'net' speaks TLS")
-    this.transport.setTls(tls)
+    this.#transport.setTls(tls)
   }
 
   close(): Promise<void> {
-    this.closing ??= this.shutdown()
-    return this.closing
+    this.#closing ??= this.#shutdown()
+    return this.#closing
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -232,8 +269,8 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
 
   /** Listeners are told one by one; one that throws does not starve the others. */
   tell(event: MessageTransportEvent): void {
-    this.log.debug({ nodeId: this.nodeId, event }, event.type)
-    for (const listener of this.emitter.rawListeners(event.type)) {
+    this.#log.debug({ nodeId: this.nodeId, event }, event.type)
+    for (const listener of this.#emitter.rawListeners(event.type)) {
       try {
         ;(listener as (event: MessageTransportEvent) => void)(event)
       } catch (error) {
@@ -244,22 +281,22 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     }
   }
 
-  private async shutdown(): Promise<void> {
-    await this.endpoint.close(
+  async #shutdown(): Promise<void> {
+    await this.#endpoint.close(
       (delayMs, task) => systemClock.schedule(delayMs, task),
       MESSAGING_LIMITS.closeTimeoutMs,
     )
-    await this.transport.close()
+    await this.#transport.close()
   }
 
-  private receive(event: TransportEvent): void {
-    this.endpoint.plane.onTransportEvent(event)
+  #receive(event: TransportEvent): void {
+    this.#endpoint.plane.onTransportEvent(event)
     if (event.type !== 'message' && event.type !== 'laneOpened' && event.type !== 'laneFailed')
       this.tell(event)
   }
 
-  private linkTo(to: PeerAddress): PeerLink {
-    const { plane } = this.endpoint
+  #linkTo(to: PeerAddress): PeerLink {
+    const { plane } = this.#endpoint
     if (typeof to === 'string') return (plane.getAt(to) ?? plane.ensureAt(addressOf(to))).client
     if ('uid' in to) return plane.ensure(to.uid, to.address, to.nodeId).client
     return plane.ensureAt(addressOf(to)).client

@@ -3,7 +3,7 @@
  * chunk is let go of as soon as it is written.
  */
 import { DATA_LIMITS } from '../transport/limits.js'
-import { isBytes, notBytes } from './bytes.js'
+import { isBytes, notBytes, PAYLOAD, type Payload } from './bytes.js'
 
 export interface OutgoingOwner {
   /** The lane has room, and nobody else waits for it. */
@@ -22,7 +22,7 @@ export class OutgoingHalf {
   isEnded = false
   /** On the table's list of those that wait for the lane. */
   isQueued = false
-  private source: AsyncIterator<Uint8Array> | undefined
+  private source: AsyncIterator<Payload> | undefined
   private isReading = false
   private chunk: Uint8Array | undefined
   private chunkAt = 0
@@ -33,7 +33,7 @@ export class OutgoingHalf {
   constructor(private readonly owner: OutgoingOwner) {}
 
   /** Without a source the stream ends at once in this direction. */
-  start(source: AsyncIterable<Uint8Array> | undefined): void {
+  start(source: AsyncIterable<Payload> | undefined): void {
     if (source === undefined) return this.owner.onSourceEnd()
     try {
       this.source = source[Symbol.asyncIterator]()
@@ -96,18 +96,18 @@ export class OutgoingHalf {
   }
 
   /** One chunk after the other, for as long as each can be written at once: streams of small ones cost little more than their source. */
-  private async read(source: AsyncIterator<Uint8Array>): Promise<void> {
+  private async read(source: AsyncIterator<Payload>): Promise<void> {
     this.isReading = true
     this.chunk = undefined
     for (;;) {
-      let result: IteratorResult<Uint8Array> | undefined
+      let result: IteratorResult<Payload> | undefined
       try {
         result = await source.next()
       } catch (error) {
         return this.onFailed(source, error)
       }
       if (this.source !== source) break
-      const value = result?.value
+      const value = typeof result?.value === 'string' ? Buffer.from(result.value) : result?.value
       if (result?.done === true) {
         this.isReading = false
         this.source = undefined
@@ -115,7 +115,9 @@ export class OutgoingHalf {
       }
       if (!isBytes(value)) {
         this.isReading = false
-        return this.owner.onSourceFailed(notBytes(value, 'a chunk of a stream, which is reset for it,'))
+        return this.owner.onSourceFailed(
+          notBytes(value, 'a chunk of a stream, which is reset for it,', PAYLOAD),
+        )
       }
       if (value.length === 0) continue
       this.chunk = value
@@ -128,7 +130,7 @@ export class OutgoingHalf {
     if (this.source === source) this.wake()
   }
 
-  private onFailed(source: AsyncIterator<Uint8Array>, error: unknown): void {
+  private onFailed(source: AsyncIterator<Payload>, error: unknown): void {
     this.isReading = false
     if (this.source === source) this.source = undefined
     this.owner.onSourceFailed(error)

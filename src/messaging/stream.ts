@@ -4,7 +4,9 @@
  */
 import { SkeinError } from '../errors.js'
 import { DataKind, FailureCode } from '../wire/data-frame.js'
+import type { Payload } from './bytes.js'
 import { peerText, remoteFailure, textOf } from './failures.js'
+import type { MessageHeaders } from './headers.js'
 import { InboundContext } from './message-context.js'
 import type { MessageStream, Sender, StreamHandler } from './messaging.js'
 import { IncomingHalf, type IncomingOwner } from './stream-incoming.js'
@@ -145,7 +147,7 @@ export class OpenedStream extends Stream implements MessageStream {
     this.sent.catch(() => {})
   }
 
-  start(source: AsyncIterable<Uint8Array> | undefined, signal: AbortSignal | undefined): void {
+  start(source: AsyncIterable<Payload> | undefined, signal: AbortSignal | undefined): void {
     this.signal = signal
     signal?.addEventListener('abort', this.onAbort, { once: true })
     this.outgoing.start(source)
@@ -202,9 +204,9 @@ export class AcceptedStream extends Stream {
   private readonly context: InboundContext
   private failure: unknown
 
-  constructor(table: StreamTable, id: number, topic: string) {
+  constructor(table: StreamTable, id: number, topic: string, headers?: MessageHeaders) {
     super(table, id, topic, false)
-    this.context = new InboundContext(table.peer, topic, 'large', true)
+    this.context = new InboundContext(table.peer, topic, 'large', true, headers)
   }
 
   start(handler: StreamHandler): void {

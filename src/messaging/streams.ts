@@ -6,8 +6,10 @@ import { SkeinError } from '../errors.js'
 import type { Lane } from '../transport/data/lane.js'
 import { DATA_LIMITS } from '../transport/limits.js'
 import { CREDIT_BYTES, DataFlag, DataKind, FailureCode } from '../wire/data-frame.js'
+import type { Payload } from './bytes.js'
 import { JOINED_BYTES } from './chunk-queue.js'
 import { endError, failureBody, peerText, readFailure } from './failures.js'
+import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import type { MessageContext, MessageStream, Sender, StreamOptions } from './messaging.js'
 import type { PeerLink } from './peer-link.js'
@@ -39,7 +41,7 @@ export class StreamTable {
   /** Throws; then nothing was opened. */
   open(
     topic: string,
-    source: AsyncIterable<Uint8Array> | undefined,
+    source: AsyncIterable<Payload> | undefined,
     options: StreamOptions | undefined,
   ): MessageStream {
     if (source !== undefined && !isAsyncIterable(source)) throw noSource(topic)
@@ -48,10 +50,12 @@ export class StreamTable {
     if (this.size >= MESSAGING_LIMITS.streamsMax) throw this.tooMany()
     const { lane } = this
     if (this.isFull(lane)) throw this.link.outboxFull(lane)
+    const headers = encodeHeaders(options?.headers)
     const number = this.link.numberOf(lane, topic)
     const stream = new OpenedStream(this, this.link.endpoint.takeStreamId(), topic)
     this.opened.set(stream.id, stream)
     this.noteOpened()
+    if (headers !== undefined) this.link.announce(lane, headers)
     this.writeCredit(stream, DataKind.streamOpen, MESSAGING_LIMITS.streamWindowBytes, number)
     stream.start(source, signal)
     return stream
@@ -65,10 +69,11 @@ export class StreamTable {
     bytes: Uint8Array,
     from: number,
     to: number,
+    headers?: MessageHeaders,
   ): void {
     const isOpener = (flags & DataFlag.fromOpener) === 0
     if (kind === DataKind.streamOpen) {
-      if (!isOpener) this.onOpen(topic, correlation, bytes, from, to)
+      if (!isOpener) this.onOpen(topic, correlation, readCredit(bytes, from, to), headers)
       return
     }
     const stream = isOpener ? this.opened.get(correlation) : this.accepted.get(correlation)
@@ -201,11 +206,15 @@ export class StreamTable {
     this.link.queued(lane)
   }
 
-  private onOpen(topic: Topic | undefined, id: number, bytes: Uint8Array, from: number, to: number): void {
+  private onOpen(
+    topic: Topic | undefined,
+    id: number,
+    windowBytes: number | undefined,
+    headers: MessageHeaders | undefined,
+  ): void {
     const known = this.accepted.get(id)
     if (known !== undefined) return known.breach('a second opening')
     const handler = topic && this.link.endpoint.topics.streamHandlerOf(topic)
-    const windowBytes = readCredit(bytes, from, to)
     if (handler === undefined) return this.refuse(id, FailureCode.noHandler, '')
     if (windowBytes === undefined) return this.refuse(id, FailureCode.remoteError, 'the opening is too short')
     if (this.link.endpoint.isPartingFrom(this.link) && !topic!.name.startsWith(RESERVED_TOPICS))
@@ -214,7 +223,7 @@ export class StreamTable {
     if (this.isFull(this.lane)) return this.noteReset()
     if (this.size >= MESSAGING_LIMITS.streamsMax)
       return this.refuse(id, FailureCode.busy, `there are ${this.size} streams with one peer`)
-    const stream = new AcceptedStream(this, id, topic!.name)
+    const stream = new AcceptedStream(this, id, topic!.name, headers)
     this.accepted.set(id, stream)
     this.noteOpened()
     stream.outgoing.open(windowBytes)

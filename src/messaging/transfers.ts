@@ -13,6 +13,7 @@ import {
   FailureCode,
   writeChunkHead,
 } from '../wire/data-frame.js'
+import type { MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import type { PeerLink } from './peer-link.js'
 import type { Topic } from './topics.js'
@@ -30,6 +31,7 @@ interface Outgoing {
   readonly correlation: number
   readonly patience: number
   readonly bytes: Uint8Array
+  readonly headers: Uint8Array | undefined
   sent: number
   /** Nobody waits for its answer any more; its last chunk is on its way all the same, or the peer would wait for it. */
   isCanceled: boolean
@@ -47,6 +49,7 @@ interface Incoming {
   readonly topic: Topic | undefined
   readonly correlation: number
   readonly patience: number
+  readonly headers: MessageHeaders | undefined
   /** Undefined: refused, the rest is passed over. */
   readonly bytes: Uint8Array | undefined
   readonly total: number
@@ -66,6 +69,7 @@ export interface WholeMessage {
   readonly correlation: number
   readonly patience: number
   readonly bytes: Uint8Array
+  readonly headers: MessageHeaders | undefined
 }
 
 export class Transfers {
@@ -84,7 +88,14 @@ export class Transfers {
   constructor(private readonly link: PeerLink) {}
 
   /** Queues a message; its bytes are copied. Throws; then nothing was queued. */
-  send(kind: number, topic: string, correlation: number, bytes: Uint8Array, patience: number): void {
+  send(
+    kind: number,
+    topic: string,
+    correlation: number,
+    bytes: Uint8Array,
+    patience: number,
+    headers?: Uint8Array,
+  ): void {
     const { options } = this.link.endpoint
     this.link.endpoint.checkLength(bytes.length)
     const lane = this.link.lane('large')
@@ -100,6 +111,7 @@ export class Transfers {
       patience,
       // Not `slice`: that of a Buffer copies nothing.
       bytes: new Uint8Array(bytes),
+      headers,
       sent: 0,
       isCanceled: false,
     })
@@ -148,10 +160,11 @@ export class Transfers {
     bytes: Uint8Array,
     from: number,
     to: number,
+    headers?: MessageHeaders,
   ): WholeMessage | undefined {
     let at = from
     if ((flags & DataFlag.first) !== 0) {
-      if (!this.begin(topic, id, bytes, from, to)) return undefined
+      if (!this.begin(topic, id, bytes, from, to, headers)) return undefined
       at += CHUNK_HEAD_BYTES
     }
     const transfer = this.incoming.get(id)
@@ -167,7 +180,8 @@ export class Transfers {
     this.forget(id, transfer)
     if (transfer.bytes === undefined) return undefined
     const { kind, topic: named, correlation, patience, taken, total } = transfer
-    if (taken === total) return { kind, topic: named, correlation, patience, bytes: transfer.bytes }
+    if (taken === total)
+      return { kind, topic: named, correlation, patience, bytes: transfer.bytes, headers: transfer.headers }
     this.refuse(transfer, { code: FailureCode.tooLarge, text: `${taken} bytes came of ${total}` })
     return undefined
   }
@@ -239,6 +253,7 @@ export class Transfers {
     const flags = (first ? DataFlag.first : 0) | (last ? DataFlag.last : 0)
     const topic = first ? this.link.numberOf(lane, message.topic) : 0
     const head = first ? CHUNK_HEAD_BYTES : 0
+    if (first && message.headers !== undefined) this.link.announce(lane, message.headers)
     let at = lane.outbox.reserve(DataKind.chunk, flags, topic, message.id, head + size)
     if (first) {
       const { kind, correlation, patience, bytes } = message
@@ -250,13 +265,20 @@ export class Transfers {
     this.waitingBytes -= size
   }
 
-  private begin(topic: Topic | undefined, id: number, bytes: Uint8Array, from: number, to: number): boolean {
+  private begin(
+    topic: Topic | undefined,
+    id: number,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    headers: MessageHeaders | undefined,
+  ): boolean {
     const view = new DataView(bytes.buffer, bytes.byteOffset)
     const head = decodeChunkHead(view, from, to)
     if (head === undefined || this.incoming.has(id)) return false
     const { kind, correlation, patience, total } = head
     const refusal = this.whyRefuse(total)
-    const transfer = { kind, topic, correlation, patience, total, taken: 0 }
+    const transfer = { kind, topic, correlation, patience, headers, total, taken: 0 }
     if (refusal === undefined) {
       this.assemblyBytes += total
       this.incoming.set(id, { ...transfer, bytes: new Uint8Array(total) })

@@ -2,6 +2,7 @@
 
 import type { Member } from '../../core/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
+import { about } from '../failures.js'
 import { retryRule } from './retry-rules.js'
 import type { Routee } from './routee.js'
 
@@ -19,7 +20,13 @@ export interface Attempt {
 export function requestFailed(topic: string, role: string, failed: readonly Attempt[]): unknown {
   const last = failed.at(-1)!
   const rule = retryRule(last.error)
-  if (failed.length === 1 || rule === undefined) return last.error
+  if (failed.length === 1) return last.error
+  // An earlier attempt may have been handled, whatever became of the last.
+  const maybeHandled = failed.some(
+    ({ error }) => !isSkeinError(error) || (error.maybeHandled ?? retryRule(error)?.maybeHandled ?? true),
+  )
+  if (rule === undefined)
+    return isSkeinError(last.error) ? Object.assign(last.error, { maybeHandled }) : last.error
   const open = rule.maybeHandled
     ? last
     : (failed.findLast(({ error }) => retryRule(error)?.maybeHandled === true) ?? last)
@@ -28,11 +35,12 @@ export function requestFailed(topic: string, role: string, failed: readonly Atte
   const list = failed
     .map((attempt) => `${attempt.routee.member.nodeId} (${codeOf(attempt.error)})`)
     .join(', ')
-  return new SkeinError(
+  const whole = new SkeinError(
     error.code,
     `request ${JSON.stringify(topic)} to the role ${JSON.stringify(role)} failed ${failed.length} times: ${list}. ${error.message}`,
     { cause: error, retryable: error.retryable },
   )
+  return about(whole, error.peer, topic, maybeHandled)
 }
 
 function codeOf(error: unknown): string {

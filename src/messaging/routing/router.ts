@@ -7,7 +7,11 @@
 import type { ClusterState, Member } from '../../core/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import type { Messaging, RequestOptions, SendOptions } from '../messaging.js'
+import { bytesFor, type Payload } from '../bytes.js'
+import { about } from '../failures.js'
+import { askTyped, type Fixed, type Sendable, typeOf } from '../message-type.js'
+import type { ByteMessaging, RequestOptions, SendOptions } from '../messaging.js'
+import type { AnyTopic } from '../messenger.js'
 import { type Attempt, requestFailed } from './attempts.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
@@ -35,17 +39,25 @@ export interface RouterCounters {
 
 export interface Router {
   readonly role: string
+  /** Sends a value of a `message()` type to a member of the role. */
+  send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: RouterSendOptions): boolean
   /**
    * Sends to a member of the role, see `Messaging.send`. Unless a key decides, another member is taken where an outbox is full. Throws
    * `ERR_SKEIN_UNREACHABLE` when there is nobody to send to, with the reasons; then nothing was queued.
    */
-  send(topic: string, bytes: Uint8Array, options?: RouterSendOptions): boolean
+  send(topic: string, bytes: Payload, options?: RouterSendOptions): boolean
+  /** Asks a member of the role with a value of a `message()` type; tried again as for bytes. */
+  request<Given, Out>(
+    type: Sendable<Given, Out>,
+    value: Fixed<Given>,
+    options?: RouterRequestOptions,
+  ): Promise<Out>
   /**
    * Asks a member of the role, see `Messaging.request`. Tried again elsewhere after `ERR_SKEIN_OUTBOX_FULL`, `_BUSY`, `_NO_HANDLER`,
    * `_NOT_MEMBER` and where nothing of it had left this node, and if it is `idempotent` after `_UNREACHABLE`, `_QUARANTINED`, `_TIMEOUT` of an attempt and `_CLOSED`.
    * Later attempts read `bytes` again: they must stay as they are until the promise has settled.
    */
-  request(topic: string, bytes: Uint8Array, options?: RouterRequestOptions): Promise<Uint8Array>
+  request(topic: string, bytes: Payload, options?: RouterRequestOptions): Promise<Uint8Array>
   /** Whom it would choose from now, ordered by address. */
   members(): readonly Member[]
   counters(): RouterCounters
@@ -61,7 +73,7 @@ export interface RouterPorts {
   nowMs(): number
   /** In [0, 1). */
   random(): number
-  readonly messaging: Pick<Messaging<Member>, 'send' | 'request'>
+  readonly messaging: Pick<ByteMessaging<Member>, 'send' | 'request'>
   /** Where a request says nothing. */
   readonly requestTimeoutMs: number
 }
@@ -90,10 +102,22 @@ class RoleRouter implements Router {
     this.#budget = new RetryBudget(options)
   }
 
-  send(topic: string, bytes: Uint8Array, options: RouterSendOptions = {}): boolean {
-    this.#refuseIfClosed()
+  send(topic: AnyTopic, value: unknown, options: RouterSendOptions = {}): boolean {
+    if (typeof topic === 'string') return this.#send(topic, bytesFor(topic, value), options)
+    const type = typeOf(topic)
+    return this.#send(type.topic, type.input.encode(value), options)
+  }
+
+  request<Out>(topic: AnyTopic, value: unknown, options: RouterRequestOptions = {}): Promise<Out> {
+    if (typeof topic === 'string') return this.#request(topic, value, options) as Promise<Out>
+    return askTyped(topic, value, (name, bytes) => this.#request(name, bytes, options)) as Promise<Out>
+  }
+
+  #send(topic: string, bytes: Uint8Array, options: RouterSendOptions): boolean {
+    this.#refuseIfClosed(topic)
     this.#counters.sends += 1
-    const sendOptions: SendOptions = options.lane === undefined ? {} : { lane: options.lane }
+    const { lane, headers } = options
+    const sendOptions: SendOptions = { ...(lane && { lane }), ...(headers !== undefined && { headers }) }
     const failed: Attempt[] = []
     let routee = this.#choose(options.key, topic)
     for (;;) {
@@ -111,8 +135,9 @@ class RoleRouter implements Router {
     }
   }
 
-  async request(topic: string, bytes: Uint8Array, options: RouterRequestOptions = {}): Promise<Uint8Array> {
-    this.#refuseIfClosed()
+  async #request(topic: string, payload: unknown, options: RouterRequestOptions): Promise<Uint8Array> {
+    this.#refuseIfClosed(topic)
+    const bytes = bytesFor(topic, payload)
     const { timeoutMs = this.#ports.requestTimeoutMs, attemptTimeoutMs } = options
     timeoutCheck(timeoutMs, 'timeoutMs')
     if (attemptTimeoutMs !== undefined) timeoutCheck(attemptTimeoutMs, 'attemptTimeoutMs')
@@ -168,11 +193,12 @@ class RoleRouter implements Router {
     if (pool.length > 0) return this.#strategy.choose(pool, key ?? '')
     this.#counters.withoutMember += 1
     const why = this.#routees.why(this.#ports.state())
-    throw new SkeinError(
+    const error = new SkeinError(
       'ERR_SKEIN_UNREACHABLE',
       `${JSON.stringify(topic)}: nobody with the role ${JSON.stringify(this.role)} can be sent to: ${why}. Nothing was sent; try again when one is up and reachable`,
       { retryable: true },
     )
+    throw about(error, undefined, topic, false)
   }
 
   /**
@@ -228,21 +254,20 @@ class RoleRouter implements Router {
     return rest.length > 0 ? this.#strategy.choose(rest, key) : undefined
   }
 
-  #refuseIfClosed(): void {
+  #refuseIfClosed(topic: string): void {
     if (!this.#closed) return
-    throw new SkeinError(
-      'ERR_SKEIN_CLOSED',
-      `the router of role ${JSON.stringify(this.role)} is closed; nothing was sent`,
-    )
+    const why = `the router of role ${JSON.stringify(this.role)} is closed; nothing was sent`
+    throw about(new SkeinError('ERR_SKEIN_CLOSED', why), undefined, topic, false)
   }
 }
 
 /** Only what messaging knows. */
-function attemptOptions({ lane, signal }: RouterRequestOptions, timeoutMs: number): RequestOptions {
-  if (lane === undefined && signal === undefined) return { timeoutMs }
+function attemptOptions({ lane, signal, headers }: RouterRequestOptions, timeoutMs: number): RequestOptions {
+  if (lane === undefined && signal === undefined && headers === undefined) return { timeoutMs }
   return {
     timeoutMs,
     ...(lane === undefined ? undefined : { lane }),
     ...(signal === undefined ? undefined : { signal }),
+    ...(headers === undefined ? undefined : { headers }),
   }
 }

@@ -1,6 +1,7 @@
 /** Hands the messages of one session to their handlers, one after another, and says how far it has come. */
 
 import { isThenable } from '../../messaging/bytes.js'
+import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
 import type { BorrowedBytes, MessageContext, Sender } from '../../messaging/messaging.js'
 import { ViewMaker } from '../../messaging/view-maker.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -40,6 +41,10 @@ class SessionContext implements MessageContext {
 
   get lane(): 'ordinary' {
     return 'ordinary'
+  }
+
+  get headers(): MessageHeaders {
+    return NO_HEADERS
   }
 
   get signal(): AbortSignal {

@@ -16,5 +16,6 @@ export enum DataKind {
   streamData = 12,
   streamEnd = 13,
   streamReset = 14,
-  streamCredit = 15
+  streamCredit = 15,
+  headers = 16
 }

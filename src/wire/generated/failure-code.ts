@@ -7,5 +7,6 @@ export enum FailureCode {
   busy = 3,
   canceled = 4,
   tooLarge = 5,
-  closed = 6
+  closed = 6,
+  invalid = 7
 }
