@@ -51,8 +51,8 @@ const PATIENT = [
 ].map((folder) => `test/${folder}/**/*.test.ts`)
 
 /** Real nodes that mostly wait for each other's timers: three of these files share two cores without being late. */
-const IDLE = ['cli', 'cluster', 'examples', 'integration/partition', 'readme', 'scenarios'].map((path) =>
-  path.includes('/') ? `test/${path}.test.ts` : `test/${path}/**/*.test.ts`,
+const IDLE = ['cli', 'cluster', 'examples', 'integration/partition', 'readme', 'released', 'scenarios'].map(
+  (path) => (path.includes('/') ? `test/${path}.test.ts` : `test/${path}/**/*.test.ts`),
 )
 
 /** Needs a process of its own: a variable of its environment decides how a package loads, once for each process. */
