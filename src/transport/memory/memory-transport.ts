@@ -104,9 +104,14 @@ export class MemoryTransport extends EngineTransport {
   }
 
   protected async shutdown(): Promise<void> {
-    // No longer listening; its open streams live on until they are drained.
-    if (this.host !== undefined) this.network.removeHost(this.host)
+    const { host } = this
+    if (host === undefined) return this.driver.shutdown()
+    // The engine still counts the connections that the kernel has closed, and would wait for them.
+    if (host.isCrashed) return
+    // No longer listening; its open streams live on until they are drained. A stopped one must still be found, to be resumed or killed.
+    host.whenAwake(() => this.network.removeHost(host))
     await this.driver.shutdown()
+    this.network.removeHost(host)
   }
 
   private onAccepted(stream: MemoryStream): void {

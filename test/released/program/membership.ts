@@ -173,6 +173,5 @@ export async function faults(): Promise<void> {
   assert.ok(network.isPaused(here))
   network.resume(here)
   network.crash(here)
-  // Not awaited: in the release too, a crashed node may never finish closing.
-  void a.close()
+  await a.close()
 }

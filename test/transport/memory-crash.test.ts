@@ -1,0 +1,50 @@
+/** Whoever closes a node of `memoryNetwork` that has crashed is not left waiting. */
+import { describe, expect, it } from 'vitest'
+import { type Cluster, joinCluster, manual } from '../../src/index.js'
+import { memoryNetwork, type TestNetwork } from '../../src/testing.js'
+
+async function pair(): Promise<readonly [TestNetwork, Cluster, Cluster]> {
+  const network = memoryNetwork()
+  const start = (listen: string) =>
+    joinCluster({
+      name: 'test',
+      listen,
+      seeds: ['10.0.0.1:1'],
+      downing: manual(),
+      transport: network.transport,
+    })
+  return [network, await start('10.0.0.1:1'), await start('10.0.0.2:1')]
+}
+
+describe('close settles after a crash', { timeout: 15_000 }, () => {
+  it('where the peer has closed, and was removed', async () => {
+    const [network, a, b] = await pair()
+    await b.close()
+    const removed = new Promise((resolve) => a.once('memberRemoved', resolve))
+    a.down(b.self)
+    await removed
+    network.crash(a.self.address)
+    await a.close()
+    expect((await a.closed).reason).toBe('closed')
+  })
+
+  it('where the peer lives, and a data lane is open', async () => {
+    const [network, a, b] = await pair()
+    b.handle('echo', (bytes) => bytes.slice())
+    await a.request(b.self, 'echo', Uint8Array.of(1))
+    network.crash(a.self.address)
+    await Promise.all([a.close(), b.close()])
+    expect((await a.closed).reason).toBe('closed')
+  })
+
+  it.each(['crash', 'resume'] as const)('where it began during a pause, which a %s ends', async (end) => {
+    const [network, a, b] = await pair()
+    const { address } = a.self
+    network.pause(address)
+    const closed = a.close()
+    await new Promise((resolve) => b.once('memberRemoved', resolve).down(a.self))
+    network[end](address)
+    await Promise.all([closed, b.close()])
+    expect(network.isPaused(address)).toBe(false)
+  })
+})
