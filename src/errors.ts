@@ -86,15 +86,15 @@ export class SkeinError extends Error {
   readonly code: SkeinErrorCode
   /** True when the same call may succeed later without a change of its arguments. */
   readonly retryable: boolean
-  /** Of a message or a request: false where it is certain that no handler has had it, so that sending it again repeats nothing. */
+  /** Of a message, a request or a stream: false where it is certain that no handler has had it, so that sending it again repeats nothing. */
   declare readonly maybeHandled?: boolean
-  /** Of a message or a request: whom it was for, where that is known. */
+  /** Of a message, a request or a stream: whom it was for, where that is known. */
   declare readonly peer?: {
     readonly uid: string
     readonly nodeId: string
     readonly address: { readonly host: string; readonly port: number }
   }
-  /** Of a message or a request. */
+  /** Of a message, a request or a stream. */
   declare readonly topic?: string
 
   constructor(code: SkeinErrorCode, message: string, details: SkeinErrorDetails = {}) {

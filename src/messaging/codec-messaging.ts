@@ -1,7 +1,9 @@
 /** Messaging with values in place of bytes; one view per pair of codecs, any number of them over one messaging. */
 import { type Codec, decodeValue, encodeValue } from './codec.js'
 import { decodeStream, encodeStream } from './codec-stream.js'
+import { NO_HEADERS } from './headers.js'
 import type {
+  ByteContext,
   ByteMessaging,
   MessageContext,
   MessageStream,
@@ -93,17 +95,24 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
     const encode = (answer: Out | undefined | void): Uint8Array | undefined =>
       answer === undefined ? undefined : encodeValue(this.#answered, topic, answer as Out)
     return this.#messaging.handle(topic, (bytes, context) => {
-      const answer = handler(decodeValue(this.#asked, topic, bytes), context)
+      const answer = handler(decodeValue(this.#asked, topic, bytes), withHeaders(context))
       return answer instanceof Promise ? answer.then(encode) : encode(answer)
     })
   }
 
   handleStream(topic: string, handler: TypedStreamHandler<In, Out>): () => void {
     return this.#messaging.handleStream(topic, (incoming, context) => {
-      const outgoing = handler(decodeStream(this.#asked, topic, incoming), context)
+      const outgoing = handler(decodeStream(this.#asked, topic, incoming), withHeaders(context))
       return Symbol.asyncIterator in outgoing ? encodeStream(this.#answered, topic, outgoing) : outgoing
     })
   }
+}
+
+/** Messaging that was written by hand may know of none. */
+function withHeaders(context: ByteContext): MessageContext {
+  if (context.headers !== undefined) return context as MessageContext
+  const { from, topic, lane, signal } = context
+  return { ...context, from, topic, lane, signal, headers: NO_HEADERS }
 }
 
 class DecodedStream<Out> implements TypedStream<Out> {

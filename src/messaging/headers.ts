@@ -13,9 +13,9 @@ const DECODER = new TextDecoder('utf-8', { fatal: true })
 /** Undefined where there are none. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function encodeHeaders(headers: MessageHeaders | undefined): Uint8Array | undefined {
   if (headers === undefined) return undefined
-  const entries = Object.entries(checkHeaders(headers))
-  if (entries.length === 0) return undefined
-  const bytes = Buffer.from(JSON.stringify(Object.fromEntries(entries)))
+  const json = JSON.stringify({ ...checkHeaders(headers) })
+  if (json === '{}') return undefined
+  const bytes = Buffer.from(json)
   const { headersBytesMax } = MESSAGING_LIMITS
   if (bytes.length <= headersBytesMax) return bytes
   throw new InvalidOptionError('headers', `${bytes.length} bytes`, `at most ${headersBytesMax} as JSON`)
@@ -24,8 +24,10 @@ export function encodeHeaders(headers: MessageHeaders | undefined): Uint8Array |
 /** Throws `ERR_SKEIN_INVALID_OPTION`. Values are not shown: they may be credentials. */
 export function checkHeaders(headers: unknown): MessageHeaders {
   if (!isRecord(headers)) throw new InvalidOptionError('headers', typeof headers, 'a plain object of strings')
-  for (const [name, value] of Object.entries(headers))
+  for (const name of Object.keys(headers)) {
+    const value = (headers as Record<string, unknown>)[name]
     if (typeof value !== 'string') throw new InvalidOptionError(`headers.${name}`, typeof value, 'a string')
+  }
   return headers as MessageHeaders
 }
 

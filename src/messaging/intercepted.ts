@@ -33,7 +33,7 @@ export async function interceptRequest(
   if (isBytes(answer)) return answer
   return bytesOfText(
     answer,
-    `return what next() returns: an interceptor's answer to ${JSON.stringify(topic)}`,
+    `what an interceptor has answered to ${JSON.stringify(topic)} in place of next()`,
   )
 }
 
@@ -47,7 +47,7 @@ export function interceptStream(
   const call = callOf('out', 'stream', topic, link.sender, options?.headers)
   return endpoint.topics.interceptors.stream(
     call,
-    () => link.streams.open(topic, source, { ...options, headers: call.headers }),
+    () => link.streamNow(topic, source, { ...options, headers: call.headers }),
     (error) => endpoint.interceptorFailed(error, topic),
   )
 }

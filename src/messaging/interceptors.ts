@@ -5,11 +5,11 @@
 import { SkeinError } from '../errors.js'
 import { callable } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import { isThenable } from './bytes.js'
+import { isBytes, isThenable } from './bytes.js'
 import { checkHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
-import { isAsked } from './message-context.js'
-import type { BorrowedBytes, Handler, MessageContext, Sender, StreamHandler } from './messaging.js'
+import { InterceptedContext, isAsked } from './message-context.js'
+import type { BorrowedBytes, Handler, Sender, StreamHandler } from './messaging.js'
 
 /** One message, request or stream. */
 export interface Call {
@@ -25,8 +25,9 @@ export interface Call {
 }
 
 /**
- * `next()` goes on, and returns what `send`, `request` or `stream` would, or the handler. Return that, or throw: the call then fails. It may be
- * asynchronous; but messages keep their order only where it calls `next()` before its first `await`, as it must for a stream that goes out.
+ * `next()` goes on, and returns what `send`, `request` or `stream` would, or the handler. Return that or nothing, and it stands; return something
+ * else to answer in its place, or throw: the call then fails. It may be asynchronous; but messages keep their order only where it calls `next()` before its
+ * first `await`, as it must for a stream that goes out.
  */
 export type Interceptor = (call: Call, next: () => unknown) => unknown
 
@@ -61,50 +62,48 @@ export class Interceptors {
     failed: (error: unknown) => void,
   ): boolean {
     let kept = bytes
-    const first = new FirstOutcome<boolean>()
-    const result = this.run(call, () => first.of(() => send(kept)))
-    if (!isThenable(result)) return first.value ?? true
+    const sent = new CallOutcome(() => send(kept))
+    const result = this.run(call, sent)
     // Its caller may write into them from now on.
-    if (first.value === undefined) kept = new Uint8Array(bytes)
-    return first.atOnce(result as PromiseLike<unknown>, failed) ?? true
+    if (sent.mayComeAfter(result)) kept = new Uint8Array(bytes)
+    return sent.atOnce(result, failed) ?? true
   }
 
-  async request(
-    call: Call,
-    bytes: Uint8Array,
-    ask: (bytes: Uint8Array) => Promise<Uint8Array>,
-  ): Promise<unknown> {
-    // They may be sent later, or again.
-    const kept = new Uint8Array(bytes)
-    return this.run(call, () => ask(kept))
+  request(call: Call, bytes: Uint8Array, ask: (bytes: Uint8Array) => Promise<Uint8Array>): unknown {
+    let kept = bytes
+    const asked = new CallOutcome(() => ask(kept))
+    const result = this.run(call, asked)
+    if (asked.mayComeAfter(result)) kept = new Uint8Array(bytes)
+    return result
   }
 
   stream<T>(call: Call, open: () => T, failed: (error: unknown) => void): T {
     let isLate = false
-    const first = new FirstOutcome<T>()
-    const result = this.run(call, () => {
+    const opened = new CallOutcome(() => {
       if (isLate) throw notOpened(call.topic)
-      return first.of(open)
+      return open()
     })
+    const result = this.run(call, opened)
     isLate = true
-    const stream = isThenable(result) ? first.atOnce(result as PromiseLike<unknown>, failed) : first.value
+    const stream = opened.atOnce(result, failed)
     if (stream === undefined) throw notOpened(call.topic)
     return stream
   }
 
   around(handler: Handler): Handler {
     return (bytes, context) => {
-      const call = callOf(
-        'in',
-        isAsked(context) ? 'request' : 'message',
-        context.topic,
-        context.from,
-        context.headers,
-      )
+      const kind = isAsked(context) ? 'request' : 'message'
+      const call = callOf('in', kind, context.topic, context.from, context.headers)
       let kept = bytes
-      const result = this.run(call, () => handler(kept, withHeaders(context, call.headers)))
-      // The loan ends here, and the handler may be yet to come. What came by the large lane is not lent.
-      if (isThenable(result) && context.lane !== 'large') kept = new Uint8Array(bytes) as BorrowedBytes
+      const handled = new CallOutcome(() => {
+        const answer = handler(kept, new InterceptedContext(context, call.headers))
+        // It may be the lent bytes, or memory that the handler uses again, and an interceptor may hold it back.
+        return kind === 'request' && isBytes(answer) ? Buffer.from(answer) : answer
+      })
+      const result = this.run(call, handled)
+      // The loan ends here. What came by the large lane is not lent.
+      if (context.lane !== 'large' && handled.mayComeAfter(result))
+        kept = new Uint8Array(bytes) as BorrowedBytes
       return result as ReturnType<Handler>
     }
   }
@@ -112,8 +111,13 @@ export class Interceptors {
   aroundStream(handler: StreamHandler): StreamHandler {
     return (incoming, context) => {
       const call = callOf('in', 'stream', context.topic, context.from, context.headers)
-      const result = this.run(call, () => handler(incoming, withHeaders(context, call.headers)))
-      return (isThenable(result) ? chunksOf(result) : result) as ReturnType<StreamHandler>
+      const handled = new CallOutcome(() => handler(incoming, new InterceptedContext(context, call.headers)))
+      const result = this.run(call, handled)
+      if (!isThenable(result) || result === handled.value) return result as ReturnType<StreamHandler>
+      const late = Promise.resolve(result)
+      // Of a stream that is over at once nobody reads the chunks.
+      late.catch(() => {})
+      return chunksOf(late) as ReturnType<StreamHandler>
     }
   }
 
@@ -123,13 +127,14 @@ export class Interceptors {
     this.changed()
   }
 
-  private run(call: Call, last: () => unknown): unknown {
-    const { list } = this
-    const from = (at: number): unknown => {
-      const interceptor = list[at]
-      return interceptor === undefined ? last() : interceptor(call, () => from(at + 1))
-    }
-    return from(0)
+  private run(call: Call, last: CallOutcome<unknown>, list = this.list, at = 0): unknown {
+    const interceptor = list[at]
+    if (interceptor === undefined) return last.run()
+    const inner = new CallOutcome(() => this.run(call, last, list, at + 1))
+    const result = interceptor(call, () => inner.run())
+    if (result === undefined) return inner.again()
+    if (result === inner.value || !isThenable(result)) return result
+    return Promise.resolve(result).then((late) => (late === undefined ? inner.again() : late))
   }
 }
 
@@ -145,14 +150,19 @@ export function callOf(
   return { direction, kind, topic, peer, headers: Object.assign(Object.create(null), given) }
 }
 
-/** What a call that returns at once has come to, though an asynchronous interceptor has made a promise of it. */
-class FirstOutcome<T> {
+/** What `next()` has come to when it was last called. */
+class CallOutcome<T> {
   value: T | undefined
+  private isRun = false
   private thrown: { readonly error: unknown } | undefined
 
-  of(run: () => T): T {
+  constructor(private readonly step: () => T) {}
+
+  run(): T {
+    this.isRun = true
+    this.thrown = undefined
     try {
-      this.value = run()
+      this.value = this.step()
       return this.value
     } catch (error) {
       this.thrown = { error }
@@ -160,23 +170,26 @@ class FirstOutcome<T> {
     }
   }
 
-  /** Throws what the call has thrown; of any other failure `failed` is told. */
-  atOnce(rest: PromiseLike<unknown>, failed: (error: unknown) => void): T | undefined {
-    const thrown = this.value === undefined ? this.thrown : undefined
-    rest.then(undefined, (error) => {
-      if (thrown === undefined || error !== thrown.error) failed(error)
-    })
-    if (thrown !== undefined) throw thrown.error
+  /** The same outcome, without the step. */
+  again(): T | undefined {
+    if (this.thrown !== undefined) throw this.thrown.error
     return this.value
   }
-}
 
-/** All else is read from the context itself, which notes that a request was given up. */
-function withHeaders(context: MessageContext, headers: MessageHeaders): MessageContext {
-  return Object.create(context, {
-    headers: { value: headers, enumerable: true },
-    signal: { get: () => context.signal },
-  })
+  /** Whether interceptors that have returned `result` may still call `next()`, for the first time or again. */
+  mayComeAfter(result: unknown): boolean {
+    return !this.isRun || (result !== this.value && isThenable(result))
+  }
+
+  /** For a caller who cannot wait, though an interceptor may have made a promise of it. Throws what the step has thrown; of any other failure `failed` is told. */
+  atOnce(result: unknown, failed: (error: unknown) => void): T | undefined {
+    if (!isThenable(result)) return this.value
+    const { thrown } = this
+    Promise.resolve(result).catch((error) => {
+      if (thrown === undefined || error !== thrown.error) failed(error)
+    })
+    return this.again()
+  }
 }
 
 async function* chunksOf(handled: unknown): AsyncGenerator<unknown> {

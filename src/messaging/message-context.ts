@@ -1,7 +1,7 @@
 /** What a handler is told besides the bytes. Made for each message, so it stays small. */
 import type { DataLane } from '../transport/transport.js'
 import { type MessageHeaders, NO_HEADERS } from './headers.js'
-import type { MessageContext, Sender } from './messaging.js'
+import type { MessageContext, Sender, SessionPlace } from './messaging.js'
 
 const NEVER = new AbortController().signal
 
@@ -37,6 +37,26 @@ export class InboundContext implements MessageContext {
   abort(): void {
     this.aborted = true
     this.controller?.abort()
+  }
+}
+
+/** With the headers as interceptors have left them. Whether its sender still waits only `original` is told. */
+export class InterceptedContext extends InboundContext {
+  declare readonly session?: SessionPlace
+  readonly #original: MessageContext
+
+  constructor(original: MessageContext, headers: MessageHeaders) {
+    super(original.from, original.topic, original.lane, isAsked(original), headers)
+    this.#original = original
+    if (original.session !== undefined) this.session = original.session
+  }
+
+  override isGivenUp(nowMs: number): boolean {
+    return this.#original instanceof InboundContext && this.#original.isGivenUp(nowMs)
+  }
+
+  override get signal(): AbortSignal {
+    return this.#original.signal
   }
 }
 

@@ -175,7 +175,8 @@ export interface Messaging<To> {
   /** Handles the values of a `message()` type, and answers with what `handler` returns. What is invalid does not reach it. */
   handle<In, Answered>(
     type: Handleable<In, Answered>,
-    handler: MessageHandler<In, Fixed<Answered>>,
+    // Around the whole function: around its answer alone, the literals in what it returns would be widened.
+    handler: NoInfer<MessageHandler<In, Answered>>,
     options?: ListenOptions,
   ): Registration
   /**
@@ -187,13 +188,48 @@ export interface Messaging<To> {
   handleStream(topic: string, handler: StreamHandler, options?: ListenOptions): Registration
 }
 
-/** What stands on messaging needs this of it. */
+/** A context as a program may make one by hand: without headers. */
+export interface ByteContext extends Omit<MessageContext, 'headers'> {
+  /** Every context of a cluster or a transport has them. */
+  readonly headers?: MessageHeaders | undefined
+}
+
+/** A handler that answers with bytes alone, so that a program can call it by hand. */
+export type ByteHandler = (
+  bytes: BorrowedBytes,
+  context: ByteContext,
+) => Uint8Array | undefined | void | Promise<Uint8Array | undefined | void>
+
+/** The same for streams. */
+export type ByteStreamHandler = (
+  incoming: AsyncIterable<Uint8Array>,
+  context: ByteContext,
+) => AsyncIterable<Uint8Array> | Promise<void>
+
+/** A peer as far as bytes go: what a program can implement by hand. */
+export interface BytePeer extends Pick<Peer, 'writableNeedDrain' | 'drain'> {
+  /** Queues bytes, which are copied, without an answer. False asks for `drain`. */
+  send(topic: string, bytes: Uint8Array, options?: SendOptions): boolean
+  /** Asks with bytes, and resolves with bytes to keep. */
+  request(topic: string, bytes: Uint8Array, options?: RequestOptions): Promise<Uint8Array>
+  /** Opens a stream in both directions. */
+  stream(topic: string, source?: AsyncIterable<Uint8Array>, options?: StreamOptions): MessageStream
+}
+
+/** Messaging as far as bytes go: what stands on it needs no more, and a program can implement it by hand. Clusters and transports take texts and values, too. */
 export interface ByteMessaging<To> {
+  /** Queues bytes, which are copied, without an answer. False asks for `peer(to).drain()`. */
   send(to: To, topic: string, bytes: Uint8Array, options?: SendOptions): boolean
+  /** Asks with bytes, and resolves with bytes to keep. */
   request(to: To, topic: string, bytes: Uint8Array, options?: RequestOptions): Promise<Uint8Array>
+  /** Opens a stream in both directions: `source` is read as fast as the peer takes it. */
   stream(to: To, topic: string, source?: AsyncIterable<Uint8Array>, options?: StreamOptions): MessageStream
-  handle(topic: string, handler: Handler): () => void
-  handleStream(topic: string, handler: StreamHandler): () => void
+  /** One peer, for many messages and for back-pressure. */
+  peer(to: To): BytePeer
+  /** Handles the messages and requests of a topic; their bytes are lent. Returns what takes it away again. */
+  handle(topic: string, handler: ByteHandler): () => void
+  /** Handles the streams of a topic. Returns what takes it away again. */
+  handleStream(topic: string, handler: ByteStreamHandler): () => void
 }
 
 /** A copy that stays: of lent bytes, of a Buffer, of any. */

@@ -117,10 +117,19 @@ export class PeerLink implements AssociationClient<Topic> {
   }
 
   stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
-    this.refuseIfClosing('stream')
-    checkTopic(topic)
     if (this.isIntercepted(topic)) return interceptStream(this, topic, source, options)
-    return this.streams.open(topic, source, options)
+    return this.streamNow(topic, source, options)
+  }
+
+  /** Behind all interceptors. */
+  streamNow(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
+    try {
+      this.refuseIfClosing('stream')
+      checkTopic(topic)
+      return this.streams.open(topic, source, options)
+    } catch (error) {
+      throw about(error, this.sender, topic, false)
+    }
   }
 
   private isIntercepted(topic: string): boolean {
@@ -166,7 +175,7 @@ export class PeerLink implements AssociationClient<Topic> {
   ): DataLane {
     this.refuseIfEnded('send')
     const bytes = bytesFor(topic, payload)
-    const headers = given === undefined ? undefined : encodeHeaders(given.headers)
+    const headers = encodeHeaders(given?.headers)
     const { options } = this.endpoint
     if (bytes.length > options.largeMessageBytes || given?.lane === 'large') {
       this.transfers.send(kind, topic, correlation, bytes, patience, headers)
@@ -453,7 +462,7 @@ export class PeerLink implements AssociationClient<Topic> {
   onAbandoned(lane: Lane<Topic>, reason: AssociationEnd): void {
     if (lane.name === 'large') {
       this.transfersMade?.onAbandoned(reason)
-      this.streamsMade?.end(endError(this.sender, reason, 'stream'))
+      this.streamsMade?.end(() => endError(this.sender, reason, 'stream'))
     }
     this.requests.rejectAll((what) => endError(this.sender, reason, what))
     this.closeLetters()
@@ -464,7 +473,7 @@ export class PeerLink implements AssociationClient<Topic> {
 
   onEnded(reason: AssociationEnd): void {
     this.transfersMade?.end(reason)
-    this.streamsMade?.end(endError(this.sender, reason, 'stream'))
+    this.streamsMade?.end(() => endError(this.sender, reason, 'stream'))
     this.inboundMade?.abortAll()
     this.requests.end((what) => endError(this.sender, reason, what))
     this.releaseDrain()

@@ -5,7 +5,7 @@
 import { SkeinError } from '../errors.js'
 import { DataKind, FailureCode } from '../wire/data-frame.js'
 import type { Payload } from './bytes.js'
-import { peerText, remoteFailure, textOf } from './failures.js'
+import { about, isRefusal, peerText, remoteFailure, textOf } from './failures.js'
 import type { MessageHeaders } from './headers.js'
 import { InboundContext } from './message-context.js'
 import type { MessageStream, Sender, StreamHandler } from './messaging.js'
@@ -190,13 +190,18 @@ export class OpenedStream extends Stream implements MessageStream {
   protected onResetBy(peer: Sender, code: FailureCode, text: string): void {
     // Its handler has given all and reads no more: that is an end, not a failure.
     if (code === FailureCode.closed && this.incoming.isEnded) this.finish()
-    else this.breakOff({ error: refusalOf(peer, this.topic, code, text) })
+    else {
+      const maybeHandled = this.isAccepted || !isRefusal(code)
+      this.breakOff({ error: about(refusalOf(peer, this.topic, code, text), peer, this.topic, maybeHandled) })
+    }
   }
 
   protected onOver(broken: Break | undefined): void {
     this.signal?.removeEventListener('abort', this.onAbort)
-    if (broken === undefined) this.resolveSent()
-    else this.rejectSent(broken.error)
+    if (broken === undefined) return this.resolveSent()
+    // What its source has thrown is not about this stream.
+    const isOfSource = broken.code === FailureCode.remoteError
+    this.rejectSent(isOfSource ? broken.error : about(broken.error, this.table.peer, this.topic, true))
   }
 }
 

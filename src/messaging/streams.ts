@@ -108,14 +108,14 @@ export class StreamTable {
 
   /** The peer's stream of frames started over. It may yet receive what we have sent, so it is told. */
   onPeerReset(): void {
-    const error = endError(this.peer, 'peerReset', 'stream')
-    for (const stream of this.all()) stream.breakOff({ error, code: FailureCode.closed })
+    const error = () => endError(this.peer, 'peerReset', 'stream')
+    for (const stream of this.all()) stream.breakOff({ error: error(), code: FailureCode.closed })
   }
 
-  end(error: Error): void {
+  end(error: () => Error): void {
     this.roundEnd = 0
     this.roundBytes = 0
-    for (const stream of this.all()) stream.breakOff({ error })
+    for (const stream of this.all()) stream.breakOff({ error: error() })
   }
 
   /** Topics of those that the peer has opened. */

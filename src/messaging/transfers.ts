@@ -115,7 +115,7 @@ export class Transfers {
       sent: 0,
       isCanceled: false,
     })
-    this.waitingBytes += bytes.length
+    this.waitingBytes += bytes.length + (headers?.length ?? 0)
     this.pump()
   }
 
@@ -144,7 +144,7 @@ export class Transfers {
     if (message === undefined) return this.link.writeCancel(this.link.lane('large'), correlation)
     message.isCanceled = true
     if (message.sent > 0) return
-    this.waitingBytes -= message.bytes.length
+    this.waitingBytes -= unsentOf(message)
     this.begunBytes -= this.begun.includes(message) ? message.bytes.length : 0
     this.begun = this.begun.filter((other) => other !== message)
     this.waiting = this.waiting.filter((other) => other !== message)
@@ -210,7 +210,7 @@ export class Transfers {
     for (const message of [...this.begun, ...this.waiting]) {
       if (!isLost(message)) continue
       const { kind, topic, bytes, sent } = message
-      this.waitingBytes -= bytes.length - sent
+      this.waitingBytes -= unsentOf(message)
       if (kind === DataKind.message) this.link.deadLetters(reason).add(topic, bytes.length, sent > 0)
     }
     this.begun = this.begun.filter((message) => !isLost(message))
@@ -253,7 +253,10 @@ export class Transfers {
     const flags = (first ? DataFlag.first : 0) | (last ? DataFlag.last : 0)
     const topic = first ? this.link.numberOf(lane, message.topic) : 0
     const head = first ? CHUNK_HEAD_BYTES : 0
-    if (first && message.headers !== undefined) this.link.announce(lane, message.headers)
+    if (first && message.headers !== undefined) {
+      this.link.announce(lane, message.headers)
+      this.waitingBytes -= message.headers.length
+    }
     let at = lane.outbox.reserve(DataKind.chunk, flags, topic, message.id, head + size)
     if (first) {
       const { kind, correlation, patience, bytes } = message
@@ -320,4 +323,9 @@ export class Transfers {
     this.nextId = id === 0xffff_ffff ? 1 : id + 1
     return id
   }
+}
+
+/** Its headers go with the first chunk. */
+function unsentOf({ bytes, headers, sent }: Outgoing): number {
+  return bytes.length - sent + (sent === 0 ? (headers?.length ?? 0) : 0)
 }

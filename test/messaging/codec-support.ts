@@ -2,13 +2,13 @@
 import type { SkeinError } from '../../src/errors.js'
 import type {
   BorrowedBytes,
-  Handler,
-  MessageContext,
+  ByteHandler as Handler,
+  ByteContext as MessageContext,
   MessageStream,
-  Messaging,
-  Peer,
+  ByteMessaging as Messaging,
+  BytePeer as Peer,
   SendOptions,
-  StreamHandler,
+  ByteStreamHandler as StreamHandler,
 } from '../../src/messaging/messaging.js'
 
 const POISON = 0xdb

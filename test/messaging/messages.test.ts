@@ -87,7 +87,7 @@ describe('a message', () => {
     },
   )
 
-  it.each(['text', undefined, null, 7, {}, { length: 3 }, [1]])('that is %j is none', async (value) => {
+  it.each([undefined, null, 7, {}, { length: 3 }, [1]])('that is %j is none', async (value) => {
     const { world, a, b } = pair()
     const heard = texts(b)
     const invalid = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })

@@ -140,7 +140,6 @@ describe('a request', () => {
   })
 
   it.each([
-    ['a text', 'answer'],
     ['a number', 7],
     ['an object', { length: 3 }],
   ])('whose handler returns %s fails; the lane goes on', async (_, value) => {
@@ -158,7 +157,7 @@ describe('a request', () => {
   it('of what is not bytes, or not a topic, is refused', async () => {
     const { world, a, b } = pair()
     const codes: string[] = []
-    for (const bytes of ['text', undefined, null, 7, { length: 3 }, [1]])
+    for (const bytes of [undefined, null, 7, { length: 3 }, [1]])
       codes.push((await failure(a.to(b).request('t', bytes as unknown as Uint8Array))).code)
     for (const topic of ['', 'x'.repeat(256), undefined as unknown as string])
       codes.push((await failure(a.to(b).request(topic, NO_BYTES))).code)
@@ -261,7 +260,7 @@ describe('a request with a signal', () => {
     const { signal } = new AbortController()
     await world.settle(a.to(b).request('t', NO_BYTES, { signal }))
     await failure(world.settle(a.to(b).request('nobody', NO_BYTES, { signal })))
-    await failure(a.to(b).request('t', 'text' as unknown as Uint8Array, { signal }))
+    await failure(a.to(b).request('t', 7 as unknown as Uint8Array, { signal }))
     expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 

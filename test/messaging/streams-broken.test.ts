@@ -131,7 +131,7 @@ describe('a source that fails', () => {
   })
 
   it.each([
-    ['a text', 'text'],
+    ['a number', 7],
     ['null', null],
     ['nothing', undefined],
   ])('by giving %s is told what was expected', async (_, value) => {
