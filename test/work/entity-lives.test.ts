@@ -14,7 +14,7 @@ import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { Mailbox } from '../../src/services/units/mailbox.js'
 import { entityHead, readEntityMessage, shardQuery } from '../../src/services/units/message-words.js'
 import type { Unit } from '../../src/services/units/messages.js'
-import { type ShardedOptions, sharded } from '../../src/services/units/sharded.js'
+import { type ShardedOptions, sharded, type UnitPost } from '../../src/services/units/sharded.js'
 import { singleton } from '../../src/services/units/singleton.js'
 import { decodeWork } from '../../src/services/units/work-codec.js'
 import { failure, gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
@@ -44,7 +44,12 @@ async function carts(
     contexts.push(context)
     return { handle: nothing, ...(await make(context, id)) }
   }
-  const group = sharded(made.work, post, 'carts', { factory, shards: 1, remember: true, ...options })
+  const group = sharded(made.work, post as unknown as UnitPost, 'carts', {
+    factory,
+    shards: 1,
+    remember: true,
+    ...options,
+  })
   await settled()
   const tell = (id = 'x') => group.entity(id).request(ONE)
   return { ...made, group, contexts, tell, shard: made.work.life('carts#0')! }
@@ -181,12 +186,13 @@ describe('entities', () => {
 })
 
 describe('a list of entities', () => {
-  const listOf = (request: Unit['request']) =>
-    entityList(['carts#0'], (name) => ({ name, request, send: nothing }))
+  type Request = (bytes: Uint8Array, options?: object) => Promise<Uint8Array>
+  const listOf = (request: Request) =>
+    entityList(['carts#0'], (name) => ({ name, request: request as Unit['request'], send: nothing }))
   test('comes in bounded parts, which may be asked for twice', async () => {
     lower(WORK_LIMITS, { entitiesListed: 4 })
     const all = Array.from({ length: 9 }, (_, at) => ({ id: `${at} cart`, isRunning: at < 5 }))
-    const request = vi.fn<Unit['request']>(async (bytes) => answerQuery(bytes.subarray(2), all, 9))
+    const request = vi.fn<Request>(async (bytes) => answerQuery(bytes.subarray(2), all, 9))
     const found = []
     for await (const one of listOf(request)) found.push(one)
     expect(found.sort((a, b) => a.id.localeCompare(b.id))).toEqual(all)

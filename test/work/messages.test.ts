@@ -179,7 +179,7 @@ describe('a request', () => {
   test('is refused where anything about it is wrong', async () => {
     const { job, post, node } = sender()
     expect(() => post.unit('')).toThrow(InvalidOptionError)
-    expect(() => job.send('text' as never)).toThrow('unit "job"')
+    expect(() => job.send(7 as never)).toThrow('unit "job"')
     for (const options of [{ timeoutMs: -1 }, { idempotent: 1 }, { signal: 1 }, { other: 1 }])
       await expect(job.request(BYTES, options as never)).rejects.toThrow(InvalidOptionError)
     expect(node.calls).toEqual([])

@@ -39,7 +39,7 @@ export function shard(
   })
   const ask = (id: string, refuseLate?: () => void) =>
     entities.handle(framed(entityHead(id), Uint8Array.of(1)), refuseLate)
-  const add = async (id: string) => (await ask(id))?.[0]
+  const add = async (id: string) => ((await ask(id)) as Uint8Array | undefined)?.[0]
   /** What is kept of all of them now. */
   const keep = async () => {
     await entities.save()

@@ -72,15 +72,17 @@ test('what an entity or a unit throws is told under its name, on both sides', as
   ])
 })
 
-test('an answer that is no bytes is told under the name of who gave it', async () => {
+test('an answer that is neither bytes nor text is told under the name of who gave it', async () => {
   const a = await start('a')
-  const handle = () => 'text' as never
+  const handle = () => 7 as never
   const carts = a.sharded('carts', { shards: 1, factory: () => ({ handle }) })
   a.singleton('clock', () => ({ handle }))
   for (const peer of [carts.entity('cart-42'), a.unit('clock')]) {
     const error = await peer.request(Buffer.from('x')).catch(String)
     expect(error).toContain(`"${peer.name}"`)
-    expect(error).toContain('handled, but not answered: its answer is string, expected a Uint8Array')
+    expect(error).toContain(
+      'handled, but not answered: its answer is number, expected a Uint8Array or a string',
+    )
   }
 })
 

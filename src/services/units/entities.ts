@@ -4,14 +4,16 @@
  */
 import { HandlerFailure } from '../../cluster/handler-failure.js'
 import { SkeinError } from '../../errors.js'
-import { isBytes, isThenable, notBytes } from '../../messaging/bytes.js'
+import { isBytes, isThenable, notBytes, type Payload } from '../../messaging/bytes.js'
 import { NotTaken } from '../../messaging/failures.js'
+import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Entity, EntityContext, EntityFactory } from './entity.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import { EntityStates } from './entity-states.js'
 import { IdleOnes } from './idle-ones.js'
+import { type InHand, withHeaders } from './in-hand.js'
 import { inTime } from './in-time.js'
 import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
@@ -25,6 +27,8 @@ interface Resident {
   readonly id: string
   readonly mailbox: Mailbox
   entity: Entity | undefined
+  /** What that was made with. */
+  context: InHand | undefined
   /** How often it was asked for its state, and which answer stands: they may overtake each other. */
   asked: number
   noted: number
@@ -89,7 +93,11 @@ export class Entities {
     await Promise.all(made)
   }
 
-  async handle(bytes: Uint8Array, refuseLate: RefuseLate = () => {}): Promise<Uint8Array | undefined> {
+  async handle(
+    bytes: Uint8Array,
+    refuseLate: RefuseLate = () => {},
+    headers = NO_HEADERS,
+  ): Promise<Payload | undefined> {
     const { id, message } = readEntityMessage(bytes)
     if (id === undefined) return answerQuery(message, this.#all(), this.#count)
     if (!this.#ports.isHere(id))
@@ -97,7 +105,7 @@ export class Entities {
         `${id} is in another shard here; offer this name with the same number of shards on all members`,
       )
     const resident = this.#residentOf(id)
-    const answer = () => this.#answer(resident, message, refuseLate)
+    const answer = () => this.#answer(resident, message, refuseLate, headers)
     try {
       return await resident.mailbox.message(message.length, refuseLate, answer)
     } catch (error) {
@@ -154,13 +162,14 @@ export class Entities {
     resident: Resident,
     message: Uint8Array,
     refuseLate: RefuseLate,
-  ): Promise<Uint8Array | undefined> {
+    headers: MessageHeaders,
+  ): Promise<Payload | undefined> {
     // It goes to whoever has the shard next.
     if (this.#context.signal.aborted) throw new NotTaken()
     const entity = resident.entity ?? (await this.#entityOf(resident))
     refuseLate()
     this.#touched?.add(resident)
-    const answer = await entity.handle(message)
+    const answer = await withHeaders(resident.context!, headers, () => entity.handle(message))
     if (!this.#isOver || this.#ports.keep === undefined) return answer ?? undefined
     throw new Error(
       `${resident.id} has moved to another node meanwhile, and what this message did is not kept`,
@@ -178,7 +187,15 @@ export class Entities {
       this.#residents.delete(id)
       this.#touched?.delete(resident)
     })
-    const resident: Resident = { id, mailbox, entity: undefined, asked: 0, noted: 0, isAwaited: false }
+    const resident: Resident = {
+      id,
+      mailbox,
+      entity: undefined,
+      context: undefined,
+      asked: 0,
+      noted: 0,
+      isAwaited: false,
+    }
     this.#residents.set(id, resident)
     return resident
   }
@@ -186,10 +203,12 @@ export class Entities {
   /** In its turn. One that cannot be made is tried again with the next message. */
   async #entityOf(resident: Resident): Promise<Entity> {
     const { id } = resident
-    const made = await this.#factory(id, this.#contextOf(resident), copyOf(this.#states.of(id)))
+    const context = this.#contextOf(resident)
+    const made = await this.#factory(id, context, copyOf(this.#states.of(id)))
     if (typeof made?.handle !== 'function')
       throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
     resident.entity = made
+    resident.context = context
     this.#touched?.add(resident)
     if (this.#ports.keep !== undefined) this.#states.wake(id)
     return made
@@ -201,6 +220,7 @@ export class Entities {
       name,
       fence,
       signal,
+      headers: NO_HEADERS,
       ready,
       save: withReceipt(() => this.#saveOne(resident), this.#ports.copies),
       passivate: () => void this.#end(resident),

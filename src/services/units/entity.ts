@@ -1,13 +1,11 @@
 /** An entity as users write it. */
 import type { Save } from './save.js'
-import type { UnitContext } from './unit.js'
-
-type Bytes = Uint8Array | undefined | void
+import type { UnitAnswer, UnitContext } from './unit.js'
 
 /** One of many things of a kind, such as a cart or a device. */
 export interface Entity {
-  /** One message at a time. */
-  handle(bytes: Uint8Array): Bytes | Promise<Bytes>
+  /** One message at a time. `dispatch` makes one for `message()` types. */
+  handle(bytes: Uint8Array): UnitAnswer | Promise<UnitAnswer>
   /**
    * Its state, where it is remembered. Never while a message is handled, unless that asks for it with `context.save()`. `null`: nothing is left of it. Then it
    * ends, and is made anew only for a later message.

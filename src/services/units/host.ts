@@ -7,7 +7,7 @@ import { WORK_LIMITS } from './limits.js'
 import type { LiveWork } from './live-work.js'
 import type { StandBy } from './offer.js'
 import { type Save, withReceipt } from './save.js'
-import type { UnitContext, UnitProgram } from './unit.js'
+import type { UnitAnswer, UnitContext, UnitProgram } from './unit.js'
 
 export interface StandByOptions {
   /** How long the unit must have been without an owner, from when the last one is removed and its removal margin is over. Default 10_000. */
@@ -24,13 +24,9 @@ export interface HostOptions<State> {
   restore(bytes: Uint8Array, context: UnitContext): State | Promise<State>
   /** Its own work; is to return soon after `context.signal` is aborted. What it throws starts the unit again from its last snapshot. */
   readonly run?: ((state: State, context: UnitContext) => Promise<void>) | undefined
-  /** Answers what is sent to `cluster.unit(name)`, one message after another. */
+  /** Answers what is sent to `cluster.unit(name)`, one message after another. `dispatch` makes one for `message()` types. */
   readonly handle?:
-    | ((
-        state: State,
-        bytes: Uint8Array,
-        context: UnitContext,
-      ) => Uint8Array | undefined | void | Promise<Uint8Array | undefined | void>)
+    | ((state: State, bytes: Uint8Array, context: UnitContext) => UnitAnswer | Promise<UnitAnswer>)
     | undefined
   readonly stop?: ((state: State) => void | Promise<void>) | undefined
   /** Default 10_000. */

@@ -1,6 +1,9 @@
-/** What a unit hears, and whoever has asked it, when another node may have it. */
+/** What a unit hears, and whoever has asked it, when it is not ready, or another node may have it. */
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { textOf } from '../../messaging/failures.js'
+
+export const STARTING =
+  'its factory has not returned; a loop that is to answer as well is written as { run, handle }'
 
 export function notKept(unit: string, cause: unknown): SkeinError {
   return new SkeinError(

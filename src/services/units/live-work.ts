@@ -4,6 +4,7 @@ import type { NodeIdentity } from '../../cluster/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
+import type { Payload } from '../../messaging/bytes.js'
 import { GivenUp, isGivenUp, NotTaken } from '../../messaging/failures.js'
 import type { MessageContext } from '../../messaging/messaging.js'
 import { text } from '../../options/checks.js'
@@ -320,11 +321,15 @@ export class LiveWork {
               holder !== nodeId && runtime.cluster.state.members.some((one) => one.nodeId === holder),
           ),
       fence: this.#firstFence(unit, given),
-      started: (fence) => {
+      started: (fence, isStarting) => {
         this.#fences.set(unit, fence)
         try {
           // Members of earlier releases count on from here: above all that this owner can come to behind a cut.
-          directory.put(key, { nodeId, uid, fence: lastFence(fence) }, fence)
+          directory.put(
+            key,
+            { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) },
+            fence,
+          )
         } catch (error) {
           runtime.logger.warn({ unit, err: error }, `the directory does not take who runs ${unit}`)
         }
@@ -373,7 +378,7 @@ export class LiveWork {
     })
   }
 
-  async #handle(bytes: Uint8Array, context: MessageContext): Promise<Uint8Array | undefined> {
+  async #handle(bytes: Uint8Array, context: MessageContext): Promise<Payload | undefined> {
     const length = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8)
     const name = Buffer.from(bytes.subarray(2, 2 + length)).toString()
     const life = this.#lives.get(name)
@@ -386,10 +391,11 @@ export class LiveWork {
         throw new NotTaken()
     }
     refuseIfDraining()
-    const answer = await life.handle(message, () => {
+    const refuseLate = () => {
       refuseIfDraining()
       if (isGivenUp(context, this.clock.nowMs())) throw new GivenUp(`${UNIT_TOPIC}/${name}`, message.length)
-    })
+    }
+    const answer = await life.handle(message, refuseLate, context.headers)
     if (!this.#assurance.isSure)
       await this.#assurance.await(name, () => this.#isIdle || machine !== this.#machine)
     return answer

@@ -1,8 +1,10 @@
 /** What becomes of a message to a unit that nobody answers, as errors. */
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../errors.js'
 import { UnsentError } from '../../messaging/failures.js'
+import { InvalidMessageError } from '../../messaging/invalid-message.js'
 import { UNIT_TOPIC } from '../../messaging/topics.js'
 import { TOOLS_LIMITS } from '../topics/limits.js'
+import { STARTING } from './life-errors.js'
 import { type Addressee, textOfAddressee } from './unit-names.js'
 import type { Obstacle } from './waiting-room.js'
 
@@ -28,6 +30,7 @@ const UNCLAIMED = 'if a node cannot get its state, a unitFailed event there says
 
 const WHY: Readonly<Record<Obstacle, (hindrance: Hindrance) => string>> = {
   start: () => `no node has started it yet; ${UNCLAIMED}`,
+  starting: ({ owner }) => `on its owner ${owner} ${STARTING}`,
   unreachable: ({ owner }) => `its owner ${owner} is unreachable, and owns it until it is down`,
   stalled: ({ owner }) =>
     `its owner ${owner} is stalled: the process answers, its JavaScript loop does not turn`,
@@ -49,6 +52,12 @@ export function refusalOf(error: unknown): string {
 /** An error of messaging, which knows only the topic that all units share. */
 export function named(to: Addressee, error: unknown): unknown {
   if (!isSkeinError(error)) return error
+  if (error instanceof InvalidMessageError)
+    return new InvalidMessageError(
+      `${aMessage(to)} is invalid`,
+      error.issues,
+      'It was not handled; correct the value',
+    )
   const { code, message, cause, retryable } = error
   return new SkeinError(code, textFor(to, message), { cause, retryable })
 }

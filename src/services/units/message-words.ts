@@ -8,7 +8,7 @@ import { type Addressee, topicOf } from './unit-names.js'
 
 export { UNIT_TOPIC }
 
-/** The name of a unit or entity: its length, 16 bits, little endian, and the name in UTF-8. */
+/** The name of a unit, entity or topic: its length, 16 bits, little endian, and the name in UTF-8. */
 function withLength(name: string): Uint8Array {
   const bytes = Buffer.allocUnsafe(2 + Buffer.byteLength(name))
   bytes.writeUInt16LE(bytes.length - 2)
@@ -24,6 +24,21 @@ export function unitHead(unit: string): Uint8Array {
 /** What precedes the message itself in what is sent to the shard of an entity. */
 export function entityHead(id: string): Uint8Array {
   return withLength(id)
+}
+
+/** What precedes the value of a `message()` type: units have one handler, and no topics. */
+export function typeHead(topic: string): Uint8Array {
+  return withLength(topic)
+}
+
+/** Undefined for bytes that begin with no topic. */
+export function readTyped(
+  bytes: Uint8Array,
+): { readonly topic: string; readonly value: Uint8Array } | undefined {
+  const length = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8)
+  if (length === 0 || bytes.length < 2 + length) return undefined
+  const topic = Buffer.from(bytes.buffer, bytes.byteOffset + 2, length).toString()
+  return { topic, value: bytes.subarray(2 + length) }
 }
 
 /** Asks the shard itself: where the name of an entity would stand there is none. */
@@ -50,6 +65,7 @@ const REASONS: Partial<Record<SkeinErrorCode, DeadLetterReason>> = {
   ERR_SKEIN_CLOSED: 'closed',
   ERR_SKEIN_OUTBOX_FULL: 'outboxFull',
   ERR_SKEIN_BUSY: 'refused',
+  ERR_SKEIN_INVALID_MESSAGE: 'refused',
   ERR_SKEIN_FRAME_TOO_LARGE: 'refused',
 }
 

@@ -93,7 +93,7 @@ export function sharded(work: LiveWork, post: UnitPost, name: string, options: S
       await entities.ready()
       return {
         isConcurrent: true,
-        handle: (bytes, refuseLate) => entities.handle(bytes, refuseLate),
+        handle: (bytes, refuseLate, headers) => entities.handle(bytes, refuseLate, headers),
         save: () => entities.save(),
         stop: () => entities.stop(),
       }

@@ -6,13 +6,15 @@ import type { UnitStopReason } from '../../cluster/events.js'
 import { HandlerFailure } from '../../cluster/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../errors.js'
-import { isBytes, notBytes } from '../../messaging/bytes.js'
+import { isBytes, notBytes, type Payload } from '../../messaging/bytes.js'
 import { NotTaken, textOf } from '../../messaging/failures.js'
+import { NO_HEADERS } from '../../messaging/headers.js'
 import type { Snapshot, SnapshotClaim } from '../snapshots/snapshot-store.js'
 import { Drain } from './drain.js'
 import { fenceAgain } from './fence.js'
+import { withHeaders } from './in-hand.js'
 import { inTime } from './in-time.js'
-import { isCode, notAnswered, notKept } from './life-errors.js'
+import { isCode, notAnswered, notKept, STARTING } from './life-errors.js'
 import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
 import { withReceipt } from './save.js'
@@ -28,8 +30,8 @@ export interface UnitPorts {
   copies?(): readonly string[] | undefined
   /** Of its first incarnation here. */
   readonly fence: number
-  /** It runs here now. */
-  started(fence: number): void
+  /** It runs here now. `isStarting`: its messages are to wait with their senders, until this is said again. */
+  started(fence: number, isStarting?: boolean): void
   /** It does not run here any more. */
   stopped(reason: UnitStopReason): void
   ready(signal: AbortSignal): Promise<void>
@@ -41,7 +43,10 @@ const SLOW_FADES = 0.9
 type TakeSnapshot = () => Promise<void>
 
 interface Incarnation {
-  readonly unit: RunningUnit
+  unit: RunningUnit
+  /** `start` has not returned: `unit` stands in for what it will. */
+  isStarting: boolean
+  readonly context: UnitContext
   readonly writer: StateWriter | undefined
   /** The last snapshot that has gone to the writer. */
   newest?: { readonly asked: number; readonly written: Promise<number | undefined> }
@@ -93,15 +98,21 @@ export class UnitLife {
   }
 
   /** Answers with what the unit does, when those before it have been handled. */
-  async handle(bytes: Uint8Array, refuseLate: RefuseLate = () => {}): Promise<Uint8Array | undefined> {
+  async handle(
+    bytes: Uint8Array,
+    refuseLate: RefuseLate = () => {},
+    headers = NO_HEADERS,
+  ): Promise<Payload | undefined> {
     const incarnation = this.#running
-    if (incarnation === undefined || !this.isRunning) throw new NotTaken(this.#trouble)
+    if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
+      throw new NotTaken(this.#trouble)
     const { unit } = incarnation
     const answer = () => {
       // Stopped or started anew since.
       if (incarnation !== this.#running || !this.isRunning) throw new NotTaken(this.#trouble)
       if (unit.handle === undefined) throw new Error(`${this.name} takes no messages`)
-      return unit.handle(bytes, refuseLate)
+      if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers)
+      return withHeaders(incarnation.context, headers, () => unit.handle?.(bytes, refuseLate))
     }
     this.#drain.enter()
     try {
@@ -243,6 +254,7 @@ export class UnitLife {
       name: this.name,
       fence,
       signal,
+      headers: NO_HEADERS,
       ready,
       save: withReceipt(save, () => this.copies()),
     }
@@ -253,15 +265,26 @@ export class UnitLife {
         refuseIfLost()
         return this.#written(writer.write(state))
       })
-    const unit = await this.#begin(context, claim?.snapshot, keep)
+    const begun = this.#begin(context, claim?.snapshot, keep)
+    const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
+    incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
+    if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
     // Looked at later; it may fail before.
-    unit.work?.catch(() => {})
-    incarnation = { unit, writer }
+    incarnation.unit.work?.catch(() => {})
     this.#running = incarnation
-    this.#trouble = ''
+    this.#trouble = incarnation.isStarting ? STARTING : ''
     this.#startedMs = this.#ports.runtime.clock.nowMs()
-    this.#ports.started(fence)
+    this.#ports.started(fence, incarnation.isStarting)
     this.#ports.runtime.publish({ type: 'unitStarted', unit: this.name, fence })
+  }
+
+  /** Nothing tells a loop from a start that takes long: both run from their first turn on, and have their fence recorded. */
+  async #finishStart(incarnation: Incarnation, begun: Promise<RunningUnit>): Promise<void> {
+    incarnation.unit = await begun
+    incarnation.isStarting = false
+    this.#trouble = ''
+    if (this.#reason === undefined) this.#ports.started(incarnation.context.fence)
+    await incarnation.unit.work
   }
 
   /** Where it fails the directory is not told: a fence that no store has granted would stop an owner that has the state. */

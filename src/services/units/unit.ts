@@ -1,4 +1,6 @@
 /** A unit as the node sees it that runs it. `host`, `singleton` and `sharded` make theirs of what users write. */
+import type { Payload } from '../../messaging/bytes.js'
+import type { MessageHeaders } from '../../messaging/headers.js'
 import type { Save } from './save.js'
 import type { UnitState } from './state-writer.js'
 
@@ -12,6 +14,8 @@ export interface UnitContext {
   readonly fence: number
   /** Aborted when it is to stop. */
   readonly signal: AbortSignal
+  /** Of the message that is being handled, so read them within `handle`; empty at other times. */
+  readonly headers: MessageHeaders
   /**
    * Resolves at once, or, after this process stood still for long, when it is sure again that it still is a member. Await it before each step of
    * long work. Rejects with the signal's reason once that is aborted.
@@ -24,7 +28,8 @@ export interface UnitContext {
   readonly save: Save
 }
 
-type Bytes = Uint8Array | undefined | void
+/** What a message is answered with; nothing is no bytes. */
+export type UnitAnswer = Payload | undefined | void
 
 /** Keeps a state as it is when its write begins: see `UnitContext.save`. */
 export type KeepState = (state: UnitState) => Promise<number | undefined>
@@ -33,9 +38,15 @@ export type KeepState = (state: UnitState) => Promise<number | undefined>
 export type RefuseLate = () => void
 
 export interface RunningUnit {
-  /** One message at a time, unless it sees to that itself. */
+  /** One message at a time, unless it sees to that itself: then `handle` alone is told the headers, and not the context. */
   readonly isConcurrent?: boolean
-  readonly handle?: ((bytes: Uint8Array, refuseLate: RefuseLate) => Bytes | Promise<Bytes>) | undefined
+  readonly handle?:
+    | ((
+        bytes: Uint8Array,
+        refuseLate: RefuseLate,
+        headers?: MessageHeaders,
+      ) => UnitAnswer | Promise<UnitAnswer>)
+    | undefined
   /** Never while a message is handled. */
   readonly snapshot?: (() => Uint8Array | Promise<Uint8Array>) | undefined
   /** Instead of `snapshot`: takes its state when nothing changes it, and keeps it with what `start` was given. */
@@ -49,6 +60,8 @@ export interface UnitProgram {
   /** Whether `start` is to be given what was kept last. */
   readonly isKept: boolean
   readonly intervalMs: number
+  /** `start` may be the work itself, and return only when that is to stop. */
+  readonly mayRunInStart?: boolean
   /** `keep`: for those that `save` themselves; undefined where nothing is kept. */
   start(
     context: UnitContext,

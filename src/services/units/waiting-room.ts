@@ -14,9 +14,9 @@ import { WORK_LIMITS } from './limits.js'
 
 /**
  * Why a unit cannot be sent to. `start`: nobody has ever run it. `successor`: its owner is down or no member any more, and nobody runs
- * it yet. `refused`: whoever the directory names does not take its messages.
+ * it yet. `refused`: whoever the directory names does not take its messages. `starting`: it says that the factory has not returned.
  */
-export type Obstacle = 'start' | 'unreachable' | 'stalled' | 'successor' | 'refused'
+export type Obstacle = 'start' | 'starting' | 'unreachable' | 'stalled' | 'successor' | 'refused'
 
 /** Where a unit is. `mark` differs whenever the owner has told anew that it runs there. */
 export type Place =

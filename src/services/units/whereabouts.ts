@@ -30,7 +30,10 @@ export function placeOf(record: DirectoryRecord | undefined, state: ClusterState
   if (member === undefined || member.status === 'down')
     return { isOpen: false, obstacle: 'successor', uid, mark }
   if (member.reachability !== 'reachable') return { isOpen: false, obstacle: member.reachability, uid, mark }
-  return { isOpen: true, uid, mark }
+  const { isStarting } = (record?.value ?? {}) as { isStarting?: unknown }
+  return isStarting === true
+    ? { isOpen: false, obstacle: 'starting', uid, mark }
+    : { isOpen: true, uid, mark }
 }
 
 export function fenceIn(record: DirectoryRecord | undefined): number {

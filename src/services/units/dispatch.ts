@@ -1,0 +1,98 @@
+/** The one `handle` of a unit or entity, made of a handler for each `message()` type. */
+import { isBytes } from '../../messaging/bytes.js'
+import { refusedInput } from '../../messaging/invalid-message.js'
+import {
+  answerOf,
+  type Fixed,
+  type Handleable,
+  type MessageType,
+  typeOf,
+  withInput,
+} from '../../messaging/message-type.js'
+import { UNIT_TOPIC } from '../../messaging/topics.js'
+import { callable } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import { readTyped } from './message-words.js'
+import type { UnitAnswer, UnitContext } from './unit.js'
+
+/** A message type with its handler, for `dispatch`. `Given`: what the handler gets after the value. */
+export interface MessageCase<Given extends unknown[] = []> {
+  /** What it takes. */
+  readonly type: MessageType
+  /** Gets only what `type` has found valid. */
+  readonly handler: (value: never, ...given: Given) => unknown
+}
+
+/**
+ * For `dispatch`: `handler` gets the values of `type`, and answers with what it returns. In a hosted unit it gets `(value, state, context)`, in
+ * `{ run, handle }` of a singleton `(value, context)`. Throws `ERR_SKEIN_INVALID_OPTION`.
+ */
+export function on<In, Answered, Given extends unknown[] = []>(
+  type: Handleable<In, Answered>,
+  handler: (value: In, ...given: Fixed<Given>) => Fixed<Answered> | Promise<Fixed<Answered>>,
+): MessageCase<Given> {
+  callable()(handler, 'handler')
+  return { type: typeOf(type), handler }
+}
+
+/** What a `handle` is called with, less the bytes. */
+type Beside<Args extends unknown[]> = Args extends [infer State, Uint8Array, UnitContext]
+  ? [state: State, context: UnitContext]
+  : Args extends [Uint8Array, UnitContext]
+    ? [context: UnitContext]
+    : []
+
+/**
+ * Makes the `handle` of a unit, singleton or entity that is sent `message()` types. What is invalid, or of none of these types, reaches no handler: whoever
+ * asked gets `ERR_SKEIN_INVALID_MESSAGE`, and the unit goes on. Throws `ERR_SKEIN_INVALID_OPTION`.
+ *
+ * ```ts
+ * handle: dispatch(
+ *   on(add, (item) => items.push(item)),
+ *   on(list, () => items),
+ * )
+ * ```
+ */
+export function dispatch<Args extends unknown[] = [bytes: Uint8Array]>(
+  ...cases: MessageCase<Beside<Args>>[]
+): (...args: Args) => UnitAnswer | Promise<UnitAnswer> {
+  const byTopic = tableOf(cases as readonly unknown[] as readonly AnyCase[])
+  return (...args) => {
+    // A hosted unit has its state first, which may be bytes too.
+    const [bytes] = args.splice(isBytes(args[1]) ? 1 : 0, 1)
+    const typed = readTyped(bytes as Uint8Array)
+    const found = typed && byTopic.get(typed.topic)
+    if (typed === undefined || found === undefined)
+      throw notTaken(typed?.topic.slice(0, SHOWN_MAX), [...byTopic.keys()])
+    const { type, handler } = found
+    return answerOf(
+      type,
+      withInput(type, typed.value, (value) => handler(value as never, ...args)),
+    )
+  }
+}
+
+/** Of a topic that is not known: long plain bytes may look like one. */
+const SHOWN_MAX = 128
+
+type AnyCase = MessageCase<unknown[]>
+
+function tableOf(cases: readonly AnyCase[]): ReadonlyMap<string, AnyCase> {
+  if (cases.length === 0) throw new InvalidOptionError('cases', cases, 'at least one on(type, handler)')
+  const byTopic = new Map<string, AnyCase>()
+  for (const one of cases) {
+    if (typeof one?.handler !== 'function')
+      throw new InvalidOptionError('cases', one, 'what on(type, handler) returns')
+    const { topic } = typeOf(one.type)
+    if (byTopic.has(topic)) throw new InvalidOptionError('cases', topic, 'one handler for each topic')
+    byTopic.set(topic, one)
+  }
+  return byTopic
+}
+
+/** Not `NotTaken`: its sender would come again until the deadline, and hold up the messages behind it. */
+function notTaken(topic: string | undefined, known: readonly string[]): Error {
+  const what = topic === undefined ? 'plain bytes' : JSON.stringify(topic)
+  const message = `it has no handler for ${what}, only for ${known.map((one) => JSON.stringify(one)).join(', ')}`
+  return refusedInput(topic ?? UNIT_TOPIC, [{ message, path: [] }])
+}
