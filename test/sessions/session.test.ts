@@ -60,7 +60,7 @@ describe('a message', () => {
     const { session } = await opened()
     for (const topic of ['', 'x'.repeat(256), 'x'.repeat(256)])
       expect(() => session.send(topic, new Uint8Array(1))).toThrow(errorOf('INVALID_OPTION'))
-    expect(() => session.send('t', 'text' as never)).toThrow('"t"')
+    expect(() => session.send('t', 7 as never)).toThrow('"t"')
     expect(session.sequence).toBe(0)
   })
 

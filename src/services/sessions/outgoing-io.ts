@@ -5,7 +5,7 @@ import type { GivenUp } from './session-outbox.js'
 
 /** Why a message is not delivered; `maybeDelivered` says what is not known of it. */
 export type SessionLoss =
-  /** Its receiver has no handler for the topic. */
+  /** Its receiver has no handler for the topic, or has found the value invalid. */
   | 'unhandled'
   /** It waited for longer than `ageMsMax`. */
   | 'expired'

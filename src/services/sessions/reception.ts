@@ -1,7 +1,9 @@
 /** Hands the messages of one session to their handlers, one after another, and says how far it has come. */
 
 import { isThenable } from '../../messaging/bytes.js'
+import { NotTaken } from '../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
+import { refusedIssues } from '../../messaging/invalid-message.js'
 import type { BorrowedBytes, MessageContext, Sender } from '../../messaging/messaging.js'
 import { ViewMaker } from '../../messaging/view-maker.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -66,6 +68,8 @@ export class SessionReceiver {
   private sequence = 0
   /** It was read, and not given to a handler yet. */
   private isPending = false
+  /** It is pending, and goes back to its sender: it is invalid, or whoever it was for has gone. */
+  private isDeclined = false
   private isLent = false
   /** A handler, or whoever says where to go on, has not answered. */
   private isBusy = false
@@ -122,6 +126,7 @@ export class SessionReceiver {
   /** One message. False: what follows has to wait. */
   private step(parcel: Parcel): boolean {
     const { reader } = this
+    if (this.isDeclined) return this.giveBack()
     if (!this.isPending) {
       reader.next()
       this.sequence += 1
@@ -150,20 +155,39 @@ export class SessionReceiver {
       this.wait(result, context)
       return false
     } catch (error) {
-      this.ports.handlerFailed(name, this.from, error)
+      this.failed(error, context)
       return true
     }
   }
 
-  private wait(result: PromiseLike<unknown>, { topic, from }: SessionContext): void {
+  private failed(error: unknown, { topic, from }: SessionContext): void {
+    const isNotTaken = error instanceof NotTaken
+    this.isDeclined = isNotTaken || refusedIssues(error) !== undefined
+    this.isPending = this.isDeclined
+    if (isNotTaken) this.ports.notHandled(from, topic, this.reader.to - this.reader.from)
+    else this.ports.handlerFailed(topic, from, error)
+  }
+
+  /** Its sender, who still has the bytes, is told as of one that nobody handles. False: that has yet to hear of an earlier one. */
+  private giveBack(): boolean {
+    if (!this.incoming.refuse(this.sequence, this.ports.clock.nowMs())) {
+      this.ports.retry(this, SESSION_LIMITS.retryMs)
+      return false
+    }
+    this.isDeclined = false
+    this.isPending = false
+    return true
+  }
+
+  private wait(result: PromiseLike<unknown>, context: SessionContext): void {
     this.isBusy = true
     const goOn = () => {
       this.isBusy = false
-      this.incoming.progress(this.sequence, this.ports.clock.nowMs())
+      if (!this.isDeclined) this.incoming.progress(this.sequence, this.ports.clock.nowMs())
       this.resume()
     }
     result.then(goOn, (error) => {
-      this.ports.handlerFailed(topic, from, error)
+      this.failed(error, context)
       goOn()
     })
   }

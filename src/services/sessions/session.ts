@@ -1,6 +1,7 @@
 /** A session as its user holds it: messages go into an outbox, and the machine sees to the rest. */
 import { SkeinError } from '../../errors.js'
-import { isBytes, notBytes } from '../../messaging/bytes.js'
+import { bytesFor, type Payload } from '../../messaging/bytes.js'
+import { type AnyMessageType, type Fixed, type Sendable, typeOf } from '../../messaging/message-type.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { checkTopic } from '../../messaging/topics.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -23,11 +24,13 @@ export interface Session extends AsyncDisposable {
   readonly to: string
   /** What waits for its acknowledgement. */
   readonly waiting: { readonly messages: number; readonly bytes: number }
+  /** Queues a value of a `message()` type; returns and throws as for bytes. One that its receiver finds invalid is given up as `unhandled`. */
+  send<Given>(type: Sendable<Given>, value: Fixed<Given>): boolean
   /**
-   * Queues a message for the receiver's handler of `topic`. False asks for `drain`. The bytes are copied.
+   * Queues bytes, which are copied, or a text, for the receiver's handler of `topic`. False asks for `drain`.
    * Throws `ERR_SKEIN_OUTBOX_FULL`, `_FRAME_TOO_LARGE`, `_SESSION_ENDED`, `_CLOSED`; then nothing was queued.
    */
-  send(topic: string, bytes: Uint8Array): boolean
+  send(topic: string, bytes: Payload): boolean
   /** Number of the message that was sent last, from 1. Of a durable outbox that is opened again: of the last that is on disk. */
   readonly sequence: number
   readonly writableNeedDrain: boolean
@@ -135,14 +138,18 @@ export class ReliableSession implements Session, StoreOwner {
     return outbox.bytes > this.highWaterBytes || outbox.messages > this.highWaterMessages
   }
 
-  send(topic: string, bytes: Uint8Array): boolean {
+  send(topic: string | AnyMessageType, value: unknown): boolean {
+    if (typeof topic !== 'string') {
+      const type = typeOf(topic)
+      return this.send(type.topic, type.input.encode(value))
+    }
     const { outbox } = this
     if (this.error !== undefined || this.isClosing) throw this.whyEnded()
     if (topic !== this.knownTopic || topic === '') {
       checkTopic(topic)
       this.knownTopic = topic
     }
-    if (!isBytes(bytes)) throw notBytes(bytes, `what was to be sent to ${JSON.stringify(topic)}`)
+    const bytes = bytesFor(topic, value)
     if (bytes.length > SESSION_LIMITS.batchBytesMax) this.checkLength(bytes.length)
     const size = bytes.length + ENTRY_OVERHEAD_BYTES
     if (outbox.bytes + size > this.options.bytesMax || outbox.messages >= this.options.messagesMax)
