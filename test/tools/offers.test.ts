@@ -117,5 +117,5 @@ it('names, listeners and bytes are checked', () => {
   }
   expect(() => registry.subscribe('s', 1 as never)).toThrow('option listener')
   expect(() => topic.subscribe(1 as never)).toThrow('option handler')
-  expect(() => topic.publish('text' as never)).toThrow('published to "t"')
+  expect(() => topic.publish(7 as never)).toThrow('published to "t"')
 })

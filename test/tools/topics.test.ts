@@ -158,6 +158,6 @@ describe('topics across nodes', () => {
     expect(full).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' }))
     for (const end of ends) end()
     expect(() => node.topic('x'.repeat(nameBytesMax + 1))).toThrow(/255/)
-    expect(() => node.topic('x').publish('text' as never)).toThrow(/Uint8Array/)
+    expect(() => node.topic('x').publish(7 as never)).toThrow(/Uint8Array/)
   })
 })

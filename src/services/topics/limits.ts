@@ -7,6 +7,12 @@ export const TOOLS_LIMITS = {
   entriesBytesMax: 15 * 1024,
   /** Groups of one topic that one node has subscribers in. */
   groupsMax: 64,
+  /** Defaults of what a loop over a topic may leave unread; and what may wait for an asynchronous schema. */
+  unreadMax: 10_000,
+  unreadBytesMax: 16 * 1024 * 1024,
+  /** The most that a loop may ask for. */
+  unreadCeiling: 1_000_000,
+  unreadBytesCeiling: 2 ** 32,
 
   /** Default of `timeoutMs` of a message to a unit: longer than it takes to find its owner dead and to start it elsewhere. */
   unitTimeoutMs: 60_000,

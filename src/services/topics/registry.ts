@@ -3,9 +3,10 @@ import { metadata as metadataCheck } from '../../cluster/option-checks.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../core/model.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
 import { createRouter, type Router } from '../../messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
-import { text } from '../../options/checks.js'
+import { abortSignal, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
@@ -14,7 +15,8 @@ import { isReady, MemberEntries, type MemberEntry } from './member-entries.js'
 
 type Metadata = Readonly<Record<string, string>>
 
-export interface RegisterOptions {
+/** What is said of an offer, and until when it stands. */
+export interface RegisterOptions extends ListenOptions {
   /** What is to be known of it besides its member: at most 32 pairs, 1 KiB. */
   readonly metadata?: Metadata | undefined
 }
@@ -27,14 +29,14 @@ export interface Offer {
 
 export interface ServiceRegistry {
   /**
-   * This node offers `key` from now on, until what this returns is called, or it is no member any more; others learn of either a moment later. Throws
+   * This node offers `key` from now on, until what this returns is called, `signal` fires, or it is no member any more; others learn of either a moment later. Throws
    * `ERR_SKEIN_INVALID_OPTION` where it offers `key` already, or too much (1024 services, 15 KiB of what is said of them), `ERR_SKEIN_CLOSED`.
    */
-  register(key: string, options?: RegisterOptions): () => void
+  register(key: string, options?: RegisterOptions): Registration
   /** Every member that offers `key`: first those that are up and reachable, then those that may be again. By address within both. */
   find(key: string): readonly Offer[]
   /** Calls `listener` with what `find` gives, soon and after every change of it. Returns what ends it. */
-  subscribe(key: string, listener: (offers: readonly Offer[]) => void): () => void
+  subscribe(key: string, listener: (offers: readonly Offer[]) => void, options?: ListenOptions): Registration
   /** Sends and asks whoever offers `key`, as `cluster.router` does with a role. `key` is at most 64 bytes long there. */
   router(key: string, options?: RouterOptions): Router
 }
@@ -71,10 +73,14 @@ export class Services implements ServiceRegistry {
     this.#entries = new MemberEntries(runtime, directory, 'services/', readMetadata)
   }
 
-  register(key: string, options: RegisterOptions = {}): () => void {
+  register(key: string, options: RegisterOptions = {}): Registration {
     name(key, 'key')
-    const reader = new Reader(options, '', ['metadata'], new Map())
+    const reader = new Reader(options, '', ['metadata', 'signal'], new Map())
     const value = Object.fromEntries(reader.optional('metadata', metadataCheck, []))
+    return registered(() => this.#offer(key, value), reader.optional('signal', abortSignal, undefined))
+  }
+
+  #offer(key: string, value: Metadata): () => void {
     const { uid } = this.#runtime.cluster.self
     if (this.#entries.of(key).some(({ member }) => member.uid === uid))
       throw new InvalidOptionError(
@@ -83,11 +89,7 @@ export class Services implements ServiceRegistry {
         'a service that this node does not offer yet: withdraw it first',
       )
     this.#entries.set(key, value)
-    let isOffered = true
-    return () => {
-      if (isOffered) this.#entries.delete(key)
-      isOffered = false
-    }
+    return () => this.#entries.delete(key)
   }
 
   find(key: string): readonly Offer[] {
@@ -97,9 +99,17 @@ export class Services implements ServiceRegistry {
     return offers
   }
 
-  subscribe(key: string, listener: (offers: readonly Offer[]) => void): () => void {
+  subscribe(
+    key: string,
+    listener: (offers: readonly Offer[]) => void,
+    options?: ListenOptions,
+  ): Registration {
     name(key, 'key')
     if (typeof listener !== 'function') throw new InvalidOptionError('listener', listener, 'a function')
+    return registered(() => this.#follow(key, listener), signalOf(options))
+  }
+
+  #follow(key: string, listener: (offers: readonly Offer[]) => void): () => void {
     this.#watch()
     let told: string | undefined
     let due: { cancel(): void } | undefined

@@ -3,11 +3,14 @@ import type { BorrowedBytes, MessageContext } from '../../messaging/messaging.js
 import type { TopicAudience } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
 
-/** Bytes are lent, as to any handler: valid until it returns, for an asynchronous one until its first `await`. */
-export type TopicHandler = (
-  bytes: BorrowedBytes,
-  context: Pick<MessageContext, 'from' | 'topic'>,
-) => void | Promise<void>
+/** What a subscriber is told besides the message. */
+export type TopicContext = Pick<MessageContext, 'from' | 'topic' | 'headers' | 'session'>
+
+/**
+ * What it returns is ignored; a throw or a rejection is told by `handlerFailed`. Bytes are lent, as to any handler: valid until it returns, for an
+ * asynchronous one until its first `await`.
+ */
+export type TopicHandler<Value = BorrowedBytes> = (value: Value, context: TopicContext) => unknown
 
 export class Subscribers {
   readonly #groups = new Map<string, readonly TopicHandler[]>()
@@ -39,6 +42,13 @@ export class Subscribers {
       return handlers.length === 0 ? handlers : [handlers[turn % handlers.length]!]
     }
     return audience.type === 'each' ? this.#of(NO_GROUP) : [...this.#groups.values()].flat()
+  }
+
+  /** Of what was sent to this node: all outside of groups, and one of each group. */
+  chooseHere(): readonly TopicHandler[] {
+    return [...this.#groups.keys()].flatMap((group) =>
+      this.choose(group === NO_GROUP ? { type: 'each' } : { type: 'group', group }),
+    )
   }
 
   #of(group: string): readonly TopicHandler[] {

@@ -1,9 +1,12 @@
 /** Topics, the registry and messages to units of one node. Each is made when it is first asked for: who does not use it pays nothing. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { AnyMessageType } from '../../messaging/message-type.js'
+import type { Shape } from '../../messaging/shape.js'
 import type { Directory } from '../directory/directory.js'
 import { type Unit, UnitMessages } from '../units/messages.js'
 import { type ServiceRegistry, Services } from './registry.js'
-import { type Topic, Topics } from './topics.js'
+import type { Topic } from './topic.js'
+import { Topics } from './topics.js'
 
 export class Tools {
   readonly #runtime: ServiceRuntime
@@ -17,9 +20,10 @@ export class Tools {
     this.#directory = directory
   }
 
-  topic(name: string): Topic {
+  /** What each overload of `TopicSource` is: they say which kind of topic `T` is. */
+  topic<T = Topic>(name: string | object, shape?: object): T {
     this.#topics ??= new Topics(this.#runtime, this.#directory)
-    return this.#topics.topic(name)
+    return this.#topics.topic(name as string | AnyMessageType, shape as Shape<unknown> | undefined) as T
   }
 
   get registry(): ServiceRegistry {

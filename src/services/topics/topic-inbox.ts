@@ -1,11 +1,20 @@
 /** What this node subscribes to, and what comes for it: handed out here, each subscriber by itself. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { BorrowedBytes, DeadLetter, DeadLetterReason, Sender } from '../../messaging/messaging.js'
+import { isThenable } from '../../messaging/bytes.js'
+import { NotTaken } from '../../messaging/failures.js'
+import { refusedIssues } from '../../messaging/invalid-message.js'
+import type {
+  BorrowedBytes,
+  DeadLetter,
+  DeadLetterReason,
+  MessageContext,
+  Sender,
+} from '../../messaging/messaging.js'
 import { PUBLISHED_TOPIC } from '../../messaging/topics.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { TOOLS_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
-import { Subscribers, type TopicHandler } from './subscribers.js'
+import { Subscribers, type TopicContext, type TopicHandler } from './subscribers.js'
 import { readTopicFrame } from './topic-frame.js'
 import { NO_GROUP } from './topic-plan.js'
 
@@ -34,6 +43,7 @@ export class TopicInbox {
       throw error
     }
     this.#subscribers.set(topic, subscribers)
+    this.#runtime.setSubscribers?.(topic, this.#receiveSent)
     this.#listen()
     let isOver = false
     return () => {
@@ -44,6 +54,7 @@ export class TopicInbox {
       if (left.length > 0 && !this.#entries.isOver) return this.#entries.set(topic, left)
       this.#entries.delete(topic)
       this.#subscribers.delete(topic)
+      this.#runtime.setSubscribers?.(topic, undefined)
     }
   }
 
@@ -51,29 +62,66 @@ export class TopicInbox {
   #listen(): void {
     if (this.#isListening) return
     this.#isListening = true
-    this.#runtime.cluster.handle(PUBLISHED_TOPIC, (bytes, { from }) => this.#receive(bytes, from))
+    this.#runtime.cluster.handle(PUBLISHED_TOPIC, (bytes, context) => this.#receive(bytes, context))
   }
 
-  #receive(bytes: BorrowedBytes, from: Sender): void {
+  #receive(bytes: BorrowedBytes, { from, headers }: MessageContext): Promise<void> | undefined {
     const message = readTopicFrame(bytes)
-    if (message === undefined) return this.#runtime.publish(lostMessage('refused', from, '', bytes.length))
+    if (message === undefined)
+      return void this.#runtime.publish(lostMessage('refused', from, '', bytes.length))
     const { topic, audience, payload } = message
     const handlers = this.#subscribers.get(topic)?.choose(audience) ?? []
     if (handlers.length === 0)
-      return this.#runtime.publish(lostMessage('noHandler', from, topic, bytes.length))
-    for (const handler of handlers) this.#call(handler, payload, from, topic)
+      return void this.#runtime.publish(lostMessage('noHandler', from, topic, bytes.length))
+    return callEach(handlers, payload, { from, topic, headers }, this.#tell)
   }
 
-  /** One that throws disturbs none of the others. */
-  #call(handler: TopicHandler, payload: BorrowedBytes, from: Sender, topic: string): void {
-    const failed = (error: unknown) => this.#runtime.publish({ type: 'handlerFailed', topic, from, error })
+  /** What was sent to the topic of this node, and not published. */
+  readonly #receiveSent = (bytes: BorrowedBytes, context: MessageContext): Promise<void> | undefined => {
+    const handlers = this.#subscribers.get(context.topic)?.chooseHere() ?? []
+    // They have gone while an interceptor took its time.
+    if (handlers.length === 0) return Promise.reject(new NotTaken())
+    if (context.session === undefined) return callEach(handlers, bytes, context, this.#tell)
+    const errors: unknown[] = []
+    const conclude = () => {
+      // Where no subscriber has had it, its session is to give it back.
+      const refusal =
+        errors.length === handlers.length && errors.every(isUnhandled) ? errors.pop() : undefined
+      for (const error of errors) if (!(error instanceof NotTaken)) this.#tell(error, context)
+      if (refusal !== undefined) throw refusal
+    }
+    return (
+      callEach(handlers, bytes, context, (error) => errors.push(error))?.then(conclude) ?? void conclude()
+    )
+  }
+
+  readonly #tell = (error: unknown, { topic, from }: TopicContext): void =>
+    this.#runtime.publish({ type: 'handlerFailed', topic, from, error })
+}
+
+/** One that throws disturbs none of the others. Resolves when the asynchronous ones have ended, if there are any: a session and a span last as long. */
+function callEach(
+  handlers: readonly TopicHandler[],
+  bytes: BorrowedBytes,
+  context: TopicContext,
+  failed: (error: unknown, context: TopicContext) => void,
+): Promise<void> | undefined {
+  let all: Promise<unknown> | undefined
+  for (const handler of handlers) {
     try {
-      const result = handler(payload, { from, topic })
-      if (result instanceof Promise) result.catch(failed)
+      const result = handler(bytes, context)
+      if (result === undefined || !isThenable(result)) continue
+      const ended = Promise.resolve(result).catch((error) => failed(error, context))
+      all = all?.then(() => ended) ?? ended
     } catch (error) {
-      failed(error)
+      failed(error, context)
     }
   }
+  return all as Promise<void> | undefined
+}
+
+function isUnhandled(error: unknown): boolean {
+  return error instanceof NotTaken || refusedIssues(error) !== undefined
 }
 
 /** Messaging's own dead letters have the bare `PUBLISHED_TOPIC`: it does not know which topic was meant. */

@@ -5,45 +5,28 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
-import { isBytes, notBytes } from '../../messaging/bytes.js'
+import { bytesOfText, isBytes } from '../../messaging/bytes.js'
+import { checkHeaders } from '../../messaging/headers.js'
+import { type AnyMessageType, typeOf } from '../../messaging/message-type.js'
+import type { SendOptions } from '../../messaging/messaging.js'
+import { registered } from '../../messaging/registration.js'
+import { codingOf, type Shape } from '../../messaging/shape.js'
 import { PUBLISHED_TOPIC } from '../../messaging/topics.js'
-import { flag, text } from '../../options/checks.js'
+import { abortSignal, flag, integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
+import { ArrivingValues } from './arrivals.js'
 import { framed } from './framed.js'
 import { TOOLS_LIMITS } from './limits.js'
 import { MemberEntries } from './member-entries.js'
 import type { TopicHandler } from './subscribers.js'
+import type { PublishOptions, TopicMessagesOptions, TypedTopic } from './topic.js'
 import { lostMessage, TopicInbox } from './topic-inbox.js'
 import { planOf, type TopicPlan } from './topic-plan.js'
+import { type ReaderSettings, TopicReaders } from './topic-readers.js'
 
-export interface PublishOptions {
-  /** Of the subscribers of one group only one gets it. False: all of them do. Default true. */
-  readonly onePerGroup?: boolean | undefined
-}
-
-export interface SubscribeOptions {
-  /** The subscribers of one group, wherever they are, share its messages: each goes to one of them. */
-  readonly group?: string | undefined
-}
-
-export interface Topic {
-  readonly name: string
-  /**
-   * To all subscribers, those on this node included. Returns how many messages were sent: one for each node with subscribers outside of groups, and
-   * one for each group. What one node publishes arrives in order, as with `send`; of what does not arrive a `deadLetter` event tells. Throws
-   * `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_FRAME_TOO_LARGE`, `ERR_SKEIN_CLOSED`; then nothing was sent.
-   */
-  publish(bytes: Uint8Array, options?: PublishOptions): number
-  /**
-   * Returns what ends it. Publishers on other nodes learn of either a moment later. Throws `ERR_SKEIN_INVALID_OPTION` where this node has
-   * subscribed to too much (1024 topics, 15 KiB of their names, 64 groups in one), `ERR_SKEIN_CLOSED`.
-   */
-  subscribe(handler: TopicHandler, options?: SubscribeOptions): () => void
-  /** The members with subscribers, as known here; ordered by address. */
-  members(): readonly Member[]
-}
+export type { PublishOptions, SubscribeOptions, Topic } from './topic.js'
 
 const name = text(TOOLS_LIMITS.nameBytesMax)
 
@@ -56,10 +39,18 @@ const SAME_FOR_ALL: ReadonlySet<SkeinErrorCode> = new Set([
 
 const NOBODY: TopicPlan = { onePerGroup: [], toAll: [] }
 
+interface Publishing {
+  readonly onePerGroup: boolean
+  readonly sending: SendOptions | undefined
+}
+
+const PLAINLY: Publishing = { onePerGroup: true, sending: undefined }
+
 export class Topics {
   readonly #runtime: ServiceRuntime
   readonly #entries: MemberEntries<readonly string[]>
   readonly #inbox: TopicInbox
+  readonly #readers: TopicReaders
   /** By the list that it was made for: that is the same one until something changes. */
   readonly #plans = new WeakMap<object, TopicPlan>()
   /** Whose turn it is in each group, by the list of its members. */
@@ -71,20 +62,27 @@ export class Topics {
     this.#runtime = runtime
     this.#entries = new MemberEntries(runtime, directory, 'topics/', readGroups)
     this.#inbox = new TopicInbox(runtime, this.#entries)
+    this.#readers = new TopicReaders(runtime, this.#inbox)
     this.#turn = Math.floor(runtime.random() * 2 ** 16)
   }
 
-  topic(topic: string): Topic {
-    name(topic, 'name')
+  topic(given: string | AnyMessageType, shape?: Shape<unknown>): TypedTopic<unknown> {
+    const { topic, coding } = resolveTopic(given, shape)
+    const encode = coding?.encode ?? ((value: unknown) => bytesToPublish(topic, value))
+    const messages = (options: TopicMessagesOptions = {}) =>
+      this.#readers.open(topic, coding, readMessagesOptions(options))
     return {
       name: topic,
-      publish: (bytes, options) =>
-        this.#publish(topic, bytes, options === undefined || isOnePerGroup(options)),
+      publish: (value, options) =>
+        this.#publish(topic, encode(value), options === undefined ? PLAINLY : readPublishOptions(options)),
       subscribe: (handler, options = {}) => {
         if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
-        const reader = new Reader(options, '', ['group'], new Map())
-        return this.#inbox.subscribe(topic, handler, reader.optional('group', name, undefined))
+        const { group, signal } = readSubscription(new Reader(options, '', ['group', 'signal'], new Map()))
+        const ofBytes = coding === undefined ? handler : ofValues(handler, new ArrivingValues(topic, coding))
+        return registered(() => this.#inbox.subscribe(topic, ofBytes, group), signal)
       },
+      messages,
+      [Symbol.asyncIterator]: () => messages(),
       members: () => this.#entries.of(topic).map(({ member }) => member),
     }
   }
@@ -94,14 +92,16 @@ export class Topics {
     return this.#entries.malformed
   }
 
-  #publish(topic: string, bytes: Uint8Array, onePerGroup: boolean): number {
-    if (!isBytes(bytes)) throw notBytes(bytes, `what was to be published to ${JSON.stringify(topic)}`)
+  #publish(topic: string, bytes: Uint8Array, { onePerGroup, sending }: Publishing): number {
     const plan = this.#planOf(topic)
     this.#turn += 1
     let sent = 0
     for (const { to, members, head } of onePerGroup ? plan.onePerGroup : plan.toAll) {
       const frame = framed(head, bytes)
-      sent += to === 'one' ? this.#sendToOne(members, topic, frame) : this.#sendToEach(members, topic, frame)
+      sent +=
+        to === 'one'
+          ? this.#sendToOne(members, topic, frame, sending)
+          : this.#sendToEach(members, topic, frame, sending)
     }
     return sent
   }
@@ -114,10 +114,10 @@ export class Topics {
     return plan
   }
 
-  #sendToEach(members: readonly Member[], topic: string, frame: Uint8Array): number {
+  #sendToEach(members: readonly Member[], topic: string, frame: Uint8Array, options?: SendOptions): number {
     let sent = 0
     for (const member of members) {
-      const fault = this.#send(member, frame)
+      const fault = this.#send(member, frame, options)
       if (fault === undefined) sent += 1
       else this.#tellLoss(fault, member, topic, frame.length)
     }
@@ -125,12 +125,12 @@ export class Topics {
   }
 
   /** Where one has no room another is sent it: nothing was queued, so nothing is repeated. */
-  #sendToOne(members: readonly Member[], topic: string, frame: Uint8Array): number {
+  #sendToOne(members: readonly Member[], topic: string, frame: Uint8Array, options?: SendOptions): number {
     const first = this.#turns.get(members) ?? this.#turn
     this.#turns.set(members, first + 1)
     for (let step = 0; ; step++) {
       const member = members[(first + step) % members.length]!
-      const fault = this.#send(member, frame)
+      const fault = this.#send(member, frame, options)
       if (fault === undefined) return 1
       if (step + 1 < members.length) continue
       this.#tellLoss(fault, member, topic, frame.length)
@@ -139,9 +139,9 @@ export class Topics {
   }
 
   /** What stands in the way of this member alone; throws what would be the same for all. */
-  #send(member: Member, frame: Uint8Array): SkeinErrorCode | undefined {
+  #send(member: Member, frame: Uint8Array, options?: SendOptions): SkeinErrorCode | undefined {
     try {
-      this.#runtime.cluster.send(member, PUBLISHED_TOPIC, frame)
+      this.#runtime.cluster.send(member, PUBLISHED_TOPIC, frame, options)
       return undefined
     } catch (error) {
       if (!isSkeinError(error) || SAME_FOR_ALL.has(error.code)) throw error
@@ -155,8 +155,46 @@ export class Topics {
   }
 }
 
-function isOnePerGroup(options: PublishOptions): boolean {
-  return new Reader(options, '', ['onePerGroup'], new Map()).optional('onePerGroup', flag, true)
+/** No coding: a topic of bytes. */
+function resolveTopic(given: string | AnyMessageType, shape: Shape<unknown> | undefined) {
+  if (typeof given !== 'object' || given === null) {
+    const topic = name(given, 'name')
+    return { topic, coding: shape === undefined ? undefined : codingOf(shape, topic, 'shape') }
+  }
+  const { topic, input } = typeOf(given)
+  if (shape !== undefined) throw new InvalidOptionError('shape', shape, 'none: a message type has its own')
+  return { topic: name(topic, 'name'), coding: input }
+}
+
+function bytesToPublish(topic: string, value: unknown): Uint8Array {
+  return isBytes(value) ? value : bytesOfText(value, `what was to be published to ${JSON.stringify(topic)}`)
+}
+
+function ofValues(handler: TopicHandler<unknown>, values: ArrivingValues): TopicHandler {
+  return (bytes, context) => values.read(bytes, (value) => handler(value, context))
+}
+
+function readPublishOptions(options: PublishOptions): Publishing {
+  const reader = new Reader(options, '', ['onePerGroup', 'headers'], new Map())
+  const headers = reader.optional('headers', checkHeaders, undefined)
+  return { onePerGroup: reader.optional('onePerGroup', flag, true), sending: headers && { headers } }
+}
+
+function readSubscription(reader: Reader): Pick<ReaderSettings, 'group' | 'signal'> {
+  return {
+    group: reader.optional('group', name, undefined),
+    signal: reader.optional('signal', abortSignal, undefined),
+  }
+}
+
+function readMessagesOptions(options: TopicMessagesOptions): ReaderSettings {
+  const reader = new Reader(options, '', ['group', 'signal', 'bufferMax', 'bufferBytesMax'], new Map())
+  const { unreadMax, unreadCeiling, unreadBytesMax, unreadBytesCeiling } = TOOLS_LIMITS
+  return {
+    ...readSubscription(reader),
+    bufferMax: reader.optional('bufferMax', integer(1, unreadCeiling), unreadMax),
+    bufferBytesMax: reader.optional('bufferBytesMax', integer(1, unreadBytesCeiling), unreadBytesMax),
+  }
 }
 
 /** The groups that a member has subscribers in, `NO_GROUP` for those outside. */

@@ -1,0 +1,54 @@
+/** The values of one subscriber, read from their bytes in the order in which they came. */
+import { SkeinError } from '../../errors.js'
+import { refusedInput } from '../../messaging/invalid-message.js'
+import type { Coding, Refuse } from '../../messaging/shape.js'
+import { TOOLS_LIMITS } from './limits.js'
+
+export class ArrivingValues {
+  readonly #topic: string
+  readonly #coding: Coding<unknown>
+  readonly #refuse: Refuse
+  /** Those that an asynchronous schema is busy with, or that wait behind one. */
+  #waiting = 0
+  #waitingBytes = 0
+  /** Resolves when the last of them has had its turn. */
+  #last: Promise<unknown> | undefined
+
+  constructor(topic: string, coding: Coding<unknown>) {
+    this.#topic = topic
+    this.#coding = coding
+    this.#refuse = (issues, cause) => refusedInput(topic, issues, cause)
+  }
+
+  /** Calls `take` with the value in `bytes`, and returns what that does. Throws or rejects for what is invalid. */
+  read(bytes: Uint8Array, take: (value: unknown) => unknown): unknown {
+    if (this.#waiting > 0) this.#refuseIfFull(bytes.length)
+    const value = this.#coding.read(bytes, this.#refuse)
+    if (this.#waiting === 0 && !(value instanceof Promise)) return take(value)
+    return this.#inTurn(value, bytes.length, take)
+  }
+
+  #inTurn(value: unknown, bytes: number, take: (value: unknown) => unknown): Promise<unknown> {
+    this.#waiting += 1
+    this.#waitingBytes += bytes
+    const turn = Promise.allSettled([value, this.#last])
+    const result = turn.then(([read]) => {
+      this.#waiting -= 1
+      this.#waitingBytes -= bytes
+      if (read.status === 'rejected') throw read.reason
+      return take(read.value)
+    })
+    // Not `result`: a subscriber that takes its time holds up no message, as with bytes.
+    this.#last = turn.then(() => undefined)
+    return result
+  }
+
+  #refuseIfFull(bytes: number): void {
+    const { unreadMax, unreadBytesMax } = TOOLS_LIMITS
+    if (this.#waiting < unreadMax && this.#waitingBytes + bytes <= unreadBytesMax) return
+    throw new SkeinError(
+      'ERR_SKEIN_BUSY',
+      `${this.#waiting} messages of topic ${JSON.stringify(this.#topic)} wait for its asynchronous schema; this one was not handed to the subscriber. Make the schema faster, or publish less`,
+    )
+  }
+}

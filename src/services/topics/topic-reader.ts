@@ -1,0 +1,115 @@
+/** A subscription as an iterator. A reader that falls behind loses nothing silently: it gets what was kept, in order, and then an error. */
+import { SkeinError } from '../../errors.js'
+import type { Sender } from '../../messaging/messaging.js'
+import type { TopicMessages } from './topic.js'
+
+export interface Unread<Value> {
+  readonly value: Value
+  readonly bytes: number
+  readonly from: Sender
+  /** Of a message of a session, which waits for this call. */
+  readonly release: ((isRead: boolean) => void) | undefined
+}
+
+export interface ReaderOwner<Value> {
+  readonly topic: string
+  readonly bufferMax: number
+  readonly bufferBytesMax: number
+  /** Called once, when nothing more is to be pushed. */
+  ended(): void
+  /** Called once, when nothing more is to be read. */
+  finished(): void
+  /** The reader will never see these. */
+  lost(messages: readonly Unread<Value>[]): void
+}
+
+type Result<Value> = IteratorResult<Value, undefined>
+
+const DONE = Object.freeze({ done: true, value: undefined })
+
+export class TopicReader<Value> implements TopicMessages<Value> {
+  readonly #owner: ReaderOwner<Value>
+  /** What has come, oldest first; and what is to be read next, oldest last: `shift` moves all of a long list. */
+  #come: Unread<Value>[] = []
+  #next: Unread<Value>[] = []
+  #bytes = 0
+  /** Calls of `next` that are ahead of the messages. */
+  readonly #waiters: ((result: Result<Value>) => void)[] = []
+  #isEnded = false
+  #isFinished = false
+  /** Told to the reader after the messages that came before it. */
+  #failure: SkeinError | undefined
+
+  constructor(owner: ReaderOwner<Value>) {
+    this.#owner = owner
+  }
+
+  push(message: Unread<Value>): void {
+    if (this.#isEnded) return this.#owner.lost([message])
+    const waiter = this.#waiters.shift()
+    if (waiter !== undefined) return waiter(yielded(message))
+    const { topic, bufferMax, bufferBytesMax } = this.#owner
+    const count = this.#come.length + this.#next.length
+    if (count === 0 || (count < bufferMax && this.#bytes + message.bytes <= bufferBytesMax)) {
+      this.#come.push(message)
+      this.#bytes += message.bytes
+      return
+    }
+    this.#failure = new SkeinError(
+      'ERR_SKEIN_EVENTS_OVERFLOW',
+      `a reader of topic ${JSON.stringify(topic)} had ${count} unread messages of ${this.#bytes} bytes (bufferMax ${bufferMax}, bufferBytesMax ` +
+        `${bufferBytesMax}) and was unsubscribed at the next; it has missed all since. Read faster or raise the bounds, and call messages() again`,
+      { retryable: true },
+    )
+    this.end()
+    this.#owner.lost([message])
+  }
+
+  /** No more will come; what is kept can still be read. */
+  end(): void {
+    if (this.#isEnded) return
+    this.#isEnded = true
+    this.#owner.ended()
+    // There are waiters only while nothing is kept, so none of them is owed a message.
+    if (this.#waiters.length > 0) this[Symbol.dispose]()
+  }
+
+  /** The next message, or the failure once, or the end. Calls may overlap; they are answered in order. */
+  next(): Promise<Result<Value>> {
+    if (this.#next.length === 0) [this.#next, this.#come] = [this.#come.reverse(), this.#next]
+    const message = this.#next.pop()
+    if (message !== undefined) {
+      this.#bytes -= message.bytes
+      return Promise.resolve(yielded(message))
+    }
+    if (!this.#isEnded) return new Promise((resolve) => this.#waiters.push(resolve))
+    const failure = this.#failure
+    this[Symbol.dispose]()
+    return failure === undefined ? Promise.resolve(DONE) : Promise.reject(failure)
+  }
+
+  /** `for await` calls it on `break`. */
+  return(): Promise<Result<Value>> {
+    this[Symbol.dispose]()
+    return Promise.resolve(DONE)
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#isFinished) return
+    this.#isFinished = true
+    this.#failure = undefined
+    this.end()
+    for (const waiter of this.#waiters.splice(0)) waiter(DONE)
+    this.#owner.finished()
+    this.#owner.lost([...this.#next.splice(0).reverse(), ...this.#come.splice(0)])
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+}
+
+function yielded<Value>({ value, release }: Unread<Value>): Result<Value> {
+  release?.(true)
+  return { done: false, value }
+}

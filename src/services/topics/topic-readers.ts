@@ -1,0 +1,93 @@
+/** The loops over topics on one node: each is a subscriber that keeps what comes, until it is read. */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { NotTaken } from '../../messaging/failures.js'
+import { copyBytes } from '../../messaging/messaging.js'
+import type { Coding } from '../../messaging/shape.js'
+import { ArrivingValues } from './arrivals.js'
+import type { TopicContext, TopicHandler } from './subscribers.js'
+import { lostMessage, type TopicInbox } from './topic-inbox.js'
+import { TopicReader, type Unread } from './topic-reader.js'
+
+export interface ReaderSettings {
+  readonly group: string | undefined
+  readonly signal: AbortSignal | undefined
+  readonly bufferMax: number
+  readonly bufferBytesMax: number
+}
+
+export class TopicReaders {
+  readonly #runtime: ServiceRuntime
+  readonly #inbox: TopicInbox
+  readonly #open = new Set<TopicReader<unknown>>()
+
+  constructor(runtime: ServiceRuntime, inbox: TopicInbox) {
+    this.#runtime = runtime
+    this.#inbox = inbox
+    const endAll = () => {
+      for (const reader of this.#open) reader.end()
+    }
+    // `closed` resolves only when units have ended, and they may be in such a loop.
+    runtime.cluster.on('closed', endAll)
+    // For what was opened after that event.
+    void runtime.cluster.closed.then(endAll)
+  }
+
+  /** Without a coding it yields bytes. Throws as a subscription does. */
+  open(topic: string, coding: Coding<unknown> | undefined, settings: ReaderSettings): TopicReader<unknown> {
+    const { group, signal, bufferMax, bufferBytesMax } = settings
+    let unsubscribe: (() => void) | undefined
+    const dispose = () => reader[Symbol.dispose]()
+    const reader: TopicReader<unknown> = new TopicReader({
+      topic,
+      bufferMax,
+      bufferBytesMax,
+      ended: () => {
+        this.#open.delete(reader)
+        unsubscribe?.()
+      },
+      finished: () => signal?.removeEventListener('abort', dispose),
+      lost: (messages) => this.#lose(topic, messages, group !== undefined),
+    })
+    if (signal?.aborted === true) dispose()
+    else {
+      unsubscribe = this.#inbox.subscribe(
+        topic,
+        feeder(reader, coding && new ArrivingValues(topic, coding)),
+        group,
+      )
+      signal?.addEventListener('abort', dispose)
+      this.#open.add(reader)
+    }
+    return reader
+  }
+
+  /** Who leaves a loop wants no more; but what came for a group or by a session was meant to be worked on. */
+  #lose(topic: string, messages: readonly Unread<unknown>[], isOfGroup: boolean): void {
+    const bySender = new Map<string, Unread<unknown>[]>()
+    for (const message of messages) {
+      if (message.release !== undefined) message.release(false)
+      else if (isOfGroup && bySender.get(message.from.uid)?.push(message) === undefined)
+        bySender.set(message.from.uid, [message])
+    }
+    for (const lost of bySender.values()) {
+      const bytes = lost.reduce((sum, message) => sum + message.bytes, 0)
+      this.#runtime.publish({ ...lostMessage('noHandler', lost[0]!.from, topic, bytes), count: lost.length })
+    }
+  }
+}
+
+function feeder(reader: TopicReader<unknown>, values: ArrivingValues | undefined): TopicHandler {
+  const keep = (value: unknown, bytes: number, { from, session }: TopicContext) => {
+    if (session === undefined) return reader.push({ value, bytes, from, release: undefined })
+    return new Promise<void>((resolve, reject) => {
+      const release = (isRead: boolean) => (isRead ? resolve() : reject(new NotTaken()))
+      reader.push({ value, bytes, from, release })
+    })
+  }
+  return (lent, context) => {
+    // Before it is decoded: the values of some codecs refer to their bytes.
+    const bytes = copyBytes(lent)
+    if (values === undefined) return keep(bytes, bytes.length, context)
+    return values.read(bytes, (value) => keep(value, bytes.length, context))
+  }
+}
