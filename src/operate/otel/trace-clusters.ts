@@ -1,19 +1,15 @@
 /** Spans of what takes time in a cluster, made from what skein tells on `node:diagnostics_channel`. */
 import diagnostics, { type TracingChannel } from 'node:diagnostics_channel'
-import {
-  type Span,
-  SpanKind,
-  SpanStatusCode,
-  type Tracer,
-  type TracerProvider,
-  trace,
-} from '@opentelemetry/api'
+import { context, type Span, SpanKind, type Tracer, type TracerProvider, trace } from '@opentelemetry/api'
 import { EVENT_CHANNEL } from '../../cluster/event-hub.js'
 import type { DiagnosticsMessage } from '../../cluster/events.js'
 import { type JoinTrace, joinChannel, type LeaveTrace, leaveChannel } from '../../cluster/tracing.js'
-import { isSkeinError } from '../../errors.js'
 import { type RequestTrace, requestChannel } from '../../messaging/request-tracing.js'
+import { isOfUsers } from '../../messaging/topics.js'
+import { CallSpans } from './call-spans.js'
 import { NodeSpans } from './node-spans.js'
+import { OpenSpans } from './open-spans.js'
+import { headersOf } from './trace-headers.js'
 
 export interface TraceOptions {
   /** Default: the global one. */
@@ -27,12 +23,13 @@ export interface Traced {
 
 /**
  * Traces every node of this process, from now on: call it before `joinCluster`. There is a span for each join, leave and request, and
- * one for each time in which members are unreachable, with the downing decisions as its events. Messages carry no trace context:
- * their bytes are the application's.
+ * one for each time in which members are unreachable, with the downing decisions as its events. The active context goes along with
+ * requests, messages and streams, by the propagator that is registered, and their handlers run in spans of that trace.
  */
 export function traceClusters(options: TraceOptions = {}): Traced {
   const tracer = (options.tracerProvider ?? trace).getTracer('skein')
   const nodes = new NodeSpans(tracer)
+  const calls = new CallSpans(tracer)
   const onEvent = (message: unknown) => nodes.note(message as DiagnosticsMessage)
   diagnostics.subscribe(EVENT_CHANNEL, onEvent)
   const ends = [
@@ -45,6 +42,7 @@ export function traceClusters(options: TraceOptions = {}): Traced {
       diagnostics.unsubscribe(EVENT_CHANNEL, onEvent)
       for (const end of ends) end()
       nodes.end()
+      calls.end()
     },
   }
 }
@@ -54,16 +52,10 @@ function follow<T extends JoinTrace | LeaveTrace | RequestTrace>(
   channel: TracingChannel<T, T>,
   begin: (call: T) => Span,
 ): () => void {
-  const open = new Map<unknown, Span>()
-  const onStart = (call: unknown) => open.set(call, begin(call as T))
-  const onError = (call: unknown) => {
-    const span = open.get(call)
-    if (span !== undefined) fail(span, (call as T).error)
-  }
-  const onSettled = (call: unknown) => {
-    open.get(call)?.end()
-    open.delete(call)
-  }
+  const open = new OpenSpans()
+  const onStart = (call: unknown) => open.add(call, begin(call as T))
+  const onError = (call: unknown) => open.fail(call, (call as T).error)
+  const onSettled = (call: unknown) => open.end(call)
   channel.start.subscribe(onStart)
   channel.error.subscribe(onError)
   channel.asyncEnd.subscribe(onSettled)
@@ -71,12 +63,14 @@ function follow<T extends JoinTrace | LeaveTrace | RequestTrace>(
     channel.start.unsubscribe(onStart)
     channel.error.unsubscribe(onError)
     channel.asyncEnd.unsubscribe(onSettled)
-    for (const call of open.keys()) onSettled(call)
+    open.endAll()
   }
 }
 
-function requestSpan(tracer: Tracer, { from, to, topic }: RequestTrace): Span {
-  return tracer.startSpan(`request ${topic}`, {
+/** Its context is sent along, where users' code answers. */
+function requestSpan(tracer: Tracer, request: RequestTrace): Span {
+  const { from, to, topic, headers } = request
+  const span = tracer.startSpan(`request ${topic}`, {
     kind: SpanKind.CLIENT,
     attributes: {
       'rpc.system': 'skein',
@@ -87,11 +81,9 @@ function requestSpan(tracer: Tracer, { from, to, topic }: RequestTrace): Span {
       'skein.peer.node_id': to.nodeId,
     },
   })
-}
-
-function fail(span: Span, error: unknown): void {
-  const message = error instanceof Error ? error.message : String(error)
-  span.recordException(error instanceof Error ? error : message)
-  span.setAttribute('error.type', isSkeinError(error) ? error.code : 'other')
-  span.setStatus({ code: SpanStatusCode.ERROR, message })
+  // What is no topic is refused a moment later, and its sender told; a throw here would end the process.
+  if (typeof topic !== 'string' || !isOfUsers(topic)) return span
+  const added = headersOf(trace.setSpan(context.active(), span), headers)
+  if (added !== undefined) request.headers = { ...headers, ...added }
+  return span
 }

@@ -1,0 +1,111 @@
+/** The context of a trace goes out with messages and streams, and handlers run in the one that has come. */
+import {
+  type Context,
+  context,
+  propagation,
+  ROOT_CONTEXT,
+  SpanKind,
+  type Tracer,
+  trace,
+} from '@opentelemetry/api'
+import { isThenable } from '../../messaging/bytes.js'
+import { type Call, FOR_NEW_NODES, type Interceptor } from '../../messaging/interceptors.js'
+import { OpenSpans } from './open-spans.js'
+import { headersOf } from './trace-headers.js'
+
+/** Those that have not been stopped. */
+const tracing = new Set<CallSpans>()
+
+/** Nodes keep it. So it is one for all: it does nothing while nobody traces, and serves whoever begins again. */
+const INTERCEPTOR: Interceptor = (call, next) => {
+  if (tracing.size === 0) return next()
+  if (call.direction === 'in') return handle(call, next)
+  // That of a request is its own span's, which begins behind all interceptors.
+  if (call.kind !== 'request') Object.assign(call.headers, headersOf(context.active(), call.headers))
+  return next()
+}
+
+export class CallSpans {
+  readonly open = new OpenSpans()
+
+  constructor(private readonly tracer: Tracer) {
+    tracing.add(this)
+    FOR_NEW_NODES.add(INTERCEPTOR)
+  }
+
+  /** Returns the context with the span of a handler. */
+  begin(call: Call, parent: Context): Context {
+    const { kind, topic, peer } = call
+    const attributes = {
+      ...(kind === 'message'
+        ? { 'messaging.system': 'skein', 'messaging.destination.name': topic }
+        : { 'rpc.system': 'skein', 'rpc.method': topic }),
+      'skein.peer.node_id': peer.nodeId,
+    }
+    const options = { kind: kind === 'message' ? SpanKind.CONSUMER : SpanKind.SERVER, attributes }
+    const span = this.tracer.startSpan(`handle ${topic}`, options, parent)
+    this.open.add(call, span)
+    return trace.setSpan(parent, span)
+  }
+
+  end(): void {
+    tracing.delete(this)
+    if (tracing.size === 0) FOR_NEW_NODES.delete(INTERCEPTOR)
+    this.open.endAll()
+  }
+}
+
+function handle(call: Call, next: () => unknown): unknown {
+  // Not from the active context: that is of whoever happened to open the connection.
+  let within = propagation.extract(ROOT_CONTEXT, call.headers)
+  if (trace.getSpanContext(within) !== undefined)
+    for (const spans of tracing) within = spans.begin(call, within)
+  else if (within === context.active()) return next()
+  try {
+    const result = context.with(within, next)
+    if (!isThenable(result)) return conclude(call, within, result)
+    return Promise.resolve(result).then(
+      (late) => conclude(call, within, late),
+      (error) => fail(call, error),
+    )
+  } catch (error) {
+    return fail(call, error)
+  }
+}
+
+/** The handler of a stream goes on for as long as it is asked for chunks. */
+function conclude(call: Call, within: Context, result: unknown): unknown {
+  const chunks = result as AsyncIterable<unknown> | undefined
+  if (call.kind === 'stream' && typeof chunks?.[Symbol.asyncIterator] === 'function')
+    return chunksWithin(call, within, chunks)
+  end(call)
+  return result
+}
+
+/** The body of a generator runs in the context of whoever asks it. */
+function chunksWithin(call: Call, within: Context, chunks: AsyncIterable<unknown>): AsyncIterable<unknown> {
+  let iterator: AsyncIterator<unknown> | undefined
+  const step = async (how: 'next' | 'return'): Promise<IteratorResult<unknown>> => {
+    try {
+      const result = await context.with(within, () => {
+        iterator ??= chunks[Symbol.asyncIterator]()
+        return iterator[how]?.() ?? { done: true, value: undefined }
+      })
+      if (how === 'return' || result.done === true) end(call)
+      return result
+    } catch (error) {
+      return fail(call, error)
+    }
+  }
+  return { [Symbol.asyncIterator]: () => ({ next: () => step('next'), return: () => step('return') }) }
+}
+
+function end(call: Call): void {
+  for (const { open } of tracing) open.end(call)
+}
+
+function fail(call: Call, error: unknown): never {
+  for (const { open } of tracing) open.fail(call, error)
+  end(call)
+  throw error
+}
