@@ -1,44 +1,67 @@
 /**
- * `skein/testing`: a network in memory, for tests and demonstrations of services that embed skein. Nodes join over it as over
- * sockets, and it can be cut, slowed and stopped between any of them.
+ * `skein/testing`: clusters in memory, for tests and demonstrations of services that embed skein. `testCluster` has real nodes in virtual
+ * time; `memoryNetwork` is their network alone, in real time.
  *
  * ```ts
- * const network = memoryNetwork()
- * const a = await joinCluster({ name: 'test', listen: '10.0.0.1:1', transport: network.transport })
- * network.cut(a.self.address, b.self.address)
+ * await using test = await testCluster(3)
+ * const [a, b, c] = test.nodes
+ * test.cut(a, [b, c])
+ * await test.advance(30_000)
  * ```
  * @module skein/testing
  */
 import './node-version.js'
-import type { TransportFactory } from './options/types.js'
+import { integer } from './options/checks.js'
+import { readPlan, TEST_LIMITS } from './test-cluster/options.js'
+import type {
+  AdvanceOptions,
+  TestCluster,
+  TestClusterOptions,
+  TestNodeOptions,
+  TestNodes,
+  TestSide,
+} from './test-cluster/test-cluster.js'
+import { type TestNetwork, testNetwork } from './test-cluster/test-network.js'
+import { VirtualCluster } from './test-cluster/virtual-cluster.js'
 import { RealClock } from './time/virtual-clock.js'
-import { MemoryNetwork } from './transport/memory/memory-network.js'
 import type { End, LatencyRange, WayOptions } from './transport/memory/ways.js'
 
-export type { End, LatencyRange, WayOptions }
+export type {
+  AdvanceOptions,
+  End,
+  LatencyRange,
+  TestCluster,
+  TestClusterOptions,
+  TestNetwork,
+  TestNodeOptions,
+  TestNodes,
+  TestSide,
+  WayOptions,
+}
 
-/** What is for its transports and their streams. */
-type Inner =
-  | 'createTransport'
-  | 'addHost'
-  | 'removeHost'
-  | 'connect'
-  | 'travelMs'
-  | 'isHeld'
-  | 'isLost'
-  | 'hold'
-
-/** Faults between nodes, named by their addresses, may begin and end at any time. */
-export type TestNetwork = Omit<MemoryNetwork, Inner> & {
-  /** For the option `transport` of `joinCluster`. Any address may be listened on. */
-  readonly transport: TransportFactory
+/**
+ * Starts 1 to 250 nodes in virtual time, and resolves a virtual second after all are up. `options` are those of all nodes, or a function that gives them
+ * by index. Rejects like `joinCluster`; nothing runs by then.
+ *
+ * ```ts
+ * await using test = await testCluster(3, { setup: (node) => void node.singleton('poller', poll) })
+ * test.crash(test.nodes[0])
+ * await test.advance(30_000)
+ * ```
+ */
+export async function testCluster<const Count extends number>(
+  count: Count,
+  options?: TestClusterOptions | ((index: number) => TestNodeOptions | undefined),
+): Promise<TestCluster<Count>> {
+  integer(1, TEST_LIMITS.nodesMax)(count, 'count')
+  const cluster = new VirtualCluster(readPlan(options))
+  await cluster.form(count)
+  return cluster as unknown as TestCluster<Count>
 }
 
 /** `latency` is one way, 0.1 to 0.5 ms unless given; `seed` decides the latencies drawn. */
 export function memoryNetwork(
   options: { readonly latency?: LatencyRange; readonly seed?: number } = {},
 ): TestNetwork {
-  const network = new MemoryNetwork({ ...options, clock: new RealClock() })
-  const transport: TransportFactory = (given) => network.createTransport(given)
-  return Object.assign(network, { transport })
+  return testNetwork({ ...options, clock: new RealClock() })
 }

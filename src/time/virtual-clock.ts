@@ -75,7 +75,11 @@ export class VirtualClock implements Clock {
 
   /** Runs everything due within `ms` from now, and leaves the clock there. */
   runFor(ms: number): void {
-    const untilMs = this.now + ms
+    this.runTo(this.now + ms)
+  }
+
+  /** The same up to a time. */
+  runTo(untilMs: number): void {
     while (this.step(untilMs)) {}
     this.now = Math.max(this.now, untilMs)
   }
@@ -107,8 +111,8 @@ export class VirtualClock implements Clock {
     if (this.cancelled >= CANCELLED_SWEEP_MIN && this.cancelled * 2 > this.heap.length) this.sweep()
   }
 
-  /** Runs the first event if it is due by `untilMs`. */
-  private step(untilMs: number): boolean {
+  /** Runs the first event if it is due by `untilMs`; returns whether one was. */
+  step(untilMs: number): boolean {
     this.dropCancelledTop()
     const first = this.heap[0]
     if (first === undefined || first.atMs > untilMs) return false

@@ -1,0 +1,59 @@
+/** `advanceUntil`: for a promise, for a condition, and for a condition that answers by a promise. */
+import { SkeinError } from '../errors.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
+import { duration, TEST_LIMITS } from './options.js'
+import type { AdvanceOptions } from './test-cluster.js'
+import type { TestTime } from './test-time.js'
+
+/** Characters of a condition that its error quotes. */
+const QUOTED_MAX = 120
+
+export async function advanceUntil(
+  time: TestTime,
+  goal: (() => unknown) | PromiseLike<unknown>,
+  options: AdvanceOptions | undefined,
+): Promise<unknown> {
+  const timeoutMs = duration(options?.timeoutMs ?? TEST_LIMITS.untilMs, 'timeoutMs')
+  if (isPromise(goal)) {
+    if (await time.raceFor(goal, timeoutMs)) return goal
+    throw timedOut('the promise has not settled', timeoutMs)
+  }
+  if (typeof goal !== 'function') throw new InvalidOptionError('condition', goal, 'a function, or a promise')
+  if (await time.race(timeoutMs, asking(time, goal))) return undefined
+  throw timedOut(`\`${String(goal).replace(/\s+/g, ' ').slice(0, QUOTED_MAX)}\` does not hold`, timeoutMs)
+}
+
+/** A promise would count as true at once. Its answer may take time itself, so time goes on, and one question is open at most. */
+function asking(time: TestTime, condition: () => unknown): () => boolean {
+  let next: () => boolean
+  const ask = (): boolean => {
+    const answer = condition()
+    if (!isPromise(answer)) return Boolean(answer)
+    next = () => false
+    answer.then(
+      (holds) => {
+        if (holds) next = () => true
+        else time.schedule(TEST_LIMITS.askAgainMs, () => (next = ask))
+      },
+      (error: unknown) => {
+        next = () => {
+          throw error
+        }
+      },
+    )
+    return false
+  }
+  next = ask
+  return () => next()
+}
+
+function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
+}
+
+function timedOut(what: string, timeoutMs: number): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_TIMEOUT',
+    `${what} after ${timeoutMs} ms of virtual time. The nodes run on. Raise timeoutMs; real timers, files and sockets are not advanced, so await those plainly`,
+  )
+}

@@ -1,0 +1,126 @@
+/** One process of a test cluster: a node from its start to its end. A restart is another one on the same machine. */
+
+import { Deferred } from '../cluster/deferred.js'
+import type { Address } from '../core/address.js'
+import { keepMajority } from '../core/downing/keep-majority.js'
+import { type JoinOptions, joinRemembering } from '../join-cluster.js'
+import { callable, text } from '../options/checks.js'
+import { objectSnapshots } from '../services/snapshots/object-snapshots.js'
+import { STORAGE_LIMITS } from '../services/storage/limits.js'
+import type { Cluster } from '../skein-node.js'
+import type { BucketInMemory, DiskInMemory } from './kept-in-memory.js'
+import { ProcessClock } from './process-clock.js'
+import type { TestCluster, TestNodeOptions } from './test-cluster.js'
+import type { TestNetwork } from './test-network.js'
+import { disposedError, type TestTime } from './test-time.js'
+
+/** What all processes share. */
+export interface TestWorld {
+  readonly test: TestCluster
+  readonly time: TestTime
+  readonly network: TestNetwork
+  readonly bucket: BucketInMemory
+}
+
+/** What a restart keeps. */
+export interface TestMachine {
+  readonly index: number
+  readonly address: Address
+  readonly disk: DiskInMemory
+}
+
+export class TestProcess {
+  readonly machine: TestMachine
+  readonly options: TestNodeOptions
+  readonly joined: Promise<Cluster>
+  /** Resolves when its user's `setup` is done, which may wait for real things, or when the join has failed before. */
+  readonly setUpEnded: Promise<unknown>
+  /** There from before the join. */
+  node: Cluster | undefined
+  hasJoined = false
+  hasEnded = false
+  isCrashed = false
+  readonly #network: TestNetwork
+  readonly #clock: ProcessClock
+  readonly #setUp = new Deferred<void>()
+
+  constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, seeds: readonly Address[]) {
+    this.machine = machine
+    this.options = options
+    this.#network = world.network
+    this.#clock = new ProcessClock(world.time)
+    this.joined = this.#join(world, seeds)
+    this.setUpEnded = Promise.race([this.#setUp.promise, this.joined.catch(() => {})])
+  }
+
+  pause(): void {
+    if (this.hasEnded) return
+    this.#clock.pause()
+    this.#network.pause(this.machine.address)
+  }
+
+  resume(): void {
+    if (this.hasEnded) return
+    this.#clock.resume()
+    this.#network.resume(this.machine.address)
+  }
+
+  /** Nothing gets out any more, and then it is closed: its user's code shares the process of the test, and must be told to stop. */
+  crash(): void {
+    // Its address may be that of its successor by now.
+    if (this.hasEnded) return
+    this.isCrashed = true
+    this.#network.crash(this.machine.address)
+    void this.close()
+  }
+
+  async close(): Promise<void> {
+    this.resume()
+    this.hasEnded = true
+    await this.node?.close()
+  }
+
+  async #join(world: TestWorld, seeds: readonly Address[]): Promise<Cluster> {
+    const { disk } = this.machine
+    const { dataDir } = this.options
+    try {
+      if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
+      const keeper = dataDir === undefined ? undefined : disk.keeperOf(this)
+      const storage = dataDir === undefined ? undefined : disk.storageOf(this, dataDir)
+      const made = (node: Cluster): void => this.#made(node)
+      const node = await joinRemembering(this.#joinOptions(world, seeds), keeper, made, this.#clock, storage)
+      this.hasJoined = true
+      return node
+    } catch (error) {
+      this.hasEnded = true
+      throw error
+    }
+  }
+
+  #joinOptions({ test, network, bucket }: TestWorld, seeds: readonly Address[]): JoinOptions {
+    const { name = 'test', setup = () => {}, dataDir: _, ...given } = this.options
+    callable()(setup, 'setup')
+    return {
+      name,
+      nodeId: `node-${this.machine.index}`,
+      seeds,
+      downing: keepMajority(),
+      snapshots: objectSnapshots(bucket.storeOf(this)),
+      ...given,
+      listen: this.machine.address,
+      transport: network.transport,
+      setup: async (node) => {
+        await setup(node, test)
+        this.#setUp.resolve()
+      },
+    }
+  }
+
+  #made(node: Cluster): void {
+    if (this.hasEnded) throw disposedError()
+    this.node = node
+    node.once('closed', () => {
+      this.hasEnded = true
+    })
+  }
+}

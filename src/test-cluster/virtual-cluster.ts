@@ -1,0 +1,192 @@
+/** A `TestCluster`: its machines, the processes on them, and what a test does to both. */
+import type { Address } from '../core/address.js'
+import { CORE_LIMITS } from '../core/limits.js'
+import { SkeinError } from '../errors.js'
+import { integer } from '../options/checks.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
+import type { Cluster } from '../skein-node.js'
+import type { WayOptions } from '../transport/memory/ways.js'
+import { advanceUntil } from './advance-until.js'
+import { BucketInMemory, DiskInMemory } from './kept-in-memory.js'
+import { duration, nodeOptions, TEST_LIMITS, type TestPlan } from './options.js'
+import type { AdvanceOptions, TestCluster, TestNodeOptions, TestSide } from './test-cluster.js'
+import { type TestNetwork, testNetwork } from './test-network.js'
+import { type TestMachine, TestProcess, type TestWorld } from './test-process.js'
+import { disposedError, TestTime } from './test-time.js'
+
+const PORT = 7355
+
+export class VirtualCluster implements TestCluster {
+  readonly network: TestNetwork
+  readonly #plan: TestPlan
+  readonly #time = new TestTime()
+  readonly #world: TestWorld
+  readonly #machines: TestMachine[] = []
+  /** All that were ever started, in that order. */
+  readonly #processes: TestProcess[] = []
+  #closing: Promise<void> | undefined
+
+  constructor(plan: TestPlan) {
+    this.#plan = plan
+    this.network = testNetwork({ ...plan.network, clock: this.#time })
+    this.#world = { test: this, time: this.#time, network: this.network, bucket: new BucketInMemory() }
+  }
+
+  /** One after the other, so that their ages are in the order of `nodes`. Closes where one fails. */
+  async form(count: number): Promise<void> {
+    try {
+      for (let index = 0; index < count; index += 1) {
+        const started = this.#start(this.#newMachine(), this.#plan.optionsOf(index))
+        await started.setUpEnded
+        // With `minMembers` it is not up before the later ones are there.
+        const isUp = await this.#time.raceFor(started.joined, TEST_LIMITS.spreadMs)
+        if (isUp) await started.joined
+      }
+      for (const started of [...this.#processes]) await this.#admitted(started)
+      await this.#settle()
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+  }
+
+  get nodes(): readonly Cluster[] {
+    const latest = new Map<TestMachine, Cluster>()
+    for (const { machine, hasJoined, node } of this.#processes) if (hasJoined) latest.set(machine, node!)
+    return this.#machines.flatMap((machine) => latest.get(machine) ?? [])
+  }
+
+  get running(): readonly Cluster[] {
+    return this.nodes.filter((node) => !this.#processOf(node).hasEnded)
+  }
+
+  get nowMs(): number {
+    return Math.floor(this.#time.nowMs())
+  }
+
+  async advance(ms: number): Promise<void> {
+    await this.#time.race(duration(ms, 'ms'))
+  }
+
+  advanceUntil(condition: () => unknown, options?: AdvanceOptions): Promise<void>
+  advanceUntil<T>(promise: PromiseLike<T>, options?: AdvanceOptions): Promise<T>
+  advanceUntil(goal: (() => unknown) | PromiseLike<unknown>, options?: AdvanceOptions): Promise<unknown> {
+    return advanceUntil(this.#time, goal, options)
+  }
+
+  /** Bound, since it is handed to the code under test. */
+  readonly sleep = (ms: number): Promise<void> =>
+    new Promise((resolve) => void this.#time.schedule(Math.max(1, duration(ms, 'ms')), resolve))
+
+  cut(a: TestSide, b?: TestSide, options?: WayOptions): void {
+    for (const [from, to] of this.#waysBetween(a, b)) this.network.cut(from, to, options)
+  }
+
+  heal(a?: TestSide, b?: TestSide): void {
+    if (a === undefined) return this.network.healAll()
+    for (const [from, to] of this.#waysBetween(a, b)) this.network.heal(from, to)
+  }
+
+  crash(node: Cluster): void {
+    this.#processOf(node).crash()
+  }
+
+  pause(node: Cluster): void {
+    this.#processOf(node).pause()
+  }
+
+  resume(node: Cluster): void {
+    this.#processOf(node).resume()
+  }
+
+  async restart(node: Cluster, options?: TestNodeOptions): Promise<Cluster> {
+    const { machine, options: before } = this.#processOf(node)
+    const merged = { ...before, ...nodeOptions(options) }
+    for (const process of this.#processes) if (process.machine === machine) process.crash()
+    return this.#settled(this.#start(machine, merged))
+  }
+
+  async add(options?: TestNodeOptions): Promise<Cluster> {
+    const merged = { ...this.#plan.optionsOf(this.#machines.length), ...nodeOptions(options) }
+    return this.#settled(this.#start(this.#newMachine(), merged))
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(): Promise<void> {
+    const closed = Promise.all(this.#processes.map((process) => process.close()))
+    try {
+      await this.#time.raceFor(closed, TEST_LIMITS.closeMs)
+      await closed
+    } finally {
+      this.#time.stop()
+    }
+  }
+
+  #newMachine(): TestMachine {
+    const index = this.#machines.length
+    integer(1, TEST_LIMITS.nodesMax)(index + 1, 'count')
+    const machine = { index, address: { host: `10.0.0.${index + 1}`, port: PORT }, disk: new DiskInMemory() }
+    this.#machines.push(machine)
+    return machine
+  }
+
+  /** Only who finds nobody running is a seed itself, and may found a cluster. */
+  #start(machine: TestMachine, options: TestNodeOptions): TestProcess {
+    if (this.#closing !== undefined) throw disposedError()
+    const others = this.#processes.filter(({ hasEnded }) => !hasEnded).slice(0, CORE_LIMITS.seedsMax)
+    const seeds = others.length === 0 ? [machine.address] : others.map((other) => other.machine.address)
+    const started = new TestProcess(this.#world, machine, options, seeds)
+    this.#processes.push(started)
+    return started
+  }
+
+  async #admitted(started: TestProcess): Promise<Cluster> {
+    await started.setUpEnded
+    if (!(await this.#time.raceFor(started.joined, TEST_LIMITS.joinMs))) {
+      started.crash()
+      throw new SkeinError(
+        'ERR_SKEIN_JOIN_TIMEOUT',
+        `node ${started.machine.index} of the test cluster is not up after ${TEST_LIMITS.joinMs} ms of virtual time, and is closed: it may wait for more members than run`,
+      )
+    }
+    return started.joined
+  }
+
+  async #settled(started: TestProcess): Promise<Cluster> {
+    const node = await this.#admitted(started)
+    await this.#settle()
+    return node
+  }
+
+  /** A majority does not count on a member before all have agreed on it, and a test may crash a node in its next line. */
+  async #settle(): Promise<void> {
+    await this.#time.race(TEST_LIMITS.settleMs)
+    await this.#time.race(TEST_LIMITS.spreadMs, () => this.running.every(({ state }) => state.converged))
+  }
+
+  #waysBetween(a: TestSide, b: TestSide | undefined): (readonly [Address, Address])[] {
+    const here = this.#machinesOf(a)
+    const there = b === undefined ? this.#machines : this.#machinesOf(b)
+    const others = there.filter((machine) => !here.includes(machine))
+    return here.flatMap((from) => others.map((to) => [from.address, to.address] as const))
+  }
+
+  #machinesOf(side: TestSide): TestMachine[] {
+    return [side].flat().map((node) => this.#processOf(node).machine)
+  }
+
+  #processOf(node: Cluster): TestProcess {
+    const found = this.#processes.find((process) => process.node === node)
+    if (found === undefined || node === undefined)
+      throw new InvalidOptionError('node', node, 'one of the `nodes` of this test cluster')
+    return found
+  }
+}
