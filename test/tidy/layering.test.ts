@@ -264,7 +264,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     may: [
       CORE,
       CLUSTER,
-      /^src\/messaging\/request-tracing\.ts$/,
+      /^src\/messaging\/(request-tracing|interceptors|headers|topics|bytes|failures)\.ts$/,
       /^src\/operate\/metrics\/(catalogue|metric|reading)\.ts$/,
       ERRORS,
       /^@opentelemetry\/api$/,
@@ -272,7 +272,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   index: {
-    files: /^src\/index\.ts$/,
+    files: /^src\/(index|operator|transport|moved-types)\.ts$/,
     may: [
       CORE,
       CLUSTER,
@@ -286,7 +286,19 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       ERRORS,
     ],
   },
-  testing: { files: /^src\/testing\.ts$/, may: [/^src\/transport\/memory\//, CLOCK, OPTIONS] },
+  testing: {
+    files: /^src\/(testing\.ts$|test-cluster\/)/,
+    may: [
+      /^src\/(join-cluster|skein-node|cluster\/(deferred|last-members))\.ts$/,
+      /^src\/services\/(snapshots\/object-(snapshots|store)|storage\/(limits|storage))\.ts$/,
+      /^src\/transport\/memory\//,
+      CORE,
+      CLOCK,
+      OPTIONS,
+      ERRORS,
+      NODE,
+    ],
+  },
   cli: { files: /^src\/cli\//, may: [/^src\//, NODE, /^(commander|ws|@bomb\.sh\/tab\/commander)$/] },
 }
 
