@@ -238,7 +238,7 @@ describe('bounds', () => {
     expect(await world.runUntil(() => session.waiting.messages === 0, 5000)).toBe(true)
     expect(seen).toEqual([length])
     expect(() => session.send('', numbered(0))).toThrow(/topic/)
-    expect(() => session.send('work', 'text' as unknown as Uint8Array)).toThrow(/expected a Uint8Array/)
+    expect(() => session.send('work', 7 as unknown as Uint8Array)).toThrow(/expected a Uint8Array/)
     expect(session.waiting.messages).toBe(0)
   })
 })
