@@ -172,7 +172,9 @@ describe('a loop over a topic', () => {
     topic.publish('word')
     await waiting.next()
     const next = waiting.next()
-    await lone.close()
+    // It would wait for `closed`, which may wait for it.
+    const again = new Promise((resolve) => lone.on('closed', () => resolve((async () => topic.messages())())))
+    await Promise.all([lone.close(), expect(again).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })])
     expect([await next, await behind.next(), await behind.next()].map(({ value }) => value)).toEqual([
       undefined,
       'word',

@@ -1,5 +1,6 @@
 /** The loops over topics on one node: each is a subscriber that keeps what comes, until it is read. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { SkeinError } from '../../errors.js'
 import { NotTaken } from '../../messaging/failures.js'
 import { copyBytes } from '../../messaging/messaging.js'
 import type { Coding } from '../../messaging/shape.js'
@@ -19,21 +20,28 @@ export class TopicReaders {
   readonly #runtime: ServiceRuntime
   readonly #inbox: TopicInbox
   readonly #open = new Set<TopicReader<unknown>>()
+  #isClosed = false
 
   constructor(runtime: ServiceRuntime, inbox: TopicInbox) {
     this.#runtime = runtime
     this.#inbox = inbox
     const endAll = () => {
+      this.#isClosed = true
       for (const reader of this.#open) reader.end()
     }
     // `closed` resolves only when units have ended, and they may be in such a loop.
     runtime.cluster.on('closed', endAll)
-    // For what was opened after that event.
+    // This may have been made after that event.
     void runtime.cluster.closed.then(endAll)
   }
 
   /** Without a coding it yields bytes. Throws as a subscription does. */
   open(topic: string, coding: Coding<unknown> | undefined, settings: ReaderSettings): TopicReader<unknown> {
+    if (this.#isClosed)
+      throw new SkeinError(
+        'ERR_SKEIN_CLOSED',
+        `topic ${JSON.stringify(topic)} cannot be read: this node is closed`,
+      )
     const { group, signal, bufferMax, bufferBytesMax } = settings
     let unsubscribe: (() => void) | undefined
     const dispose = () => reader[Symbol.dispose]()
