@@ -7,7 +7,7 @@ import { waitingText } from './bootstrap/waiting.js'
 import type { FindSeeds } from './cluster/incarnations.js'
 import type { Membership } from './cluster/membership.js'
 import { type Address, formatAddress, parseAddress, type UniqueAddress } from './core/address.js'
-import type { JoinOptions } from './join-cluster.js'
+import type { JoinOptions } from './join-options.js'
 import type { Controlled } from './operate/control-socket/commands.js'
 import { Outsider } from './operate/control-socket/outsider.js'
 import {

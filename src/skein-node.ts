@@ -29,15 +29,15 @@ import type { StorageFault } from './services/storage/faults.js'
 import type { Storage } from './services/storage/storage.js'
 import type { ServiceRegistry } from './services/topics/registry.js'
 import { Tools } from './services/topics/tools.js'
-import type { Topic } from './services/topics/topics.js'
+import type { TopicSource } from './services/topics/topic.js'
 import { type HostedUnit, type HostOptions, host } from './services/units/host.js'
 import { LiveWork } from './services/units/live-work.js'
 import type { Unit } from './services/units/messages.js'
 import { type Sharded, type ShardedOptions, sharded } from './services/units/sharded.js'
-import { type SingletonFactory, type SingletonHandle, singleton } from './services/units/singleton.js'
+import { type SingletonDefinition, type SingletonHandle, singleton } from './services/units/singleton.js'
 
 /** What `joinCluster` resolves with. */
-export interface Cluster extends Membership {
+export interface Cluster extends TopicSource, Membership {
   /** What the cluster knows beside its members. */
   readonly directory: Directory
   /** Every nodeId that is a member, or was one and is remembered: with a `dataDir` or a `nodeSecret`. */
@@ -54,8 +54,6 @@ export interface Cluster extends Membership {
   resumeSessions(after: ResumeAfter): void
   /** Who offers which service. */
   readonly registry: ServiceRegistry
-  /** What is published to it reaches its subscribers on all nodes. Throws `ERR_SKEIN_INVALID_OPTION`. */
-  topic(name: string): Topic
   /** Sends and asks whoever runs the unit of this name, as soon as somebody does. Throws `ERR_SKEIN_INVALID_OPTION`. */
   unit(name: string): Unit
   /**
@@ -64,7 +62,7 @@ export interface Cluster extends Membership {
    */
   host<State>(name: string, options: HostOptions<State>): HostedUnit
   /** Runs one of it in the whole cluster: on the oldest member that offers this name. Throws like `host`. */
-  singleton(name: string, factory: SingletonFactory): SingletonHandle
+  singleton(name: string, definition: SingletonDefinition): SingletonHandle
   /** Runs entities on all nodes that offer this name, each once. Throws like `host`. */
   sharded(name: string, options: ShardedOptions): Sharded
   /** What is kept of units, for inspection; undefined without `dataDir` and `snapshots`. */
@@ -106,6 +104,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#storage = storage
     const runtime = this.runtime()
     this.directory = new LiveDirectory(runtime, identity, storage)
+    this.directory.onChange(() => this.changed())
     const { name: cluster, nodeSecret } = options
     const isDurable = storage !== undefined
     this.#registry = new Registry(runtime, this.directory, { cluster, nodeSecret, isDurable })
@@ -148,8 +147,8 @@ export class SkeinNode extends MemberNode implements Cluster {
     return this.#tools.registry
   }
 
-  topic(name: string): Topic {
-    return this.#tools.topic(name)
+  topic<T>(name: string | object, shape?: object): T {
+    return this.#tools.topic(name, shape)
   }
 
   unit(name: string): Unit {
@@ -183,9 +182,9 @@ export class SkeinNode extends MemberNode implements Cluster {
     return host(this.#work, name, options)
   }
 
-  singleton(name: string, factory: SingletonFactory): SingletonHandle {
+  singleton(name: string, definition: SingletonDefinition): SingletonHandle {
     this.refuseIfEnded()
-    return singleton(this.#work, name, factory)
+    return singleton(this.#work, name, definition)
   }
 
   sharded(name: string, options: ShardedOptions): Sharded {

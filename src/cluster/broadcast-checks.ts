@@ -12,7 +12,11 @@ export function checkBroadcast(name: unknown, bytes: unknown): void {
   const { broadcastBytesMax } = CORE_LIMITS
   if (!(bytes instanceof Uint8Array) || bytes.length > broadcastBytesMax) {
     const given = bytes instanceof Uint8Array ? `${bytes.length} bytes` : bytes
-    throw new InvalidOptionError('bytes', given, `a Uint8Array of at most ${broadcastBytesMax} bytes`)
+    throw new InvalidOptionError(
+      'bytes',
+      given,
+      `a Uint8Array or a string of at most ${broadcastBytesMax} bytes`,
+    )
   }
 }
 

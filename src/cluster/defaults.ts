@@ -6,6 +6,8 @@ export const SHELL_LIMITS = {
   eventsBufferCeiling: 1_000_000,
   /** How long `leave` waits for the removal, unless told otherwise. */
   leaveTimeoutMs: 30_000,
+  /** How long `shutdown` does: longer than the tasks before an exit, and shorter than the 30 s after which Kubernetes kills. */
+  shutdownTimeoutMs: 20_000,
   /** How long an exiting node's tasks, and its answers to what it has taken, may take together. */
   exitTasksTimeoutMs: 10_000,
   /** Topics named in the warning that some were not answered. */
@@ -14,6 +16,9 @@ export const SHELL_LIMITS = {
   lingerMs: 300,
   /** A newcomer that may found a cluster and waits for others says so more often than this. */
   foundingSilenceMs: 15_000,
+  /** A node says that it waits for `minMembers` after so long, and then again and again. */
+  formingQuietMs: 1000,
+  formingRepeatMs: 10_000,
   /** Turns of the driver without letting time pass; what is left then waits for the next millisecond. */
   turnsMax: 64,
   /** Node's timers overflow above this and fire at once. */

@@ -37,6 +37,7 @@ export class EventHub {
   readonly #streams = new Set<EventStream>()
   /** Opened while a batch is being published: their snapshot is taken when it is complete, so no event repeats it. */
   #waiting: EventStream[] = []
+  readonly #onChange = new Set<() => void>()
   #publishing = false
   #over = false
   readonly #tally = new EventTally()
@@ -57,6 +58,7 @@ export class EventHub {
       const waiting = this.#waiting
       this.#waiting = []
       for (const stream of waiting) this.#activate(stream, state())
+      this.changed()
     }
   }
 
@@ -72,6 +74,17 @@ export class EventHub {
       for (const stream of [...this.#streams]) if (stream.push(event)) this.#streamOverflows += 1
     if (this.#emitter.listenerCount(event.type) > 0)
       for (const listener of this.#emitter.rawListeners(event.type)) this.#call(listener, event)
+    this.changed()
+  }
+
+  /** `look` is called whenever something may be different, and never within a batch. It must not throw. Returns what ends that. */
+  onChange(look: () => void): () => void {
+    this.#onChange.add(look)
+    return () => void this.#onChange.delete(look)
+  }
+
+  changed(): void {
+    if (this.#onChange.size > 0 && !this.#publishing) for (const look of [...this.#onChange]) look()
   }
 
   /** What follows is told by another incarnation, which starts from this state: whoever reads a stream goes on from there, too. */
@@ -82,8 +95,14 @@ export class EventHub {
   }
 
   /** A new iterator. `state` is asked once, when its snapshot is due. */
-  open(bufferMax: number, state: () => ClusterState): EventStream {
-    const stream = new EventStream(bufferMax, (ended) => this.#streams.delete(ended))
+  open(bufferMax: number, state: () => ClusterState, signal?: AbortSignal): EventStream {
+    const onAbort = () => void stream.return()
+    const stream = new EventStream(bufferMax, (ended) => {
+      this.#streams.delete(ended)
+      signal?.removeEventListener('abort', onAbort)
+    })
+    if (signal?.aborted === true) onAbort()
+    else signal?.addEventListener('abort', onAbort)
     if (this.#publishing) this.#waiting.push(stream)
     else this.#activate(stream, state())
     return stream

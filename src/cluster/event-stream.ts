@@ -86,6 +86,10 @@ export class EventStream implements AsyncIterableIterator<StreamItem, undefined>
     return this
   }
 
+  [Symbol.dispose](): void {
+    void this.return()
+  }
+
   /** A failure is told once; afterwards the iterator is simply over. */
   #settle(waiter: Waiter): void {
     const failure = this.#failure

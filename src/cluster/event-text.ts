@@ -81,10 +81,10 @@ export function eventText(event: ShellEvent): EventText {
       return info(`the management server answers at ${event.url}`)
     case 'bootstrapWaiting':
       return info(`not in a cluster yet: ${event.why}`)
-    case 'bootstrapDecided': {
-      const seeds = event.seeds.map(formatAddress).join(', ')
-      return info(event.decision === 'found' ? 'founds the cluster' : `joins the cluster of ${seeds}`)
-    }
+    case 'bootstrapDecided':
+      return info(decidedText(event))
+    case 'formingWaits':
+      return warn(formingText(event))
     case 'transportFallback':
       return warn(
         `the net transport serves instead of the native one, without stall reports: ${event.reason}`,
@@ -288,6 +288,20 @@ function clustersText(event: EventOf<'otherCluster' | 'foundingWaits' | 'cluster
     level: event.outcome === 'stays' ? 'error' : 'warn',
     text: `there is another cluster of this name, met through ${nodeText(event.by)}: ${event.why}`,
   }
+}
+
+function decidedText({ decision, seeds }: EventOf<'bootstrapDecided'>): string {
+  return decision === 'found'
+    ? 'founds the cluster'
+    : `joins the cluster of ${seeds.map(formatAddress).join(', ')}`
+}
+
+/** What is missing, and the way out. */
+export function formingText({ present, minMembers, missingByRole }: EventOf<'formingWaits'>): string {
+  const roles = Object.entries(missingByRole).map(([role, count]) => `${count} more of role ${role}`)
+  const missing = [...(present < minMembers ? [`${minMembers - present} more`] : []), ...roles].join(', ')
+  const options = roles.length === 0 ? 'minMembers' : 'minMembers, minMembersByRole'
+  return `the first members come up together (${options}): there are ${present}, who wait for ${missing}. Start them, with the same name and seeds`
 }
 
 function foundingText({ heard, missing, foundsInMs }: EventOf<'foundingWaits'>): string {

@@ -44,6 +44,7 @@ const TYPES: Readonly<Record<ShellEventType, true>> = {
   shutdownReady: true,
   otherCluster: true,
   foundingWaits: true,
+  formingWaits: true,
   clusterFounded: true,
   convergenceReached: true,
   convergenceBlocked: true,

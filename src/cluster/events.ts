@@ -41,6 +41,13 @@ export type ShellEvent =
       readonly decision: 'found' | 'join'
       readonly seeds: readonly Address[]
     }
+  /** This node was let in, and nobody is up until the first members are enough. `missingByRole`: how many more of each role `minMembersByRole` asks for. Repeated every 10 s. */
+  | {
+      readonly type: 'formingWaits'
+      readonly present: number
+      readonly minMembers: number
+      readonly missingByRole: Readonly<Record<string, number>>
+    }
   /** `auto` found no native binary: `net` serves, with wider thresholds and no stall reports. */
   | {
       readonly type: 'transportFallback'
@@ -138,7 +145,7 @@ export type ShellEventType = ShellEvent['type']
 export type EventOf<T extends ShellEventType> = ShellEvent extends infer E
   ? E extends { readonly type: ShellEventType }
     ? T extends E['type']
-      ? Omit<E, 'type'> & { readonly type: T }
+      ? { readonly [Field in keyof E]: Field extends 'type' ? T : E[Field] }
       : never
     : never
   : never

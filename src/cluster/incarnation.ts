@@ -6,6 +6,7 @@ import type { Address, UniqueAddress } from '../core/address.js'
 import type { NextIncarnation } from '../core/machine-io.js'
 import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../core/model.js'
 import type { SkeinError } from '../errors.js'
+import { isThenable } from '../messaging/bytes.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import { LiveEndpoint } from '../messaging/live-endpoint.js'
@@ -25,8 +26,9 @@ import {
 } from './driver.js'
 import type { EventHub } from './event-hub.js'
 import type { Closed, ShellEvent } from './events.js'
+import { formingWait, watchForming } from './forming-watch.js'
 import { withOwnTopic } from './handler-failure.js'
-import { JoinDiary, joinFailure } from './join-failure.js'
+import { JoinDiary, joinFailure, setupTimeout } from './join-failure.js'
 import { finishAnswers } from './last-answers.js'
 import { LeaseKeeper } from './lease/lease-keeper.js'
 import { leaseOf } from './lease/lease-majority.js'
@@ -64,6 +66,10 @@ export interface Holder {
   readonly beats: BeatRecord
   /** As users see it. */
   readonly state: ClusterState
+  /** It has never been a member: its user awaits the join. */
+  readonly isNew: boolean
+  /** Its user's word before the first join; undefined where there is none, or none any more. */
+  takeSetup(): (() => unknown) | undefined
   factsOf(self: UniqueAddress): MachineFacts
   /** Undefined: the seeds of the options. */
   findSeeds(self: UniqueAddress): Promise<readonly Address[] | undefined> | undefined
@@ -110,11 +116,12 @@ export class Incarnation {
   #retreat: Ending | undefined
   #skipLinger: (() => void) | undefined
   #joinTimer: { cancel(): void } | undefined
+  #endFormingWatch: (() => void) | undefined
   /** It has said so since the timer was set: it may found a cluster, and waits for others. */
   #waitsToFound = false
   /** The transport is not asked for anything once it closes. */
   #finalCounters: TransportCounters | undefined
-  /** Between binding and the machine's start, one turn of the promise queue. */
+  /** Between binding and the machine's start, one turn of the promise queue, or for as long as a setup takes. */
   #early: TransportEvent[] = []
 
   /** `address`: where an earlier incarnation of this node was; its state can be read from the beginning then. */
@@ -224,7 +231,7 @@ export class Incarnation {
     this.#driver?.stop()
     this.#lease.stop()
     this.detection.stop()
-    this.#joinTimer?.cancel()
+    this.#endJoinTimers()
     destroyLanes(this.#early)
     this.#early = []
     this.#holder.ended(ending)
@@ -280,6 +287,9 @@ export class Incarnation {
     const self = { address, ...this.identity }
     this.#live.introduce({ ...self, bind: address })
     this.#address = address
+    const settingUp = this.#setUp(address)
+    if (settingUp !== undefined) await settingUp
+    if (this.hasEnded) return
     this.#machine = this.#makeMachine(address)
     this.#driver = new Driver(this.#machine, transport, this.#wishes.layer(), codec, clock, {
       batch: (apply) => this.#batch(apply),
@@ -308,20 +318,47 @@ export class Incarnation {
     )
   }
 
+  /** It reads the state of a machine that never runs: the one that does is made of what it has set. */
+  #setUp(address: Address): Promise<void> | undefined {
+    const setup = this.#holder.takeSetup()
+    if (setup === undefined) return undefined
+    this.#machine = this.#makeMachine(address)
+    const result = setup()
+    if (!isThenable(result)) return undefined
+    const { joinTimeoutMs } = this.#options
+    if (!this.hasEnded)
+      this.#joinTimer = this.#parts.clock.schedule(joinTimeoutMs, () =>
+        this.fail(setupTimeout(this.identity.nodeId, joinTimeoutMs)),
+      )
+    return Promise.resolve(result).then(() => this.#joinTimer?.cancel())
+  }
+
+  #endJoinTimers(): void {
+    this.#joinTimer?.cancel()
+    this.#endFormingWatch?.()
+  }
+
   /** Once: the second one comes too late. */
   #enter(seeds: readonly Address[]): void {
     if (this.#hasEntered) return
     this.#hasEntered = true
     this.#diary = new JoinDiary(seeds, this.#address)
     this.#limitJoin(this.#options.joinTimeoutMs)
+    this.#endFormingWatch = watchForming(
+      this.#options,
+      this.#parts.clock,
+      () => this.machine.state(),
+      (event) => this.#holder.hub.publish(event),
+    )
     this.submit({ type: 'join', seeds })
   }
 
   #limitJoin(timeoutMs: number): void {
     this.#joinTimer = this.#parts.clock.schedule(timeoutMs, () => {
       // The machine's own bound ends with admission; a newcomer may then still wait for the others to converge. One that
-      // waits for the first members to be complete has joined all the same.
-      if (!this.machine.state().formed && this.isInside) return
+      // waits for the first members to be complete has joined all the same, unless its user has said how long to wait.
+      const isLimited = this.#options.limitsForming && this.#holder.isNew
+      if (!this.machine.state().formed && this.isInside && !isLimited) return
       const leftMs = (this.machine.answerDueMs ?? 0) - this.#parts.clock.nowMs()
       if (leftMs > 0) return this.#limitJoin(leftMs)
       if (!this.#waitsToFound) return this.fail(this.#joinFailure('joinTimeout', ''))
@@ -364,7 +401,7 @@ export class Incarnation {
     if (this.machine.self().status === 'joining') return
     this.#member = true
     this.#joinMs = this.#parts.clock.nowMs() - this.#startedAtMs
-    this.#joinTimer?.cancel()
+    this.#endJoinTimers()
     this.detection.start()
     this.#diary = undefined
     this.#holder.entered()
@@ -406,8 +443,9 @@ export class Incarnation {
     const { name: cluster, joinTimeoutMs } = this.#options
     const address = this.#address ?? this.#options.advertise
     const diary = this.#diary ?? new JoinDiary([])
-    const blockers = this.#machine?.state().blockers ?? []
-    return joinFailure({ cluster, ...this.identity, address, joinTimeoutMs, diary, blockers }, reason, detail)
+    const state = this.#machine?.state()
+    const waits = { blockers: state?.blockers ?? [], forming: state && formingWait(state, this.#options) }
+    return joinFailure({ cluster, ...this.identity, address, joinTimeoutMs, diary, ...waits }, reason, detail)
   }
 
   /** Fail-stop: a node that no longer knows its own state must be seen as unreachable, not as wrong. */

@@ -28,6 +28,8 @@ import type { Membership } from './membership.js'
 /** What a node is made of; tests hand in their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
   readonly findSeeds?: FindSeeds | undefined
+  /** Called once, between binding and joining. */
+  readonly setup?: ((node: Membership) => unknown) | undefined
   /** Makes what the next incarnation stands on. Without it the first one is the only one. */
   readonly again?: ((place: NextPlace) => { readonly uid: Uid; readonly transport: Transport }) | undefined
   readonly lastMembers?: LastMembersKeeper | undefined
@@ -53,7 +55,7 @@ export type FindSeeds = (
 ) => Promise<readonly Address[] | undefined>
 
 /** What stays of a node while its incarnations come and go. */
-export interface StayingNode extends Omit<Holder, 'state' | 'entered' | 'ended'> {
+export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
   readonly watches: DeathWatches
   /** Tells to stop whatever it may do as a member only. */
   stopWork(): void
@@ -128,6 +130,11 @@ export class Incarnations {
     return this.#ending
   }
 
+  /** Up, weakly up, or on its way out. */
+  get isMember(): boolean {
+    return this.#memberSinceMs !== undefined
+  }
+
   get closed(): Promise<Closed> {
     return this.#closed.promise
   }
@@ -150,9 +157,9 @@ export class Incarnations {
   }
 
   /** By its user's wish, and abruptly. */
-  end(): void {
+  end(detail = ''): void {
     this.#isToEnd = true
-    this.#current.end({ reason: 'closed', detail: '' }, 0)
+    this.#current.end({ reason: 'closed', detail }, 0)
     this.#current.skipLinger()
   }
 
@@ -162,6 +169,12 @@ export class Incarnations {
     if (this.#hasJoined && this.#memberSinceMs === undefined)
       this.#current.retreat({ reason: 'left', detail: 'while it joined again' })
     else this.#current.submit({ type: 'leave', uid: this.#current.identity.uid })
+  }
+
+  /** Ends one that is not up: it has nobody to wait for, and nobody is to wait for it. */
+  retreat(): void {
+    this.#isToEnd = true
+    if (!this.#current.hasEnded) this.#current.retreat({ reason: 'left', detail: 'before it was up' })
   }
 
   setTls(tls: TlsOptions): void {
@@ -183,6 +196,7 @@ export class Incarnations {
   #makeHolder(): Holder {
     const staying = this.#staying
     const state = () => this.state
+    const isNew = () => !this.#hasJoined
     return {
       hub: staying.hub,
       topics: staying.topics,
@@ -190,6 +204,10 @@ export class Incarnations {
       get state() {
         return state()
       },
+      get isNew() {
+        return isNew()
+      },
+      takeSetup: () => staying.takeSetup(),
       factsOf: (self) => ({ ...staying.factsOf(self), lastMembers: this.#memory.members }),
       findSeeds: (self) => staying.findSeeds(self),
       noted: (event) => this.#note(event),

@@ -25,10 +25,11 @@ const wireCodec: MessageCodec = { encode: encodeMessage, decode: decodeMessage }
 
 /** What a test may replace, and what may come before the join. */
 export interface JoinEnvironment {
-  readonly clock?: ShellClock
+  readonly clock?: ShellClock | undefined
   readonly loadAddon?: AddonLoader
   readonly findSeeds?: FindSeeds
-  readonly lastMembers?: LastMembersKeeper
+  readonly lastMembers?: LastMembersKeeper | undefined
+  readonly setup?: NodeParts['setup']
 }
 
 /**
@@ -77,6 +78,7 @@ export async function startMember<Node extends MemberNode>(
     random: Math.random,
     findSeeds: environment.findSeeds,
     lastMembers: environment.lastMembers,
+    setup: environment.setup,
     again: ({ address, tls, ...draw }) => {
       const uid = nextUid(draw)
       return { uid, transport: transportAs(uid, { ...placeAgain(options, address), tls }) }

@@ -3,7 +3,8 @@ import { type Address, formatAddress, sameAddress, type Uid } from '../core/addr
 import type { Blocker, JoinRefusal, TerminationReason } from '../core/model.js'
 import { SkeinError } from '../errors.js'
 import type { TransportEvent } from '../transport/transport.js'
-import { blockersText, isJoinRefusal, joinRefusalText } from './event-text.js'
+import { blockersText, formingText, isJoinRefusal, joinRefusalText } from './event-text.js'
+import type { EventOf } from './events.js'
 import { NOT_ADMITTED, secretsText } from './secret-text.js'
 
 /** The end of each message to whoever awaits the join. */
@@ -122,6 +123,8 @@ export interface JoinAttempt {
   readonly diary: JoinDiary
   /** Who keeps the cluster from admitting anybody, once this node has been let in. */
   readonly blockers: readonly Blocker[]
+  /** The members that it waits for, if it does. */
+  readonly forming?: EventOf<'formingWaits'> | undefined
 }
 
 /** The error for a membership that ended before it began; the code follows from the reason. */
@@ -135,10 +138,14 @@ export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, det
   })
 }
 
-/** Two different stories: nobody let this node in, or somebody keeps the members from agreeing on it. */
+/** Three different stories: nobody let this node in, the first members are too few, or somebody keeps the members from agreeing on it. */
 function joinTimeout(attempt: JoinAttempt): SkeinError {
-  const { cluster, nodeId, joinTimeoutMs, diary, blockers } = attempt
+  const { cluster, nodeId, joinTimeoutMs, diary, blockers, forming } = attempt
   const what = `node ${nodeId} did not become a member of cluster ${cluster} within ${joinTimeoutMs} ms`
+  if (forming !== undefined)
+    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}: ${formingText(forming)}${CLOSED}`, {
+      retryable: true,
+    })
   const advice = diary.isLockedOut ? '' : `. ${diary.wayOut}`
   const why =
     blockers.length === 0
@@ -168,6 +175,13 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
     name === 'notTheOwner' ? 'ERR_SKEIN_IDENTITY' : 'ERR_SKEIN_JOIN_REFUSED',
     `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${way}${CLOSED}`,
     { retryable: name === 'clusterFull' },
+  )
+}
+
+export function setupTimeout(nodeId: string, joinTimeoutMs: number): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_JOIN_TIMEOUT',
+    `the setup of node ${nodeId} has not ended within ${joinTimeoutMs} ms. The node joins only after it: it must not wait for members or their answers${CLOSED}`,
   )
 }
 

@@ -1,21 +1,30 @@
 /** Which member an operator means by a uid, a nodeId or an address. */
-import { formatAddress } from '../core/address.js'
+import { type Address, formatAddress } from '../core/address.js'
 import type { Member } from '../core/model.js'
 import { SkeinError } from '../errors.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
 
 /** Members that an error lists; of more, the number is told: whoever sends to a member that is gone gets one each time. */
 export const MEMBERS_LISTED_MAX = 12
 
-/** A uid, a nodeId or `host:port`; or a member itself. */
-export type NodeReference = string | { readonly uid: string }
+/** A member itself; or its uid, its nodeId, or its address, as `host:port` or as an object. */
+export type NodeReference = string | { readonly uid: string } | Address
+
+/** Throws `ERR_SKEIN_INVALID_OPTION` for what names no node. */
+export function nameOf(reference: NodeReference): string {
+  if (typeof reference === 'string') return reference
+  const { uid, host, port } = (reference ?? {}) as Partial<Address & { uid: string }>
+  if (typeof uid === 'string') return uid
+  if (typeof host === 'string' && typeof port === 'number') return formatAddress({ host, port })
+  throw new InvalidOptionError('node', reference, 'a member, a uid, a nodeId or an address')
+}
 
 /** The one member meant. Throws `ERR_SKEIN_NOT_MEMBER`, with the way out, for none or several. */
 export function findMember<M extends Member>(members: readonly M[], reference: NodeReference): M {
-  const name = typeof reference === 'string' ? reference : reference.uid
+  const name = nameOf(reference)
+  const isUid = typeof reference !== 'string' && 'uid' in reference
   const found = members.filter(
-    (m) =>
-      m.uid === name ||
-      (typeof reference === 'string' && (m.nodeId === name || formatAddress(m.address) === name)),
+    (m) => m.uid === name || (!isUid && (m.nodeId === name || formatAddress(m.address) === name)),
   )
   if (found.length === 1) return found[0]!
   if (members.length === 0) throw outside()

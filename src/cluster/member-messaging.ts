@@ -2,14 +2,16 @@
 import type { Uid } from '../core/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../core/model.js'
 import { isSkeinError, type SkeinError } from '../errors.js'
+import type { Payload } from '../messaging/bytes.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import { encodeHeaders } from '../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
-import type { DeadLetterReason } from '../messaging/messaging.js'
+import type { DeadLetterReason, SendOptions } from '../messaging/messaging.js'
 import type { PeerLink } from '../messaging/peer-link.js'
 import { createRouter, type Router, type RouterPorts } from '../messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../messaging/routing/router-options.js'
 import { Deadline } from '../time/deadlines.js'
-import { findMember, type NodeReference } from './member-lookup.js'
+import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 import type { SendToAllOptions } from './membership.js'
 
 export class MemberMessaging {
@@ -37,7 +39,7 @@ export class MemberMessaging {
 
   /** The peer meant. Throws `ERR_SKEIN_NOT_MEMBER`. */
   linkTo(reference: NodeReference): PeerLink {
-    const name = typeof reference === 'string' ? reference : reference.uid
+    const name = nameOf(reference)
     const state = this.#state()
     if (state !== this.#namedIn) {
       this.#namedIn = state
@@ -51,15 +53,17 @@ export class MemberMessaging {
   }
 
   /** Throws for what nobody could be sent; then nothing was. */
-  sendToAll(topic: string, bytes: Uint8Array, options: SendToAllOptions): number {
-    this.#endpoint.checkMessage(topic, bytes)
+  sendToAll(topic: string, payload: Payload, options: SendToAllOptions): number {
+    const bytes = this.#endpoint.checkMessage(topic, payload)
+    encodeHeaders(options.headers)
+    const sent = options.headers && { headers: options.headers }
     let count = 0
     for (const member of this.#state().members) {
       const { role } = options
       const meant = member.status === 'up' && member.reachability === 'reachable'
       if (!meant || (role !== undefined && !member.roles.includes(role))) continue
       if (member.uid === this.#self && options.includeSelf !== true) continue
-      count += this.#sendOne(member, topic, bytes)
+      count += this.#sendOne(member, topic, bytes, sent)
     }
     return count
   }
@@ -98,9 +102,9 @@ export class MemberMessaging {
   }
 
   /** Whatever stands in the way of one member, the others are sent theirs. */
-  #sendOne(member: Member, topic: string, bytes: Uint8Array): number {
+  #sendOne(member: Member, topic: string, bytes: Uint8Array, options?: SendOptions): number {
     try {
-      this.#linkToMember(member).send(topic, bytes)
+      this.#linkToMember(member).send(topic, bytes, options)
       return 1
     } catch (error) {
       if (!isSkeinError(error)) throw error

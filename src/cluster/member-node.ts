@@ -2,14 +2,18 @@
  * A node as its users hold it: listeners, handlers, watches and tasks, and whatever stands on it. Its incarnations come and go behind that
  * (`incarnations.ts`); what they need of it they are given by `StayingNode`, so that nothing is ever registered twice.
  */
-import type { UniqueAddress } from '../core/address.js'
+import { type InspectOptions, inspect } from 'node:util'
+import { formatAddress, type UniqueAddress } from '../core/address.js'
 import { decideAll, type WhatIf } from '../core/downing/decide-all.js'
 import type { ClusterState, Member, Metadata } from '../core/model.js'
 import type { IdentityRules } from '../core/settings.js'
 import type { Troubles } from '../core/troubles.js'
 import { SkeinError } from '../errors.js'
-import { Messenger } from '../messaging/messenger.js'
+import type { Payload } from '../messaging/bytes.js'
+import { typeOf } from '../messaging/message-type.js'
+import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peer-link.js'
+import { type Registration, registered } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
 import type { RouterOptions } from '../messaging/routing/router-options.js'
 import { TopicTable } from '../messaging/topics.js'
@@ -22,15 +26,19 @@ import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-
 import { SHELL_LIMITS } from './defaults.js'
 import type { DetectionReport } from './detection/report.js'
 import { EventHub } from './event-hub.js'
-import type { Closed, EventOf, ShellEventType, StreamItem } from './events.js'
+import { blockersText } from './event-text.js'
+import type { Closed } from './events.js'
 import { type ExitTask, ExitTasks } from './exit-tasks.js'
 import { type ClusterExplanation, explanationOf } from './explanation.js'
+import { type Health, HealthWatch } from './health.js'
 import type { Incarnation, NodeIdentity } from './incarnation.js'
 import { Incarnations, type NodeParts, type StayingNode } from './incarnations.js'
 import { findMember, type NodeReference, outside } from './member-lookup.js'
 import { MemberMessaging } from './member-messaging.js'
 import type { ResolvedOptions } from './member-options.js'
-import type { EventsOptions, LeaveOptions, Membership, SendToAllOptions } from './membership.js'
+import type { LeaveOptions, Membership, SendToAllOptions, ShutdownOptions } from './membership.js'
+import { NodeEvents } from './node-events.js'
+import type { Operator } from './operator.js'
 import { metadata as metadataCheck } from './option-checks.js'
 import { Removals } from './removals.js'
 import type { ServiceRuntime } from './service-runtime.js'
@@ -38,10 +46,18 @@ import { checkGivenUp } from './survivors.js'
 import { leaveChannel } from './tracing.js'
 
 const failAfterCheck = integer(1000, 3_600_000)
-const bufferMaxCheck = integer(1, SHELL_LIMITS.eventsBufferCeiling)
 const leaveTimeoutCheck = integer(1, SHELL_LIMITS.timerDelayMaxMs)
+const shutdownTimeoutCheck = integer(0, SHELL_LIMITS.timerDelayMaxMs)
 
-export class MemberNode extends Messenger<NodeReference> implements Membership {
+export class MemberNode extends NodeEvents implements Membership {
+  readonly operator: Operator = {
+    troubles: () => this.#life.machine.troubles(this.#parts.clock.nowMs()),
+    whatIf: () => decideAll(this.#life.machine.downingObservation(), this.#options.downing),
+    recordBeats: (listener) => {
+      this.refuseIfEnded()
+      return this.#beats.listen(listener)
+    },
+  }
   readonly #options: ResolvedOptions
   readonly #parts: NodeParts
   readonly #hub: EventHub
@@ -51,22 +67,26 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
   readonly #exitTasks: ExitTasks
   readonly #removals: Removals
   readonly #incarnations: Incarnations
+  readonly #health: HealthWatch
+  #isSetUp = false
   /** As set last. */
   #metadata: Metadata
 
   constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts) {
-    super()
+    const hub = new EventHub({ cluster: options.name, ...identity, logger: options.logger })
+    super(hub, parts.clock)
     this.#options = options
     this.#parts = parts
     this.#metadata = options.metadata
     const { clock, random, transport } = parts
     const { logger } = options
-    this.#hub = new EventHub({ cluster: options.name, ...identity, logger })
+    this.#hub = hub
     this.#beats = new BeatRecord(transport)
     const topics = new TopicTable(options.messaging.handlers, true, options.messaging.lendBytes)
     this.#exitTasks = new ExitTasks(clock, logger)
     const state = () => this.state
     this.#removals = new Removals(this.#hub, clock, state)
+    this.#health = new HealthWatch(this.#hub)
     this.#incarnations = new Incarnations(options, identity, parts, this.#staying(topics))
     this.#members = new MemberMessaging(this.#life.endpoint, identity.uid, state, random)
     this.serve(topics, (to) => this.#linkTo(to))
@@ -102,6 +122,24 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
     return this.#incarnations.current
   }
 
+  health(): Health {
+    return this.#health.of(this.#incarnations.ending === undefined ? this.state : undefined)
+  }
+
+  /** Who this node is, for logs; nothing of its insides, and no secret. */
+  toJSON(): Readonly<Record<string, string | number | readonly string[]>> {
+    const { address, identity } = this.#life
+    const who = { cluster: this.#options.name, ...identity, roles: this.#options.roles }
+    if (address === undefined) return { ...who, status: this.#incarnations.ending ? 'closed' : 'joining' }
+    const { self, members } = this.state
+    const status = this.#incarnations.ending === undefined ? self.status : 'closed'
+    return { ...who, address: formatAddress(address), status, members: members.length }
+  }
+
+  [inspect.custom](_depth: number, options: InspectOptions): string {
+    return `Cluster ${inspect(this.toJSON(), options)}`
+  }
+
   explain(): ClusterExplanation {
     const facts = this.#life.machine.explain(this.#parts.clock.nowMs())
     return { ...explanationOf(facts), detection: this.detection() }
@@ -112,35 +150,15 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
   }
 
   troubles(): Troubles {
-    return this.#life.machine.troubles(this.#parts.clock.nowMs())
+    return this.operator.troubles()
   }
 
   whatIf(): readonly WhatIf[] {
-    return decideAll(this.#life.machine.downingObservation(), this.#options.downing)
+    return this.operator.whatIf()
   }
 
   get closed(): Promise<Closed> {
     return this.#incarnations.closed
-  }
-
-  events(options: EventsOptions = {}): AsyncIterableIterator<StreamItem, undefined> {
-    const bufferMax = bufferMaxCheck(options.bufferMax ?? SHELL_LIMITS.eventsBufferMax, 'bufferMax')
-    return this.#hub.open(bufferMax, () => this.state)
-  }
-
-  on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this {
-    this.#hub.on(type, listener)
-    return this
-  }
-
-  once<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this {
-    this.#hub.once(type, listener)
-    return this
-  }
-
-  off<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this {
-    this.#hub.off(type, listener)
-    return this
   }
 
   down(node: NodeReference): void {
@@ -160,7 +178,7 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
   }
 
   async leave(first?: NodeReference | LeaveOptions, second: LeaveOptions = {}): Promise<void> {
-    const named = typeof first === 'string' || (first !== undefined && 'uid' in first)
+    const named = typeof first === 'string' || (first !== undefined && ('uid' in first || 'host' in first))
     const options = named ? second : (first ?? {})
     const timeoutMs = leaveTimeoutCheck(options.timeoutMs ?? SHELL_LIMITS.leaveTimeoutMs, 'timeoutMs')
     if (this.#incarnations.ending !== undefined && !named) return this.#awaitOwnRemoval(timeoutMs)
@@ -184,8 +202,16 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
     await this.closed
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+  shutdown(options: ShutdownOptions = {}): Promise<Closed> {
+    const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? SHELL_LIMITS.shutdownTimeoutMs, 'timeoutMs')
+    if (timeoutMs === 0) this.#incarnations.end()
+    else if (!this.#incarnations.isMember) this.#incarnations.retreat()
+    else this.leave({ timeoutMs }).catch(() => this.#incarnations.end(this.#whyNotLeft(timeoutMs)))
+    return this.closed
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await (this.#options.onDispose === 'leave' ? this.shutdown() : this.close())
   }
 
   quarantine(node: NodeReference): void {
@@ -206,8 +232,9 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
     this.#life.submit({ type: 'setMetadata', metadata: this.#metadata })
   }
 
-  broadcast(name: string, bytes: Uint8Array): void {
+  broadcast(name: string, payload: Payload): void {
     this.#refuseOutside()
+    const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload
     checkBroadcast(name, bytes)
     const roomInMs = this.#life.machine.broadcastRoomInMs(this.#parts.clock.nowMs())
     if (roomInMs > 0) throw broadcastsFull(roomInMs)
@@ -219,14 +246,16 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
     this.#life.submit({ type: 'prepareShutdown' })
   }
 
-  beforeExit(task: ExitTask): () => void {
+  beforeExit(task: ExitTask): Registration {
     this.refuseIfEnded()
-    return this.#exitTasks.add(task)
+    return registered(() => this.#exitTasks.add(task))
   }
 
-  sendToAll(topic: string, bytes: Uint8Array, options: SendToAllOptions = {}): number {
+  sendToAll(topic: AnyTopic, value: unknown, options: SendToAllOptions = {}): number {
     this.refuseIfEnded()
-    return this.#members.sendToAll(topic, bytes, options)
+    if (typeof topic === 'string') return this.#members.sendToAll(topic, value as Payload, options)
+    const type = typeOf(topic)
+    return this.#members.sendToAll(type.topic, type.input.encode(value), options)
   }
 
   router(role: string, options: RouterOptions = {}): Router {
@@ -250,8 +279,7 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
   }
 
   recordBeats(listener: BeatListener): () => void {
-    this.refuseIfEnded()
-    return this.#beats.listen(listener)
+    return this.operator.recordBeats(listener)
   }
 
   counters(): Readonly<Record<string, number>> {
@@ -273,6 +301,11 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
     }
   }
 
+  /** Something that `until` may ask about has changed, and no event tells of it. */
+  protected changed(): void {
+    this.#hub.changed()
+  }
+
   /** For each incarnation, once its address is known. */
   protected identityRules(_self: UniqueAddress): IdentityRules {
     return {}
@@ -291,6 +324,11 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
       topics,
       beats: this.#beats,
       watches: this.#watches,
+      takeSetup: () => {
+        const setup = this.#isSetUp ? undefined : this.#parts.setup
+        this.#isSetUp = true
+        return setup && (() => setup(this))
+      },
       factsOf: (self) => ({ ...this.identityRules(self), metadata: this.#metadata }),
       findSeeds: (self) =>
         this.#parts.findSeeds?.(
@@ -331,6 +369,12 @@ export class MemberNode extends Messenger<NodeReference> implements Membership {
   #refuseOutside(): void {
     this.refuseIfEnded()
     if (!this.#life.isInside) throw outside()
+  }
+
+  #whyNotLeft(timeoutMs: number): string {
+    const { blockers } = this.state
+    const why = blockers.length === 0 ? '' : ` (${blockersText(blockers)})`
+    return `it could not leave within ${timeoutMs} ms${why}; to the others it has crashed`
   }
 
   #leaveItself(timeoutMs: number): Promise<void> {

@@ -77,7 +77,7 @@ export interface MemberOptions {
   readonly maxLoopStallMs?: number | undefined
   /** How long the first seed looks for a cluster before it founds one. Default 5000, at most half of `joinTimeoutMs`. */
   readonly seedNodeTimeoutMs?: number | undefined
-  /** Time to become a member, 100 ms to 1 h. Default 30_000. */
+  /** Time to become a member, 100 ms to 1 h. Default 30_000; then the wait for `minMembers` alone has no end. */
   readonly joinTimeoutMs?: number | undefined
   /**
    * How long a node that may found a cluster, and hears too few of those that decide on it with it, waits before it founds one without them:
@@ -94,6 +94,8 @@ export interface MemberOptions {
    * Default false: it ends, and `closed` resolves.
    */
   readonly rejoin?: boolean | undefined
+  /** What the end of an `await using` block does: `leave` is `shutdown()`; `close` is a crash in the eyes of the others. Default `close`. */
+  readonly onDispose?: 'close' | 'leave' | undefined
   /** How long newcomers wait for members that cannot be reached before they are `weaklyUp`; 0: for ever. Default 7000. */
   readonly weaklyUpAfterMs?: number | undefined
   /**
@@ -113,7 +115,13 @@ export interface MemberOptions {
  * What `joinCluster` takes besides, for what stands around a member. A member does not read them, but knows their names, so that a mistyped
  * one can be told from them.
  */
-export type AroundMember = 'management' | 'bootstrap' | 'dataDir' | 'snapshots' | 'acceptOlderSnapshots'
+export type AroundMember =
+  | 'management'
+  | 'bootstrap'
+  | 'dataDir'
+  | 'snapshots'
+  | 'acceptOlderSnapshots'
+  | 'setup'
 
 /** `T`, unless it has an option whose name is not known here: that one would be refused. */
 export type Known<T> = [Exclude<keyof T, keyof MemberOptions | AroundMember>] extends [never] ? T : never
@@ -142,4 +150,6 @@ export interface ResolvedOptions
   extends Omit<Resolved<MemberOptions>, keyof ConvertedOptions | 'secret'>,
     ConvertedOptions {
   readonly secrets: readonly Uint8Array[] | undefined
+  /** `joinTimeoutMs` was given: it ends the wait for the first members, too. */
+  readonly limitsForming: boolean
 }

@@ -2,7 +2,12 @@
 import type { WhatIf } from '../core/downing/decide-all.js'
 import type { ClusterState, Member } from '../core/model.js'
 import type { Troubles } from '../core/troubles.js'
+import type { Payload } from '../messaging/bytes.js'
+import type { MessageHeaders } from '../messaging/headers.js'
+import type { Interceptor } from '../messaging/interceptors.js'
+import type { Fixed, Sendable } from '../messaging/message-type.js'
 import type { Messaging } from '../messaging/messaging.js'
+import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
 import type { RouterOptions } from '../messaging/routing/router-options.js'
 import type { DataLane, PeerStatus, TlsOptions } from '../transport/transport.js'
@@ -12,15 +17,25 @@ import type { DetectionReport } from './detection/report.js'
 import type { Closed, EventOf, ShellEventType, StreamItem } from './events.js'
 import type { ExitTask } from './exit-tasks.js'
 import type { ClusterExplanation } from './explanation.js'
+import type { Health } from './health.js'
 import type { NodeReference } from './member-lookup.js'
+import type { Operator } from './operator.js'
+import type { WaitOptions } from './waits.js'
 
 export interface EventsOptions {
   /** Unread items an iterator holds before it is ended with `ERR_SKEIN_EVENTS_OVERFLOW`. Default 10_000. */
   readonly bufferMax?: number | undefined
+  /** Ends the iterator when it fires, as leaving the loop would. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface LeaveOptions {
   /** How long to wait for the removal. Default 30_000. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface ShutdownOptions {
+  /** How long to try to leave before the node is closed; 0 closes it at once. Default 20_000. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -29,24 +44,38 @@ export interface SendToAllOptions {
   readonly role?: string | undefined
   /** This node too. Default false. */
   readonly includeSelf?: boolean | undefined
+  /** Texts that travel beside the message. */
+  readonly headers?: MessageHeaders | undefined
 }
 
 /**
  * It stays the same while incarnations of the node come and go (`rejoin`): what was registered goes on. From the event `rejoining` to `rejoined` there
  * are no members, and what takes one throws `ERR_SKEIN_NOT_MEMBER`, which is `retryable`.
  */
-export interface Membership extends Messaging<NodeReference>, AsyncDisposable {
+export interface Membership extends Messaging<NodeReference>, AsyncDisposable, EventTarget {
   /** This node, as a member. */
   readonly self: Member
   /** The cluster as this node sees it: immutable, and the same object until something changes. */
   readonly state: ClusterState
+  /**
+   * Resolves with the state as soon as `predicate` holds for it: now, or after a change. Rejects with what it throws, `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`.
+   *
+   * ```ts
+   * await cluster.until((state) => state.members.length >= 3, { timeoutMs: 10_000 })
+   * ```
+   */
+  until(predicate: (state: ClusterState) => unknown, options?: WaitOptions): Promise<ClusterState>
+  /** Whether this node is to be given work, and why not: what `/health/ready` answers, for a server of one's own. */
+  health(): Health
+  /** For those who run or measure a cluster. */
+  readonly operator: Operator
   /** Why the cluster is as it is: who blocks convergence, who accuses whom, what the downing strategy waits for. */
   explain(): ClusterExplanation
-  /** For how long members have been unreachable or stalled, and convergence blocked. Cheap in a cluster of any size. */
+  /** @deprecated `cluster.operator.troubles()` */
   troubles(): Troubles
   /** How crashes are detected: what was asked for, what is set, and what it achieves, with what other thresholds would have done. */
   detection(): DetectionReport
-  /** What each downing strategy would decide about what this node sees now, the one in force first. Nothing is done. */
+  /** @deprecated `cluster.operator.whatIf()` */
   whatIf(): readonly WhatIf[]
   /** Resolves when the node has ended and does not come back, with the reason. Never rejects. */
   readonly closed: Promise<Closed>
@@ -55,15 +84,28 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable {
    * A snapshot, then every later event in order. Ends when the node has closed; iterators are independent, and
    * leaving the loop unsubscribes. Throws `ERR_SKEIN_EVENTS_OVERFLOW` into a reader that falls behind.
    */
-  events(options?: EventsOptions): AsyncIterableIterator<StreamItem, undefined>
+  events(options?: EventsOptions): AsyncIterableIterator<StreamItem, undefined> & Disposable
 
+  /** Calls `listener` for every later event of this type: until the signal fires, or what this returns is called or disposed. */
+  on<T extends ShellEventType>(
+    type: T,
+    listener: (event: EventOf<T>) => void,
+    options: ListenOptions,
+  ): Registration
   /**
-   * Calls `listener` for every later event of this type. An error it throws is logged and thrown again from a
+   * Calls `listener` for every later event of this type, until `off`. An error it throws is logged and thrown again from a
    * task of its own (`uncaughtException`); the node and other listeners are unaffected.
    */
   on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this
+  /** Resolves with the next event of this type. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`. */
+  once<T extends ShellEventType>(type: T, options?: WaitOptions): Promise<EventOf<T>>
+  /** Calls `listener` for the next event of this type. */
   once<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this
+  /** Takes a listener away. */
   off<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this
+
+  /** Puts `interceptor` around every message, request and stream that goes out or comes in; the first one is the outermost. Returns what takes it away. */
+  use(interceptor: Interceptor, options?: ListenOptions): Registration
 
   /**
    * Declares a member down: it is removed for good and quarantined. Irrevocable for that incarnation; its nodeId may
@@ -86,6 +128,16 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable {
    * where no cluster of this name can be running: else there are two until they meet. False where this node does not look for a cluster: nothing was done.
    */
   found(): boolean
+
+  /**
+   * The end of a service: leaves, and closes if that takes longer than `timeoutMs`. Resolves with how the node has ended, `left` or not, and never rejects.
+   * May be called at any time, and again.
+   *
+   * ```ts
+   * process.once('SIGTERM', () => cluster.shutdown())
+   * ```
+   */
+  shutdown(options?: ShutdownOptions): Promise<Closed>
 
   /**
    * Leaves gracefully: resolves once this node is removed and closed. Nobody is quarantined. Called again, it
@@ -122,7 +174,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable {
    * Carried by gossip, so at most 512 bytes, and at most 16 in ten seconds: for news, not for data; `sendToAll` sends
    * data. Throws `ERR_SKEIN_BROADCASTS_FULL`, `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_CLOSED`.
    */
-  broadcast(name: string, bytes: Uint8Array): void
+  broadcast(name: string, bytes: Payload): void
 
   /**
    * Prepares to shut down the whole cluster: from now on nobody joins or comes up. `state.shutdown` is `ready`, and the event
@@ -134,16 +186,18 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable {
    * Runs `task` when this node is exiting, before it is removed: the cluster waits for it, at most 10 s. Returns what takes
    * it back.
    */
-  beforeExit(task: ExitTask): () => void
+  beforeExit(task: ExitTask): Registration
 
   /** Closes abruptly: peers see this node become unreachable, and it stays a member until it is down. Idempotent. */
   close(): Promise<void>
 
+  /** Sends a value of a `message()` type to every member that is up and reachable; returns and throws as for bytes. */
+  sendToAll<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: SendToAllOptions): number
   /**
    * Sends to every member that is up and reachable, and returns to how many. Fire and forget: of a member that there is no room for a dead letter
    * tells. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_FRAME_TOO_LARGE`, `ERR_SKEIN_CLOSED`; then nothing was sent.
    */
-  sendToAll(topic: string, bytes: Uint8Array, options?: SendToAllOptions): number
+  sendToAll(topic: string, bytes: Payload, options?: SendToAllOptions): number
   /** Sends and asks whoever of a role can be reached. Throws `ERR_SKEIN_INVALID_OPTION`. */
   router(role: string, options?: RouterOptions): Router
   /** New certificates for connections from now on; with `tls` only, else throws `ERR_SKEIN_INVALID_OPTION`. */
@@ -155,10 +209,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable {
   /** What waits in this node's outboxes, to all peers together: not written yet, or on the data lanes not acknowledged. */
   queuedBytes(): Readonly<Record<'control' | DataLane, number>>
 
-  /**
-   * Hands `listener` every beat that arrives from the members watched by this node, at once, until the function that it returns is
-   * called. `skein accuracy record` writes traces of them. Throws `ERR_SKEIN_CLOSED`.
-   */
+  /** @deprecated `cluster.operator.recordBeats(listener)` */
   recordBeats(listener: BeatListener): () => void
 
   /**

@@ -81,6 +81,7 @@ const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
   foundAloneAfterMs: true,
   onOtherCluster: true,
   rejoin: true,
+  onDispose: true,
   weaklyUpAfterMs: true,
   fenceAfterMs: true,
   rollCallTimeoutMs: true,
@@ -91,6 +92,7 @@ const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
   dataDir: true,
   snapshots: true,
   acceptOlderSnapshots: true,
+  setup: true,
 })
 
 /** Validates and completes `options`. Throws `InvalidOptionError` for the first fault found. */
@@ -143,13 +145,13 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     messaging: readMessaging(reader),
     aggregation,
     joinTimeoutMs,
+    limitsForming: reader.given('joinTimeoutMs'),
     foundAloneAfterMs: reader.optional(
       'foundAloneAfterMs',
       orNever(integer(100, HOUR_MS)),
       MACHINE_DEFAULTS.foundAloneAfterMs,
     ),
-    onOtherCluster: reader.optional('onOtherCluster', oneOf(['join', 'tell']), 'join'),
-    rejoin: reader.optional('rejoin', flag, false),
+    ...readEnds(reader),
     ...readTimes(reader, { downing, heartbeat: beats.heartbeat, joinTimeoutMs }),
     signal: reader.optional('signal', abortSignal, undefined),
     logger: reader.optional('logger', logger, silent),
@@ -157,6 +159,15 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
   checkRules(resolved)
   configurationOf(resolved)
   return { options: resolved, origins }
+}
+
+/** How a membership ends, and what follows. */
+function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rejoin' | 'onDispose'> {
+  return {
+    onOtherCluster: reader.optional('onOtherCluster', oneOf(['join', 'tell']), 'join'),
+    rejoin: reader.optional('rejoin', flag, false),
+    onDispose: reader.optional('onDispose', oneOf(['close', 'leave']), 'close'),
+  }
 }
 
 /** A key that goes with a name which changes at every start would bind nothing. */

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { manual } from '../../src/core/downing/manual.js'
 import { DetectionWorld } from './detection/world.js'
-import { eventTypes, Nodes, nodeIds, statuses, waitFor } from './support.js'
+import { eventTypes, Nodes, nodeIds, recordingLogger, statuses, waitFor } from './support.js'
 
 let nodes: Nodes
 
@@ -10,10 +10,10 @@ afterEach(async () => {
   await nodes?.end()
 })
 
-it('minMembers: joining resolves for all when they are enough, later than joinTimeoutMs if need be', async () => {
+it('minMembers: joining resolves for all when they are enough, however late, unless a joinTimeoutMs is given', async () => {
   const world = new DetectionWorld()
   const [first, ...others] = [1, 2, 3].map((host) => `10.0.0.${host}:7355`)
-  const options = { minMembers: 3, joinTimeoutMs: 5000, seeds: [first!] }
+  const options = { minMembers: 3, seeds: [first!] }
   const join = (listen: string) => world.join({ listen, ...options })
   const early = [join(first!), join(others[0]!)]
   await world.run(60_000)
@@ -21,6 +21,33 @@ it('minMembers: joining resolves for all when they are enough, later than joinTi
   const late = join(others[1]!)
   await world.run(10_000)
   for (const { state } of await Promise.all([...early, late])) expect(statuses(state)).toBe('up,up,up')
+  await world.end()
+})
+
+it('minMembers: a node says what it waits for, and gives up after the joinTimeoutMs that it was given', async () => {
+  const world = new DetectionWorld()
+  const { lines, logger } = recordingLogger()
+  const options = { minMembers: 3, minMembersByRole: { db: 1 }, seeds: ['10.0.0.1:7355'] }
+  const first = world.join({ listen: '10.0.0.1:7355', ...options })
+  const second = world
+    .join({ listen: '10.0.0.2:7355', ...options, joinTimeoutMs: 15_000, logger })
+    .catch((e) => e)
+  await world.run(20_000)
+  const waits = 'there are 2, who wait for 1 more, 1 more of role db. Start them'
+  expect(lines.filter(({ message }) => message.includes(waits)).map(({ level }) => level)).toEqual([
+    'warn',
+    'warn',
+  ])
+  expect(await second).toMatchObject({
+    code: 'ERR_SKEIN_JOIN_TIMEOUT',
+    message: expect.stringContaining(waits),
+  })
+  // Whoever gave up is in nobody's way.
+  const others = [2, 3].map((host) =>
+    world.join({ listen: `10.0.0.${host}:7355`, roles: ['db'], ...options }),
+  )
+  await world.run(10_000)
+  for (const { state } of await Promise.all([first, ...others])) expect(statuses(state)).toBe('up,up,up')
   await world.end()
 })
 

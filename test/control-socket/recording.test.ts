@@ -20,10 +20,12 @@ class Beating {
   readonly cluster: Partial<Membership> = {
     state: aState([aMember(1), aMember(2)]),
     detection: () => ({ set: { intervalMs: 250 } }) as ReturnType<Membership['detection']>,
-    recordBeats: (listener) => {
-      this.listeners.add(listener)
-      return () => this.listeners.delete(listener)
-    },
+    operator: {
+      recordBeats: (listener: BeatListener) => {
+        this.listeners.add(listener)
+        return () => void this.listeners.delete(listener)
+      },
+    } as Membership['operator'],
   }
 
   beat(sequence: number): BeatEvent {

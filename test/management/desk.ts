@@ -25,7 +25,7 @@ export function desk(changed: Partial<ManagementLimits> = {}, extras: Management
     closed: new Promise(() => {}),
     explain: vi.fn(() => ({})),
     peers: vi.fn(() => []),
-    whatIf: vi.fn(() => []),
+    operator: { whatIf: vi.fn(() => []) },
     counters: () => ({ sent: 1 }),
     down: vi.fn(),
     goOnWithout: vi.fn(),

@@ -58,7 +58,7 @@ describe('a node', () => {
     const makers = [
       node.explain,
       node.peers,
-      node.whatIf,
+      node.operator.whatIf,
       vi.spyOn(metrics, 'reply').mockResolvedValue(json(200, {})),
     ]
     for (const [ms, made] of [

@@ -124,7 +124,7 @@ describe('messages to a unit', () => {
       /^ERR_SKEIN_ABORTED .*may have been/,
     )
     expect(await ask('slow', { signal: AbortSignal.abort() })).toMatch(/^ERR_SKEIN_ABORTED .*was not sent/)
-    await expect(a.unit('none').request('x' as never)).rejects.toThrow(/Uint8Array/)
+    await expect(a.unit('none').request(7 as never)).rejects.toThrow(/Uint8Array/)
     const waiting = [ask('none'), ask('slow')]
     await a.close()
     expect((await Promise.all(waiting)).map((text) => text.split(' ')[0])).toEqual([

@@ -59,7 +59,7 @@ function obey(controlled: Controlled, command: ControlCommand): ControlAnswer {
     case 'detection':
       return { detection: joined(controlled).detection() }
     case 'decide':
-      return { decisions: joined(controlled).whatIf() }
+      return { decisions: joined(controlled).operator.whatIf() }
     case 'counters':
       return { counters: joined(controlled).counters() }
     case 'peers':

@@ -1,8 +1,7 @@
 /** A node that is in no cluster, on its way into the first one or back into one: why that is, in its own words. */
 import { eventText } from '../../cluster/event-text.js'
+import { ABSENCES } from '../../cluster/health.js'
 import type { Membership } from '../../cluster/membership.js'
-
-const REASONS = ['bootstrapWaiting', 'foundingWaits', 'rejoining'] as const
 
 export class Outsider {
   readonly #node: Membership
@@ -17,7 +16,7 @@ export class Outsider {
     node.once('listening', () => {
       this.#hasStarted = true
     })
-    for (const type of REASONS)
+    for (const type of ABSENCES)
       node.on(type, (event) => {
         this.#said = eventText(event).text
       })

@@ -25,7 +25,7 @@ export class Recording {
   ) {
     this.#cluster = cluster
     this.#limits = limits
-    this.#stopBeats = cluster.recordBeats((event) => this.#note(event))
+    this.#stopBeats = cluster.operator.recordBeats((event) => this.#note(event))
     this.#timer = setInterval(() => {
       if (this.#events.length > 0 && canSend()) send(this.take())
     }, limits.recordIntervalMs).unref()

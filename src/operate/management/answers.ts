@@ -2,6 +2,7 @@
  * What the node says at each endpoint. The answers are those of every control door (`control-socket/commands.ts`); here they get a
  * status and, where they take long to make, an age that is allowed to them.
  */
+import { ENDED, whyNotReady } from '../../cluster/health.js'
 import { findMember } from '../../cluster/member-lookup.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { ClusterState } from '../../core/model.js'
@@ -161,13 +162,9 @@ export class Answers {
 
   #whyNotReady(): string | undefined {
     const cluster = this.cluster
-    if (this.#closed) return 'this node has ended'
+    if (this.#closed) return ENDED
     if (cluster === undefined || this.#isOutside) return this.#absence()
-    const { self, fenced } = cluster.state
-    if (self.status !== 'up' && self.status !== 'weaklyUp') return `this node is ${self.status}`
-    return fenced
-      ? 'this process stood still, or reaches too few members, and awaits word that it is still a member'
-      : undefined
+    return whyNotReady(cluster.state)
   }
 
   get #isOutside(): boolean {

@@ -63,7 +63,7 @@ export class MeteredNode {
       counters,
       live: {
         state: cluster.state,
-        troubles: cluster.troubles(),
+        troubles: cluster.operator.troubles(),
         detection: cluster.detection(),
         queuedBytes: cluster.queuedBytes(),
         watched: cluster.peers().filter(({ watched }) => watched),

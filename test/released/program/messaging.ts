@@ -129,8 +129,8 @@ export async function messaging(): Promise<void> {
     2,
   )
 
-  // A plain function: its variable takes any other, and it is called without `this`.
-  let stop = b.handle('fail', fail)
+  // It passes for a plain function, and is called without `this`.
+  let stop: () => void = b.handle('fail', fail)
   const failed = next(b, 'handlerFailed')
   a.send('n2', 'fail', hello, sending)
   assert.equal((await failed).topic, 'fail')

@@ -1,0 +1,131 @@
+/** Promises of a state or an event. Each ends: by what it waits for, its time, its signal, or the end of the node. */
+import type { ClusterState } from '../core/model.js'
+import { SkeinError } from '../errors.js'
+import { abortSignal, callable, integer, oneOf } from '../options/checks.js'
+import { Reader } from '../options/reader.js'
+import type { ShellClock } from '../time/clock.js'
+import { SHELL_LIMITS } from './defaults.js'
+import type { EventHub } from './event-hub.js'
+import { EVENT_TYPES } from './event-types.js'
+import type { EventOf, ShellEventType } from './events.js'
+
+export interface WaitOptions {
+  /** Rejects with `ERR_SKEIN_TIMEOUT` after so long. Default: waits for as long as the node runs. */
+  readonly timeoutMs?: number | undefined
+  /** Rejects with `ERR_SKEIN_ABORTED` when it fires. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Begins to look out, and returns what ends that. */
+type Look<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void
+
+const timeoutCheck = integer(0, SHELL_LIMITS.timerDelayMaxMs)
+const typeCheck = oneOf(EVENT_TYPES)
+
+export class Waits {
+  readonly #hub: EventHub
+  readonly #clock: ShellClock
+  readonly #state: () => ClusterState
+  readonly #giveUps = new Set<(closed: EventOf<'closed'>) => void>()
+  #closed: EventOf<'closed'> | undefined
+
+  constructor(hub: EventHub, clock: ShellClock, state: () => ClusterState) {
+    this.#hub = hub
+    this.#clock = clock
+    this.#state = state
+    hub.on('closed', (closed) => {
+      this.#closed = closed
+      // A moment later: those that wait for this very event, or for the last state, come first.
+      queueMicrotask(() => {
+        for (const giveUp of [...this.#giveUps]) giveUp(closed)
+      })
+    })
+  }
+
+  async until(holds: (state: ClusterState) => unknown, options: WaitOptions): Promise<ClusterState> {
+    callable()(holds, 'predicate')
+    return this.#wait('the state that until() asks for', options, (resolve, reject) => {
+      const check = (): void => {
+        try {
+          const state = this.#state()
+          const answer = holds(state)
+          if (answer instanceof Promise) throw asynchronous(answer)
+          if (answer) resolve(state)
+        } catch (error) {
+          reject(error)
+        }
+      }
+      check()
+      return this.#hub.onChange(check)
+    })
+  }
+
+  async once<T extends ShellEventType>(type: T, options: WaitOptions): Promise<EventOf<T>> {
+    typeCheck(type, 'type')
+    return this.#wait<EventOf<T>>(`the event ${type}`, options, (resolve) => {
+      if (type === 'closed' && this.#closed !== undefined) resolve(this.#closed as EventOf<T>)
+      this.#hub.on(type, resolve)
+      return () => this.#hub.off(type, resolve)
+    })
+  }
+
+  #wait<T>(what: string, options: WaitOptions, look: Look<T>): Promise<T> {
+    const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
+    const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
+    const signal = reader.optional('signal', abortSignal, undefined)
+    const ends: (() => void)[] = []
+    const waited = new Promise<T>((resolve, reject) => {
+      const onAbort = () => reject(aborted(what, signal?.reason))
+      if (signal?.aborted === true) return onAbort()
+      ends.push(look(resolve, reject))
+      const giveUp = (closed: EventOf<'closed'>) => reject(closedBefore(what, closed))
+      if (this.#closed !== undefined) return giveUp(this.#closed)
+      this.#giveUps.add(giveUp)
+      signal?.addEventListener('abort', onAbort)
+      const timer =
+        timeoutMs === undefined
+          ? undefined
+          : this.#clock.schedule(timeoutMs, () => reject(late(what, timeoutMs, this.#state())))
+      ends.push(() => {
+        this.#giveUps.delete(giveUp)
+        signal?.removeEventListener('abort', onAbort)
+        timer?.cancel()
+      })
+    })
+    return waited.finally(() => {
+      for (const end of ends) end()
+    })
+  }
+}
+
+/** A promise is truthy, whatever it comes to. */
+function asynchronous(answer: Promise<unknown>): SkeinError {
+  answer.catch(() => {})
+  return new SkeinError(
+    'ERR_SKEIN_INVALID_OPTION',
+    'the predicate of until() has returned a promise, expected true or false at once; the wait is over',
+  )
+}
+
+function late(what: string, timeoutMs: number, { members, unreachable }: ClusterState): SkeinError {
+  const up = members.filter(({ status }) => status === 'up').length
+  return new SkeinError(
+    'ERR_SKEIN_TIMEOUT',
+    `${what} has not come within ${timeoutMs} ms. The node goes on; of ${members.length} member(s) ${up} are up and ${unreachable.length} unreachable`,
+    { retryable: true },
+  )
+}
+
+function aborted(what: string, cause: unknown): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_ABORTED',
+    `the wait for ${what} was aborted by its signal; the node goes on`,
+    {
+      cause,
+    },
+  )
+}
+
+function closedBefore(what: string, { reason }: EventOf<'closed'>): SkeinError {
+  return new SkeinError('ERR_SKEIN_CLOSED', `this node has ended (${reason}) before ${what} came`)
+}
