@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
 import { failure, gate, lower, member, outcome, settled } from '../work/scripted-node.js'
-import { BYTES, type LinkedNode, linked, markOf } from './shelves.js'
+import { BYTES, type LinkedNode, linked, markOf, STORAGE } from './shelves.js'
 
 const LATE = failure('ERR_SKEIN_TIMEOUT')
 const UNKNOWN = failure('ERR_SKEIN_REMOTE_ERROR')
@@ -191,6 +191,41 @@ describe('copies', () => {
     if (isOld) b.instead['newest'] = UNKNOWN
     await round(a)
     expect([having(), a.store.holders?.('job')?.join('')]).toEqual([at, at])
+  })
+})
+
+describe('a holder that has come back with an empty disk', () => {
+  test.each(['a', 'c'])(
+    'gets no copy that may be older than the last, where %s knows that it is one',
+    async (who) => {
+      const { a, b, all, having } = linked('abc')
+      await a.disk.add('job', markOf('f', 1, 2))
+      all.find(({ nodeId }) => nodeId === who)?.believe(markOf('f'), 'b')
+      await round(a)
+      expect([having(), a.store.holders?.('job'), a.waitMs]).toEqual(['ac', ['b'], undefined])
+      await expect(b.claim()).rejects.toMatchObject(STORAGE)
+    },
+  )
+
+  test('gets the last one from another holder', async () => {
+    const { a, having } = await holding('ab', 'a', markOf('f'))
+    a.believe(markOf('f'), 'ab')
+    await round(a)
+    expect(having()).toBe('ab')
+  })
+
+  test.each([
+    ['f', 'a', 1000],
+    ['a', 'ab', 10_000],
+  ])('may be anybody while no quorum answers: what %s wrote is at %s', async (author, at, waitMs) => {
+    const { a, c, having } = linked('abc', { downing: { isEnough: () => false } })
+    await a.disk.add('job', markOf(author))
+    c.instead = { look: LATE, copy: LATE }
+    await round(a)
+    expect([having(), a.waitMs]).toEqual([at, waitMs])
+    c.instead = {}
+    await a.pass(waitMs)
+    expect(having()).toBe('abc')
   })
 })
 

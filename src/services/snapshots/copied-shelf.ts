@@ -11,7 +11,7 @@ import { inOrder } from './copy-order.js'
 import { type Holders, isLastFound } from './holders.js'
 import { forgetFirst } from './known-units.js'
 import { compareClaims, isDiscarded, mergeRecords } from './order.js'
-import type { PeerShelves } from './peer-shelves.js'
+import type { Answer, PeerShelves } from './peer-shelves.js'
 import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { snapshotHeader } from './snapshot-file.js'
 import { namesOf, type Witnesses } from './witnesses.js'
@@ -59,8 +59,21 @@ export class CopiedShelf implements Shelf {
   }
 
   async look(unit: string, isToClaim = false): Promise<UnitRecord> {
-    const { local, peers, holders, witnesses, self } = this.#parts
-    const answers = await (isToClaim ? witnesses.hear(unit) : peers.askAll({ type: 'look', unit }))
+    const { peers, witnesses } = this.#parts
+    return this.#recordOf(
+      unit,
+      await (isToClaim ? witnesses.hear(unit) : peers.askAll({ type: 'look', unit })),
+    )
+  }
+
+  /** What a new owner would find. Undefined while that would have to wait for more members. */
+  async lookAsOwner(unit: string): Promise<UnitRecord | undefined> {
+    const answers = await this.#parts.witnesses.hearOnce(unit)
+    return answers && this.#recordOf(unit, answers)
+  }
+
+  async #recordOf(unit: string, answers: readonly Answer[]): Promise<UnitRecord> {
+    const { local, holders, witnesses, self } = this.#parts
     const own = await orRefusal(local.look(unit))
     const records = answers.flatMap(({ member, answer }) => {
       const record = readRecord(answer)

@@ -185,12 +185,16 @@ export class CopyCare {
     const missing = copiesMissing(taken, all, copies + 1)
     const given = missing === 0 ? [] : await this.#give(unit, mark, { missing, lacking, taken })
     if (given === undefined) return true
+    if (given === 'later') {
+      this.#lookSoon(SNAPSHOT_LIMITS.careAfterMs)
+      return !isLeaving
+    }
     const isNoted = this.#note(unit, mark, [...taken, ...given], { holders, lacking })
     if (isLeaving) return isNoted && taken.length + given.length >= Math.min(copies, there.length + silent)
     return isNoted && given.length === missing
   }
 
-  /** Who has taken it now; undefined where it is not to be had any more. */
+  /** Who has taken it now; undefined where it is not to be had any more, or may not be the last one; `later` where too few answer to tell. */
   async #give(
     unit: string,
     mark: SnapshotMark,
@@ -199,21 +203,27 @@ export class CopyCare {
       readonly lacking: readonly Known[]
       readonly taken: readonly Member[]
     },
-  ): Promise<readonly Member[] | undefined> {
-    const { disk, copied, peers } = this.#parts
+  ): Promise<readonly Member[] | undefined | 'later'> {
+    const { disk, copied, peers, runtime } = this.#parts
+    // Only its writer knows without a quorum who the holders are.
+    const isOwn = mark.owner.uid === runtime.cluster.self.uid
+    const record = await (isOwn ? copied.look(unit) : copied.lookAsOwner(unit))
+    if (record === undefined) return 'later'
     // What others know to be discarded is not brought back.
-    const [newest] = (await copied.look(unit)).snapshots
+    const [newest] = record.snapshots
     if (newest === undefined || newestFirst(newest, mark) !== 0) return undefined
     const bytes = await disk.read(unit, mark)
     if (bytes === undefined) return undefined
     const byUid = new Map(to.lacking.map((one) => [one.member.uid, one]))
-    const candidates = to.lacking.map(({ member }) => member)
+    // What a holder has passes for the last snapshot. So one that has lost its disk gets none that may be older.
+    const barred = record.missing?.at ?? []
+    const candidates = to.lacking.map(({ member }) => member).filter(({ nodeId }) => !barred.includes(nodeId))
     const given: Member[] = []
     for (const member of inOrder(unit, candidates, to.taken)) {
       if (given.length === to.missing) break
       if (await peers.copyTo(byUid.get(member.uid)!, unit, mark, bytes)) given.push(member)
     }
-    return given
+    return record.missing === undefined ? given : undefined
   }
 
   /** False: it is to be noted later. What may have been written since by its author is for that to say. */

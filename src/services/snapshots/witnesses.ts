@@ -89,19 +89,26 @@ export class Witnesses {
   async hear(unit: string): Promise<readonly Answer[]> {
     let answers: readonly Answer[] = []
     await this.#until(`unit ${unit} was not claimed`, async () => {
-      const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
-      answers = await this.#peers.hearAll(unit)
-      // Whoever has come meanwhile may be the only one left that knows.
-      if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid))) answers = await this.#peers.hearAll(unit)
-      const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
-      for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
-      const heard = new Set(all.flatMap(namesOf))
-      const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
-      return (
-        awaited.every((nodeId) => heard.has(nodeId)) && this.#areEnough(all.map(({ member }) => member.uid))
-      )
+      const heard = await this.hearOnce(unit)
+      answers = heard ?? []
+      return heard !== undefined
     })
     return answers
+  }
+
+  /** The same without waiting: undefined where too few answer. */
+  async hearOnce(unit: string): Promise<readonly Answer[] | undefined> {
+    const asked = new Set(this.#peers.witnesses.map(({ uid }) => uid))
+    let answers = await this.#peers.hearAll(unit)
+    // Whoever has come meanwhile may be the only one left that knows.
+    if (this.#peers.witnesses.some(({ uid }) => !asked.has(uid))) answers = await this.#peers.hearAll(unit)
+    const all = [...answers, { member: this.#runtime.cluster.self, answer: await this.testimony(unit) }]
+    for (const one of answers) this.#holders.learn(one.member.uid, unit, testimonyOf(one).holders)
+    const heard = new Set(all.flatMap(namesOf))
+    const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
+    const isEnough =
+      awaited.every((nodeId) => heard.has(nodeId)) && this.#areEnough(all.map(({ member }) => member.uid))
+    return isEnough ? answers : undefined
   }
 
   /** Resolves when enough members know that this snapshot is at these; at once where the one before was. Rejects with `ERR_SKEIN_STORAGE`. */

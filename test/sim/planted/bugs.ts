@@ -191,7 +191,7 @@ export const BUGS: readonly Bug[] = [
     find: 'if (hasHeardAll) this.#give',
     replace: 'this.#give',
     rule: 'oneOwner',
-    from: 11,
+    from: 12,
     aim: withUnits,
   },
   {
@@ -209,7 +209,7 @@ export const BUGS: readonly Bug[] = [
     find: 'Math.min(gift, GIFTS_MAX)',
     replace: '0',
     rule: 'fencesRise',
-    from: 1,
+    from: 2,
     // Nobody hears that a node has begun with a unit: else the directory tells the next owner of its fence.
     aim: ({ seed }) => ({
       seed,

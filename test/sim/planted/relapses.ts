@@ -105,7 +105,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'unit-is-left-from-a-cluster-that-gave-way',
     'oneOwner',
-    1,
+    7,
     'services/units/runner.ts',
     'gifts[at] !== 0',
     'true',
@@ -162,7 +162,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-stands-still-while-others-return',
     'keptStateGoesOn',
-    1,
+    51,
     'time/awake-time.ts',
     'this.timer = this.clock.schedule(TICK_MS, () => {',
     'const atMs = this.clock.nowMs() + TICK_MS; this.timer = this.clock.schedule(TICK_MS, () => { this.elapsedMs += this.clock.nowMs() - atMs',
@@ -174,5 +174,13 @@ export const RELAPSES: readonly Bug[] = [
     'core/meeting.ts',
     'isOverdue || isDowningDue',
     'isOverdue',
+  ),
+  relapse(
+    'empty-holder-is-given-an-older-copy',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/copy-care.ts',
+    'record.missing?.at ?? []',
+    '[]',
   ),
 ]
