@@ -17,6 +17,7 @@ import { fileURLToPath } from 'node:url'
 import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isOfDashboard } from './build-dashboard.mjs'
 import { buildEntries, ENTRIES_FOLDER, entryOutputs } from './build-entries.mjs'
 import { buildPages, isOfPage, pageOutputsOf } from './build-pages.mjs'
+import { dropComments } from './drop-comments.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const srcDir = join(root, 'src')
@@ -57,6 +58,8 @@ async function buildTypeScript() {
     // Half of the time, for whoever installs a commit, or checks the types by themselves.
     ...(process.argv.includes('--no-check') ? ['--noCheck'] : []),
   ])
+  const modules = sources.filter((path) => !isOfPage(path) && !isData(path))
+  await dropComments(modules.map((path) => join(distDir, path.replace(/\.ts$/, '.js'))))
   await buildEntries(distDir, sources)
   await buildPages(root, sources.filter(isOfPage))
   for (const path of sources.filter(isData)) copyFileSync(join(srcDir, path), join(distDir, path))
@@ -72,6 +75,7 @@ function stampOf(sources) {
     'tsconfig.build.json',
     'package.json',
     'scripts/build-entries.mjs',
+    'scripts/drop-comments.mjs',
     'node_modules/typescript/package.json',
   ]
   return inputs

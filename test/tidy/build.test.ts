@@ -27,6 +27,7 @@ beforeEach(() => {
     'scripts/build-dashboard.mjs',
     'scripts/build-native.mjs',
     'scripts/build-entries.mjs',
+    'scripts/drop-comments.mjs',
     'scripts/native-paths.mjs',
     'tsconfig.json',
     'tsconfig.build.json',
@@ -76,6 +77,33 @@ test('TypeScript: builds, does nothing when nothing is stale, and follows the so
   rmSync(join(tree, 'src/a.ts'))
   expect(build('ts').status).toBe(0)
   expect(['a.js', 'a.js.map', 'a.d.ts'].filter((path) => existsSync(dist(path)))).toEqual([])
+})
+
+test('comments: declarations keep them, modules keep their lines and what programs read', () => {
+  const source = [
+    '/**',
+    ' * What a hover shows, é 😀.',
+    ' */',
+    'export function a(name: string) {',
+    '  // Why it is so.',
+    '  const text = `',
+    '  // no comment',
+    '  `',
+    '  return import(',
+    '    /* webpackIgnore: true */',
+    '    /* @vite-ignore */',
+    '    name + text',
+    '  )',
+    '}',
+  ]
+  writeFileSync(join(tree, 'src/a.ts'), source.join('\n'))
+  expect(build('ts').status).toBe(0)
+  expect(readFileSync(dist('a.d.ts'), 'utf8')).toContain('What a hover shows')
+  const module = readFileSync(dist('a.js'), 'utf8')
+  expect(module).toMatch(/^\n{3}export function a\(name\) \{\n\n +const text/)
+  for (const kept of ['// no comment', 'webpackIgnore', '@vite-ignore', '//# sourceMappingURL=a.js.map'])
+    expect(module).toContain(kept)
+  expect(readFileSync(dist('cli/main.js'), 'utf8')).toMatch(/^#!\/usr\/bin\/env node\n/)
 })
 
 test('pages: one script with what it uses, the licences beside it, and styles as they are', () => {
