@@ -5,16 +5,9 @@
 import './node-version.js'
 
 export type { BootstrapOptions } from './bootstrap/options.js'
-export type { BeatEvent, BeatListener } from './cluster/beat-record.js'
 export type { DeathWatchHandle, Termination, WatchOptions } from './cluster/death-watches.js'
-export { describeOptions, type OptionDescription } from './cluster/describe-options.js'
+export type { OptionDescription } from './cluster/describe-options.js'
 export { DetectionInfeasibleError } from './cluster/detection/infeasible.js'
-export type {
-  AccuracySeen,
-  DetectionReport,
-  PeerQuality,
-  ShadowQuality,
-} from './cluster/detection/report.js'
 export type {
   Closed,
   DiagnosticsMessage,
@@ -25,6 +18,7 @@ export type {
 } from './cluster/events.js'
 export type { ExitTask } from './cluster/exit-tasks.js'
 export type { ClusterExplanation, Explained } from './cluster/explanation.js'
+export type { Health } from './cluster/health.js'
 export { type FileLeaseOptions, fileLease } from './cluster/lease/file-lease.js'
 export type { Lease, LeaseReply } from './cluster/lease/lease.js'
 export {
@@ -34,10 +28,10 @@ export {
 } from './cluster/lease/lease-majority.js'
 export { type MemoryLeaseOptions, memoryLease } from './cluster/lease/memory-lease.js'
 export type { NodeReference } from './cluster/member-lookup.js'
-export type { EventsOptions, LeaveOptions, SendToAllOptions } from './cluster/membership.js'
+export type { EventsOptions, LeaveOptions, SendToAllOptions, ShutdownOptions } from './cluster/membership.js'
 export type { JoinTrace, LeaveTrace } from './cluster/tracing.js'
+export type { WaitOptions } from './cluster/waits.js'
 export type { Address, Uid, UniqueAddress } from './core/address.js'
-export type { WhatIf } from './core/downing/decide-all.js'
 export { downAll } from './core/downing/down-all.js'
 export { indirectVerdict } from './core/downing/indirect.js'
 export { type KeepMajorityOptions, keepMajority } from './core/downing/keep-majority.js'
@@ -55,18 +49,6 @@ export type {
   Verdict,
 } from './core/downing/strategy.js'
 export { type UnsafeAutoDownOptions, unsafeAutoDown } from './core/downing/unsafe-auto-down.js'
-export type {
-  Accusation,
-  AdmissionFacts,
-  Awaited,
-  BadLinkFacts,
-  ConvergenceFacts,
-  DowningFacts,
-  LeaderFacts,
-  MemberFacts,
-  PhaseFacts,
-  QuarantineFacts,
-} from './core/explain.js'
 export type {
   Blocker,
   ClusterEvent,
@@ -86,7 +68,7 @@ export type {
   TerminationReason,
 } from './core/model.js'
 export type { AggregationPolicy } from './core/settings.js'
-export type { Troubles } from './core/troubles.js'
+export { describeOptions } from './describe-join-options.js'
 export type { DetectionSetting, DetectionTargets } from './detectors/quality/configurator.js'
 export { isSkeinError, SkeinError, type SkeinErrorCode } from './errors.js'
 export { type JoinOptions, joinCluster } from './join-cluster.js'
@@ -113,6 +95,11 @@ export {
 } from './messaging/message-type.js'
 export type {
   BorrowedBytes,
+  ByteContext,
+  ByteHandler,
+  ByteMessaging,
+  BytePeer,
+  ByteStreamHandler,
   DeadLetter,
   DeadLetterReason,
   Handler,
@@ -147,10 +134,11 @@ export {
   type MessageTransportOptions,
   type PeerAddress,
 } from './messaging/standalone.js'
+export type * from './moved-types.js'
 export { type ControlOptions, type ControlSocket, serveControl } from './operate/control-socket/server.js'
 export type { ManagementOptions } from './operate/management/options.js'
 export { InvalidOptionError } from './options/invalid-option.js'
-export type { AddressOption, Logger, OptionOrigin, TransportFactory } from './options/types.js'
+export type { AddressOption, Logger, OptionOrigin } from './options/types.js'
 export type { Directory, DirectoryRecord, JsonValue } from './services/directory/directory.js'
 export type { SessionOptions } from './services/sessions/options.js'
 export type { SessionLoss } from './services/sessions/outgoing-io.js'
@@ -159,30 +147,36 @@ export type { ResumeAfter } from './services/sessions/reception.js'
 export type { Session } from './services/sessions/session.js'
 export type { SessionTarget } from './services/sessions/sessions.js'
 export type { Offer, RegisterOptions, ServiceRegistry } from './services/topics/registry.js'
-export type { TopicHandler } from './services/topics/subscribers.js'
-export type { PublishOptions, SubscribeOptions, Topic } from './services/topics/topics.js'
+export type { TopicContext, TopicHandler } from './services/topics/subscribers.js'
+export type {
+  PublishOptions,
+  SubscribeOptions,
+  Topic,
+  TopicMessages,
+  TopicMessagesOptions,
+  TypedTopic,
+} from './services/topics/topic.js'
+export { dispatch, type MessageCase, on } from './services/units/dispatch.js'
 export type { Entity, EntityContext, EntityFactory } from './services/units/entity.js'
 export type { EntityInfo, EntityList } from './services/units/entity-list.js'
 export type { HostedUnit, HostOptions, StandByOptions } from './services/units/host.js'
 export type { Unit, UnitRequestOptions, UnitSendOptions } from './services/units/messages.js'
 export type { Save, SaveReceipt } from './services/units/save.js'
 export type { EntityPeer, Sharded, ShardedOptions } from './services/units/sharded.js'
-export type { Singleton, SingletonFactory, SingletonHandle } from './services/units/singleton.js'
-export type { UnitContext } from './services/units/unit.js'
+export type {
+  Singleton,
+  SingletonDefinition,
+  SingletonFactory,
+  SingletonHandle,
+  SingletonOptions,
+} from './services/units/singleton.js'
+export type { UnitAnswer, UnitContext } from './services/units/unit.js'
 export type { Cluster } from './skein-node.js'
 export type {
-  BadInputReason,
   DataLane,
   DialOptions,
   HeartbeatOptions,
   PeerStatus,
-  RefusalReason,
-  SecretMismatch,
   SendResult,
   TlsOptions,
-  Transport,
-  TransportCounters,
-  TransportEvent,
-  TransportKind,
-  TransportOptions,
 } from './transport/transport.js'

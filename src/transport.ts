@@ -1,0 +1,24 @@
+/**
+ * `skein/transport`: the types of what carries the bytes below a node, for those who wrap it or read its events. It has no values;
+ * `createTransport`, for messages without a cluster, is in `skein`.
+ * @module skein/transport
+ */
+import './node-version.js'
+
+export type { TransportFactory } from './options/types.js'
+export type {
+  BadInputReason,
+  DataLane,
+  DialOptions,
+  HeartbeatOptions,
+  PeerStatus,
+  RefusalReason,
+  SecretMismatch,
+  SendResult,
+  TlsOptions,
+  Transport,
+  TransportCounters,
+  TransportEvent,
+  TransportKind,
+  TransportOptions,
+} from './transport/transport.js'
