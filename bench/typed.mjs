@@ -11,6 +11,7 @@ import { median, rounded } from './transport/statistics.mjs'
 const HELP = `usage: node bench/typed.mjs [options]
 
   --with <checkout>  another one, built: its plain requests and messages take turns with these
+  --only <text>      the cases with this in their name, and those that they are compared with
   --rounds <n>       of all cases, in turns (default: 9)
   --turn-ms <ms>     that a case runs in each round (default: 150)
   --json             one JSON object a case
@@ -59,6 +60,7 @@ async function compare() {
     process.argv.slice(2),
     {
       with: { type: 'string', default: '' },
+      only: { type: 'string', default: '' },
       rounds: { type: 'string', default: '9' },
       'turn-ms': { type: 'string', default: '150' },
       json: { type: 'boolean', default: false },
@@ -68,7 +70,13 @@ async function compare() {
   const rounds = number('rounds', flags.rounds, 1, 1000, true)
   const turnMs = number('turn-ms', flags['turn-ms'], 1, 60_000)
   const here = fileURLToPath(new URL('..', import.meta.url))
-  const cases = CASES.filter(({ isOther }) => !isOther || flags.with !== '').map((one) => {
+  const asked = CASES.filter(
+    ({ name, isOther }) => name.includes(flags.only) && (!isOther || flags.with !== ''),
+  )
+  if (asked.length === 0) wrong(`--only is "${flags.only}", and no case has that in its name`)
+  const cases = CASES.filter((one) =>
+    asked.some(({ name, beside }) => [name, beside].includes(one.name)),
+  ).map((one) => {
     const checkout = one.isOther ? resolve(flags.with) : here
     if (!existsSync(join(checkout, 'dist/index.js')))
       wrong(`${checkout} is not built: run npm run build there`)
