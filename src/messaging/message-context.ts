@@ -43,20 +43,21 @@ export class InboundContext implements MessageContext {
 /** With the headers as interceptors have left them. Whether its sender still waits only `original` is told. */
 export class InterceptedContext extends InboundContext {
   declare readonly session?: SessionPlace
-  readonly #original: MessageContext
 
-  constructor(original: MessageContext, headers: MessageHeaders) {
+  constructor(
+    private readonly original: MessageContext,
+    headers: MessageHeaders,
+  ) {
     super(original.from, original.topic, original.lane, isAsked(original), headers)
-    this.#original = original
     if (original.session !== undefined) this.session = original.session
   }
 
   override isGivenUp(nowMs: number): boolean {
-    return this.#original instanceof InboundContext && this.#original.isGivenUp(nowMs)
+    return this.original instanceof InboundContext && this.original.isGivenUp(nowMs)
   }
 
   override get signal(): AbortSignal {
-    return this.#original.signal
+    return this.original.signal
   }
 }
 
