@@ -42,10 +42,9 @@ cluster.beforeExit(async () => {
   console.log('every request is answered')
 })
 
-stop.signal.addEventListener('abort', async () => {
+stop.signal.addEventListener('abort', () => {
   console.log('leaving')
-  // Members that cannot be reached may keep it from leaving in time. It ends all the same.
-  await cluster.leave({ timeoutMs: 20_000 }).catch(() => cluster.close())
+  cluster.shutdown({ timeoutMs: 20_000 })
 })
 
 const { reason } = await cluster.closed

@@ -1,0 +1,24 @@
+// A cache on each member: GET /key reads through it, DELETE /key makes all members forget the key.
+import { randomUUID } from 'node:crypto'
+import { createServer } from 'node:http'
+import { joinCluster, keepMajority, message } from 'skein'
+
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, PORT = '8080' } = process.env
+const cluster = await joinCluster({ name: 'cache', listen, seeds: SEEDS.split(','), downing: keepMajority() })
+const cache = new Map<string, string>()
+const forget = message<string>('cache.forget')
+cluster.handle(forget, (key) => cache.delete(key))
+setInterval(() => cache.clear(), 60_000) // a member that is unreachable misses what is sent to all
+
+const server = createServer(({ method, url: key = '/' }, response) => {
+  if (method === 'DELETE') {
+    cache.delete(key)
+    cluster.sendToAll(forget, key) // all but this one
+  } else if (!cache.has(key)) cache.set(key, randomUUID()) // stands for what a database says
+  response.end(cache.get(key))
+})
+server.listen(Number(PORT), '127.0.0.1', () => console.log('serving %j', server.address()))
+cluster.beforeExit(() => new Promise((done) => server.close(() => done())))
+for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => cluster.shutdown())
+const { reason } = await cluster.closed
+process.exit(reason === 'left' ? 0 : 1)

@@ -1,0 +1,24 @@
+// A job queue: each line of the input is a job for the member WORKER, and waits while that is away. Accepted
+// jobs are done in order, at least once. One is lost only with this node's disk, or if its handler throws.
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { joinCluster, keepMajority, message } from 'skein'
+
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, NODE_ID = 'a', WORKER = 'a' } = process.env
+const options = { listen, seeds: SEEDS.split(','), downing: keepMajority() }
+const cluster = await joinCluster({ name: 'jobs', nodeId: NODE_ID, dataDir: `data/${NODE_ID}`, ...options })
+for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => cluster.shutdown())
+cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))
+
+const job = message<string>('job')
+cluster.handle(job, async (name) => {
+  await sleep(100) // stands for work
+  console.log('done', name)
+})
+
+const queue = await cluster.session(WORKER, { durable: 'jobs' })
+for await (const line of createInterface(process.stdin)) {
+  queue.send(job, line)
+  await queue.stored()
+  console.log('accepted', line)
+}

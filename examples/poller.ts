@@ -1,0 +1,22 @@
+// A leader that polls: one member does, and another goes on when it has gone. Any member may ask it.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { dispatch, joinCluster, keepMajority, message, on } from 'skein'
+
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen } = process.env
+const cluster = await joinCluster({ name: 'feed', listen, seeds: SEEDS.split(','), downing: keepMajority() })
+const whoPolls = message<void, { nodeId: string; fence: number }>('poller.who')
+
+cluster.singleton('poller', {
+  async run({ signal, fence, ready }) {
+    while (!signal.aborted) {
+      await ready() // a process that stood still may have been replaced
+      console.log('polling with fence', fence) // write it along, for the database to refuse a lower one
+      await sleep(1000, undefined, { signal })
+    }
+  },
+  handle: dispatch(on(whoPolls, (_, { fence }) => ({ nodeId: cluster.self.nodeId, fence }))),
+})
+
+for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => cluster.shutdown())
+const { reason } = await cluster.closed
+process.exit(reason === 'left' ? 0 : 1)
