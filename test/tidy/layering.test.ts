@@ -281,6 +281,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       OPTIONS,
       DETECTORS,
       /^src\/(join-cluster|skein-node|(bootstrap|operate\/management)\/options)\.ts$/,
+      /^src\/describe-join-options\.ts$/,
       /^src\/services\//,
       /^src\/transport\/transport\.ts$/,
       ERRORS,
