@@ -15,7 +15,7 @@ cluster.beforeExit(async () => {
   for (const ws of server.clients) ws.close(1001) // going away: connect to another member
   await once(server, 'close')
 })
-for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => cluster.shutdown())
+for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
 cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))
 
 for await (const line of chat)

@@ -7,7 +7,7 @@ import { joinCluster, keepMajority, message } from 'skein'
 const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, NODE_ID = 'a', WORKER = 'a' } = process.env
 const options = { listen, seeds: SEEDS.split(','), downing: keepMajority() }
 const cluster = await joinCluster({ name: 'jobs', nodeId: NODE_ID, dataDir: `data/${NODE_ID}`, ...options })
-for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => cluster.shutdown())
+for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
 cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))
 
 const job = message<string>('job')
@@ -15,10 +15,11 @@ cluster.handle(job, async (name) => {
   await sleep(100) // stands for work
   console.log('done', name)
 })
-
 const queue = await cluster.session(WORKER, { durable: 'jobs' })
-for await (const line of createInterface(process.stdin)) {
+async function accept(line: string) {
   queue.send(job, line)
   await queue.stored()
   console.log('accepted', line)
 }
+for await (const line of createInterface(process.stdin))
+  await accept(line).catch(({ code }) => console.log('refused', line, code))

@@ -20,6 +20,6 @@ const server = createServer((request, response) => {
 })
 server.listen(Number(PORT), '127.0.0.1', () => console.log('serving %j', server.address()))
 cluster.beforeExit(() => new Promise((done) => server.close(() => done())))
-for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => cluster.shutdown())
+for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
 const { reason } = await cluster.closed
 process.exit(reason === 'left' ? 0 : 1)

@@ -17,6 +17,6 @@ cluster.singleton('poller', {
   handle: dispatch(on(whoPolls, (_, { fence }) => ({ nodeId: cluster.self.nodeId, fence }))),
 })
 
-for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => cluster.shutdown())
+for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
 const { reason } = await cluster.closed
 process.exit(reason === 'left' ? 0 : 1)

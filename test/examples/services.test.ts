@@ -46,11 +46,16 @@ test('accepted jobs outlive the process that took them, and wait for a worker th
   firstFront.child.kill('SIGKILL')
   await once(firstFront.child, 'close')
 
-  await start(front)
+  const nextFront = await start(front)
   const nextWorker = await start(worker)
   await nextWorker.line(/^done three$/)
   // The worker may have left before it had acknowledged the first one.
   expect(nextWorker.printed.join()).toMatch(/^(done one,)?done two,done three$/)
+
+  // Jobs that still come while it ends are refused, and do not make it fail.
+  nextFront.child.stdin?.write('more\n'.repeat(2000))
+  await nextFront.line(/^accepted more$/)
+  await nextFront.end()
 })
 
 test('a key that is deleted at one cache is forgotten by both, and no other key is', async () => {
