@@ -59,7 +59,7 @@ export type SkeinErrorCode =
   | 'ERR_SKEIN_LEASE_DAMAGED'
   /** A file is no trace of arrivals, is damaged or cut short, or cannot be written. The message says where, and how much of it is good. */
   | 'ERR_SKEIN_TRACE'
-  /** An event iterator fell behind its bound and was ended. The cluster is unaffected. */
+  /** An iterator of events, or a loop over a topic, fell behind its bound and was ended. The cluster is unaffected. */
   | 'ERR_SKEIN_EVENTS_OVERFLOW'
   /** The machine has no room for a load test of this size, or lacks what its faults are made with. Nothing was started. */
   | 'ERR_SKEIN_CAPACITY'

@@ -46,6 +46,14 @@ const NOT_GIVEN = ['TransportOptions']
 
 const parts = (type: string) => type.split(' | ').sort()
 
+/** What a test cluster inherits from `joinCluster` has its row there. */
+function ownOptionsOf(name: string): readonly Property[] {
+  const inherited = name.startsWith('Test') ? propertiesOf(types.get('JoinOptions')!) : []
+  return propertiesOf(types.get(name)!).filter(
+    ({ declaration }) => !inherited.some((other) => other.declaration === declaration),
+  )
+}
+
 it('has a section for each type of options', () => {
   const exported = [...types.keys()].filter(
     (name) => /(Options|Targets)$/.test(name) && !NOT_GIVEN.includes(name),
@@ -55,9 +63,7 @@ it('has a section for each type of options', () => {
 
 describe.each(sections)('$title', ({ types: names, rows }) => {
   const declared = new Map<string, Property>(
-    names.flatMap((name) =>
-      propertiesOf(types.get(name)!).map((property) => [property.name, property] as const),
-    ),
+    names.flatMap((name) => ownOptionsOf(name).map((property) => [property.name, property] as const)),
   )
 
   it('has one row for each option', () => {

@@ -9,6 +9,8 @@ export interface Property {
   /** As a page shows it: short, in single quotes, functions without their parameters. */
   readonly type: string
   readonly isOptional: boolean
+  /** The same in all types that inherit it. */
+  readonly declaration: unknown
 }
 
 /** Sub-paths of the package, `.` for the package itself, with the sources of their entry points. */
@@ -60,6 +62,7 @@ export function propertiesOf(type: ts.Type): readonly Property[] {
     name: property.name,
     type: typeText(checker.getNonNullableType(checker.getTypeOfSymbol(property))),
     isOptional: (property.flags & ts.SymbolFlags.Optional) !== 0,
+    declaration: property.declarations?.[0],
   }))
 }
 

@@ -35,6 +35,8 @@ export function folderWith(snippets: readonly Snippet[]): string {
   const folder = mkdtempSync(join(tmpdir(), 'skein-readme-'))
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules/skein'), 'dir')
+  // The one schema library that the pages show.
+  symlinkSync(join(ROOT, 'node_modules/zod'), join(folder, 'node_modules/zod'), 'dir')
   for (const { file, code } of snippets.map(scriptOf)) writeFileSync(join(folder, file), code)
   return folder
 }

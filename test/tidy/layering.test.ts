@@ -211,6 +211,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       /^src\/services\/directory\/directory\.ts$/,
       /^src\/services\/snapshots\/snapshot-store\.ts$/,
       /^src\/services\/topics\/(framed|limits)\.ts$/,
+      /^node:async_hooks$/,
       MESSAGING,
       ERRORS,
     ],
@@ -247,7 +248,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   /** Where a member and what may stand around it are put together. */
   wholeNode: {
-    files: /^src\/(join-cluster|node-management|skein-node)\.ts$/,
+    files: /^src\/(join-cluster|join-options|describe-join-options|node-management|skein-node)\.ts$/,
     may: [
       /^src\/services\//,
       ADDRESS,

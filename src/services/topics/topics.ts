@@ -26,8 +26,6 @@ import { lostMessage, TopicInbox } from './topic-inbox.js'
 import { planOf, type TopicPlan } from './topic-plan.js'
 import { type ReaderSettings, TopicReaders } from './topic-readers.js'
 
-export type { PublishOptions, SubscribeOptions, Topic } from './topic.js'
-
 const name = text(TOOLS_LIMITS.nameBytesMax)
 
 /** What would be the same for every member. */
