@@ -197,3 +197,9 @@ describe('heads of bodies', () => {
     expect(new Credit().__init(0, new ByteBuffer(credit)).bytes()).toBe(0x8765_4321)
   })
 })
+
+it('keeps the numbers of headers and of a refused input, and reads a later code as a remote error', () => {
+  expect([DataKind.headers, FailureCode.invalid]).toEqual([16, 7])
+  const read = (code: number) => readFailure(failureBody(code, 'why'), 0, FAILURE_BYTES).code
+  expect([read(7), read(8)]).toEqual([FailureCode.invalid, FailureCode.remoteError])
+})
