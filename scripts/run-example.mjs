@@ -1,7 +1,7 @@
 // Runs `examples/NAME.ts`, or `examples/NAME/NAME.ts` with the files beside it, as a user's program would run: against the built package, by
 // its own name.
 //   node scripts/run-example.mjs NAME [ARGUMENT...]
-import { spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -25,5 +25,7 @@ for (const file of files) {
   })
   writeFileSync(join(folder, file.replace(/\.ts$/, '.js')), outputText)
 }
-const { status } = spawnSync(process.execPath, [join(folder, `${name}.js`), ...args], { stdio: 'inherit' })
-process.exit(status ?? 1)
+const child = spawn(process.execPath, [join(folder, `${name}.js`), ...args], { stdio: 'inherit' })
+// The example decides what a signal means.
+for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => child.kill(signal))
+child.on('exit', (status) => process.exit(status ?? 1))

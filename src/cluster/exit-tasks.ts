@@ -2,7 +2,8 @@
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 
-export type ExitTask = () => Promise<void> | void
+/** A promise is awaited. */
+export type ExitTask = () => unknown
 
 export class ExitTasks {
   readonly #tasks = new Set<ExitTask>()

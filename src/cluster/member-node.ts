@@ -202,7 +202,8 @@ export class MemberNode extends NodeEvents implements Membership {
     await this.closed
   }
 
-  shutdown(options: ShutdownOptions = {}): Promise<Closed> {
+  /** Bound, since it is handed to `process.on` as it is. */
+  readonly shutdown = (options: ShutdownOptions = {}): Promise<Closed> => {
     const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? SHELL_LIMITS.shutdownTimeoutMs, 'timeoutMs')
     if (timeoutMs === 0) this.#incarnations.end()
     else if (!this.#incarnations.isMember) this.#incarnations.retreat()

@@ -131,7 +131,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
 
   /**
    * The end of a service: leaves, and closes if that takes longer than `timeoutMs`. Resolves with how the node has ended, `left` or not, and never rejects.
-   * May be called at any time, and again.
+   * May be called at any time, and again. Throws `ERR_SKEIN_INVALID_OPTION` at once.
    *
    * ```ts
    * process.once('SIGTERM', () => cluster.shutdown())
@@ -191,10 +191,10 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   /** Closes abruptly: peers see this node become unreachable, and it stays a member until it is down. Idempotent. */
   close(): Promise<void>
 
-  /** Sends a value of a `message()` type to every member that is up and reachable; returns and throws as for bytes. */
+  /** Sends a value of a `message()` type to every other member that is up and reachable; returns and throws as for bytes. */
   sendToAll<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: SendToAllOptions): number
   /**
-   * Sends to every member that is up and reachable, and returns to how many. Fire and forget: of a member that there is no room for a dead letter
+   * Sends to every other member that is up and reachable, and returns to how many. Fire and forget: of a member that there is no room for a dead letter
    * tells. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_FRAME_TOO_LARGE`, `ERR_SKEIN_CLOSED`; then nothing was sent.
    */
   sendToAll(topic: string, bytes: Payload, options?: SendToAllOptions): number

@@ -229,7 +229,9 @@ describe('the end', () => {
     await using test = await testCluster(3)
     const [a, , c] = test.nodes
     const removed = a.once('memberRemoved')
-    const ends = await test.advanceUntil(Promise.all([c.shutdown(), c.shutdown()]))
+    // As `process.on` calls it.
+    const bySignal = Reflect.apply(c.shutdown, undefined, ['SIGTERM', 15])
+    const ends = await test.advanceUntil(Promise.all([bySignal, c.shutdown()]))
     expect([...ends, await c.shutdown()].map(({ reason }) => reason)).toEqual(['left', 'left', 'left'])
     expect((await test.advanceUntil(removed)).cause).toBe('left')
     expect(c.health()).toEqual({ ready: false, why: 'this node has ended' })
