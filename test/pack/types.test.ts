@@ -1,7 +1,8 @@
 /** The types as those see them who compile against the package, whichever modules they write; nothing of them is skipped. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { openEditor } from './editor.js'
 import { COMMAND_TIMEOUT_MS, INSTALL_FLAGS, makeProject, makeScratch, pack, ROOT, run } from './support.js'
 import { getTools, type Tools } from './tools.js'
 
@@ -9,8 +10,15 @@ const CONSUMER = `
   import { type Cluster, joinCluster, keepMajority, SkeinError, type StreamItem } from 'skein'
   import { staticDiscovery } from 'skein/discovery'
   import { serveManagement } from 'skein/management'
+  import type { Operator, Troubles } from 'skein/operator'
   import { diskSnapshots } from 'skein/snapshots'
   import { memoryNetwork } from 'skein/testing'
+  import type { TransportFactory } from 'skein/transport'
+  import type { ByteMessaging, Health, JoinOptions, TopicContext, Troubles as TroublesOfOld, UnitAnswer } from 'skein'
+  export type Named = [ByteMessaging<string>, Health, TopicContext, UnitAnswer]
+  export const operatorOf = (cluster: Cluster): Operator => cluster.operator
+  export const sameTroubles = (old: TroublesOfOld): Troubles => old
+  export const over = (transport: TransportFactory): JoinOptions['transport'] => transport
   export async function watch(): Promise<string[]> {
     const seen: string[] = []
     const cluster: Cluster = await joinCluster({ name: 'typed', listen: '127.0.0.1:0', downing: keepMajority() })
@@ -60,6 +68,38 @@ test.each([['node16'], ['nodenext'], ['esnext', '--moduleResolution', 'bundler']
 test('they hold with --module commonjs, and the resolution that TypeScript 5 has there', ({ skip }) => {
   skip(tools.missing !== undefined, tools.missing)
   expect(compile(tools.folder, '--module', 'commonjs')).toBe('')
+})
+
+describe.each(['mts', 'cts'])('an editor, in a file .%s', (ending) => {
+  const open = (text: string) => openEditor(join(project, `edited.${ending}`), text)
+
+  test('strikes a moved name through, says where it is now, and lists it last', () => {
+    using editor = open(`
+      import type { Member, Transport, Troubles } from 'skein'
+      import type { WhatIf } from 'skein/operator'
+      import type { TransportEvent } from 'skein/transport'
+      import type * as skein from 'skein'
+      export type Chosen = skein.Cluster
+    `)
+    expect(editor.deprecations().sort()).toEqual([
+      'Transport: Import it from `skein/transport`.',
+      'Troubles: Import it from `skein/operator`.',
+    ])
+    const names = editor.completions('skein.')
+    for (const moved of ['AdmissionFacts', 'BeatEvent', 'Transport'])
+      expect(names.indexOf(moved)).toBeGreaterThan(names.indexOf('WatchOptions'))
+    expect(names).toContain('WatchOptions')
+  })
+
+  test('shows the fields of an event', () => {
+    using editor = open(`
+      import type { Cluster, EventOf } from 'skein'
+      export type Up = EventOf<'memberUp'>
+      export const listen = (cluster: Cluster) => cluster.on('memberUp', (heard) => {})
+    `)
+    for (const words of ['Up =', 'heard'])
+      expect(editor.hover(words)).toMatch(/\{\s+readonly type: "memberUp";\s+readonly member: Member;/)
+  })
 })
 
 test('arethetypeswrong and publint find nothing', ({ skip }) => {
