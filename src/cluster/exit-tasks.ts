@@ -2,11 +2,10 @@
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 
-/** A promise is awaited. */
-export type ExitTask = () => unknown
+export type ExitTask = () => Promise<void> | void
 
 export class ExitTasks {
-  readonly #tasks = new Set<ExitTask>()
+  readonly #tasks = new Set<() => unknown>()
   readonly #clock: ShellClock
   readonly #logger: Logger
 
@@ -16,7 +15,7 @@ export class ExitTasks {
   }
 
   /** Returns what takes it back. */
-  add(task: ExitTask): () => void {
+  add(task: () => unknown): () => void {
     this.#tasks.add(task)
     return () => void this.#tasks.delete(task)
   }

@@ -28,7 +28,7 @@ import type { DetectionReport } from './detection/report.js'
 import { EventHub } from './event-hub.js'
 import { blockersText } from './event-text.js'
 import type { Closed } from './events.js'
-import { type ExitTask, ExitTasks } from './exit-tasks.js'
+import { ExitTasks } from './exit-tasks.js'
 import { type ClusterExplanation, explanationOf } from './explanation.js'
 import { type Health, HealthWatch } from './health.js'
 import type { Incarnation, NodeIdentity } from './incarnation.js'
@@ -247,7 +247,7 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#life.submit({ type: 'prepareShutdown' })
   }
 
-  beforeExit(task: ExitTask): Registration {
+  beforeExit(task: () => unknown): Registration {
     this.refuseIfEnded()
     return registered(() => this.#exitTasks.add(task))
   }

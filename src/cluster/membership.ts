@@ -187,6 +187,8 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
    * it back.
    */
   beforeExit(task: ExitTask): Registration
+  /** The same; what `task` returns or resolves with is ignored. */
+  beforeExit(task: () => unknown): Registration
 
   /** Closes abruptly: peers see this node become unreachable, and it stays a member until it is down. Idempotent. */
   close(): Promise<void>
