@@ -166,7 +166,7 @@ it('a task that ends after the exit gave up on it brings no second exit', async 
   const clock = new VirtualClock()
   const tasks = new ExitTasks(clock, silent)
   const done = vi.fn()
-  tasks.add(() => new Promise((resolve) => void clock.schedule(20, resolve)))
+  tasks.add(() => new Promise<void>((resolve) => void clock.schedule(20, resolve)))
   tasks.run(10, done)
   clock.runFor(20)
   await new Promise((resolve) => void setImmediate(resolve))
