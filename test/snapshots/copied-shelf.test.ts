@@ -267,6 +267,46 @@ describe('witnesses', () => {
     },
   )
 
+  test('of a new cluster wait from when its founder is up, however long that takes', async () => {
+    const { a, b } = linked('ab')
+    a.change('a', { status: 'joining' })
+    a.emit('clusterFounded', { returning: ['f'] })
+    await a.pass(60_000)
+    expect(await outcome(b.claim('early'))).toBe('pending')
+    a.change('a', { status: 'up' })
+    a.emit('memberUp', { member: a.self })
+    const claim = a.claim()
+    await a.pass(4999)
+    expect(await outcome(claim)).toBe('pending')
+    await a.pass(1)
+    expect(await outcome(claim)).toMatchObject({ fence: 1 })
+  })
+
+  test('of a new cluster wait once more when a holder comes late, for its units alone', async () => {
+    const { a, b } = linked('ab')
+    await b.disk.add('job', markOf('f'))
+    a.believe(markOf('f'), 'bf')
+    a.emit('clusterFounded', {})
+    await a.pass(60_000)
+    a.emit('memberJoined', { member: b.self })
+    const claim = a.claim()
+    expect(await outcome(a.claim('other'))).toMatchObject({ fence: 1 })
+    await a.pass(4999)
+    a.emit('memberJoined', { member: b.self })
+    expect(await outcome(claim)).toBe('pending')
+    await a.pass(1)
+    expect(await outcome(claim)).toMatchObject({ fence: 2 })
+  })
+
+  test('of a new cluster do not wait again for a unit that has been kept there', async () => {
+    const { a, b } = linked('ab')
+    a.emit('clusterFounded', { returning: [...'bf'] })
+    await a.pass(60_000)
+    await (await a.claim()).save(BYTES)
+    a.emit('memberJoined', { member: b.self })
+    expect(await outcome(b.claim())).toMatchObject({ fence: 2 })
+  })
+
   test('of a new cluster do not wait for those that are there, under whatever name', async () => {
     const { a, b } = linked('ab')
     b.instead['look'] = json({ formerly: ['f'] })

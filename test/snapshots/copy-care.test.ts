@@ -27,7 +27,7 @@ describe('a round', () => {
     for (const _ of [1, 2]) {
       for (const who of ['ab', 'a']) {
         b.disk.records.clear()
-        a.emit('memberUp')
+        a.emit('memberUp', { member: a.self })
         await settled()
         expect(having()).toBe(who)
       }
@@ -113,7 +113,7 @@ describe('a round', () => {
   test('is not begun after the close', async () => {
     const { a } = await holding('ab')
     await a.store.close()
-    a.emit('memberUp')
+    a.emit('memberUp', { member: a.self })
     expect(a.waitMs).toBeUndefined()
   })
 
@@ -128,7 +128,7 @@ describe('a round', () => {
       ]
       await round(a)
       await round(a)
-      a.emit('memberUp')
+      a.emit('memberUp', { member: a.self })
       const closing = a.store.close()
       await settled()
       expect([listed.mock.calls.length, closed.mock.calls.length]).toEqual([1, 0])

@@ -32,8 +32,12 @@ export class Witnesses {
   readonly #isEnough: DowningStrategy['isEnough']
   /** Of each unit the record of its holders that enough members have, by its version. */
   readonly #known = new Map<string, number | undefined>()
-  /** Since this node has founded a cluster for which it waits for somebody. Nobody can come in while it stands still. */
+  /** Since this node has come up in a cluster that it has founded, and for which it waits for somebody. Nobody can come in while it stands still. */
   readonly #founded: AwakeTime
+  /** The incarnation of this node that has founded one. */
+  #founder: Uid | undefined
+  /** Since each of the awaited has first come into it. */
+  readonly #came = new Map<string, AwakeTime>()
   #awaited: readonly string[] = []
   #returning = new Set<string>()
   #formerly: Promise<readonly string[]> | undefined
@@ -55,26 +59,64 @@ export class Witnesses {
       )
     })
     runtime.cluster.on('clusterFounded', ({ returning = [] }) => {
+      this.#founder = runtime.cluster.self.uid
+      this.#stopWaiting()
       // A founder that has lost its disk knows of no holders.
-      this.#awaited = [...new Set([...holders.everybody(), ...returning])]
+      this.#awaited = returning
       this.#returning = new Set(returning)
-      const { foundedMs, witnessesMs } = SNAPSHOT_LIMITS
-      if (this.#awaited.length > 0)
-        this.#founded.start(Math.max(foundedMs, downing.stableAfterMs + witnessesMs))
+      this.#beginWaiting()
     })
+    // A founder may wait long for `minMembers`, and the others may find it only through those that come last.
+    runtime.cluster.on('memberUp', ({ member }) => {
+      if (member.uid === this.#founder) this.#beginWaiting()
+    })
+    for (const type of ['memberJoined', 'memberUp'] as const)
+      runtime.cluster.on(type, ({ member }) => this.#noteComing(member.nodeId))
     // Those who know may be too few among the members from now on.
     for (const type of ['memberUp', 'memberExited', 'memberRemoved'] as const)
       runtime.cluster.on(type, () => this.#known.clear())
     runtime.cluster.on('closed', () => {
       this.#isClosed = true
-      this.#founded.stop()
+      this.#stopWaiting()
     })
   }
 
   async testimony(unit: string): Promise<Testimony> {
     const formerly = await this.#formerly
-    const isNew = this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs
+    const { uid, status } = this.#runtime.cluster.self
+    // Others may be up, and ask, before the founder has heard that it is.
+    const isForming = uid === this.#founder && status === 'joining'
+    const isNew =
+      isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderCome(unit)
     return { holders: this.#holders.record(unit), formerly, awaits: isNew ? this.#awaited : this.#overdue() }
+  }
+
+  #beginWaiting(): void {
+    this.#awaited = [...new Set([...this.#holders.everybody(), ...this.#awaited])]
+    const { foundedMs, witnessesMs } = SNAPSHOT_LIMITS
+    if (this.#awaited.length > 0)
+      this.#founded.start(Math.max(foundedMs, this.#downing.stableAfterMs + witnessesMs))
+  }
+
+  #stopWaiting(): void {
+    for (const time of [this.#founded, ...this.#came.values()]) time.stop()
+    this.#came.clear()
+  }
+
+  #noteComing(nodeId: string): void {
+    const { cluster, clock } = this.#runtime
+    if (!this.#awaited.includes(nodeId) || this.#came.has(nodeId) || cluster.self.uid !== this.#founder)
+      return
+    const time = new AwakeTime(clock)
+    time.start(SNAPSHOT_LIMITS.foundedMs)
+    this.#came.set(nodeId, time)
+  }
+
+  /** A holder that comes late ends the wait of a unit that nobody has kept here yet. It may have gone before the others did, who may be just behind it. */
+  #hasHolderCome(unit: string): boolean {
+    const { owner, at = [] } = this.#holders.of(unit) ?? {}
+    const hasJustCome = (nodeId: string) => Number.isFinite(this.#came.get(nodeId)?.elapsedMs)
+    return at.some(hasJustCome) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
   }
 
   /** Those that have come back may fall silent before they have said all that they know: they are waited for until they can have been removed. */

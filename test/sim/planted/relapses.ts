@@ -183,4 +183,20 @@ export const RELAPSES: readonly Bug[] = [
     'record.missing?.at ?? []',
     '[]',
   ),
+  relapse(
+    'founder-waits-long-for-min-members',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    'member.uid === this.#founder',
+    'false',
+  ),
+  relapse(
+    'former-holder-comes-late-and-first',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    'at.some(hasJustCome)',
+    'false',
+  ),
 ]
