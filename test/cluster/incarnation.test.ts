@@ -62,14 +62,16 @@ describe('a node that joins', () => {
   })
 
   it.each([
-    [false, false, true],
-    [false, true, true],
-    [true, true, true],
-    [true, false, false],
-  ])('let in: %s, formed: %s, gives up in time: %s', async (isIn, formed, givesUp) => {
-    const { life, run, told } = await joining({ joinTimeoutMs: 2000 })
+    [false, false, 2000, true],
+    [false, true, 2000, true],
+    [true, true, 2000, true],
+    [true, false, 2000, true],
+    [true, true, undefined, true],
+    [true, false, undefined, false],
+  ])('let in: %s, formed: %s, time given: %s, gives up: %s', async (isIn, formed, joinTimeoutMs, givesUp) => {
+    const { life, run, told } = await joining({ joinTimeoutMs })
     life().become('joining', [OTHER], { formed, ...(!isIn && { members: [OTHER] }) })
-    await run(1999)
+    await run((joinTimeoutMs ?? 30_000) - 1)
     expect(told('closed')).toEqual([])
     await run(1)
     expect(told('closed')).toHaveLength(givesUp ? 1 : 0)

@@ -53,7 +53,7 @@ describe('a broadcast', () => {
 
   it.each([
     ['a topic that is none', '', bytesOf('x'), 'ERR_SKEIN_INVALID_OPTION'],
-    ['what is no bytes', 'note', 'text' as unknown as Uint8Array, 'ERR_SKEIN_INVALID_OPTION'],
+    ['what is no bytes', 'note', 5 as unknown as Uint8Array, 'ERR_SKEIN_INVALID_OPTION'],
     ['too much', 'note', new Uint8Array(64 * 1024 * 1024 + 1), 'ERR_SKEIN_FRAME_TOO_LARGE'],
   ])('of %s throws, also when it goes to nobody, and nothing is sent', async (_, topic, bytes, code) => {
     const { world, a, members, heard } = three()

@@ -95,7 +95,7 @@ describe('broadcasts', () => {
     ['a name', '', new Uint8Array(0), 'name'],
     ['a name of at most 64 bytes', 'n'.repeat(65), new Uint8Array(0), 'name'],
     ['a text as name', 5, new Uint8Array(0), 'name'],
-    ['bytes', 'n', 'text', 'bytes'],
+    ['bytes or a text', 'n', 5, 'bytes'],
     ['at most 512 bytes', 'n', new Uint8Array(513), 'bytes'],
   ])('need %s', async (_, name, bytes, path) => {
     nodes = new Nodes('memory')
