@@ -83,6 +83,8 @@ describe('skein agent', () => {
       )
     }
     await expect.poll(remembers(second), { timeout: 15_000 }).toBe(true)
+    // A newcomer that is not settled yet cannot go on without the only other member.
+    await other.event('convergenceReached')
     await seed.kill()
     const again = agent('n1', first, [first])
     await again.line(/"memberUp".*"nodeId":"n2"/)
