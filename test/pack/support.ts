@@ -16,7 +16,7 @@ import { snippetsOf } from '../readme/snippets.js'
 
 export const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 /** What a user is told to wait at most for an installation. */
-export const COMMAND_TIMEOUT_MS = 420_000
+export const COMMAND_TIMEOUT_MS = 180_000
 /** From what npm has in its cache, where it can. Nothing of a package is run. */
 export const INSTALL_FLAGS = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
 
