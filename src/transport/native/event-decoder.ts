@@ -3,7 +3,6 @@
  * returns holds copies: the ring is overwritten once it was consumed.
  */
 import type { Address, Uid } from '../../core/address.js'
-import { pooledCopy } from '../../wire/pool.js'
 import { uidText } from '../../wire/uid-text.js'
 import type { DataLane, PeerHello, Stranger, TransportEvent } from '../transport.js'
 import {
@@ -96,7 +95,7 @@ export class EventDecoder {
     const chunkOffset = view.getUint32(at + 24, true)
     const chunkBytes = view.getUint32(at + 28, true)
     const start = at + MESSAGE_HEAD_BYTES
-    if (chunkBytes === messageBytes) return this.message(at, pooledCopy(this.bytes, start, chunkBytes))
+    if (chunkBytes === messageBytes) return this.message(at, this.bytes.slice(start, start + chunkBytes))
     if (chunkOffset === 0) this.assembling = new Uint8Array(messageBytes)
     const whole = this.assembling!
     whole.set(this.bytes.subarray(start, start + chunkBytes), chunkOffset)
