@@ -59,12 +59,14 @@
         }, {
           'dependencies': ['skein_core'],
           'sources': [
+            'native/io/connector.cc',
             'native/io/control_thread.cc',
             'native/io/lane_table.cc',
             'native/io/listener.cc',
             'native/io/node_host.cc',
             'native/io/openssl_auth.cc',
             'native/io/socket.cc',
+            'native/io/socket_address.cc',
             'native/binding/addon.cc',
             'native/binding/core_bindings.cc',
             'native/binding/effect_log.cc',

@@ -76,8 +76,7 @@ struct NodeHost::Resolve {
 };
 
 void NodeHost::Listen() {
-  sockaddr_storage literal{};
-  if (ParseLiteral(options_.plane.bind, &literal)) return ListenOn(literal);
+  if (SocketAddress literal; ParseLiteral(options_.plane.bind, &literal)) return ListenOn(literal.storage);
   resolve_ = new Resolve;
   resolve_->host = this;
   resolve_->request.data = resolve_;

@@ -28,24 +28,7 @@ struct WriteInFlight {
   std::vector<uint8_t> chunk;
 };
 
-struct Socket::Resolve {
-  uv_getaddrinfo_t request{};
-  uint16_t port = 0;
-  Socket* socket = nullptr;
-};
-
 namespace {
-
-core::GatedReason GatedReasonOf(int status) {
-  switch (status) {
-    case UV_ECONNREFUSED:
-      return core::GatedReason::kRefused;
-    case UV_ETIMEDOUT:
-      return core::GatedReason::kTimeout;
-    default:
-      return core::GatedReason::kUnreachable;
-  }
-}
 
 core::EndKind EndKindOf(ssize_t status) {
   if (status == UV_EOF) return core::EndKind::kEof;
@@ -66,40 +49,12 @@ void SetLaneOptions(int fd) {
 #endif
 }
 
-void SetPort(sockaddr_storage* address, uint16_t port) {
-  if (address->ss_family == AF_INET6) {
-    reinterpret_cast<sockaddr_in6*>(address)->sin6_port = htons(port);
-  } else {
-    reinterpret_cast<sockaddr_in*>(address)->sin_port = htons(port);
-  }
-}
-
 }  // namespace
-
-bool ParseLiteral(const core::Endpoint& endpoint, sockaddr_storage* address) {
-  const char* host = endpoint.host.c_str();
-  return uv_ip4_addr(host, endpoint.port, reinterpret_cast<sockaddr_in*>(address)) == 0 ||
-         uv_ip6_addr(host, endpoint.port, reinterpret_cast<sockaddr_in6*>(address)) == 0;
-}
-
-std::string FormatSockaddr(const sockaddr* address) {
-  char host[INET6_ADDRSTRLEN] = "?";
-  uv_ip_name(address, host, sizeof(host));
-  const uint16_t port = address->sa_family == AF_INET6
-                            ? ntohs(reinterpret_cast<const sockaddr_in6*>(address)->sin6_port)
-                            : ntohs(reinterpret_cast<const sockaddr_in*>(address)->sin_port);
-  return core::FormatEndpoint({host, port});
-}
 
 Socket::Socket(uv_loop_t* loop, SocketOwner* owner, core::ConnectionId id)
     : loop_(loop), owner_(owner), id_(id) {}
 
 Socket::~Socket() {
-  if (resolve_ != nullptr) {
-    resolve_->socket = nullptr;
-    // A lookup that runs already ends by itself, and finds nobody.
-    uv_cancel(reinterpret_cast<uv_req_t*>(&resolve_->request));
-  }
   CloseHandle();
   pending_.clear();
   pending_offset_ = 0;
@@ -123,87 +78,26 @@ void Socket::CloseHandle() {
   handle_ = nullptr;
 }
 
-void Socket::Connect(const core::Endpoint& to) {
-  sockaddr_storage literal{};
-  // Literals never reach the resolver's threads.
-  if (ParseLiteral(to, &literal)) {
-    candidates_.push_back(literal);
-    ConnectNext();
-    return;
-  }
-  resolve_ = new Resolve;
-  resolve_->port = to.port;
-  resolve_->socket = this;
-  resolve_->request.data = resolve_;
-  addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  const auto on_resolved = [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
-    const std::unique_ptr<Resolve> resolve(static_cast<Resolve*>(request->data));
-    Socket* self = resolve->socket;
-    if (self != nullptr) {
-      self->resolve_ = nullptr;
-      for (const addrinfo* at = found; status == 0 && at != nullptr; at = at->ai_next) {
-        if (at->ai_addrlen > sizeof(sockaddr_storage)) continue;
-        if (self->candidates_.size() == core::limits::kResolvedAddressesMax) break;
-        sockaddr_storage address{};
-        std::memcpy(&address, at->ai_addr, at->ai_addrlen);
-        SetPort(&address, resolve->port);
-        self->candidates_.push_back(address);
-      }
-      // Taken from the back.
-      std::ranges::reverse(self->candidates_);
-      self->ConnectNext();
-    }
-    uv_freeaddrinfo(found);
-  };
-  if (uv_getaddrinfo(loop_, &resolve_->request, on_resolved, to.host.c_str(), nullptr, &hints) != 0) {
-    delete resolve_;
-    resolve_ = nullptr;
-    owner_->OnSocketConnectFailed(*this, core::GatedReason::kUnreachable);
-  }
+void Socket::Connect(const core::Endpoint& to) { NewConnector().Connect(to); }
+
+void Socket::Connect(const SocketAddress& to) { NewConnector().Connect(to); }
+
+Connector& Socket::NewConnector() {
+  connector_ = std::make_unique<Connector>(loop_, [this](Descriptor connected, core::GatedReason failure) {
+    connector_.reset();
+    if (!connected.IsOpen()) return owner_->OnSocketConnectFailed(*this, failure);
+    if (Open(std::move(connected)) != 0) return owner_->OnSocketConnectFailed(*this, core::GatedReason::kUnreachable);
+    owner_->OnSocketConnected(*this);
+  });
+  return *connector_;
 }
 
-void Socket::ConnectNext() {
-  if (candidates_.empty()) {
-    owner_->OnSocketConnectFailed(*this, last_failure_);
-    return;
-  }
-  const sockaddr_storage address = candidates_.back();
-  candidates_.pop_back();
-  // A handle whose connect has failed cannot connect again.
-  CloseHandle();
+int Socket::Open(Descriptor connected) {
   OpenHandle();
-  auto* request = new uv_connect_t;
-  const int status = uv_tcp_connect(request, &handle_->tcp, reinterpret_cast<const sockaddr*>(&address),
-                                    [](uv_connect_t* connect, int connected) {
-                                      Socket* self = Handle::Of(connect->handle)->socket;
-                                      delete connect;
-                                      if (self != nullptr) self->OnConnectStatus(connected);
-                                    });
-  if (status == 0) return;
-  delete request;
-  // Failed before it began; the owner acts on it only after this call.
-  OnConnectStatus(status);
-}
-
-void Socket::OnConnectStatus(int status) {
-  if (status != 0) {
-    last_failure_ = GatedReasonOf(status);
-    ConnectNext();
-    return;
-  }
-  std::vector<sockaddr_storage>().swap(candidates_);
-  StartReading();
-  owner_->OnSocketConnected(*this);
-}
-
-int Socket::Open(Descriptor accepted) {
-  OpenHandle();
-  const int status = uv_tcp_open(&handle_->tcp, accepted.Get());
+  const int status = uv_tcp_open(&handle_->tcp, connected.Get());
   if (status != 0) return status;
   // From here on the handle closes it.
-  accepted.Release();
+  connected.Release();
   StartReading();
   return 0;
 }

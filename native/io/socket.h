@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "../core/control_plane.h"
+#include "connector.h"
 #include "descriptor.h"
 
 namespace skein::io {
@@ -49,8 +50,9 @@ class Socket {
   void SetId(core::ConnectionId id) { id_ = id; }
 
   void Connect(const core::Endpoint& to);
-  // Takes over an accepted connection. A libuv status.
-  int Open(Descriptor accepted);
+  void Connect(const SocketAddress& to);
+  // Takes over a connection, accepted or dialled. A libuv status.
+  int Open(Descriptor connected);
 
   uint64_t Write(core::Bytes head, core::Bytes body);
   uint64_t WrittenBytes() const { return queued_total_ - QueuedBytes(); }
@@ -68,14 +70,12 @@ class Socket {
 
  private:
   struct Handle;
-  struct Resolve;
 
   uint64_t QueuedBytes() const;
   void SettleGate();
   void OpenHandle();
   void CloseHandle();
-  void ConnectNext();
-  void OnConnectStatus(int status);
+  Connector& NewConnector();
   void StartReading();
   // Gives the kernel one chunk of what is pending; a libuv status when it takes none.
   int TryWrite();
@@ -86,9 +86,7 @@ class Socket {
   SocketOwner* const owner_;
   core::ConnectionId id_;
   Handle* handle_ = nullptr;
-  Resolve* resolve_ = nullptr;
-  std::vector<sockaddr_storage> candidates_;
-  core::GatedReason last_failure_ = core::GatedReason::kUnreachable;
+  std::unique_ptr<Connector> connector_;  // while it connects
   bool open_ = false;  // connected, and not found broken
   bool writing_ = false;
   bool shutdown_wanted_ = false;
@@ -101,11 +99,5 @@ class Socket {
   std::shared_ptr<Gate> gate_;
   uint64_t gate_counted_ = 0;
 };
-
-// `host:port` of a socket address.
-std::string FormatSockaddr(const sockaddr* address);
-
-// Parses an IP literal; false for a name.
-bool ParseLiteral(const core::Endpoint& endpoint, sockaddr_storage* address);
 
 }  // namespace skein::io

@@ -1,0 +1,44 @@
+// Reading and writing socket addresses.
+#include "socket_address.h"
+
+#include <netinet/in.h>
+#include <uv.h>
+
+#include <cstring>
+
+namespace skein::io {
+
+bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address) {
+  const char* host = endpoint.host.c_str();
+  address->length = sizeof(sockaddr_in);
+  if (uv_ip4_addr(host, endpoint.port, reinterpret_cast<sockaddr_in*>(&address->storage)) == 0) return true;
+  address->length = sizeof(sockaddr_in6);
+  return uv_ip6_addr(host, endpoint.port, reinterpret_cast<sockaddr_in6*>(&address->storage)) == 0;
+}
+
+std::string FormatSockaddr(const sockaddr* address) {
+  char host[INET6_ADDRSTRLEN] = "?";
+  uv_ip_name(address, host, sizeof(host));
+  const uint16_t port = address->sa_family == AF_INET6
+                            ? ntohs(reinterpret_cast<const sockaddr_in6*>(address)->sin6_port)
+                            : ntohs(reinterpret_cast<const sockaddr_in*>(address)->sin_port);
+  return core::FormatEndpoint({host, port});
+}
+
+std::vector<SocketAddress> AddressesOf(const addrinfo* found, uint16_t port) {
+  std::vector<SocketAddress> addresses;
+  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
+    if (at->ai_addrlen > sizeof(sockaddr_storage)) continue;
+    SocketAddress& address = addresses.emplace_back();
+    std::memcpy(&address.storage, at->ai_addr, at->ai_addrlen);
+    address.length = at->ai_addrlen;
+    if (address.Family() == AF_INET6) {
+      reinterpret_cast<sockaddr_in6*>(&address.storage)->sin6_port = htons(port);
+    } else {
+      reinterpret_cast<sockaddr_in*>(&address.storage)->sin_port = htons(port);
+    }
+  }
+  return addresses;
+}
+
+}  // namespace skein::io

@@ -1,0 +1,33 @@
+// Between endpoints, as people and hellos write them, and the addresses of the kernel.
+#pragma once
+
+#include <netdb.h>
+#include <sys/socket.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "../core/hello.h"
+
+namespace skein::io {
+
+// Of any family.
+struct SocketAddress {
+  sockaddr_storage storage{};
+  socklen_t length = 0;
+
+  const sockaddr* Get() const { return reinterpret_cast<const sockaddr*>(&storage); }
+  int Family() const { return storage.ss_family; }
+};
+
+// `host:port` of a socket address.
+std::string FormatSockaddr(const sockaddr* address);
+
+// Parses an IP literal; false for a name.
+bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address);
+
+// What a look-up found, in its order, each with this port.
+std::vector<SocketAddress> AddressesOf(const addrinfo* found, uint16_t port);
+
+}  // namespace skein::io
