@@ -100,6 +100,8 @@ class ControlPlane {
   void OnConnectFailed(ConnectionId id, GatedReason reason, uint64_t now_us);
   void OnData(ConnectionId id, Bytes bytes, uint64_t now_us);
   void OnEnd(ConnectionId id, EndKind kind, uint64_t now_us);
+  // The peer has failed at TLS. Nothing that it sends is reported any more, but for its end.
+  void OnRejected(ConnectionId id, BadInputReason reason, uint64_t now_us);
 
   // --- what the clock says.
   void OnDeadline(uint64_t now_us);
@@ -193,7 +195,7 @@ class ControlPlane {
   void WriteHello(Connection& connection, const Endpoint& dialed);
   void OnHello(Connection& connection, const FrameView& frame, uint64_t now_us);
   void WriteHelloAck(Connection& connection, const Endpoint& dialed, Bytes hello_body);
-  std::optional<RefusalReason> WhyRefuse(const Hello& hello);
+  std::optional<RefusalReason> WhyRefuse(const Connection& connection, const Hello& hello);
   void OnHelloAck(Connection& connection, const FrameView& frame, uint64_t now_us);
   std::optional<BadInputReason> WhyRejectAck(Connection& connection, const Hello& hello, Bytes body,
                                              Bytes rest);

@@ -70,11 +70,12 @@ void ControlPlane::WriteHelloAck(Connection& connection, const Endpoint& dialed,
   WriteFrame(connection, EncodeHead(FrameKind::kHelloAck, 0, 0, body), body);
 }
 
-std::optional<RefusalReason> ControlPlane::WhyRefuse(const Hello& hello) {
+std::optional<RefusalReason> ControlPlane::WhyRefuse(const Connection& connection, const Hello& hello) {
   if (!VersionsOverlap(hello)) return RefusalReason::kVersionUnsupported;
   if (hello.cluster != options_.cluster) return RefusalReason::kClusterMismatch;
   if (hello.uid == options_.uid) return RefusalReason::kSameUid;
   if (WantsProofs() && !hello.nonce.has_value()) return RefusalReason::kUnauthenticated;
+  if (!effects_->MayBeCalled(connection.id, hello.advertised.host)) return RefusalReason::kUnauthenticated;
   if (quarantined_.contains(hello.uid)) return RefusalReason::kQuarantined;
   // A new link would feed the inbox. The dialler backs off and tries again.
   if (effects_->InboxFull()) return RefusalReason::kBusy;
@@ -93,7 +94,7 @@ void ControlPlane::OnHello(Connection& connection, const FrameView& frame, uint6
     Refuse(connection, RefusalReason::kMalformed, now_us);
     return;
   }
-  const std::optional<RefusalReason> refusal = WhyRefuse(*hello);
+  const std::optional<RefusalReason> refusal = WhyRefuse(connection, *hello);
   if (refusal.has_value()) {
     RefuseHello(connection, *refusal, std::move(*hello), frame.Body(), now_us);
     return;
@@ -129,6 +130,9 @@ void ControlPlane::OnHelloAck(Connection& connection, const FrameView& frame, ui
       hello.has_value() ? WhyRejectAck(connection, *hello, frame.Body(), rest) : BadInputReason::kBadHello;
   if (bad == BadInputReason::kUnauthenticated) return TurnAway(connection, std::move(*hello), now_us);
   if (bad.has_value()) return BadInput(connection, *bad, now_us);
+  if (!effects_->MayBeCalled(connection.id, hello->advertised.host)) {
+    return BadInput(connection, BadInputReason::kUnauthenticated, now_us);
+  }
   connection.peer = IdentityOf(std::move(*hello));
   if (connection.lane != Lane::kControl) return OnLaneAck(connection, now_us);
   const Uid uid = connection.peer.uid;

@@ -85,9 +85,22 @@ void ControlPlane::RefuseHello(Connection& connection, RefusalReason reason, Hel
   WriteRefusal(connection, body, proofs);
   const std::optional<BadInputReason> bad = BadInputOf(reason);
   if (!bad.has_value()) return CloseConnection(connection, Draining::kDrop, now_us);
-  if (bad != BadInputReason::kUnauthenticated) return BadInput(connection, *bad, now_us);
+  // Else it is the certificate that does not fit, and the secrets have nothing to do with it.
+  const bool lacks_secret = bad == BadInputReason::kUnauthenticated && WantsProofs() && !can_prove;
+  if (!lacks_secret) return BadInput(connection, *bad, now_us);
   const PeerIdentity stranger = IdentityOf(std::move(hello));
   BadInput(connection, *bad, now_us, SecretMismatch::kOnlyHere, &stranger);
+}
+
+void ControlPlane::OnRejected(ConnectionId id, BadInputReason reason, uint64_t now_us) {
+  Collect();
+  Connection* connection = FindConnection(id);
+  if (connection == nullptr) return;
+  // It has not said who it is, but it can be told what it lacks.
+  if (connection->phase == Phase::kAwaitHello && reason == BadInputReason::kUnauthenticated) {
+    return Refuse(*connection, RefusalReason::kUnauthenticated, now_us);
+  }
+  BadInput(*connection, reason, now_us);
 }
 
 void ControlPlane::OnRefusal(Connection& connection, const FrameView& frame, uint64_t now_us) {

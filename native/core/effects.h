@@ -37,6 +37,8 @@ class Effects {
   // What was queued by Write goes out first. `unread` are bytes read past the handshake, valid during the
   // call.
   virtual void HandOver(ConnectionId id, const LaneHandOver& lane, Bytes unread) = 0;
+  // False when the peer has shown a certificate, and that is not one for this host.
+  virtual bool MayBeCalled(ConnectionId /*id*/, const std::string& /*host*/) const { return true; }
 
   // False when a message did not fit into the bounded inbox and was not taken. Other events always fit.
   virtual bool Emit(const Event& event) = 0;
