@@ -33,6 +33,8 @@ export interface AgentFlags extends DowningFlags, ManagementFlags {
   /** Commander's default is true. */
   readonly memory?: boolean
   readonly transport: 'auto' | 'native' | 'net'
+  /** Commander's default is true. */
+  readonly unixSockets?: boolean
   readonly json: boolean
   readonly control?: string | false
 }
@@ -61,6 +63,7 @@ export function agentCommand(): Command {
     .addOption(
       new Option('--transport <kind>', 'how to talk').choices(['auto', 'native', 'net']).default('auto'),
     )
+    .option('--no-unix-sockets', 'keep messages to nodes on this host on TCP')
     .option('--control <path>', "where its control socket is to be (default: where 'skein members' looks)")
     .option('--no-control', 'without a control socket')
     .option('--json', 'one JSON object a line instead of sentences', false)
@@ -126,6 +129,7 @@ export function joinOptions(flags: AgentFlags): JoinOptions {
     rejoin: flags.rejoin,
     dataDir: flags.dataDir,
     transport: flags.transport,
+    unixSockets: flags.unixSockets === false ? false : undefined,
   }
 }
 

@@ -69,6 +69,7 @@ export async function startMember<Node extends MemberNode>(
       advertise,
       heartbeat: options.heartbeat,
       dial: options.dial,
+      unixSockets: options.unixSockets,
       ...admissionOf({ ...options, tls }),
     })
   const parts: NodeParts = {

@@ -48,6 +48,8 @@ export interface MemberOptions {
   readonly downing?: DowningStrategy | undefined
   /** Default `auto`: `native` if its binary loads, else `net` with a `transportFallback` event. */
   readonly transport?: 'auto' | 'native' | 'net' | TransportFactory | undefined
+  /** False: messages to a peer on this host stay on TCP. Default true: on Linux they take a Unix socket, if the peer agrees. */
+  readonly unixSockets?: boolean | undefined
   readonly heartbeat?: Partial<HeartbeatOptions> | undefined
   /**
    * The detection wanted, instead of `heartbeat.intervalMs` and `heartbeat.acceptablePauseMs`, which then follow from it and from the network as

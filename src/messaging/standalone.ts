@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events'
 import { type InspectOptions, inspect } from 'node:util'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/address.js'
-import { integer, logger, text } from '../options/checks.js'
+import { flag, integer, logger, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import {
   admissionOf,
@@ -52,6 +52,8 @@ export interface MessageTransportOptions {
   readonly nodeId?: string | undefined
   /** Default `auto`: `native` if its binary loads, else `net`. */
   readonly transport?: 'auto' | 'native' | 'net' | TransportFactory | undefined
+  /** False: messages to a peer on this host stay on TCP. Default true: on Linux they take a Unix socket, if the peer agrees. */
+  readonly unixSockets?: boolean | undefined
   readonly heartbeat?: Partial<HeartbeatOptions> | undefined
   readonly dial?: Partial<DialOptions> | undefined
   /** Shared secrets, see `JoinOptions.secret`. */
@@ -128,13 +130,22 @@ export async function createTransport(options: MessageTransportOptions): Promise
   const onLoop = wanted === 'net' || (wanted === 'auto' && !nativeAvailable())
   const heartbeat = readHeartbeat(reader, onLoop)
   const dial = readDial(reader)
+  const unixSockets = reader.optional('unixSockets', flag, true)
   const messaging = readMessaging(reader)
   const log = reader.optional('logger', logger, silent)
   const choice = chooseTransport(wanted)
   if (choice.fallbackReason !== undefined) log.warn({ name }, `native transport: ${choice.fallbackReason}`)
   const uid = nextUid()
   const identity = { cluster: name, nodeId: nodeId ?? `${advertise.host}/${uid}`, uid }
-  const transport = choice.create({ identity, listen, advertise, heartbeat, dial, ...admissionOf(admission) })
+  const transport = choice.create({
+    identity,
+    listen,
+    advertise,
+    heartbeat,
+    dial,
+    unixSockets,
+    ...admissionOf(admission),
+  })
   const node = new StandaloneNode(
     transport,
     identity,
@@ -157,6 +168,7 @@ const KNOWN = namesOf<MessageTransportOptions>({
   name: true,
   nodeId: true,
   transport: true,
+  unixSockets: true,
   heartbeat: true,
   dial: true,
   secret: true,

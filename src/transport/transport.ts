@@ -133,6 +133,8 @@ export interface TransportOptions {
   readonly advertise?: Address
   readonly heartbeat: HeartbeatOptions
   readonly dial: DialOptions
+  /** True: lanes to a peer on this host that says the same move to Unix sockets. Default false. */
+  readonly unixSockets?: boolean
   /**
    * Secrets, 1 to 4 of 16 to 256 bytes: a peer must prove that it knows one of them, and is shown the same. Ours is any that both ends
    * know, so that one is rotated by adding the new one everywhere, then removing the old. Default: none, everybody is let in.
