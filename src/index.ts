@@ -180,10 +180,12 @@ export type {
 export type { UnitAnswer, UnitContext } from './services/units/unit.js'
 export type { Cluster } from './skein-node.js'
 export type {
+  CertificateOptions,
   DataLane,
   DialOptions,
   HeartbeatOptions,
   PeerStatus,
+  PemOrDer,
   SendResult,
   TlsOptions,
 } from './transport/transport.js'

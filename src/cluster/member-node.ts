@@ -20,7 +20,7 @@ import { TopicTable } from '../messaging/topics.js'
 import { integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { plainTls } from '../options/network.js'
-import type { DataLane, PeerStatus, TlsOptions } from '../transport/transport.js'
+import type { CertificateOptions, DataLane, PeerStatus } from '../transport/transport.js'
 import { type BeatListener, BeatRecord } from './beat-record.js'
 import { broadcastsFull, checkBroadcast } from './broadcast-checks.js'
 import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-watches.js'
@@ -270,7 +270,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#members.router(role, options)
   }
 
-  setTls(tls: TlsOptions): void {
+  setTls(tls: CertificateOptions): void {
     if (this.#life.transport.setTls === undefined)
       throw new InvalidOptionError('tls', '(not shown)', "nothing: only transport 'net' speaks TLS")
     this.#incarnations.setTls(plainTls(tls))

@@ -6,7 +6,7 @@ import type { AggregationPolicy } from '../core/settings.js'
 import type { DetectionTargets } from '../detectors/quality/configurator.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from '../messaging/options.js'
 import type { AddressOption, Logger, Resolved, TransportFactory } from '../options/types.js'
-import type { DialOptions, HeartbeatOptions, TlsOptions } from '../transport/transport.js'
+import type { CertificateOptions, DialOptions, HeartbeatOptions, TlsOptions } from '../transport/transport.js'
 import type { ResolvedDetection } from './detection/targets.js'
 
 /** Times are in milliseconds. What is left out, or undefined, takes its default. */
@@ -68,7 +68,7 @@ export interface MemberOptions {
    */
   readonly nodeSecret?: string | Uint8Array | undefined
   /** TLS 1.3 with mutual authentication; takes the `net` transport. */
-  readonly tls?: TlsOptions | undefined
+  readonly tls?: CertificateOptions | undefined
   /** Messages between nodes: bounds, timeouts, handlers. */
   readonly messaging?: MessagingOptions | undefined
   /** How observers' words become one verdict. Default `quorum`. */

@@ -10,7 +10,7 @@ import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
 import type { RouterOptions } from '../messaging/routing/router-options.js'
-import type { DataLane, PeerStatus, TlsOptions } from '../transport/transport.js'
+import type { CertificateOptions, DataLane, PeerStatus } from '../transport/transport.js'
 import type { BeatListener } from './beat-record.js'
 import type { DeathWatchHandle, WatchOptions } from './death-watches.js'
 import type { DetectionReport } from './detection/report.js'
@@ -203,7 +203,7 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   /** Sends and asks whoever of a role can be reached. Throws `ERR_SKEIN_INVALID_OPTION`. */
   router(role: string, options?: RouterOptions): Router
   /** New certificates for connections from now on; with `tls` only, else throws `ERR_SKEIN_INVALID_OPTION`. */
-  setTls(tls: TlsOptions): void
+  setTls(tls: CertificateOptions): void
 
   /** What the transport knows of each peer; empty once closed. */
   peers(): readonly PeerStatus[]

@@ -23,10 +23,10 @@ import { nextUid } from '../transport/incarnation.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import { nativeAvailable } from '../transport/native/load.js'
 import type {
+  CertificateOptions,
   DialOptions,
   HeartbeatOptions,
   PeerStatus,
-  TlsOptions,
   Transport,
   TransportEvent,
   TransportKind,
@@ -58,7 +58,7 @@ export interface MessageTransportOptions {
   readonly dial?: Partial<DialOptions> | undefined
   /** Shared secrets, see `JoinOptions.secret`. */
   readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
-  readonly tls?: TlsOptions | undefined
+  readonly tls?: CertificateOptions | undefined
   readonly messaging?: MessagingOptions | undefined
   readonly logger?: Logger | undefined
 }
@@ -107,7 +107,7 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
   /** Monotonic counters of the messaging layer, the lanes and the transport. */
   counters(): Readonly<Record<string, number>>
   /** New certificates for connections from now on; `net` with `tls` only. */
-  setTls(tls: TlsOptions): void
+  setTls(tls: CertificateOptions): void
   /** Sends what is queued, says goodbye, closes. Idempotent. */
   close(): Promise<void>
 }
@@ -286,7 +286,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     return { ...this.#transport.counters(), ...this.#endpoint.allCounters() }
   }
 
-  setTls(tls: TlsOptions): void {
+  setTls(tls: CertificateOptions): void {
     if (this.#transport.setTls === undefined)
       throw new InvalidOptionError('tls', '(not shown)', "nothing: only transport 'net' speaks TLS")
     this.#transport.setTls(plainTls(tls))

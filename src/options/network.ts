@@ -1,5 +1,6 @@
 /** The options of a node on a network: where it listens, on which transport, how it dials and beats. */
 import { type Address, formatAddress } from '../core/address.js'
+import { BadTlsOption } from '../transport/bad-tls-option.js'
 import {
   ACCEPTABLE_PAUSE_MIN_MS,
   DEVIATION_MIN_MS,
@@ -8,7 +9,9 @@ import {
   NET_ACCEPTABLE_PAUSE_MS,
 } from '../transport/defaults.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
+import { checkTls, TLS_FIELDS } from '../transport/tls-options.js'
 import {
+  type CertificateOptions,
   DETECTION_PARTS,
   type DialOptions,
   type HeartbeatOptions,
@@ -18,7 +21,6 @@ import {
 import { address, type Check, integer, isUnspecified, listOf, oneOf, real, text } from './checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import type { Reader } from './reader.js'
-import { plainPem } from './text-file.js'
 import type { Logger, TransportFactory } from './types.js'
 
 const HOUR_MS = 3_600_000
@@ -145,24 +147,25 @@ export const oneSecret: Check<Uint8Array> = (value, path) => {
   return secretList(value, path)[0] as Uint8Array
 }
 
-/** The same certificates however their files were saved. What is no text is left to whoever checks it. */
-export function plainTls(tls: TlsOptions): TlsOptions {
-  const plain = (text: string) => (typeof text === 'string' ? plainPem(text) : text)
-  return { cert: plain(tls?.cert), key: plain(tls?.key), ca: plain(tls?.ca) }
+/** As transports and servers take them. */
+export const tlsOption: Check<TlsOptions> = (value, path) => {
+  if (typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value)) {
+    // The error would quote the value, which may be a key under a name that is misspelt.
+    const hidden = Object.fromEntries(Object.keys(value).map((name) => [name, '(not shown)']))
+    refuseUnknownKeys(hidden, TLS_FIELDS, `${path}.`)
+  }
+  try {
+    return checkTls(value as CertificateOptions)
+  } catch (error) {
+    if (!(error instanceof BadTlsOption)) throw error
+    const { field, found, expected } = error
+    throw new InvalidOptionError(field === '' ? path : `${path}.${field}`, `(${found})`, expected)
+  }
 }
 
-const tlsOption: Check<TlsOptions> = (value, path) => {
-  const given = value as Partial<Record<keyof TlsOptions, unknown>> | null
-  if (typeof given !== 'object' || given === null)
-    throw new InvalidOptionError(path, value, 'an object with cert, key and ca as PEM texts')
-  refuseUnknownKeys(given, ['cert', 'key', 'ca'], `${path}.`)
-  const plain = plainTls(given as TlsOptions)
-  const pem = (key: keyof TlsOptions) => {
-    const text: unknown = plain[key]
-    if (typeof text === 'string' && text.includes('-----BEGIN ')) return text
-    throw new InvalidOptionError(`${path}.${key}`, '(not shown)', 'a PEM text')
-  }
-  return { cert: pem('cert'), key: pem('key'), ca: pem('ca') }
+/** What `setTls` was given. */
+export function plainTls(tls: CertificateOptions): TlsOptions {
+  return tlsOption(tls, 'tls')
 }
 
 /** Who is let in: secrets that peers must know, and certificates. */

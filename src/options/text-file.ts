@@ -153,15 +153,3 @@ export function parseJson(text: string): unknown {
     throw new BadText(`it is not JSON: ${why.replace(/\s+/g, ' ')}`, { cause })
   }
 }
-
-/**
- * Certificates and keys come as texts that their owner has read, as UTF-8 whatever the file was. PEM is ASCII, so that what is left of marks and of
- * UTF-16 can be taken out. OpenSSL would pass over a certificate behind a mark or a blank without a word.
- */
-export function plainPem(text: string): string {
-  return text
-    .replaceAll('\0', '')
-    .replace(/[\uFEFF\uFFFD]/g, '')
-    .replace(/\r(?!\n)/g, '\n')
-    .replace(/[^\r\n]+/g, (line) => line.trim())
-}

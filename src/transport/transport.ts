@@ -144,12 +144,41 @@ export interface TransportOptions {
   readonly tls?: TlsOptions
 }
 
-/** Certificates as PEM texts. Each end's certificate must name the host that its node advertises. */
+/** Certificates as PEM texts: the plainest form of `CertificateOptions`, and the one that a transport is given. */
 export interface TlsOptions {
+  /** The node's certificate, then those between it and an authority. */
   readonly cert: string
+  /** Its private key. */
   readonly key: string
   /** Whom to trust: the authorities that sign the nodes' certificates. */
   readonly ca: string
+  /** Lists of revoked certificates, one of each authority. */
+  readonly crl?: string | undefined
+}
+
+/** The content of a file of certificates or keys: PEM as text or bytes, or DER as bytes. */
+export type PemOrDer = string | Uint8Array
+
+/** Certificates, by the names and in the forms of `node:tls`. Each node's certificate must name the host that it advertises. */
+export interface CertificateOptions {
+  /** The node's certificate, and those between it and an authority. Required without `pfx`. */
+  readonly cert?: PemOrDer | readonly PemOrDer[] | undefined
+  /** Its private key; a list has one. Required without `pfx`. */
+  readonly key?:
+    | PemOrDer
+    | readonly (PemOrDer | { pem: PemOrDer; passphrase?: string | undefined })[]
+    | undefined
+  /** Whom to trust, and nobody else: the authorities that sign the nodes' certificates. Default: those in `pfx`. */
+  readonly ca?: PemOrDer | readonly PemOrDer[] | undefined
+  /** Key and certificates as PKCS #12, in place of `cert` and `key`; a list has one. */
+  readonly pfx?:
+    | Uint8Array
+    | readonly (Uint8Array | { buf: Uint8Array; passphrase?: string | undefined })[]
+    | undefined
+  /** Of an encrypted `key`, or of `pfx`. */
+  readonly passphrase?: string | undefined
+  /** Lists of revoked certificates. With any, each authority in a peer's chain must have one that has not expired. */
+  readonly crl?: PemOrDer | readonly PemOrDer[] | undefined
 }
 
 export type LinkDownReason =

@@ -4,13 +4,17 @@ import { describe, expect, it, vi } from 'vitest'
 import { Deferred } from '../../src/cluster/deferred.js'
 import type { ClusterEvent } from '../../src/core/model.js'
 import type { LastMember } from '../../src/core/settings.js'
+import { checkTls } from '../../src/transport/tls-options.js'
 import type { PeerStatus } from '../../src/transport/transport.js'
+import { Authority } from '../transport/tls-certificates.js'
 import { joining, member, OTHER, OWN } from './scripted-node.js'
 import { aMember } from './views.js'
 
 const rejoin = { rejoin: true }
 const NOTHING = new Uint8Array(0)
 const coded = (code: string) => expect.objectContaining({ code })
+
+const tls = checkTls(new Authority('ours').issue({ hosts: [OWN.host] }))
 
 describe('the next incarnation', () => {
   it('begins when the address is free and its pause is over', async () => {
@@ -60,15 +64,14 @@ describe('the next incarnation', () => {
 
   it('follows one that could not bind, at the same address and with the certificates that were set last', async () => {
     const { node, life, run, places, told } = await member(rejoin)
-    const tls = { cert: 'c', key: 'k', ca: 'a' }
     const setTls = vi.fn()
     life().transport.setTls = setTls
     node.setTls(tls)
     expect(setTls).toHaveBeenCalledWith(tls)
     setTls.mockImplementation(() => {
-      throw new Error('no PEM')
+      throw new Error('refused')
     })
-    expect(() => node.setTls({ ...tls, key: '' })).toThrow('no PEM')
+    expect(() => node.setTls({ ...tls, ca: tls.cert })).toThrow('refused')
     life().end('quarantined')
     life().transport.start = () => Promise.reject(new Error('in use. This node is closed'))
     await run()

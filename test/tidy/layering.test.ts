@@ -101,7 +101,12 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   options: {
     files: OPTIONS,
-    may: [ADDRESS, /^src\/transport\/(transport|limits|defaults)\.ts$/, ERRORS, NODE],
+    may: [
+      ADDRESS,
+      /^src\/transport\/(transport|limits|defaults|tls-options|bad-tls-option)\.ts$/,
+      ERRORS,
+      NODE,
+    ],
   },
   messaging: {
     files: MESSAGING,

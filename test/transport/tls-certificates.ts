@@ -53,6 +53,10 @@ export class Authority {
     this.pem = forge.pki.certificateToPem(this.certificate)
   }
 
+  get keyPem(): string {
+    return forge.pki.privateKeyToPem(this.keys.privateKey)
+  }
+
   /** A node's certificate, its key, and this authority as the one to trust. */
   issue(leaf: Leaf): TlsOptions {
     const keys = newKey()

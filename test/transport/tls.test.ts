@@ -481,7 +481,7 @@ describe('new certificates', () => {
   it('that are wrong are named, and no key is quoted', () => {
     const wrong = { ...good, key: stranger.key }
     const make = () => createNetTransport({ ...transportOptions(harness, freshUid()), tls: wrong })
-    expect(make).toThrow(/tls\.cert or tls\.key cannot be used .*Nothing has changed/)
+    expect(make).toThrow(/tls\.key is the key of another certificate: .*Nothing has changed/)
     expect(make).not.toThrow(/BEGIN|PRIVATE/)
   })
 

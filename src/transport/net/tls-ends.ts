@@ -3,7 +3,6 @@
  * authorities have signed. Whose name it has to bear is asked for the host that was dialled here, and for the host that a
  * hello advertises by `namesHost`.
  */
-import { X509Certificate } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
 import {
   checkServerIdentity,
@@ -12,12 +11,11 @@ import {
   createServer,
   type PeerCertificate,
   type SecureContext,
-  type SecureContextOptions,
   type Server,
   type TLSSocket,
 } from 'node:tls'
 import type { Address } from '../../core/address.js'
-import { SkeinError } from '../../errors.js'
+import { checkTls, secureContextOptions } from '../tls-options.js'
 import type { TlsOptions } from '../transport.js'
 import { type TlsFault, tlsFault } from './socket-errors.js'
 
@@ -29,8 +27,6 @@ export interface TlsHandshake {
   onFault(fault: TlsFault): void
 }
 
-const PEM_CERTIFICATE = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[\s\S]*?-----END [A-Z0-9 ]+-----/g
-
 export class TlsEnds {
   private context: SecureContext
   /** Listens nowhere: it is given connections, and shakes hands on them. */
@@ -39,8 +35,8 @@ export class TlsEnds {
 
   /** Throws `ERR_SKEIN_INVALID_OPTION`. */
   constructor(tls: TlsOptions) {
-    const options = contextOptions(tls)
-    this.context = createContext(options)
+    const options = secureContextOptions(checkTls(tls))
+    this.context = createSecureContext(options)
     // Who has no certificate, or one that nobody here trusts, is let in as far as to be refused in words and counted; Node
     // would close without either. `onSecure` asks, before a byte of it is read.
     this.server = createServer({ ...options, requestCert: true, rejectUnauthorized: false })
@@ -58,8 +54,8 @@ export class TlsEnds {
 
   /** For connections from now on. Throws `ERR_SKEIN_INVALID_OPTION`, and then nothing has changed. */
   replace(tls: TlsOptions): void {
-    const options = contextOptions(tls)
-    this.context = createContext(options)
+    const options = secureContextOptions(checkTls(tls))
+    this.context = createSecureContext(options)
     this.server.setSecureContext(options)
   }
 
@@ -124,34 +120,4 @@ function withHalfOpen(socket: TLSSocket): TLSSocket {
 function pathOf(socket: Socket): string | undefined {
   const { remoteAddress, remotePort, localAddress, localPort } = socket
   return remotePort === undefined ? undefined : `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`
-}
-
-function contextOptions(tls: TlsOptions): SecureContextOptions {
-  for (const name of ['cert', 'key', 'ca'] as const) {
-    if (typeof tls?.[name] !== 'string' || tls[name] === '') throw invalid(`tls.${name} is no PEM text`)
-  }
-  const authorities = tls.ca.match(PEM_CERTIFICATE) ?? []
-  // OpenSSL takes what it can read of a list of authorities, and would trust nobody, or not all that were meant.
-  if (authorities.length === 0) throw invalid('tls.ca holds no certificate')
-  for (const [index, authority] of authorities.entries()) {
-    try {
-      new X509Certificate(authority)
-    } catch (cause) {
-      throw invalid(`tls.ca: certificate ${index + 1} of ${authorities.length} cannot be read`, cause)
-    }
-  }
-  return { cert: tls.cert, key: tls.key, ca: tls.ca, minVersion: 'TLSv1.3' }
-}
-
-function createContext(options: SecureContextOptions): SecureContext {
-  try {
-    return createSecureContext(options)
-  } catch (cause) {
-    throw invalid(`tls.cert or tls.key cannot be used (${(cause as Error).message})`, cause)
-  }
-}
-
-function invalid(what: string, cause?: unknown): SkeinError {
-  const message = `option ${what}. Nothing has changed; give the node's certificate, its key and its authorities as PEM`
-  return new SkeinError('ERR_SKEIN_INVALID_OPTION', message, { cause })
 }

@@ -1,0 +1,214 @@
+/**
+ * Option `tls`, from all the forms that `node:tls` takes to the one that every user of it gets: texts of PEM that OpenSSL has read once. So both
+ * transports and the management server accept and refuse the same, in the same words.
+ */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import { createSecureContext, type SecureContextOptions } from 'node:tls'
+import { BadTlsOption, reasonOf } from './bad-tls-option.js'
+import { isDer, pemBlocks, toPem } from './pem.js'
+import { type Pkcs12, readPkcs12 } from './pkcs12.js'
+import type { CertificateOptions, TlsOptions } from './transport.js'
+
+export const TLS_FIELDS = ['cert', 'key', 'ca', 'pfx', 'passphrase', 'crl'] as const
+
+interface Certificate {
+  /** As given: a `TRUSTED CERTIFICATE` says more than its DER. */
+  readonly pem: string
+  readonly parsed: X509Certificate
+}
+
+/** What a node shows, and proves to own. */
+interface Own {
+  readonly certificates: readonly Certificate[]
+  readonly key: KeyObject
+}
+
+const KINDS = {
+  certificate: { labels: /^(TRUSTED |X509 )?CERTIFICATE$/, label: 'CERTIFICATE', what: 'certificates' },
+  key: { labels: /PRIVATE KEY$/, label: 'PRIVATE KEY', what: 'a private key' },
+  crl: { labels: /^X509 CRL$/, label: 'X509 CRL', what: 'lists of revoked certificates' },
+} as const
+
+type Kind = (typeof KINDS)[keyof typeof KINDS]
+
+/**
+ * `cert` comes out as the node's certificate and then its chain, `key` as PKCS #8 without encryption, `ca` and `crl` as one block after the other.
+ * What comes out can go in again. Dates and names are for the peers to judge. Throws `ERR_SKEIN_INVALID_OPTION`, which quotes no key.
+ */
+export function checkTls(given: CertificateOptions): TlsOptions {
+  if (typeof given !== 'object' || given === null)
+    throw new BadTlsOption('', 'no object', 'an object with cert, key and ca')
+  if (given.passphrase !== undefined && typeof given.passphrase !== 'string')
+    throw new BadTlsOption('passphrase', 'no string', 'the passphrase of the key or of the pfx')
+  const isPfx = given.pfx !== undefined
+  const { certificates, key } = isPfx ? ownOfPfx(given) : ownOfParts(given)
+  const own = certificates.find(({ parsed }) => parsed.checkPrivateKey(key))
+  if (own === undefined) {
+    const expected = `the key of ${subjectOf(certificates[0]!.parsed)}`
+    throw new BadTlsOption(isPfx ? 'pfx' : 'key', 'the key of another certificate', expected)
+  }
+  const chain = certificates.filter((each) => each !== own)
+  // As in `node:tls`, the authorities that come in a pfx are trusted; but here only where no others are named.
+  const brought = isPfx && given.ca === undefined ? chain.filter(({ parsed }) => parsed.ca) : []
+  const tls: TlsOptions = {
+    cert: joined([own, ...chain]),
+    key: key.export({ type: 'pkcs8', format: 'pem' }) as string,
+    ca: joined(brought.length > 0 ? brought : certificatesOf('ca', given.ca)),
+    ...revocationsOf(given.crl),
+  }
+  try {
+    createSecureContext({ cert: tls.cert, key: tls.key })
+  } catch (cause) {
+    const expected = 'a certificate and a key that are strong enough for TLS 1.3'
+    throw new BadTlsOption(isPfx ? 'pfx' : 'cert', `refused by OpenSSL (${reasonOf(cause)})`, expected, cause)
+  }
+  return tls
+}
+
+/** Of what `checkTls` gives, for `node:tls`, which reads only the first list in a text of revocations. */
+export function secureContextOptions({ cert, key, ca, crl }: TlsOptions): SecureContextOptions {
+  const lists = crl === undefined ? {} : { crl: pemBlocks(crl)!.map(({ text }) => text) }
+  return { cert, key, ca, ...lists, minVersion: 'TLSv1.3' }
+}
+
+/** As people know a certificate: by its hosts, else by its subject. */
+export function subjectOf(certificate: X509Certificate): string {
+  const names = certificate.subjectAltName?.replace(/\b(DNS|IP Address):/g, '')
+  return `the certificate for ${names ?? certificate.subject?.replaceAll('\n', ', ') ?? 'nobody'}`
+}
+
+const joined = (certificates: readonly Certificate[]) => certificates.map(({ pem }) => pem).join('')
+
+function ownOfParts(given: CertificateOptions): Own {
+  const certificates = certificatesOf('cert', given.cert)
+  const [source, passphrase] = theOne('key', given.key, 'pem', given.passphrase)
+  const bytes = bytesOf(source)
+  const blocks = bytes !== undefined && isDer(bytes) ? [bytes] : blocksOf('key', source, KINDS.key)
+  if (blocks.length > 1) throw new BadTlsOption('key', `${blocks.length} keys`, ONE_IDENTITY)
+  return { certificates, key: keyOf(blocks[0]!, passphrase) }
+}
+
+function keyOf(key: string | Buffer, passphrase: string | undefined): KeyObject {
+  const forms =
+    typeof key === 'string'
+      ? [{ format: 'pem' } as const]
+      : (['pkcs8', 'pkcs1', 'sec1'] as const).map((type) => ({ format: 'der', type }) as const)
+  const failures: NodeJS.ErrnoException[] = []
+  for (const form of forms) {
+    try {
+      return createPrivateKey({ key, ...form, passphrase })
+    } catch (error) {
+      failures.push(error as Error)
+    }
+  }
+  const [cause] = failures
+  const isEncrypted =
+    typeof key === 'string'
+      ? key.includes('ENCRYPTED')
+      : /MISSING_PASSPHRASE|BAD_DECRYPT/.test(cause!.code ?? '')
+  if (!isEncrypted) throw new BadTlsOption('key', 'damaged', 'a private key as PEM or DER', cause)
+  const found = passphrase === undefined ? 'missing' : 'wrong'
+  throw new BadTlsOption('passphrase', found, 'the passphrase with which the key is encrypted', cause)
+}
+
+function ownOfPfx(given: CertificateOptions): Own {
+  if (given.cert !== undefined || given.key !== undefined)
+    throw new BadTlsOption('pfx', 'given beside cert or key', 'either pfx, or cert and key')
+  const [source, passphrase] = theOne('pfx', given.pfx, 'buf', given.passphrase)
+  const pfx = bytesOf(source)
+  if (pfx === undefined || !isDer(pfx))
+    throw new BadTlsOption('pfx', 'no PKCS #12', 'the bytes of a .pfx or .p12 file, read without an encoding')
+  const { keys, certificates } = contentOfPfx(pfx, passphrase)
+  if (keys.length !== 1) throw new BadTlsOption('pfx', `a file with ${keys.length} keys`, ONE_IDENTITY)
+  return { certificates: certificatesOf('pfx', certificates), key: keys[0]! }
+}
+
+function contentOfPfx(pfx: Buffer, passphrase: string | undefined): Pkcs12 {
+  try {
+    createSecureContext({ pfx, passphrase })
+    return readPkcs12(pfx, passphrase ?? '')
+  } catch (cause) {
+    const reason = reasonOf(cause)
+    if (/mac verify/i.test(reason)) {
+      const found = passphrase === undefined ? 'missing' : 'wrong'
+      throw new BadTlsOption('passphrase', found, 'the passphrase with which the pfx is encrypted', cause)
+    }
+    const expected = 'a key and its certificate in PKCS #12, encrypted with AES or triple DES (not RC2)'
+    throw new BadTlsOption('pfx', `unreadable (${reason})`, expected, cause)
+  }
+}
+
+const ONE_IDENTITY = 'one key: a node shows the same certificate to all'
+
+/** `node:tls` takes a list of keys, each perhaps in an object with a passphrase of its own. */
+function theOne(
+  field: 'key' | 'pfx',
+  value: unknown,
+  inner: 'pem' | 'buf',
+  passphrase: string | undefined,
+): [source: unknown, passphrase: string | undefined] {
+  if (!Array.isArray(value)) return [value, passphrase]
+  if (value.length !== 1) throw new BadTlsOption(field, `a list of ${value.length}`, ONE_IDENTITY)
+  const [item] = value
+  return item?.[inner] === undefined ? [item, passphrase] : [item[inner], item.passphrase ?? passphrase]
+}
+
+/** Each is read here: OpenSSL takes what it can of a list, and would trust nobody, or not all that were meant. */
+function certificatesOf(field: string, value: unknown): Certificate[] {
+  return blocksOf(field, value, KINDS.certificate).map((pem, index, all) => {
+    try {
+      return { pem, parsed: new X509Certificate(pem) }
+    } catch (cause) {
+      const found = `damaged in certificate ${index + 1} of ${all.length}`
+      throw new BadTlsOption(field, found, 'certificates as PEM or DER', cause)
+    }
+  })
+}
+
+function revocationsOf(value: unknown): Pick<TlsOptions, 'crl'> {
+  if (value === undefined || (Array.isArray(value) && value.length === 0)) return {}
+  const lists = blocksOf('crl', value, KINDS.crl)
+  for (const [index, crl] of lists.entries()) {
+    try {
+      // An empty `ca` spares Node a copy of all the authorities that it knows.
+      createSecureContext({ crl, ca: [] })
+    } catch (cause) {
+      const found = `damaged in list ${index + 1} of ${lists.length}`
+      throw new BadTlsOption('crl', found, `${KINDS.crl.what} as PEM or DER`, cause)
+    }
+  }
+  return { crl: lists.join('') }
+}
+
+function bytesOf(value: unknown): Buffer | undefined {
+  return ArrayBuffer.isView(value) ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined
+}
+
+/** At least one. Blocks of other kinds are passed over, so that one file with key and certificate serves as both. */
+function blocksOf(field: string, value: unknown, kind: Kind): string[] {
+  const refuse = (found: string) => new BadTlsOption(field, found, `${kind.what} as PEM or DER`)
+  const sources: readonly unknown[] = Array.isArray(value) ? value : [value]
+  if (sources.length === 0) throw refuse('an empty list')
+  return sources.flatMap((source, index) => {
+    const where = sources.length > 1 ? ` (item ${index + 1} of ${sources.length})` : ''
+    const bytes = bytesOf(source)
+    if (bytes !== undefined && isDer(bytes)) return [toPem(kind.label, bytes)]
+    const text = bytes?.toString('utf8') ?? source
+    if (typeof text !== 'string') throw refuse(text === undefined ? 'missing' : 'neither text nor bytes')
+    const blocks = pemBlocks(text)
+    const wanted = blocks?.filter(({ label }) => kind.labels.test(label)) ?? []
+    if (wanted.length > 0) return wanted.map((block) => block.text)
+    throw refuse(`${mistakeIn(text, blocks?.[0]?.label)}${where}`)
+  })
+}
+
+/** What people give by mistake. `label`: of its first block of PEM. */
+function mistakeIn(text: string, label: string | undefined): string {
+  if (label !== undefined) return `PEM that holds a ${label}`
+  if (text.trim() === '') return 'empty'
+  if (text.includes('-----\\n')) return 'PEM with \\n in place of its line breaks'
+  if (text.includes('-----BEGIN ')) return 'PEM that is cut short, or has lost its line breaks'
+  if (text.startsWith('LS0tLS1CRUdJTi')) return 'PEM that is still encoded as base64'
+  if (/^[^\n]*\.(pem|crt|cer|key|der|crl)$/.test(text)) return 'the name of a file, not its content'
+  return text.startsWith('0') && text.includes('\uFFFD') ? 'DER that was read as a text' : 'no PEM'
+}

@@ -1,0 +1,37 @@
+/** What node-forge cannot make, by the `openssl` command: PKCS #12 as people have it, and lists of revocations. */
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { TlsOptions } from '../../src/transport/transport.js'
+import type { Authority } from './tls-certificates.js'
+
+export const hasOpenssl = spawnSync('openssl', ['version']).status === 0
+
+/** Runs the commands in a folder that holds the files, and gives what the last one prints. */
+function openssl(files: Readonly<Record<string, string>>, ...commands: readonly string[]): Buffer {
+  const cwd = mkdtempSync(join(tmpdir(), 'skein-openssl-'))
+  try {
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text)
+    const run = (command: string) => execFileSync('openssl', command.split(' '), { cwd, stdio: 'pipe' })
+    return commands.map(run).at(-1)!
+  } finally {
+    rmSync(cwd, { recursive: true })
+  }
+}
+
+export function pfxOf({ cert, key, ca }: TlsOptions, passphrase: string, flags = ''): Buffer {
+  const command = `pkcs12 -export -in cert -inkey key -certfile ca -passout pass:${passphrase} ${flags}`
+  return openssl({ cert, key, ca }, command.trim())
+}
+
+export function revocationsBy(authority: Authority, ...revoked: readonly TlsOptions[]): string {
+  const config = '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n'
+  const certificates = Object.fromEntries(revoked.map(({ cert }, index) => [`cert${index}`, cert]))
+  const signed = 'ca -config config -cert ca -keyfile key'
+  return openssl(
+    { config, index: '', ca: authority.pem, key: authority.keyPem, ...certificates },
+    ...Object.keys(certificates).map((name) => `${signed} -revoke ${name}`),
+    `${signed} -gencrl -crldays 1`,
+  ).toString()
+}

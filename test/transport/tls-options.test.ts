@@ -1,0 +1,121 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { inspect } from 'node:util'
+import { describe, expect, it } from 'vitest'
+import { plainTls } from '../../src/options/network.js'
+import { checkTls } from '../../src/transport/tls-options.js'
+import type { CertificateOptions } from '../../src/transport/transport.js'
+import { hasOpenssl, pfxOf, revocationsBy } from './openssl.js'
+import { Authority } from './tls-certificates.js'
+
+const ours = new Authority('ours')
+const good = ours.issue({ hosts: ['a.example', '127.0.0.1'] })
+const other = ours.issue({ hosts: ['b.example'] })
+const plain = checkTls(good)
+const key = createPrivateKey(good.key)
+const der = (pem: string) => new X509Certificate(pem).raw
+const locked = { cipher: 'aes-256-cbc', passphrase: 'sesame' } as const
+const lockedPem = key.export({ type: 'pkcs8', format: 'pem', ...locked })
+const lockedDer = key.export({ type: 'pkcs8', format: 'der', ...locked })
+
+describe('certificates come out the same', () => {
+  const both = good.key + good.cert
+  it.each<[string, CertificateOptions]>([
+    ['what came out', plain],
+    ['Buffers', { cert: Buffer.from(good.cert), key: Buffer.from(good.key), ca: Buffer.from(good.ca) }],
+    [
+      'a part of a Uint8Array',
+      { cert: new TextEncoder().encode(other.cert + good.cert).subarray(other.cert.length) },
+    ],
+    ['UTF-16', { ca: Buffer.from(`\uFEFF${good.ca}`, 'utf16le') }],
+    ['lists', { cert: [good.cert], key: [good.key], ca: [Buffer.from(good.ca)], crl: [] }],
+    ['DER', { cert: der(good.cert), key: key.export({ type: 'pkcs8', format: 'der' }), ca: der(good.ca) }],
+    ['a key as PKCS #1 in DER', { key: key.export({ type: 'pkcs1', format: 'der' }) }],
+    ['one file for both', { cert: both, key: both }],
+    ['an encrypted key', { key: lockedPem, passphrase: 'sesame' }],
+    ['an encrypted key as DER', { key: lockedDer, passphrase: 'sesame' }],
+    [
+      'a key encrypted the old way',
+      { key: key.export({ type: 'pkcs1', format: 'pem', ...locked }), passphrase: 'sesame' },
+    ],
+    ['a key with its own passphrase', { key: [{ pem: lockedPem, passphrase: 'sesame' }], passphrase: 'no' }],
+  ])('of %s', (_, given) => expect(checkTls({ ...good, ...given })).toEqual(plain))
+
+  it("with the node's own first", () => {
+    expect(checkTls({ ...good, cert: [good.ca, good.cert] }).cert).toBe(plain.cert + plain.ca)
+  })
+})
+
+it.each<[string, object]>([
+  ['tls.cert is missing', { cert: undefined }],
+  ['tls.ca is missing', { ca: undefined }],
+  ['tls.ca is an empty list', { ca: [] }],
+  ['tls.ca is empty (item 2 of 2)', { ca: [good.ca, ''] }],
+  ['tls.cert is neither text nor bytes', { cert: 5 }],
+  ['tls.cert is the name of a file', { cert: '/etc/skein/tls.crt' }],
+  ['tls.cert is PEM that holds a RSA PRIVATE KEY', { cert: good.key }],
+  ['tls.key is PEM that holds a CERTIFICATE', { key: good.cert }],
+  ['tls.ca is PEM that is cut short', { ca: good.ca + other.cert.slice(0, 300) }],
+  ['tls.key is PEM with \\n in place', { key: good.key.replace(/\r?\n/g, '\\n') }],
+  ['tls.key is PEM that is still encoded as base64', { key: btoa(good.key) }],
+  ['tls.cert is DER that was read as a text', { cert: der(good.cert).toString() }],
+  ['tls.ca is damaged in certificate 2 of 2', { ca: good.ca + good.ca.replace('\nMII', '\nAAA') }],
+  ['tls.key is damaged', { key: good.key.replace('\nMII', '\nAAA') }],
+  ['tls.key is 2 keys', { key: good.key + other.key }],
+  ['tls.key is a list of 2', { key: [good.key, other.key] }],
+  ['expected the key of the certificate for a.example, 127.0.0.1', { key: other.key }],
+  ['tls.passphrase is missing', { key: lockedPem }],
+  ['tls.passphrase is missing', { key: lockedDer }],
+  ['tls.passphrase is wrong', { key: lockedPem, passphrase: 'hunter2' }],
+  ['tls.passphrase is wrong', { key: lockedDer, passphrase: 'hunter2' }],
+  ['tls.pfx is given beside cert or key', { pfx: der(good.cert) }],
+  ['tls.pfx is unreadable', { cert: undefined, key: undefined, pfx: der(good.cert) }],
+  ['tls.crl is damaged in list 1 of 1', { crl: der(good.cert) }],
+])('says that %s, and quotes no secret', (words, wrong) => {
+  expect(() => checkTls({ ...good, ...wrong })).toThrow(words)
+  const error = thrownBy(() => plainTls({ ...good, ...wrong }))
+  expect(error).toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION', path: expect.stringMatching(/^tls\.\w+$/) })
+  expect(inspect(error)).not.toMatch(/MII|hunter2/)
+})
+
+it('quotes no key that has the wrong name', () => {
+  const error = thrownBy(() => plainTls({ ...good, keys: good.key } as CertificateOptions))
+  expect(inspect(error)).toContain('expected tls.key')
+  expect(inspect(error)).not.toContain('MII')
+})
+
+describe.skipIf(!hasOpenssl)('of what openssl writes', () => {
+  const legacy = '-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1'
+  it.each([
+    ['sesame', ''],
+    ['', ''],
+    ['sésame-🔑', '-certpbe AES-128-CBC'],
+    ['sésame-that-is-longer-than-one-block-of-the-hash', legacy],
+    ['', legacy],
+    ['sesame', '-certpbe NONE -keypbe NONE'],
+  ])('a pfx with the passphrase "%s" %s has all three', (passphrase, flags) => {
+    const pfx = pfxOf(good, passphrase, flags)
+    const given = passphrase === '' ? { pfx } : { pfx, passphrase }
+    expect(checkTls(given)).toEqual({ ...plain, cert: plain.cert + plain.ca })
+  })
+
+  it('a pfx brings no authority where others are named, and wants its passphrase', () => {
+    const buf = pfxOf(good, 'sesame')
+    expect(checkTls({ pfx: [{ buf, passphrase: 'sesame' }], ca: other.cert }).ca).toBe(checkTls(other).cert)
+    expect(() => checkTls({ pfx: buf })).toThrow('tls.passphrase is missing')
+    expect(() => checkTls({ pfx: buf, passphrase: 'no' })).toThrow('tls.passphrase is wrong')
+  })
+
+  it('lists of revocations are kept, as PEM and as DER', () => {
+    const crl = revocationsBy(ours, other)
+    const asDer = Buffer.from(crl.replace(/-----.*-----/g, ''), 'base64')
+    expect(checkTls({ ...good, crl: [crl, asDer] }).crl).toBe(crl + crl)
+  })
+})
+
+function thrownBy(act: () => unknown): unknown {
+  try {
+    return act()
+  } catch (error) {
+    return error
+  }
+}
