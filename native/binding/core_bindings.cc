@@ -219,6 +219,9 @@ Napi::Object Limits(Napi::Env env) {
   set("sharedLatenessPercentMin", limits::kSharedLatenessPercentMin);
   set("beatIntervalMinMs", limits::kBeatIntervalMinMs);
   set("backoffFloorMs", limits::kBackoffFloorMs);
+  set("resolvedAddressesMax", limits::kResolvedAddressesMax);
+  set("nextAddressMs", limits::kNextAddressMs);
+  set("keepAliveMs", limits::kKeepAliveMs);
   set("connectLostMs", limits::kConnectLostMs);
   set("supersededRetriesMax", limits::kSupersededRetriesMax);
   set("unprovenDialStepMax", limits::kUnprovenDialStepMax);

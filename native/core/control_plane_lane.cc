@@ -16,6 +16,8 @@ LaneFailedReason LaneFailedReasonOf(GatedReason reason) {
       return LaneFailedReason::kTimeout;
     case GatedReason::kUnreachable:
       return LaneFailedReason::kUnreachable;
+    case GatedReason::kNoDescriptors:
+      return LaneFailedReason::kNoDescriptors;
     case GatedReason::kHandshake:
       return LaneFailedReason::kHandshake;
   }

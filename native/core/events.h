@@ -71,10 +71,10 @@ enum class SecretMismatch : uint8_t { kNone, kOnlyHere, kOnlyThere, kDiffer };
 // As `transport.ts` and the counters spell it.
 const char* NameOf(BadInputReason reason);
 
-enum class GatedReason : uint8_t { kRefused, kTimeout, kUnreachable, kHandshake };
+enum class GatedReason : uint8_t { kRefused, kTimeout, kUnreachable, kHandshake, kNoDescriptors };
 
 // The reasons of GatedReason, in their order, after one of its own.
-enum class LaneFailedReason : uint8_t { kNoLink, kRefused, kTimeout, kUnreachable, kHandshake };
+enum class LaneFailedReason : uint8_t { kNoLink, kRefused, kTimeout, kUnreachable, kHandshake, kNoDescriptors };
 
 enum class SuspicionCause : uint8_t { kSilence, kGone };
 

@@ -25,6 +25,9 @@ inline constexpr uint32_t kSecretBytesMin = 16;
 inline constexpr uint32_t kSecretBytesMax = 256;
 inline constexpr uint32_t kNonceBytes = 32;
 inline constexpr uint32_t kProofBytes = 32;
+inline constexpr uint32_t kResolvedAddressesMax = 16;
+inline constexpr uint32_t kNextAddressMs = 250;
+inline constexpr uint32_t kKeepAliveMs = 20'000;
 
 inline constexpr uint16_t kProtocolVersionMin = 1;
 inline constexpr uint16_t kProtocolVersionMax = 1;
@@ -59,7 +62,6 @@ inline constexpr uint32_t kWriteChunkBytes = 256 * 1024;          // one write g
 inline constexpr uint32_t kRingBytesMin = 64 * 1024;
 inline constexpr uint32_t kRingBytesMax = 16 * 1024 * 1024;
 inline constexpr uint32_t kInboxBytesMax = 64 * 1024 * 1024;
-inline constexpr uint32_t kResolvedAddressesMax = 4;  // tried in turn for one name
 inline constexpr int kListenBacklog = 4096;
 inline constexpr uint32_t kAcceptsPerTurnMax = 64;  // then the other sockets have their turn
 

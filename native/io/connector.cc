@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "../core/limits.h"
+#include "keep_alive.h"
 
 namespace skein::io {
 
@@ -27,15 +28,20 @@ struct Connector::Attempt {
 
 namespace {
 
-core::GatedReason ConnectFailureOf(int error) {
-  switch (error) {
-    case ECONNREFUSED:
-      return core::GatedReason::kRefused;
-    case ETIMEDOUT:
-      return core::GatedReason::kTimeout;
-    default:
-      return core::GatedReason::kUnreachable;
+// Each address once, and the families in turn: where one of them is broken, the other has the second try.
+std::vector<SocketAddress> InOrderOfTrial(const std::vector<SocketAddress>& addresses) {
+  std::vector<SocketAddress> families[2];
+  for (const SocketAddress& address : addresses) {
+    std::vector<SocketAddress>& family = families[address.Family() == addresses.front().Family() ? 0 : 1];
+    if (std::ranges::find(family, address) == family.end()) family.push_back(address);
   }
+  std::vector<SocketAddress> ordered;
+  for (size_t at = 0; at < addresses.size(); ++at) {
+    for (const std::vector<SocketAddress>& family : families) {
+      if (at < family.size() && ordered.size() < core::limits::kResolvedAddressesMax) ordered.push_back(family[at]);
+    }
+  }
+  return ordered;
 }
 
 // Not open: errno says why.
@@ -59,13 +65,18 @@ Descriptor OpenStreamSocket(int family) {
 
 Connector::Connector(uv_loop_t* loop, OnDone on_done) : loop_(loop), on_done_(std::move(on_done)) {}
 
-Connector::~Connector() {
-  if (lookup_ != nullptr) {
-    lookup_->connector = nullptr;
+Connector::~Connector() { Stop(); }
+
+void Connector::Stop() {
+  if (Lookup* lookup = std::exchange(lookup_, nullptr)) {
+    lookup->connector = nullptr;
     // A lookup that runs already ends by itself, and finds nobody.
-    uv_cancel(reinterpret_cast<uv_req_t*>(&lookup_->request));
+    uv_cancel(reinterpret_cast<uv_req_t*>(&lookup->request));
   }
   while (!attempts_.empty()) Drop(attempts_.back());
+  if (timer_ == nullptr) return;
+  uv_close(reinterpret_cast<uv_handle_t*>(std::exchange(timer_, nullptr)),
+           [](uv_handle_t* handle) { delete reinterpret_cast<uv_timer_t*>(handle); });
 }
 
 void Connector::Connect(const SocketAddress& to) { OnResolved({to}); }
@@ -80,21 +91,22 @@ void Connector::Connect(const core::Endpoint& to) {
   hints.ai_socktype = SOCK_STREAM;
   const auto on_resolved = [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
     const std::unique_ptr<Lookup> lookup(static_cast<Lookup*>(request->data));
-    std::vector<SocketAddress> addresses = AddressesOf(status == 0 ? found : nullptr, lookup->port);
+    const std::vector<SocketAddress> addresses = AddressesOf(status == 0 ? found : nullptr, lookup->port);
     uv_freeaddrinfo(found);
     Connector* self = lookup->connector;
     if (self == nullptr) return;
     self->lookup_ = nullptr;
-    self->OnResolved(std::move(addresses));
+    // A resolver that cannot open its files and sockets says that there is no such name.
+    if (addresses.empty() && !OpenStreamSocket(AF_UNIX).IsOpen()) self->errors_.push_back(errno);
+    self->OnResolved(addresses);
   };
   if (uv_getaddrinfo(loop_, &lookup_->request, on_resolved, to.host.c_str(), nullptr, &hints) == 0) return;
   delete std::exchange(lookup_, nullptr);
   Finish({});
 }
 
-void Connector::OnResolved(std::vector<SocketAddress> addresses) {
-  candidates_ = std::move(addresses);
-  candidates_.resize(std::min<size_t>(candidates_.size(), core::limits::kResolvedAddressesMax));
+void Connector::OnResolved(const std::vector<SocketAddress>& addresses) {
+  candidates_ = InOrderOfTrial(addresses);
   std::ranges::reverse(candidates_);
   TryNext();
 }
@@ -103,10 +115,21 @@ void Connector::TryNext() {
   while (!candidates_.empty()) {
     const int error = Begin(candidates_.back());
     candidates_.pop_back();
-    if (error == 0) return;
-    failure_ = ConnectFailureOf(error);
+    if (error == 0) return PlanNext();
+    errors_.push_back(error);
   }
-  Finish({});
+  if (attempts_.empty()) Finish({});
+}
+
+void Connector::PlanNext() {
+  if (candidates_.empty()) return;
+  if (timer_ == nullptr) {
+    timer_ = new uv_timer_t;
+    uv_timer_init(loop_, timer_);
+    timer_->data = this;
+  }
+  const auto on_due = [](uv_timer_t* timer) { static_cast<Connector*>(timer->data)->TryNext(); };
+  uv_timer_start(timer_, on_due, core::limits::kNextAddressMs, 0);
 }
 
 int Connector::Begin(const SocketAddress& address) {
@@ -114,6 +137,7 @@ int Connector::Begin(const SocketAddress& address) {
   attempt->socket = OpenStreamSocket(address.Family());
   const int fd = attempt->socket.Get();
   if (fd < 0) return errno;
+  if (address.Family() != AF_UNIX) KeepAlive(fd);
   // No signal interrupts it: this thread blocks them all.
   if (connect(fd, address.Get(), address.length) != 0 && errno != EINPROGRESS) return errno;
   if (const int status = uv_poll_init(loop_, &attempt->poll, fd); status != 0) return -status;
@@ -134,7 +158,7 @@ void Connector::OnAttemptEnded(Attempt* attempt) {
   if (getsockopt(attempt->socket.Get(), SOL_SOCKET, SO_ERROR, &error, &length) != 0) error = errno;
   if (error == 0) return Finish(Drop(attempt));
   Drop(attempt);
-  failure_ = ConnectFailureOf(error);
+  errors_.push_back(error);
   TryNext();
 }
 
@@ -146,9 +170,19 @@ Descriptor Connector::Drop(Attempt* attempt) {
   return std::move(attempt->socket);
 }
 
+// As `dialFailure` of the net transport.
+core::GatedReason Connector::Failure() const {
+  const auto has = [this](int error) { return std::ranges::find(errors_, error) != errors_.end(); };
+  if (std::ranges::any_of(errors_, IsOutOfDescriptors)) return core::GatedReason::kNoDescriptors;
+  if (has(ETIMEDOUT)) return core::GatedReason::kTimeout;
+  // A refusal says that the process is gone, unless it may listen at an address that did not answer.
+  return has(ECONNREFUSED) && !has(EHOSTUNREACH) ? core::GatedReason::kRefused : core::GatedReason::kUnreachable;
+}
+
 void Connector::Finish(Descriptor connected) {
+  Stop();
   // From the stack: the call may delete this object.
-  std::exchange(on_done_, nullptr)(std::move(connected), core::GatedReason{failure_});
+  std::exchange(on_done_, nullptr)(std::move(connected), Failure());
 }
 
 }  // namespace skein::io

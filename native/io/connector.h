@@ -1,5 +1,6 @@
-// From an address to a connected descriptor: looks a name up and tries its addresses. All calls and callbacks on
-// the control thread.
+// From an address to a connected descriptor: looks a name up and lets its addresses race. The next one is tried as
+// soon as one has failed, or beside those that have not answered for kNextAddressMs; the first to connect wins. All calls and
+// callbacks on the control thread.
 #pragma once
 
 #include <uv.h>
@@ -34,13 +35,18 @@ class Connector {
   struct Lookup;
   struct Attempt;
 
-  void OnResolved(std::vector<SocketAddress> addresses);
+  void OnResolved(const std::vector<SocketAddress>& addresses);
   void TryNext();
+  void PlanNext();
   // 0 when it is under way, or else an errno.
   int Begin(const SocketAddress& address);
   void OnAttemptEnded(Attempt* attempt);
   // The descriptor of an attempt that is no longer polled.
   Descriptor Drop(Attempt* attempt);
+  // What the attempts that have failed say together.
+  core::GatedReason Failure() const;
+  // Ends the look-up and all attempts.
+  void Stop();
   void Finish(Descriptor connected);
 
   uv_loop_t* const loop_;
@@ -48,7 +54,8 @@ class Connector {
   Lookup* lookup_ = nullptr;
   std::vector<SocketAddress> candidates_;  // taken from the back
   std::vector<Attempt*> attempts_;
-  core::GatedReason failure_ = core::GatedReason::kUnreachable;
+  uv_timer_t* timer_ = nullptr;  // only for a name with several addresses
+  std::vector<int> errors_;
 };
 
 }  // namespace skein::io

@@ -112,9 +112,10 @@ void ControlThread::StopAndJoin() {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     stopping_ = true;
+    // Under the lock: a thread that is awake already would close the handle meanwhile.
+    Wake();
   }
   // The thread may delete this object as soon as it is orphaned, so that nothing of it is touched after.
-  Wake();
   const std::shared_ptr<Exit> exit = exit_;
   std::unique_lock<std::mutex> lock(exit->mutex);
   exit->changed.wait_for(lock, kJoinPatience, [&exit] { return exit->ended; });
@@ -229,6 +230,7 @@ void ControlThread::RunTasks() {
 }
 
 void ControlThread::OnWake() {
+  BeginWakeUp();
   const uint64_t now_us = Now();
   RunTasks();
   std::vector<NodeHost*> commanded;

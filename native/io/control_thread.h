@@ -16,6 +16,7 @@
 #include "../core/limits.h"
 #include "../core/pause_meter.h"
 #include "descriptor.h"
+#include "wake_up.h"
 
 namespace skein::io {
 
@@ -64,7 +65,7 @@ class ControlThread {
   void OnPrepare();
   void OnTimer();
   void RunTasks();
-  void Wake() { uv_async_send(&wake_); }
+  void Wake() { SendWakeUp(&wake_); }
   // How long the machine was suspended since the last call, where the loop's clock stands still meanwhile: on Linux. Nothing short of a pause.
   uint64_t TakeSuspendedUs();
 
@@ -91,7 +92,7 @@ class ControlThread {
   std::mutex mutex_;
   std::vector<std::function<void()>> tasks_;  // guarded by mutex_
   std::vector<NodeHost*> commanded_;          // guarded by mutex_
-  bool stopping_ = false;
+  bool stopping_ = false;                     // guarded by mutex_
 };
 
 }  // namespace skein::io

@@ -33,4 +33,7 @@ class Descriptor {
 // Of a call on a descriptor that never blocks: nothing to take, or no room, for now.
 inline bool WouldBlock(int error) { return error == EAGAIN || error == EWOULDBLOCK; }
 
+// The process, or the machine, may open no more.
+inline bool IsOutOfDescriptors(int error) { return error == EMFILE || error == ENFILE; }
+
 }  // namespace skein::io

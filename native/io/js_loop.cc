@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "../core/limits.h"
+#include "wake_up.h"
 
 namespace skein::io {
 
@@ -11,6 +12,7 @@ int JsLoop::Open(uv_loop_t* loop, OnTurn on_turn, void* data) {
   on_turn_ = on_turn;
   data_ = data;
   const int status = uv_async_init(loop, &async_, [](uv_async_t* async) {
+    BeginWakeUp();
     auto* self = static_cast<JsLoop*>(async->data);
     self->answered_.exchange(true, std::memory_order_acq_rel);
     self->on_turn_(self->data_);
@@ -42,7 +44,7 @@ void JsLoop::WakeFor(const void* who) {
     const std::lock_guard<std::mutex> lock(mutex_);
     woken_.push_back(who);
   }
-  uv_async_send(&async_);
+  SendWakeUp(&async_);
 }
 
 std::vector<const void*> JsLoop::TakeWoken() {
@@ -53,15 +55,14 @@ std::vector<const void*> JsLoop::TakeWoken() {
 uint32_t JsLoop::PingAndAge(uint64_t now_us) {
   if (!answered_.load(std::memory_order_acquire)) {
     // Costs a read while the last one is pending. If that was lost all the same, an idle loop would age for ever.
-    uv_async_send(&async_);
+    SendWakeUp(&async_);
     return now_us > pinged_us_ ? static_cast<uint32_t>((now_us - pinged_us_) / 1000) : 0;
   }
   if (pinged_us_ == 0 || now_us - pinged_us_ >= uint64_t{core::limits::kLoopPingMinMs} * 1000) {
     pinged_us_ = now_us;
-    // libuv leaves out a wake-up while one seems pending, and looks without a barrier. After a plain store that look could
-    // come first, and the store land behind the loop's answer. Both sides exchange, which orders them; lists have their mutex.
+    // Not a plain store, which could land behind the answer of the loop.
     answered_.exchange(false, std::memory_order_acq_rel);
-    uv_async_send(&async_);
+    SendWakeUp(&async_);
   }
   return 0;
 }

@@ -4,9 +4,10 @@
 #include <sys/socket.h>
 
 #include <cerrno>
-#include <cstring>
+#include <vector>
 
 #include "../core/limits.h"
+#include "keep_alive.h"
 #include "node_host.h"
 
 namespace skein::io {
@@ -34,7 +35,7 @@ Descriptor AcceptFrom(int listening, std::string* remote) {
 }
 
 bool IsExhausted(int error) {
-  return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+  return IsOutOfDescriptors(error) || error == ENOBUFS || error == ENOMEM;
 }
 
 // Binds and listens; a libuv status. `bound` is what the kernel made of the address.
@@ -58,6 +59,27 @@ int Listen(uv_loop_t* loop, const sockaddr_storage& address, Descriptor* listeni
   return status;
 }
 
+// On the first of `addresses` that this machine has. Not on another one because a port is taken: whoever dials the name
+// would reach the other process.
+int ListenOnFirst(uv_loop_t* loop, const std::vector<SocketAddress>& addresses, Descriptor* listening,
+                  sockaddr_storage* bound) {
+  int status = UV_EADDRNOTAVAIL;
+  for (const SocketAddress& address : addresses) {
+    status = Listen(loop, address.storage, listening, bound);
+    if (status != UV_EADDRNOTAVAIL && status != UV_EAFNOSUPPORT) break;
+  }
+  return status;
+}
+
+// `::` takes IPv4 too, and so that is what is left of it on a kernel without IPv6.
+std::vector<SocketAddress> WithFallback(const SocketAddress& literal, uint16_t port) {
+  const auto& v6 = reinterpret_cast<const sockaddr_in6&>(literal.storage);
+  if (literal.Family() != AF_INET6 || !IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr)) return {literal};
+  SocketAddress v4;
+  ParseLiteral({"0.0.0.0", port}, &v4);
+  return {literal, v4};
+}
+
 }  // namespace
 
 // The handle outlives its host until libuv has closed it; `host` is cleared first.
@@ -76,7 +98,9 @@ struct NodeHost::Resolve {
 };
 
 void NodeHost::Listen() {
-  if (SocketAddress literal; ParseLiteral(options_.plane.bind, &literal)) return ListenOn(literal.storage);
+  if (SocketAddress literal; ParseLiteral(options_.plane.bind, &literal)) {
+    return ListenOn(WithFallback(literal, options_.plane.bind.port));
+  }
   resolve_ = new Resolve;
   resolve_->host = this;
   resolve_->request.data = resolve_;
@@ -91,12 +115,7 @@ void NodeHost::Listen() {
       if (status != 0 || found == nullptr) {
         self->StartFailed(status, "resolve");
       } else {
-        sockaddr_storage address{};
-        std::memcpy(&address, found->ai_addr, std::min<size_t>(found->ai_addrlen, sizeof(address)));
-        const uint16_t port = htons(self->options_.plane.bind.port);
-        address.ss_family == AF_INET6 ? reinterpret_cast<sockaddr_in6*>(&address)->sin6_port = port
-                                      : reinterpret_cast<sockaddr_in*>(&address)->sin_port = port;
-        if (!self->closing_) self->ListenOn(address);
+        if (!self->closing_) self->ListenOn(AddressesOf(found, self->options_.plane.bind.port));
         self->RunEarlyCommands(self->Begin());
       }
     }
@@ -109,10 +128,10 @@ void NodeHost::Listen() {
   StartFailed(status, "resolve");
 }
 
-void NodeHost::ListenOn(const sockaddr_storage& address) {
+void NodeHost::ListenOn(const std::vector<SocketAddress>& addresses) {
   auto listener = std::make_unique<Listener>();
   sockaddr_storage bound{};
-  int status = io::Listen(thread_->Loop(), address, &listener->socket, &bound);
+  int status = ListenOnFirst(thread_->Loop(), addresses, &listener->socket, &bound);
   if (status == 0) status = uv_poll_init(thread_->Loop(), &listener->poll, listener->socket.Get());
   if (status != 0) return StartFailed(status, "bind");
   listener_ = listener.release();
@@ -177,6 +196,7 @@ void NodeHost::AcceptAll(uint64_t now_us) {
     Descriptor accepted = AcceptFrom(listener_->socket.Get(), &remote);
     const int error = errno;
     if (accepted.IsOpen()) {
+      KeepAlive(accepted.Get());
       Admit(std::move(accepted), remote, now_us);
     } else if (WouldBlock(error)) {
       return;

@@ -159,13 +159,14 @@ uint64_t NodeHost::Begin() {
 }
 
 void NodeHost::RunCommands(uint64_t now_us) {
-  has_commands_.store(false, std::memory_order_release);
   Touch();
   std::vector<Command> commands;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     // Run outside of the lock, so that `send` never waits for the control plane.
     commands.swap(commands_);
+    // Whoever queues one after these finds it cleared, and wakes us.
+    has_commands_.store(false, std::memory_order_release);
   }
   for (Command& command : commands) {
     // While the host to listen on is being resolved there is nobody to do what is asked; except to close.

@@ -136,7 +136,7 @@ class NodeHost final : public core::Effects,
   void Run(const Command& command, uint64_t now_us);
   void RunEarlyCommands(uint64_t now_us);
   void Listen();
-  void ListenOn(const sockaddr_storage& address);
+  void ListenOn(const std::vector<SocketAddress>& addresses);
   void StartFailed(int status, const char* what);
   void ResumeAccepting();
   void ResumeAcceptingIfDue(uint64_t now_us);

@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <uv.h>
 
+#include <cstdlib>
 #include <cstring>
 
 namespace skein::io {
@@ -13,7 +14,15 @@ bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address) {
   address->length = sizeof(sockaddr_in);
   if (uv_ip4_addr(host, endpoint.port, reinterpret_cast<sockaddr_in*>(&address->storage)) == 0) return true;
   address->length = sizeof(sockaddr_in6);
-  return uv_ip6_addr(host, endpoint.port, reinterpret_cast<sockaddr_in6*>(&address->storage)) == 0;
+  auto* v6 = reinterpret_cast<sockaddr_in6*>(&address->storage);
+  if (uv_ip6_addr(host, endpoint.port, v6) != 0) return false;
+  // libuv knows zones by name only, and leaves out what it does not know.
+  if (const char* zone = std::strchr(host, '%'); zone != nullptr && v6->sin6_scope_id == 0) {
+    char* end = nullptr;
+    const auto number = static_cast<uint32_t>(std::strtoul(zone + 1, &end, 10));
+    if (*end == '\0') v6->sin6_scope_id = number;
+  }
+  return true;
 }
 
 std::string FormatSockaddr(const sockaddr* address) {

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <vector>
 
@@ -19,12 +20,15 @@ struct SocketAddress {
 
   const sockaddr* Get() const { return reinterpret_cast<const sockaddr*>(&storage); }
   int Family() const { return storage.ss_family; }
+  friend bool operator==(const SocketAddress& a, const SocketAddress& b) {
+    return a.length == b.length && std::memcmp(&a.storage, &b.storage, a.length) == 0;
+  }
 };
 
 // `host:port` of a socket address.
 std::string FormatSockaddr(const sockaddr* address);
 
-// Parses an IP literal; false for a name.
+// Parses an IP literal, with a zone by name or number; false for a name.
 bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address);
 
 // What a look-up found, in its order, each with this port.

@@ -16,7 +16,7 @@ export function attemptText(error: unknown): string {
   return message.endsWith(CLOSED) ? message.slice(0, -CLOSED.length) : message
 }
 
-type SeedState = 'answers' | 'refuses' | 'gone' | 'silent'
+type SeedState = 'answers' | 'refuses' | 'gone' | 'silent' | 'undialled'
 
 /** What became of the dials to each seed, for the message of a join that failed. */
 export class JoinDiary {
@@ -36,8 +36,7 @@ export class JoinDiary {
       const tries = event.attempts === 1 ? '1 attempt' : `${event.attempts} attempts`
       // A refused handshake is told by its own reason; the gate that follows it adds nothing.
       if (event.reason === 'handshake') return
-      const state = event.reason === 'refused' ? 'gone' : 'silent'
-      this.#note(event.address, state, `${GATES[event.reason]} (${tries})`)
+      this.#note(event.address, STATES[event.reason] ?? 'silent', `${GATES[event.reason]} (${tries})`)
     } else if (event.type === 'refused') {
       this.#note(event.address, 'refuses', REFUSALS[event.reason] ?? event.reason)
     } else if (event.type === 'badInput' && event.secrets !== undefined) {
@@ -72,6 +71,7 @@ export class JoinDiary {
       ...(silent.length === 0
         ? []
         : [`Nothing is heard from ${silent.join(', ')}: check its host, and the way there`]),
+      ...(named('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
       ...(this.#isSeed
         ? []
         : ['If no seed will come back, list this node among its own seeds, and it founds a cluster']),
@@ -99,11 +99,16 @@ const LOCKED_OUT: ReadonlySet<string> = new Set([
   ...(['onlyHere', 'onlyThere', 'differ'] as const).map(secretsText),
 ])
 
-const GATES: Record<Extract<TransportEvent, { type: 'gated' }>['reason'], string> = {
+type GatedReason = Extract<TransportEvent, { type: 'gated' }>['reason']
+
+const STATES: Partial<Record<GatedReason, SeedState>> = { refused: 'gone', noDescriptors: 'undialled' }
+
+const GATES: Record<GatedReason, string> = {
   refused: 'connection refused',
   timeout: 'no answer in time',
   unreachable: 'host unreachable',
   handshake: 'handshake failed',
+  noDescriptors: 'not dialled, this process has no file descriptors left',
 }
 
 const REFUSALS: Partial<Record<Extract<TransportEvent, { type: 'refused' }>['reason'], string>> = {

@@ -28,6 +28,12 @@ export const TRANSPORT_LIMITS = {
   /** What makes a proof hold once only, drawn by each end for each connection. */
   nonceBytes: 32,
   proofBytes: 32,
+  /** Addresses of one name that are tried. */
+  resolvedAddressesMax: 16,
+  /** While one of them does not answer, the next is tried beside it after this time. */
+  nextAddressMs: 250,
+  /** Silence after which the kernel asks whether the other end of a connection is still there; some 10 s later it ends. */
+  keepAliveMs: 20_000,
 } as const
 
 /** Pace and memory of the control link's engine. All times in milliseconds. */

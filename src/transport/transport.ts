@@ -204,11 +204,11 @@ export type TransportEvent =
     }
   /** Bytes the peer handed to `send`, whole, in order within a session. The view is the receiver's to keep. */
   | { readonly type: 'message'; readonly uid: Uid; readonly session: number; readonly bytes: Uint8Array }
-  /** A dial failed; the next one follows after `retryInMs`. */
+  /** A dial failed; the next one follows after `retryInMs`. `noDescriptors`: this process, or its machine, can open no socket. */
   | {
       readonly type: 'gated'
       readonly address: Address
-      readonly reason: 'refused' | 'timeout' | 'unreachable' | 'handshake'
+      readonly reason: 'refused' | 'timeout' | 'unreachable' | 'handshake' | 'noDescriptors'
       readonly attempts: number
       readonly retryInMs: number
     }
@@ -270,7 +270,7 @@ export type TransportEvent =
       readonly uid: Uid
       readonly lane: DataLane
       readonly dial: number
-      readonly reason: 'noLink' | 'refused' | 'timeout' | 'unreachable' | 'handshake'
+      readonly reason: 'noLink' | 'refused' | 'timeout' | 'unreachable' | 'handshake' | 'noDescriptors'
     }
   /** While beats are recorded: one from a watched peer. Both times are monotonic, each on the clock of its own machine. */
   | {

@@ -16,7 +16,7 @@ import type {
 export type ConnectionId = number
 
 /** Why a dial did not connect. Only `refused` is evidence that nobody listens. */
-export type DialFailure = 'refused' | 'timeout' | 'unreachable'
+export type DialFailure = 'refused' | 'timeout' | 'unreachable' | 'noDescriptors'
 
 export type Input =
   /** The listener is bound; until then nothing is dialled. */

@@ -41,7 +41,7 @@ export const LINK_DOWN_REASONS = [
   'ioError',
 ] as const satisfies readonly LinkDownReason[]
 
-export const GATED_REASONS = ['refused', 'timeout', 'unreachable', 'handshake'] as const
+export const GATED_REASONS = ['refused', 'timeout', 'unreachable', 'handshake', 'noDescriptors'] as const
 export const LANE_FAILED_REASONS = ['noLink', ...GATED_REASONS] as const
 export const SUSPICION_CAUSES = ['silence', 'gone'] as const
 export const PROBE_OUTCOMES = ['alive', 'gone', 'unknown'] as const
