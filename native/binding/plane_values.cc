@@ -97,6 +97,7 @@ core::ControlPlaneOptions PlaneOptionsOf(const Napi::Object& object) {
   options.heartbeat = HeartbeatOf(object.Get("heartbeat").As<Napi::Object>());
   options.dial = DialOf(object.Get("dial").As<Napi::Object>());
   options.random_seed = UidOf(object.Get("randomSeed"));
+  options.host_tag = UidOf(object.Get("hostTag"));
   options.secrets = SecretsOf(object.Get("secrets"));
   return options;
 }

@@ -61,6 +61,8 @@ struct ControlPlaneOptions {
   // A peer must know one of them, and is shown the same; none: everybody is let in. Bounded by the caller.
   std::vector<std::vector<uint8_t>> secrets{};
   uint64_t random_seed = 0;
+  // Told in the hellos of lanes; 0: they stay on TCP.
+  uint64_t host_tag = 0;
 };
 
 // What `peers()` says of one incarnation.

@@ -52,6 +52,7 @@ Hello ControlPlane::OwnHello(const Connection& connection, const Endpoint& diale
   hello.bind = options_.bind;
   hello.advertised = options_.advertised;
   hello.dialed = dialed;
+  if (connection.lane != Lane::kControl) hello.host_tag = options_.host_tag;
   if (WantsProofs()) AddNonce(&hello);
   return hello;
 }

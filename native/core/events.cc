@@ -17,7 +17,8 @@ const char* NameOf(BadInputReason reason) {
 }
 
 PeerIdentity IdentityOf(Hello&& hello) {
-  return {hello.uid, std::move(hello.node_id), std::move(hello.advertised), std::move(hello.bind)};
+  return {hello.uid, std::move(hello.node_id), std::move(hello.advertised), std::move(hello.bind),
+          hello.host_tag};
 }
 
 }  // namespace skein::core

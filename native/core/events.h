@@ -89,6 +89,7 @@ struct PeerIdentity {
   std::string node_id;
   Endpoint address;  // advertised: the one to dial and to name
   Endpoint bind;
+  uint64_t host_tag = 0;
 };
 
 PeerIdentity IdentityOf(Hello&& hello);
@@ -97,7 +98,7 @@ PeerIdentity IdentityOf(Hello&& hello);
 struct Event {
   EventType type = EventType::kNone;
   uint8_t reason = 0;  // code of the type's reason, cause or outcome
-  bool on = false;     // suspected, stalled; of refused: not proven
+  bool on = false;     // suspected, stalled; of refused: not proven; of laneOpened: on this host
   SecretMismatch secrets = SecretMismatch::kNone;  // of badInput; `peer` then is who shares none with us
   Uid uid = 0;
   uint32_t session = 0;

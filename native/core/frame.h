@@ -88,7 +88,7 @@ struct HelloBody {
   uint16_t version_max;
   Uid uid;
   uint64_t features;
-  uint64_t reserved;
+  uint64_t host_tag;
   uint32_t dial;
   Lane lane;
   uint8_t flags;

@@ -69,6 +69,7 @@ std::vector<uint8_t> EncodeHelloBody(const Hello& hello) {
   body.version_min = hello.version_min;
   body.version_max = hello.version_max;
   body.uid = hello.uid;
+  body.host_tag = hello.host_tag;
   body.dial = hello.dial;
   body.lane = hello.lane;
   body.flags = hello.nonce.has_value() ? kHelloFlagProof : 0;
@@ -107,6 +108,7 @@ std::optional<Hello> DecodeHelloBody(Bytes bytes, Bytes* after) {
   hello.version_min = body.version_min;
   hello.version_max = body.version_max;
   hello.uid = body.uid;
+  hello.host_tag = body.host_tag;
   hello.dial = body.dial;
   hello.lane = body.lane;
   hello.bind.port = body.bind_port;

@@ -35,6 +35,8 @@ struct Hello {
   Endpoint dialed;
   // Of one who wants, or gives, proofs of a common secret.
   std::optional<Nonce> nonce;
+  // Of a lane whose end would move it to a Unix socket: its host and network namespace. Else 0.
+  uint64_t host_tag = 0;
 };
 
 // Body of a hello. The caller has checked its own strings against the limits.

@@ -317,6 +317,7 @@ void NodeHost::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, c
   if (handed.socket.IsOpen() && KeepHandOver(id, std::move(handed))) {
     event.connection = id;
     event.dialler = lane.dialler;
+    event.on = lane.peer.host_tag != 0 && lane.peer.host_tag == options_.plane.host_tag;
     event.peer = &lane.peer;
   } else {
     // The acceptor's JavaScript never hears of it; its peer's finds the socket closed.

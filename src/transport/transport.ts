@@ -263,6 +263,8 @@ export type TransportEvent =
       readonly dial: number
       readonly dialler: Uid
       readonly socket: LaneSocket
+      /** Both ends have `unixSockets`, and name the same host and network namespace. */
+      readonly isSameHost?: true
     }
   /** An `openLane` came to nothing; it is not repeated by itself. `noLink`: there was no control link to open it beside. */
   | {

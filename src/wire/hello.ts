@@ -30,6 +30,8 @@ export interface Hello {
   readonly lane?: DataLane
   /** Fresh random bytes that the other end's proof is to cover; only where the sender has secrets. */
   readonly nonce?: Uint8Array
+  /** Of a lane whose end would move it to a Unix socket: its host and network namespace, as 16 hex digits. */
+  readonly hostTag?: string
 }
 
 /** What follows the nonce of an ack. */
@@ -61,6 +63,7 @@ export function encodeHelloBody(hello: Hello): Uint8Array {
   view.setUint16(4, hello.versionMin, true)
   view.setUint16(6, hello.versionMax, true)
   view.setBigUint64(8, uidToBits(hello.uid), true)
+  if (hello.hostTag !== undefined) view.setBigUint64(24, uidToBits(hello.hostTag), true)
   view.setUint32(32, hello.dial, true)
   view.setUint8(36, hello.lane === undefined ? Lane.control : Lane[hello.lane])
   view.setUint8(37, nonce === undefined ? HelloFlag.none : HelloFlag.proof)
@@ -129,6 +132,7 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
   if (advertisedHost === '' || struct.advertisedPort() === 0) return undefined
   const nonce = (struct.flags() & HelloFlag.proof) === 0 ? undefined : readNonce(body, stringsEnd(struct))
   if (nonce === null) return undefined
+  const hostTag = struct.hostTag()
   return {
     versionMin: struct.versionMin(),
     versionMax: struct.versionMax(),
@@ -141,6 +145,7 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
     dialed: { host: dialedHost, port: struct.dialedPort() },
     ...(lane === Lane.control ? {} : { lane: Lane[lane] as DataLane }),
     ...(nonce === undefined ? {} : { nonce }),
+    ...(hostTag === 0n ? {} : { hostTag: bitsToUid(hostTag) }),
   }
 }
 

@@ -194,9 +194,10 @@ export class ControlDriver {
   }
 
   private handOver(effect: HandOver): void {
-    const { connection, peer, lane, dial, dialler, unread } = effect
+    const { connection, peer, lane, dial, dialler, unread, isSameHost } = effect
     const socket = this.ports.handOver(connection, unread)
-    if (socket !== undefined) this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket })
+    const place = isSameHost === undefined ? {} : { isSameHost }
+    if (socket !== undefined) this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...place })
     // The acceptor has asked for nothing: whoever dialled finds out and dials again.
     else if (dialler === this.uid)
       this.enqueue({ type: 'laneFailed', uid: peer.uid, lane, dial, reason: 'handshake' })

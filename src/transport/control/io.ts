@@ -76,5 +76,6 @@ export type Effect =
       readonly dial: number
       readonly dialler: Uid
       readonly unread: Uint8Array
+      readonly isSameHost?: true
     }
   | { readonly type: 'event'; readonly event: TransportEvent }

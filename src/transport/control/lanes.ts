@@ -57,6 +57,8 @@ export class Lanes {
     const { context } = this
     this.connections.forget(connection)
     context.counters.lanesOpened += 1
+    const { hostTag } = context.options
+    const isSameHost = hostTag !== undefined && connection.hello!.hostTag === hostTag
     context.push({
       type: 'handOver',
       connection: connection.id,
@@ -65,6 +67,7 @@ export class Lanes {
       dial: connection.dial,
       dialler: connection.dialUid,
       unread: connection.buffer.takeAll(),
+      ...(isSameHost ? { isSameHost } : {}),
     })
   }
 

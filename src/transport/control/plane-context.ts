@@ -26,6 +26,8 @@ export interface ControlPlaneOptions extends TransportOptions {
   readonly random: () => number
   /** Age of the last turn of the JavaScript loop, for beats and echoes. Default 0: the engine runs on that loop. */
   readonly loopAgeMs?: (nowMs: number) => number
+  /** Told in the hellos of lanes; without it they stay on TCP. */
+  readonly hostTag?: string | undefined
   /** Needed with `secrets`. */
   readonly auth?: EngineAuth
   /** Asked for every hello and hello ack that is otherwise in order; false is `unauthenticated`. */
@@ -127,7 +129,7 @@ export class PlaneContext {
 
   /** Our hello for a dial, or our ack to one, as far as the connection's dial number and lane are known. */
   ownHello({ dial, lane }: Connection, dialed: Address): Hello {
-    const { identity } = this.options
+    const { identity, hostTag } = this.options
     const nonce = this.admission?.newNonce()
     return {
       versionMin: PROTOCOL_VERSION_MIN,
@@ -140,6 +142,7 @@ export class PlaneContext {
       advertised: this.advertised,
       dialed,
       ...(lane === undefined ? {} : { lane }),
+      ...(lane === undefined || hostTag === undefined ? {} : { hostTag }),
       ...(nonce === undefined ? {} : { nonce }),
     }
   }

@@ -22,6 +22,8 @@ export interface NativeOptions {
   readonly dial: DialOptions
   /** 16 hex digits; spreads dials. */
   readonly randomSeed: string
+  /** 16 hex digits, told in the hellos of lanes; without it they stay on TCP. */
+  readonly hostTag?: string | undefined
   /** Copied. Empty: everybody is let in. */
   readonly secrets: readonly Uint8Array[]
 }

@@ -34,6 +34,7 @@ export interface LaneHandOver {
   readonly dial: number
   readonly dialler: Uid
   readonly handOver: number
+  readonly isSameHost?: true
 }
 
 export type NativeEvent = TransportEvent | LifecycleEvent
@@ -137,7 +138,8 @@ export class EventDecoder {
       case EventCode.laneOpened: {
         const lane = this.laneAt(at)
         const dial = this.attemptsAt(at)
-        return { type: 'laneHandOver', peer: this.peerAt(at), lane, dial, dialler: uid, handOver: ms }
+        const place = this.isOn(at) ? { isSameHost: true as const } : {}
+        return { type: 'laneHandOver', peer: this.peerAt(at), lane, dial, dialler: uid, handOver: ms, ...place }
       }
       case EventCode.probed:
         return { type: 'probed', uid, outcome: named(PROBE_OUTCOMES, this.reasonAt(at)) }

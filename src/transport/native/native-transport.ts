@@ -219,11 +219,11 @@ class NativeTransport implements Transport {
   private takeLane(event: LaneHandOver, batch: TransportEvent[]): void {
     // Nobody would own it: the addon closes what was not taken over.
     if (this.sink === undefined) return
-    const { peer, lane, dial, dialler, handOver } = event
+    const { peer, lane, dial, dialler, handOver, isSameHost } = event
     const socket = this.lanes.adopt(this.native, handOver)
     const wanted = !this.quarantined.has(peer.uid)
     if (socket !== undefined && wanted) {
-      batch.push({ type: 'laneOpened', peer, lane, dial, dialler, socket })
+      batch.push({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...(isSameHost && { isSameHost }) })
       return
     }
     socket?.destroy()

@@ -34,7 +34,7 @@ features():bigint {
   return this.bb!.readUint64(this.bb_pos + 16);
 }
 
-reserved():bigint {
+hostTag():bigint {
   return this.bb!.readUint64(this.bb_pos + 24);
 }
 
@@ -86,7 +86,7 @@ static sizeOf():number {
   return 56;
 }
 
-static createHello(builder:flatbuffers.Builder, magic: number, version_min: number, version_max: number, uid: bigint, features: bigint, reserved: bigint, dial: number, lane: Lane, flags: number, cluster_length: number, node_id_length: number, bind_host_length: number, bind_port: number, advertised_host_length: number, advertised_port: number, dialed_host_length: number, dialed_port: number):flatbuffers.Offset {
+static createHello(builder:flatbuffers.Builder, magic: number, version_min: number, version_max: number, uid: bigint, features: bigint, host_tag: bigint, dial: number, lane: Lane, flags: number, cluster_length: number, node_id_length: number, bind_host_length: number, bind_port: number, advertised_host_length: number, advertised_port: number, dialed_host_length: number, dialed_port: number):flatbuffers.Offset {
   builder.prep(8, 56);
   builder.pad(2);
   builder.writeInt16(dialed_port);
@@ -100,7 +100,7 @@ static createHello(builder:flatbuffers.Builder, magic: number, version_min: numb
   builder.writeInt8(flags);
   builder.writeInt8(lane);
   builder.writeInt32(dial);
-  builder.writeInt64(reserved);
+  builder.writeInt64(host_tag);
   builder.writeInt64(features);
   builder.writeInt64(uid);
   builder.writeInt16(version_max);
