@@ -3,6 +3,7 @@
 #include "env_state.h"
 #include "napi_headers.h"
 #include "transport_wrap.h"
+#include "unix_bindings.h"
 
 namespace {
 
@@ -15,6 +16,7 @@ Napi::Object Init(Napi::Env env, Napi::Object exports) {
   if (state == nullptr) return exports;
   exports.Set("NativeTransport", skein::binding::TransportWrap::Define(env));
   exports.Set("lanes", state->Lanes()->Define());
+  exports.Set("unix", skein::binding::DefineUnix(env));
   exports.Set("layout", Napi::Number::New(env, kLayout));
   Napi::Object core = Napi::Object::New(env);
   skein::binding::DefineCore(env, core);

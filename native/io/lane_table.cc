@@ -92,6 +92,11 @@ LaneTable::Lane* LaneTable::Find(int32_t index) const {
   return slots_[at].lane;
 }
 
+int LaneTable::DescriptorOf(int32_t index) const {
+  const Lane* lane = Find(index);
+  return lane == nullptr ? -1 : lane->socket.Get();
+}
+
 int32_t LaneTable::TakeSlot(Lane* lane) {
   if (free_slots_.empty()) {
     // A bound of indices; descriptors run out long before.

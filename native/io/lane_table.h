@@ -62,6 +62,8 @@ class LaneTable {
   void SetReading(int32_t index, bool on);
   void Shutdown(int32_t index);
   void Destroy(int32_t index);
+  // To ask the kernel about; it stays the table's. -1 for no lane.
+  int DescriptorOf(int32_t index) const;
 
  private:
   struct Lane;

@@ -2,9 +2,16 @@
  * One socket of a data lane, from its hand-over by the control plane to its end. It runs on the JavaScript loop of
  * its transport and carries bytes; frames, positions and what is kept for resending are `data/`'s.
  */
+import type { Address } from '../core/address.js'
 
 /** How the peer's side of a lane socket ended. `ended`: FIN, after all of its data. */
 export type LaneEnd = 'ended' | 'reset' | 'error'
+
+/** The two ends of a TCP connection, as the kernel of one of them has them. */
+export interface TcpEnds {
+  readonly local: Address
+  readonly remote: Address
+}
 
 export interface LaneSocketHandler {
   /**

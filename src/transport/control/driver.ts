@@ -197,7 +197,8 @@ export class ControlDriver {
     const { connection, peer, lane, dial, dialler, unread, isSameHost } = effect
     const socket = this.ports.handOver(connection, unread)
     const place = isSameHost === undefined ? {} : { isSameHost }
-    if (socket !== undefined) this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...place })
+    if (socket !== undefined)
+      this.enqueue({ type: 'laneOpened', peer, lane, dial, dialler, socket, ...place })
     // The acceptor has asked for nothing: whoever dialled finds out and dials again.
     else if (dialler === this.uid)
       this.enqueue({ type: 'laneFailed', uid: peer.uid, lane, dial, reason: 'handshake' })

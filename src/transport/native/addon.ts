@@ -3,6 +3,7 @@
  * `native/io/event_record.h`; `ADDON_LAYOUT` changes with them, so that a binary of another version is not used.
  */
 import type { Hello } from '../../wire/hello.js'
+import type { TcpEnds } from '../lane-socket.js'
 import type { DialOptions, HeartbeatOptions, PeerStatus } from '../transport.js'
 import type { LaneSockets } from './lane-sockets.js'
 
@@ -76,6 +77,16 @@ export interface NativeLanes {
   destroy(index: number): void
   /** This side's half, once there is one. */
   table?: LaneSockets
+}
+
+/** What moving a lane to a Unix socket needs of the kernel. */
+export interface NativeUnix {
+  /** Index of a new lane on a duplicate of this connected Unix socket; -1 when there can be none. */
+  adopt(descriptor: number, sendBufferBytes: number): number
+  /** The effective user at the other end of a Unix socket, by `SO_PEERCRED`. */
+  userAt(descriptor: number): number | undefined
+  /** Of a lane on TCP that has not ended. */
+  endsOf(index: number): TcpEnds | undefined
 }
 
 export interface NativePhi {
@@ -184,5 +195,6 @@ export interface Addon {
   readonly layout: number
   readonly NativeTransport: new (options: NativeOptions) => NativeHandle
   readonly lanes: NativeLanes
+  readonly unix: NativeUnix
   readonly core: NativeCore
 }

@@ -139,7 +139,15 @@ export class EventDecoder {
         const lane = this.laneAt(at)
         const dial = this.attemptsAt(at)
         const place = this.isOn(at) ? { isSameHost: true as const } : {}
-        return { type: 'laneHandOver', peer: this.peerAt(at), lane, dial, dialler: uid, handOver: ms, ...place }
+        return {
+          type: 'laneHandOver',
+          peer: this.peerAt(at),
+          lane,
+          dial,
+          dialler: uid,
+          handOver: ms,
+          ...place,
+        }
       }
       case EventCode.probed:
         return { type: 'probed', uid, outcome: named(PROBE_OUTCOMES, this.reasonAt(at)) }
