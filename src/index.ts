@@ -184,8 +184,11 @@ export type {
   DataLane,
   DialOptions,
   HeartbeatOptions,
+  LaneCarrier,
+  LaneStatus,
   PeerStatus,
   PemOrDer,
   SendResult,
   TlsOptions,
+  WhyNotUnix,
 } from './transport/transport.js'

@@ -11,6 +11,7 @@ import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import { LiveEndpoint } from '../messaging/live-endpoint.js'
 import type { TopicTable } from '../messaging/topics.js'
 import type { ShellClock } from '../time/clock.js'
+import { withLanes } from '../transport/data/lane-status.js'
 import type { Transport, TransportCounters, TransportEvent } from '../transport/transport.js'
 import type { BeatRecord } from './beat-record.js'
 import { SHELL_LIMITS } from './defaults.js'
@@ -266,7 +267,7 @@ export class Incarnation {
   }
 
   peers(): ReturnType<Transport['peers']> {
-    return this.#finalCounters === undefined ? this.transport.peers() : []
+    return this.#finalCounters === undefined ? withLanes(this.transport.peers(), this.endpoint.plane) : []
   }
 
   #makeMachine(address: Address): DrivenMachine {

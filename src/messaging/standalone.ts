@@ -19,6 +19,7 @@ import { refuseUnknownListener } from '../options/spelling.js'
 import type { AddressOption, Logger, TransportFactory } from '../options/types.js'
 import { systemClock } from '../time/clock.js'
 import { chooseTransport } from '../transport/choice.js'
+import { withLanes } from '../transport/data/lane-status.js'
 import { nextUid } from '../transport/incarnation.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import { nativeAvailable } from '../transport/native/load.js'
@@ -279,7 +280,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   peers(): readonly PeerStatus[] {
-    return this.#closing === undefined ? this.#transport.peers() : []
+    return this.#closing === undefined ? withLanes(this.#transport.peers(), this.#endpoint.plane) : []
   }
 
   counters(): Readonly<Record<string, number>> {

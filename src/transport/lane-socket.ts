@@ -3,6 +3,7 @@
  * its transport and carries bytes; frames, positions and what is kept for resending are `data/`'s.
  */
 import type { Address } from '../core/address.js'
+import type { WhyNotUnix } from './transport.js'
 
 /** How the peer's side of a lane socket ended. `ended`: FIN, after all of its data. */
 export type LaneEnd = 'ended' | 'reset' | 'error'
@@ -28,6 +29,12 @@ export interface LaneSocketHandler {
 export interface LaneSocket {
   /** The uid of the member that carries it, where it is no connection to the peer itself. */
   readonly via?: string
+  /** It is a Unix socket. */
+  readonly isUnix?: boolean
+  /** It is on TCP, though both ends would have moved it. */
+  readonly whyNotUnix?: WhyNotUnix | undefined
+  /** Its addresses, where it is a TCP connection that has not ended. */
+  ends?(): TcpEnds | undefined
   /** Something that was taken has not left this process yet: its memory may be read at any later time, acknowledged or not. */
   readonly hasUnwritten: boolean
   /** Begins to read. Bytes that travelled with the hand-over are delivered first, in a turn of their own. */

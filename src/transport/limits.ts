@@ -88,6 +88,20 @@ export const NET_LIMITS = {
   laneKeepAliveMs: 20_000,
 } as const
 
+/** Lanes that move to a Unix socket. */
+export const UNIX_LIMITS = {
+  /** Lanes of one transport that are moving at once; one more is closed. */
+  movesMax: 4096,
+  /** A move takes the event loops of both ends. A lane that waits longer for the other one is closed, and dialled again. */
+  moveTimeoutMs: 10_000,
+  /** What either end says on TCP. */
+  wordBytesMax: 1024,
+  /** Connections to the socket of one move that have not shown their ticket; one more is closed. */
+  callersMax: 8,
+  /** `SO_SNDBUF` of the native transport; Linux grants no more than `net.core.wmem_max`, and doubles it. */
+  sendBufferBytes: 1024 * 1024,
+} as const
+
 /** Data lanes, as the layer that owns their streams bounds them; twins of the wire, not of C++. */
 export const DATA_LIMITS = {
   /** Body of one frame; longer messages travel in chunks. */

@@ -56,6 +56,27 @@ export type SecretMismatch = 'onlyHere' | 'onlyThere' | 'differ'
 /** Lanes of user messages. Each is a socket of its own, beside the control link. */
 export type DataLane = 'ordinary' | 'large'
 
+/**
+ * Why a lane between two processes that name the same host has stayed on TCP:
+ * - `noSocket`: no Unix socket could be made or reached: no descriptor is left, or a sandbox forbids it.
+ * - `proxy`: a proxy, or a translation of addresses, stands between the two.
+ * - `otherHost`: the peer's address is none of this host; its machine is a clone of this one.
+ * - `stranger`: who answered on the Unix socket has not shown that it is the peer, or the kernel names another user than the peer does.
+ */
+export type WhyNotUnix = (typeof WHY_NOT_UNIX)[number]
+export const WHY_NOT_UNIX = ['noSocket', 'proxy', 'otherHost', 'stranger'] as const
+
+/** What carries a lane: a TCP connection, with or without TLS; a Unix socket; or another member, around a link that is cut. */
+export type LaneCarrier = 'tcp' | 'unix' | 'member'
+
+/** A data lane that is open. */
+export interface LaneStatus {
+  readonly lane: DataLane
+  readonly over: LaneCarrier
+  /** Where both ends would have taken a Unix socket, and it is on TCP. */
+  readonly whyNotUnix?: WhyNotUnix
+}
+
 /** What a hello said: the other end of a link. */
 export interface PeerHello {
   readonly uid: Uid
@@ -328,6 +349,8 @@ export interface PeerStatus {
   readonly outboxBytes: number
   /** Zeros for a peer that is not watched, or not yet. */
   readonly detection: PeerDetection
+  /** Its data lanes that are open; absent while there is none. They open with the first message, and close when idle. */
+  readonly lanes?: readonly LaneStatus[]
 }
 
 /** Names and monotonic values. Keys are stable; `badInput.<reason>` has one key per reason. */

@@ -1,10 +1,10 @@
 /**
  * Data lanes on the loop of this realm: the addon polls them, all into one receive buffer, and calls back once for what
- * one of them has received. A lane is a number there and three fields here.
+ * one of them has received. A lane is a number there and four fields here.
  */
-import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
+import type { LaneEnd, LaneSocket, LaneSocketHandler, TcpEnds } from '../lane-socket.js'
 import { NATIVE_LIMITS } from '../limits.js'
-import type { Addon, NativeHandle, NativeLanes } from './addon.js'
+import type { Addon, NativeHandle, NativeLanes, NativeUnix } from './addon.js'
 
 /** An index of the addon is a slot and how often it was used before. */
 const SLOT_MASK = (1 << 18) - 1
@@ -20,11 +20,16 @@ class NativeLaneSocket implements LaneSocket {
   constructor(
     private readonly table: LaneSockets,
     readonly index: number,
+    readonly isUnix: boolean,
   ) {}
 
   /** What is taken is the kernel's. */
   get hasUnwritten(): boolean {
     return false
+  }
+
+  ends(): TcpEnds | undefined {
+    return this.table.unix.endsOf(this.index)
   }
 
   attach(handler: LaneSocketHandler): void {
@@ -55,11 +60,14 @@ export class LaneSockets {
 
   /** The table of this realm. Kept at the addon, which is loaded once, however often this module is. */
   static of(addon: Addon): LaneSockets {
-    addon.lanes.table ??= new LaneSockets(addon.lanes)
+    addon.lanes.table ??= new LaneSockets(addon.lanes, addon.unix)
     return addon.lanes.table
   }
 
-  private constructor(readonly lanes: NativeLanes) {
+  private constructor(
+    readonly lanes: NativeLanes,
+    readonly unix: NativeUnix,
+  ) {
     const buffer = new ArrayBuffer(NATIVE_LIMITS.laneReceiveBytes)
     this.bytes = new Uint8Array(buffer)
     lanes.start(buffer, (index, event, bytes) => this.onEvent(index, event, bytes))
@@ -67,9 +75,13 @@ export class LaneSockets {
 
   /** Takes over the socket that `handle` has announced under this number; undefined when it is gone, or nothing can poll it. */
   adopt(handle: NativeHandle, handOver: number): LaneSocket | undefined {
-    const index = handle.adoptLane(handOver)
+    return this.at(handle.adoptLane(handOver), false)
+  }
+
+  /** The socket of a lane that the addon has just adopted; undefined for -1. */
+  at(index: number, isUnix: boolean): LaneSocket | undefined {
     if (index < 0) return undefined
-    const socket = new NativeLaneSocket(this, index)
+    const socket = new NativeLaneSocket(this, index, isUnix)
     this.sockets[index & SLOT_MASK] = socket
     return socket
   }

@@ -18,12 +18,14 @@ import type {
   TransportEvent,
   TransportOptions,
 } from '../transport.js'
+import { LaneMover } from '../unix/lane-mover.js'
 import type { NativeHandle } from './addon.js'
 import { DATA_LANES, QUARANTINE_REASONS, SEND_RESULTS } from './event-codes.js'
 import { EventDecoder, type LaneHandOver, type LifecycleEvent, type NativeEvent } from './event-decoder.js'
 import { LaneSockets } from './lane-sockets.js'
 import { loadAddon } from './load.js'
 import { invalidOption, toNativeOptions } from './native-options.js'
+import { nativeUnixPorts } from './unix-ports.js'
 
 type Sink = (batch: readonly TransportEvent[]) => void
 
@@ -37,6 +39,7 @@ class NativeTransport implements Transport {
   readonly reportsStalls = true
   private readonly native: NativeHandle
   private readonly lanes: LaneSockets
+  private readonly mover: LaneMover
   private decoder: EventDecoder | undefined
   /** Ring position up to which events were decoded. */
   private position = 0
@@ -54,7 +57,9 @@ class NativeTransport implements Transport {
 
   constructor(private readonly options: TransportOptions) {
     const addon = loadAddon()
-    this.native = new addon.NativeTransport(toNativeOptions(options, randomBytes(8).toString('hex')))
+    this.mover = new LaneMover(options, nativeUnixPorts(addon))
+    const nativeOptions = toNativeOptions(options, randomBytes(8).toString('hex'))
+    this.native = new addon.NativeTransport({ ...nativeOptions, hostTag: this.mover.hostTag })
     this.lanes = LaneSockets.of(addon)
   }
 
@@ -62,7 +67,7 @@ class NativeTransport implements Transport {
     if (this.closing !== undefined) {
       return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; make a new one'))
     }
-    this.starting ??= this.listen(sink)
+    this.starting ??= this.listen(this.mover.before(sink))
     return this.starting
   }
 
@@ -98,6 +103,7 @@ class NativeTransport implements Transport {
   }
 
   quarantine(uid: Uid, reason: QuarantineReason): void {
+    this.mover.quarantine(uid)
     this.quarantined.add(uid)
     if (this.quarantined.size > TRANSPORT_LIMITS.quarantinedMax) {
       this.quarantined.delete(this.quarantined.values().next().value!)
@@ -133,7 +139,7 @@ class NativeTransport implements Transport {
   counters(): TransportCounters {
     const counters = this.native.counters()
     counters['quarantinedFramesDropped']! += this.quarantinedDropped
-    return counters
+    return this.mover.addedTo(counters)
   }
 
   close(): Promise<void> {
@@ -170,6 +176,7 @@ class NativeTransport implements Transport {
   }
 
   private async shutdown(): Promise<void> {
+    this.mover.close()
     this.sink = undefined
     this.early = undefined
     const started = await this.starting?.then(

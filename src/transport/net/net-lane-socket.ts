@@ -3,7 +3,7 @@
  * a frame was cut; what one turn writes leaves in one system call, out of the caller's own memory.
  */
 import type { Socket } from 'node:net'
-import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
+import type { LaneEnd, LaneSocket, LaneSocketHandler, TcpEnds } from '../lane-socket.js'
 import { NET_LIMITS } from '../limits.js'
 import { HeldBytes } from './held-bytes.js'
 import { isReset } from './socket-errors.js'
@@ -30,6 +30,7 @@ export class NetLaneSocket implements LaneSocket {
   constructor(
     private readonly socket: Socket,
     unread: Uint8Array,
+    readonly isUnix = false,
   ) {
     this.held.append(unread, 0, unread.length)
     // Node announces room only where its own mark was passed.
@@ -49,6 +50,15 @@ export class NetLaneSocket implements LaneSocket {
 
   get hasUnwritten(): boolean {
     return this.socket.writableLength > 0
+  }
+
+  ends(): TcpEnds | undefined {
+    const { localAddress, localPort = 0, remoteAddress, remotePort = 0 } = this.socket
+    if (localAddress === undefined || remoteAddress === undefined) return undefined
+    return {
+      local: { host: localAddress, port: localPort },
+      remote: { host: remoteAddress, port: remotePort },
+    }
   }
 
   attach(handler: LaneSocketHandler): void {

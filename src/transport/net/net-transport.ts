@@ -3,7 +3,7 @@
  * does not turn sends no beats, and shows here as a pause of our own; stalls of peers are never reported.
  */
 import { createServer, type Server, type Socket } from 'node:net'
-import { type Address, formatAddress } from '../../core/address.js'
+import { type Address, formatAddress, type Uid } from '../../core/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Hello } from '../../wire/hello.js'
 import { ControlPlane } from '../control/control-plane.js'
@@ -11,8 +11,16 @@ import { ControlDriver, type EventSink, type SocketEffect } from '../control/dri
 import { advertisedAddress, EngineTransport } from '../control/engine-transport.js'
 import type { ConnectionId } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
-import type { TlsOptions, Transport, TransportOptions } from '../transport.js'
+import type {
+  QuarantineReason,
+  TlsOptions,
+  Transport,
+  TransportCounters,
+  TransportOptions,
+} from '../transport.js'
+import { LaneMover } from '../unix/lane-mover.js'
 import { LoopTimer } from './loop-timer.js'
+import { NetLaneSocket } from './net-lane-socket.js'
 import { NetSocket, remoteOf, type SocketEvents } from './net-socket.js'
 import { nodeAuth } from './node-auth.js'
 import { TlsEnds } from './tls-ends.js'
@@ -29,6 +37,7 @@ class NetTransport extends EngineTransport {
   private readonly sockets = new Map<ConnectionId, NetSocket>()
   private readonly timer: LoopTimer
   private readonly tls: TlsEnds | undefined
+  private readonly mover: LaneMover
   private server: Server | undefined
   private starting: Promise<Address> | undefined
 
@@ -42,10 +51,14 @@ class NetTransport extends EngineTransport {
     this.tls = tls
     const authorize = (connection: ConnectionId, { advertised }: Hello) =>
       this.sockets.get(connection)?.isCalled(advertised.host) === true
+    this.mover = new LaneMover(options, {
+      adopt: (socket) => new NetLaneSocket(socket, new Uint8Array(0), true),
+    })
     const engine = new ControlPlane({
       ...options,
       random,
       auth: nodeAuth,
+      hostTag: this.mover.hostTag,
       ...(tls === undefined ? {} : { authorize }),
     })
     this.driver = new ControlDriver(options.identity.uid, engine, {
@@ -66,11 +79,20 @@ class NetTransport extends EngineTransport {
     this.tls.replace(tls)
   }
 
+  override quarantine(uid: Uid, reason: QuarantineReason): void {
+    this.mover.quarantine(uid)
+    super.quarantine(uid, reason)
+  }
+
+  override counters(): TransportCounters {
+    return this.mover.addedTo(super.counters())
+  }
+
   start(sink: EventSink): Promise<Address> {
     if (this.closing !== undefined) {
       return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; make a new one'))
     }
-    this.starting ??= this.listen(sink)
+    this.starting ??= this.listen(this.mover.before(sink))
     return this.starting
   }
 
@@ -87,6 +109,7 @@ class NetTransport extends EngineTransport {
   }
 
   protected async shutdown(): Promise<void> {
+    this.mover.close()
     const { starting } = this
     // A failed start has nothing to close, and its caller holds the rejection.
     if (starting !== undefined) await starting.catch(() => undefined)

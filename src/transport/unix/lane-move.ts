@@ -1,0 +1,168 @@
+/**
+ * One end of one lane, from its handshake on TCP until it is known which socket it takes. The dialler listens and offers; the acceptor
+ * connects and decides. Each does what can fail before the decision, so that a lane which cannot move goes on where it is.
+ */
+import { randomBytes } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { MOVE_PART_BYTES, type MoveOffer, type MoveWord } from '../../wire/lane-move.js'
+import type { LaneSocket, TcpEnds } from '../lane-socket.js'
+import { UNIX_LIMITS } from '../limits.js'
+import type { WhyNotUnix } from '../transport.js'
+import { awaitPeer, callPeer, type Shown } from './meeting-point.js'
+import { comesFromHere, endsDigest } from './same-host.js'
+import { TcpLeg } from './tcp-leg.js'
+
+/** What differs between the transports. */
+export interface UnixPorts {
+  /** Makes a lane's socket of one that is not read any more, and owns that from here on; undefined where it cannot. */
+  adopt(socket: Socket): LaneSocket | undefined
+  /** Whose process is at the other end, where the kernel can be asked. */
+  userAt?(socket: Socket): number | undefined
+}
+
+/** `ended`: the TCP connection did. `malformed`: the peer said something else on it than it was to. */
+export type MoveFailure = 'ended' | 'timeout' | 'malformed'
+
+export interface MoveOutcomes {
+  /** At most one of these two, once. */
+  onOpened(socket: LaneSocket): void
+  onFailed(why: MoveFailure): void
+  /** Nothing of this move is left. */
+  onOver(): void
+  /** Somebody else has connected to the Unix socket, and was closed. */
+  onStranger(): void
+}
+
+export class LaneMove {
+  readonly ends: TcpEnds | undefined
+  private readonly leg: TcpLeg
+  private readonly timer: NodeJS.Timeout
+  /** Closes the listener, or the connection on which tickets are being shown. */
+  private endMeeting: (() => void) | undefined
+  /** The dialler's end, while the decision is awaited. */
+  private unix: LaneSocket | undefined
+  private hasOffered = false
+  private isTold = false
+  private isOver = false
+
+  constructor(
+    socket: LaneSocket,
+    isDialler: boolean,
+    private readonly ports: UnixPorts,
+    private readonly outcomes: MoveOutcomes,
+  ) {
+    this.ends = socket.ends?.()
+    this.leg = new TcpLeg(socket, {
+      onWord: (word) => {
+        if (this.isOver) return
+        if (isDialler) this.onDecision(word)
+        else this.onOffer(word)
+      },
+      onEnd: () => this.fail('ended'),
+    })
+    this.timer = setTimeout(() => this.fail('timeout'), UNIX_LIMITS.moveTimeoutMs).unref()
+    if (isDialler) this.offer()
+  }
+
+  /** Closes all that is still this move's. True when no outcome was told, and none will be. */
+  abandon(): boolean {
+    if (this.isOver) return false
+    this.leg.destroy()
+    this.finish()
+    return !this.isTold
+  }
+
+  private offer(): void {
+    const name = randomBytes(MOVE_PART_BYTES)
+    const acceptorTicket = randomBytes(MOVE_PART_BYTES)
+    const diallerTicket = randomBytes(MOVE_PART_BYTES)
+    this.endMeeting = awaitPeer(name, acceptorTicket, {
+      // The name is told only once it is ours.
+      onListening: () => {
+        if (this.ends === undefined) return this.fail('ended')
+        const ends = endsDigest(this.ends.local, this.ends.remote)
+        const offer = { user: process.geteuid?.() ?? 0, name, acceptorTicket, diallerTicket, ends }
+        this.hasOffered = true
+        if (!this.leg.say({ offer })) this.fail('ended')
+      },
+      onFailed: () => this.decideToStay('noSocket'),
+      // Where this fails the acceptor sees the socket end, and stays.
+      onPeer: (socket) => {
+        this.unix = this.ports.adopt(socket)
+        this.unix?.write(diallerTicket, 0, diallerTicket.length)
+      },
+      onStranger: () => this.outcomes.onStranger(),
+    })
+  }
+
+  private onDecision(word: MoveWord | undefined): void {
+    const { unix } = this
+    if (word === undefined || !this.hasOffered) return this.fail('malformed')
+    if (word.stay !== undefined) return this.stay(word.stay)
+    if (unix === undefined) return this.fail('malformed')
+    this.unix = undefined
+    this.leg.destroy()
+    this.finish()
+    this.outcomes.onOpened(unix)
+  }
+
+  private onOffer(word: MoveWord | undefined): void {
+    if (word?.stay !== undefined) return this.stay(word.stay)
+    const { ends } = this
+    const offer = word?.offer
+    if (offer === undefined) return this.fail('malformed')
+    if (ends === undefined) return this.fail('ended')
+    // Whoever has put something between two nodes wants their traffic to pass it.
+    if (Buffer.compare(offer.ends, endsDigest(ends.remote, ends.local)) !== 0)
+      return this.decideToStay('proxy')
+    if (!comesFromHere(ends)) return this.decideToStay('otherHost')
+    try {
+      const socket = callPeer(offer.name, offer.acceptorTicket, offer.diallerTicket, (shown) => {
+        if (!this.isOver) this.onShown(socket, shown, offer)
+      })
+      this.endMeeting = () => socket.destroy()
+    } catch {
+      this.decideToStay('noSocket')
+    }
+  }
+
+  private onShown(socket: Socket, shown: Shown, offer: MoveOffer): void {
+    if (shown === 'nothing') return this.decideToStay('noSocket')
+    const isOtherUser = (this.ports.userAt?.(socket) ?? offer.user) !== offer.user
+    if (shown === 'wrong' || isOtherUser) return this.decideToStay('stranger')
+    this.endMeeting = undefined
+    const unix = this.ports.adopt(socket)
+    if (unix === undefined) return this.decideToStay('noSocket')
+    if (!this.leg.say({})) {
+      unix.destroy()
+      return this.fail('ended')
+    }
+    // The dialler closes the connection: closed from here, it could lose the decision.
+    this.leg.awaitEnd()
+    this.isTold = true
+    this.outcomes.onOpened(unix)
+  }
+
+  private decideToStay(why: WhyNotUnix): void {
+    if (this.leg.say({ stay: why })) this.stay(why)
+    else this.fail('ended')
+  }
+
+  private stay(why: WhyNotUnix): void {
+    this.leg.stay(why)
+    this.finish()
+    this.outcomes.onOpened(this.leg)
+  }
+
+  private fail(why: MoveFailure): void {
+    if (this.abandon()) this.outcomes.onFailed(why)
+  }
+
+  private finish(): void {
+    this.isOver = true
+    clearTimeout(this.timer)
+    this.endMeeting?.()
+    this.unix?.destroy()
+    this.outcomes.onOver()
+  }
+}
