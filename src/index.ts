@@ -19,6 +19,7 @@ export type {
 export type { ExitTask } from './cluster/exit-tasks.js'
 export type { ClusterExplanation, Explained } from './cluster/explanation.js'
 export type { Health } from './cluster/health.js'
+export type { LaneFacts } from './cluster/lane-facts.js'
 export { type FileLeaseOptions, fileLease } from './cluster/lease/file-lease.js'
 export type { Lease, LeaseReply } from './cluster/lease/lease.js'
 export {

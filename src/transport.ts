@@ -11,6 +11,8 @@ export type {
   DataLane,
   DialOptions,
   HeartbeatOptions,
+  LaneCarrier,
+  LaneStatus,
   PeerStatus,
   RefusalReason,
   SecretMismatch,
@@ -21,4 +23,5 @@ export type {
   TransportEvent,
   TransportKind,
   TransportOptions,
+  WhyNotUnix,
 } from './transport/transport.js'

@@ -13,6 +13,7 @@ import type {
 import type { OtherCluster } from '../core/model.js'
 import type { DetectionReport } from './detection/report.js'
 import { ExplainText } from './explain-text.js'
+import type { LaneFacts } from './lane-facts.js'
 
 /** A fact and what it means, in one sentence. */
 export type Explained<T> = T & { readonly why: string }
@@ -56,6 +57,8 @@ export interface ClusterExplanation {
   readonly members: readonly Explained<MemberFacts>[]
   /** Links that are bad though both ends are reachable. */
   readonly badLinks: readonly Explained<BadLinkFacts>[]
+  /** What carries the messages of this node; left out while no data lane is open. */
+  readonly lanes?: Explained<LaneFacts>
   /** Newcomers that asked this node, and wait for an older incarnation to go. */
   readonly admissions: readonly Explained<AdmissionFacts>[]
   /** Incarnations that are refused for ever, and the way out. */

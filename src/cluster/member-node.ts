@@ -34,6 +34,7 @@ import { type ClusterExplanation, explanationOf } from './explanation.js'
 import { type Health, HealthWatch } from './health.js'
 import type { Incarnation, NodeIdentity } from './incarnation.js'
 import { Incarnations, type NodeParts, type StayingNode } from './incarnations.js'
+import { explainLanes } from './lane-facts.js'
 import { findMember, type NodeReference, outside } from './member-lookup.js'
 import { MemberMessaging } from './member-messaging.js'
 import type { ResolvedOptions } from './member-options.js'
@@ -144,7 +145,8 @@ export class MemberNode extends NodeEvents implements Membership {
 
   explain(): ClusterExplanation {
     const facts = this.#life.machine.explain(this.#parts.clock.nowMs())
-    return { ...explanationOf(facts), detection: this.detection() }
+    const lanes = explainLanes(this.peers())
+    return { ...explanationOf(facts), detection: this.detection(), ...(lanes && { lanes }) }
   }
 
   detection(): DetectionReport {

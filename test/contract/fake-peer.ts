@@ -26,6 +26,8 @@ export interface FakeIdentity {
   readonly lane?: Lane
   /** Known to the fake peer, which then proves it. */
   readonly secret?: Uint8Array
+  /** The host that it names. Default none. */
+  readonly hostTag?: string
 }
 
 const NOWHERE: Address = { host: '127.0.0.1', port: 1 }
@@ -45,6 +47,7 @@ export function fakeHello(identity: FakeIdentity & { uid: Uid }): Hello {
     bind: address,
     advertised: address,
     dialed: NOWHERE,
+    ...(identity.hostTag === undefined ? {} : { hostTag: identity.hostTag }),
   }
 }
 

@@ -13,7 +13,7 @@ export type Fact = readonly [heading: string, sentences: readonly string[]]
 export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   const { cluster, self, phase, members, badLinks, admissions, quarantined } = explanation
   // An agent of an older release knows of none.
-  const { otherClusters = [], shortages = [], snapshots } = explanation
+  const { otherClusters = [], shortages = [], snapshots, lanes } = explanation
   const told = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
   const well = `${members.length - told.length} of ${members.length} are up and reachable`
   const observer = members.find((m) => m.uid === self)
@@ -28,6 +28,7 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
     ['detection', [explanation.detection.why, ...detectionFigures(explanation.detection)]],
     ['members', [well, ...told.map((m) => `${nodeText(m)}: ${m.why}`)]],
     ['bad links', badLinks.map(({ why }) => why)],
+    ['lanes', lanes === undefined ? [] : [lanes.why]],
     ['snapshots', snapshots === undefined || isWell(snapshots) ? [] : [snapshots.why]],
     ['newcomers', admissions.map(({ why }) => why)],
     ['quarantined', quarantined.map((node) => `${nodeText(node)}, uid ${node.uid}: ${node.why}`)],

@@ -3,6 +3,7 @@
 import { EVENT_TYPES } from '../../cluster/event-types.js'
 import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model.js'
 import { BAD_INPUT_REASONS } from '../../transport/control/counters.js'
+import { WHY_NOT_UNIX } from '../../transport/transport.js'
 import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-values.js'
 import { byValue, counter, gauge, type Metric, metric, type Values } from './metric.js'
 import type { Counters, Live } from './reading.js'
@@ -217,6 +218,12 @@ const TRAFFIC: readonly Metric[] = [
     'gossip_dropped',
     { label: 'reason', help: 'Membership messages that were not taken, by why' },
     byValue('messagesDropped', DROP_REASONS),
+  ),
+  gauge('lanes', { label: 'over', help: 'Open data lanes, by what carries them' }, ({ lanes }) => lanes),
+  counter(
+    'lanes_not_moved',
+    { label: 'reason', help: 'Lanes to peers on this host that stayed on TCP, by why' },
+    byValue('lanesNotMoved', WHY_NOT_UNIX),
   ),
   counter('dials', { help: 'Connections to peers that were tried' }, of('dials')),
   counter('dials_failed', { help: 'Connections to peers that came to nothing' }, of('dialsFailed')),

@@ -1,5 +1,6 @@
 /** What metrics are computed from: one look at a node, shared by all of them in one scrape. */
 import type { DetectionReport } from '../../cluster/detection/report.js'
+import { type LaneFacts, laneFacts } from '../../cluster/lane-facts.js'
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/address.js'
 import type { ClusterState } from '../../core/model.js'
@@ -14,6 +15,7 @@ export interface Live {
   readonly troubles: Troubles
   readonly detection: DetectionReport
   readonly queuedBytes: ReturnType<Membership['queuedBytes']>
+  readonly lanes: LaneFacts
   /** Those that this node watches. */
   readonly watched: readonly PeerStatus[]
 }
@@ -59,6 +61,7 @@ export class MeteredNode {
     const { cluster } = this
     const counters = { ...cluster.counters(), detectionMistakes: cluster.detection().members.mistakes }
     if (this.closed) return { counters, live: undefined }
+    const peers = cluster.peers()
     return {
       counters,
       live: {
@@ -66,7 +69,8 @@ export class MeteredNode {
         troubles: cluster.operator.troubles(),
         detection: cluster.detection(),
         queuedBytes: cluster.queuedBytes(),
-        watched: cluster.peers().filter(({ watched }) => watched),
+        lanes: laneFacts(peers),
+        watched: peers.filter(({ watched }) => watched),
       },
     }
   }
