@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "../core/control_plane.h"
+
 namespace skein::io {
 
 bool ParseLiteral(const core::Endpoint& endpoint, SocketAddress* address) {
