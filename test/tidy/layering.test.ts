@@ -42,7 +42,7 @@ const NODE = /^node:/
 
 /** The wire as the transport knows it: frames, not membership. */
 const FRAMES =
-  /^src\/wire\/(frame|data-frame|hello|crc32c|pool|uid-text|generated\/(frame-.*|hello|heartbeat|watch|refusal.*|quarantine.*|goodbye.*|lane))\.ts$/
+  /^src\/wire\/(frame|data-frame|hello|lane-move|crc32c|pool|uid-text|generated\/(frame-.*|hello|heartbeat|watch|refusal.*|quarantine.*|goodbye.*|lane))\.ts$/
 
 const LAYERS: Readonly<Record<string, Layer>> = {
   errors: { files: ERRORS, may: [] },
