@@ -22,9 +22,21 @@ export function describeOptions(options: JoinOptions): Readonly<Record<string, O
   const own = { dataDir, snapshots: snapshots && true, acceptOlderSnapshots, setup: setup && true }
   add('', options, Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined)))
   if (management !== undefined) {
-    const { listen, tokens, host, dashboard } = resolveManagementOptions(management, 'management.')
-    const token = tokens.length === 0 ? undefined : `${tokens.length} (not shown)`
-    add('management.', management, { listen: formatAddress(listen), token, host, dashboard })
+    const { listen, tokens, readTokens, tls, host, dashboard } = resolveManagementOptions(
+      management,
+      'management.',
+    )
+    const [token, readToken] = [tokens, readTokens].map(({ length }) =>
+      length === 0 ? undefined : `${length} (not shown)`,
+    )
+    add('management.', management, {
+      listen: formatAddress(listen),
+      token,
+      readToken,
+      tls: tls !== undefined,
+      host,
+      dashboard,
+    })
   }
   if (bootstrap !== undefined)
     add('bootstrap.', bootstrap, { ...resolveBootstrapOptions(bootstrap), discovery: true })

@@ -75,8 +75,13 @@ async function joinWith(
   clock: ShellClock | undefined,
 ): Promise<SkeinNode> {
   const { management, setup } = options ?? {}
+  // HTTP is loaded only where it is wanted.
+  const server =
+    management === undefined
+      ? undefined
+      : new (await import('./node-management.js')).NodeManagement(options, management)
   const makeNode = (...parts: ConstructorParameters<typeof MemberNode>) => {
-    const node = new SkeinNode({ ...keeping, gauges: clock ? undefined : systemGauges() }, ...parts)
+    const node = new SkeinNode({ ...keeping, server, gauges: clock ? undefined : systemGauges() }, ...parts)
     made?.(node)
     return node
   }
@@ -85,10 +90,7 @@ async function joinWith(
     lastMembers: keeping.lastMembers,
     setup: setup as ((node: Membership) => unknown) | undefined,
   }
-  if (management === undefined) return startMember(makeNode, environment, options)
-  // HTTP is loaded only where it is wanted.
-  const { NodeManagement } = await import('./node-management.js')
-  const server = new NodeManagement(options, management)
+  if (server === undefined) return startMember(makeNode, environment, options)
   try {
     return await startMember(makeNode, { ...environment, findSeeds: server.findSeeds }, options)
   } catch (error) {

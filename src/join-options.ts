@@ -42,6 +42,8 @@ export function checkAround(options: JoinOptions): void {
   if (snapshots !== undefined) snapshotStore(snapshots, 'snapshots')
   if (acceptOlderSnapshots !== undefined) flag(acceptOlderSnapshots, 'acceptOlderSnapshots')
   if (bootstrap !== undefined) refuseContradictions(options)
+  if (options?.management?.tls === true && options.tls === undefined)
+    throw new InvalidOptionError('management.tls', true, 'certificates of its own, since the node has no tls')
   if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
   if (setup !== undefined) callable()(setup, 'setup')
 }

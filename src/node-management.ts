@@ -1,6 +1,7 @@
 /** The management server of a node, opened between listening and joining, and the bootstrap that finds its seeds there. */
 import { Bootstrap, type BootstrapExplanation } from './bootstrap/bootstrap.js'
 import { type ContactAnswer, contactJson, memberContact } from './bootstrap/contact.js'
+import { Credentials } from './bootstrap/credentials.js'
 import { Lookout } from './bootstrap/lookout.js'
 import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from './bootstrap/options.js'
 import { waitingText } from './bootstrap/waiting.js'
@@ -14,11 +15,16 @@ import {
   type ManagementOptions,
   type ResolvedManagementOptions,
   resolveManagementOptions,
+  serverTls,
+  withoutTls,
 } from './operate/management/options.js'
 import { type ManagementServer, openManagement } from './operate/management/server.js'
 import { isLoopback } from './options/checks.js'
 import { InvalidOptionError } from './options/invalid-option.js'
+import { tlsOption } from './options/network.js'
 import { systemClock } from './time/clock.js'
+import { secureContextOptions } from './transport/tls-options.js'
+import type { CertificateOptions, TlsOptions } from './transport/transport.js'
 
 type Discovery = ResolvedBootstrapOptions['discovery']
 type Publish = Parameters<FindSeeds>[2]
@@ -28,6 +34,10 @@ export class NodeManagement {
   readonly #management: ManagementOptions
   readonly #checked: ResolvedManagementOptions
   readonly #bootstrap: ResolvedBootstrapOptions | undefined
+  readonly #credentials: Credentials
+  /** Those that were given last. */
+  #tls: TlsOptions | undefined
+  #server: ManagementServer | undefined
   #opening: Promise<ManagementServer> | undefined
   #isOver = false
   /** Of the present incarnation of the node. */
@@ -44,6 +54,26 @@ export class NodeManagement {
     this.#checked = resolveManagementOptions(management, 'management.')
     const bootstrap = options.bootstrap && resolveBootstrapOptions(options.bootstrap)
     this.#bootstrap = bootstrap && { ...bootstrap, discovery: this.#overheard(bootstrap.discovery) }
+    const { tls, readTokens } = this.#checked
+    this.#credentials = new Credentials(readTokens, bootstrap?.allowPlainHttp)
+    if (tls !== undefined) this.#use(tls === true ? tlsOption(options.tls, 'tls') : tls)
+  }
+
+  /** The node has new ones. */
+  followTls(tls: CertificateOptions): void {
+    if (this.#checked.tls === true) this.#use(tlsOption(tls, 'tls'))
+  }
+
+  /** For the server alone. */
+  setTls(tls: CertificateOptions): void {
+    if (this.#tls === undefined) throw withoutTls()
+    this.#use(serverTls(tls, 'management.tls'))
+  }
+
+  #use(tls: TlsOptions): void {
+    this.#server?.setTls(tls)
+    this.#tls = tls
+    if (this.#bootstrap !== undefined) this.#credentials.trust(secureContextOptions(tls))
   }
 
   #overheard(discovery: Discovery): Discovery {
@@ -63,7 +93,8 @@ export class NodeManagement {
     if (this.#bootstrap !== undefined) this.#refuseHiddenServer(self.address)
     const isFirst = this.#opening === undefined
     this.#stop()
-    const search = this.#bootstrap && new SeedSearch(this.#bootstrap, this.#options.name, self, publish)
+    const search =
+      this.#bootstrap && new SeedSearch(this.#bootstrap, this.#options.name, self, publish, this.#credentials)
     this.#self = self
     this.#search = search
     this.#opening ??= this.#open(node)
@@ -80,6 +111,7 @@ export class NodeManagement {
         self,
         contactPoint,
         ...clock,
+        credentials: this.#credentials,
         state: () => node.state,
         found: lookFor,
       }
@@ -95,7 +127,7 @@ export class NodeManagement {
     this.#lookout = undefined
   }
 
-  #open(node: Membership): Promise<ManagementServer> {
+  async #open(node: Membership): Promise<ManagementServer> {
     void node.closed.then(() => {
       this.#isOver = true
       this.#stop()
@@ -110,9 +142,10 @@ export class NodeManagement {
       founder: undefined,
     })
     const answer = (): ContactAnswer => memberContact(node.state) ?? this.#search?.answer() ?? outsider()
-    return openManagement(
+    const tls = this.#tls
+    const server = await openManagement(
       controlled(name, node),
-      { logger, ...this.#management },
+      { logger, ...this.#management, tls },
       {
         contact: (from) => {
           this.#search?.asked(from)
@@ -124,6 +157,10 @@ export class NodeManagement {
         node,
       },
     )
+    this.#server = server
+    // New ones may have come while it was opened.
+    if (this.#tls !== tls) await catchUp(server, this.#tls!)
+    return server
   }
 
   /** Resolves once there is no server any more; of a node that has closed. */
@@ -138,6 +175,16 @@ export class NodeManagement {
     if (!isLoopback(listen.host) || isLoopback(advertised.host)) return
     const expected = `an address that other machines reach, since bootstrap lets them ask there, and this node is advertised as ${formatAddress(advertised)}`
     throw new InvalidOptionError('management.listen', formatAddress(listen), expected)
+  }
+}
+
+/** Nobody else could close a server that has failed before it was handed out. */
+async function catchUp(server: ManagementServer, tls: TlsOptions): Promise<void> {
+  try {
+    server.setTls(tls)
+  } catch (error) {
+    await server.close()
+    throw error
   }
 }
 
@@ -165,9 +212,17 @@ class SeedSearch {
   readonly #cluster: string
   readonly #self: UniqueAddress
   readonly #publish: Publish
+  readonly #credentials: Credentials
   #bootstrap: Bootstrap | undefined
 
-  constructor(options: ResolvedBootstrapOptions, cluster: string, self: UniqueAddress, publish: Publish) {
+  constructor(
+    options: ResolvedBootstrapOptions,
+    cluster: string,
+    self: UniqueAddress,
+    publish: Publish,
+    credentials: Credentials,
+  ) {
+    this.#credentials = credentials
     this.#options = options
     this.#cluster = cluster
     this.#self = self
@@ -181,6 +236,7 @@ class SeedSearch {
         cluster: this.#cluster,
         self: this.#self,
         contactPoint: { host: this.#self.address.host, port },
+        credentials: this.#credentials,
         clock: systemClock,
         random: Math.random,
         waits: (waiting) =>

@@ -1,4 +1,5 @@
 /** A member with all that stands on it. */
+
 import type { Closed } from './cluster/events.js'
 import type { ClusterExplanation } from './cluster/explanation.js'
 import type { Gauges } from './cluster/gauges.js'
@@ -10,6 +11,8 @@ import type { ResolvedOptions } from './cluster/member-options.js'
 import type { Membership } from './cluster/membership.js'
 import { ShortageWatch } from './cluster/shortage-watch.js'
 import type { UniqueAddress } from './core/address.js'
+import { oneOf } from './options/checks.js'
+import { InvalidOptionError } from './options/invalid-option.js'
 import type { Directory } from './services/directory/directory.js'
 import type { KnownNode } from './services/directory/known-node.js'
 import { LiveDirectory } from './services/directory/live-directory.js'
@@ -38,9 +41,15 @@ import { LiveWork } from './services/units/live-work.js'
 import type { Unit } from './services/units/messages.js'
 import { type Sharded, type ShardedOptions, sharded } from './services/units/sharded.js'
 import { type SingletonDefinition, type SingletonHandle, singleton } from './services/units/singleton.js'
+import type { CertificateOptions } from './transport/transport.js'
 
 /** What `joinCluster` resolves with. */
 export interface Cluster extends TopicSource, Membership {
+  /**
+   * New certificates for connections from now on; those that stand stay. With `management.tls: true` the management server shows them too;
+   * `of: 'management'` gives them to it alone. Throws `ERR_SKEIN_INVALID_OPTION`, also without `tls`, and then nothing has changed.
+   */
+  setTls(tls: CertificateOptions, of?: 'node' | 'management'): void
   /** What the cluster knows beside its members. */
   readonly directory: Directory
   /** Every nodeId that is a member, or was one and is remembered: with a `dataDir` or a `nodeSecret`. */
@@ -84,6 +93,10 @@ export interface Keeping {
   readonly lastMembers?: LastMembersKeeper | undefined
   /** Of the machine; a simulated node has none. */
   readonly gauges?: Gauges | undefined
+  /** The management server, as far as certificates concern it. */
+  readonly server?:
+    | { followTls(tls: CertificateOptions): void; setTls(tls: CertificateOptions): void }
+    | undefined
 }
 
 export class SkeinNode extends MemberNode implements Cluster {
@@ -98,16 +111,18 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #ownSnapshots: LeavingStore | undefined
   readonly #watch: StoreWatch | undefined
   readonly #shortages: ShortageWatch | undefined
+  readonly #server: Keeping['server']
   readonly #allClosed: Promise<Closed>
 
   constructor(
-    { storage, snapshots, gauges, acceptOlderSnapshots: acceptOlder = false }: Keeping,
+    { storage, snapshots, gauges, server, acceptOlderSnapshots: acceptOlder = false }: Keeping,
     options: ResolvedOptions,
     identity: NodeIdentity,
     parts: NodeParts,
   ) {
     super(options, identity, parts)
     this.#storage = storage
+    this.#server = server
     const runtime = this.runtime()
     this.directory = new LiveDirectory(runtime, identity, storage)
     this.directory.onChange(() => this.changed())
@@ -206,6 +221,14 @@ export class SkeinNode extends MemberNode implements Cluster {
   /** Another node may have its units as soon as this one is missed. */
   protected override stopWork(): void {
     void this.#work.stop()
+  }
+
+  override setTls(tls: CertificateOptions, of: 'node' | 'management' = 'node'): void {
+    if (oneOf(['node', 'management'])(of, 'of') === 'node') {
+      super.setTls(tls)
+      this.#server?.followTls(tls)
+    } else if (this.#server !== undefined) this.#server.setTls(tls)
+    else throw new InvalidOptionError('of', of, "'node': this one was started without management")
   }
 
   override counters(): Readonly<Record<string, number>> {

@@ -5,6 +5,7 @@ import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer, readAsker } from './contact.js'
 import { Coordinator } from './coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from './coordinator-io.js'
+import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 import { lookUpInTime } from './lookup.js'
 import type { ResolvedBootstrapOptions } from './options.js'
@@ -30,6 +31,7 @@ export interface BootstrapParts {
   readonly self: UniqueAddress
   /** This node's own contact point. */
   readonly contactPoint: Address
+  readonly credentials?: Credentials
   readonly clock: ShellClock
   readonly random: () => number
   readonly waits: (waiting: Waiting) => void
@@ -52,7 +54,7 @@ export class Bootstrap {
     this.#options = options
     this.#parts = parts
     this.#coordinator = new Coordinator({ ...options, cluster, self, random })
-    this.#questioner = new Questioner(options.probeTimeoutMs)
+    this.#questioner = new Questioner(options.probeTimeoutMs, parts.credentials)
     this.#timer = new OneTimer(clock, () => this.#handle())
   }
 

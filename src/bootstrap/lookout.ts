@@ -8,6 +8,7 @@ import type { ClusterState } from '../core/model.js'
 import type { Discovery } from '../discovery/discovery.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer } from './contact.js'
+import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 import { lookUpInTime } from './lookup.js'
 import { Questioner } from './questioner.js'
@@ -19,6 +20,7 @@ export interface LookoutParts {
   readonly contactPoint: Address
   readonly lookupIntervalMs: number
   readonly probeTimeoutMs: number
+  readonly credentials?: Credentials
   readonly clock: ShellClock
   readonly random: () => number
   readonly state: () => ClusterState
@@ -34,7 +36,7 @@ export class Lookout {
 
   constructor(parts: LookoutParts) {
     this.#parts = parts
-    this.#questioner = new Questioner(parts.probeTimeoutMs)
+    this.#questioner = new Questioner(parts.probeTimeoutMs, parts.credentials)
     this.#timer = new OneTimer(parts.clock, () => void this.#look())
   }
 

@@ -32,6 +32,11 @@ export interface BootstrapOptions {
   readonly lookupIntervalMs?: number | undefined
   /** After which the join is given up, with `ERR_SKEIN_BOOTSTRAP_TIMEOUT`; 0: never. Default 10 minutes. */
   readonly timeoutMs?: number | undefined
+  /**
+   * With `management.tls`: a contact point that speaks no TLS is asked without, `readToken` included. For the time in which a cluster changes
+   * over, node by node. Default false.
+   */
+  readonly allowPlainHttp?: boolean | undefined
 }
 
 export type ResolvedBootstrapOptions = Resolved<BootstrapOptions>
@@ -48,6 +53,7 @@ const KNOWN = namesOf<BootstrapOptions>({
   probeTimeoutMs: true,
   lookupIntervalMs: true,
   timeoutMs: true,
+  allowPlainHttp: true,
 })
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. No two of these can contradict each other: how long an answer is good follows from them. */
@@ -70,5 +76,6 @@ export function resolveBootstrapOptions(given: unknown): ResolvedBootstrapOption
     probeTimeoutMs: reader.optional('probeTimeoutMs', integer(100, 60_000), 3000),
     lookupIntervalMs: reader.optional('lookupIntervalMs', integer(100, HOUR_MS), 1000),
     timeoutMs: reader.optional('timeoutMs', integer(0, 24 * HOUR_MS), 600_000),
+    allowPlainHttp: reader.optional('allowPlainHttp', flag, false),
   }
 }

@@ -1,27 +1,37 @@
 /**
- * Asks contact points over HTTP: one connection for each, kept from one question to the next.
+ * Asks contact points over HTTP or HTTPS: one connection for each, kept from one question to the next.
  *
- * Connections are reset rather than closed. Nothing is under way on them then, and a closed one would hold its port for a minute
+ * Connections without TLS are reset rather than closed. Nothing is under way on them then, and a closed one would hold its port for a minute
  * (TIME_WAIT): a machine full of nodes that look for each other runs out of ports by that.
  */
 import { Agent, get, type IncomingMessage } from 'node:http'
-import { connect, type Socket, type TcpNetConnectOpts } from 'node:net'
+import { connect, isIP, type Socket, type TcpNetConnectOpts } from 'node:net'
+import { connect as connectTls, type SecureContext, TLSSocket } from 'node:tls'
 import { type Address, formatAddress } from '../core/address.js'
+import { isForHost } from '../transport/certificate-hosts.js'
 import { type ContactAnswer, readContact } from './contact.js'
+import { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
+
+const NO_TLS =
+  'it speaks no TLS, and this node asks over TLS; while a cluster changes over, set bootstrap.allowPlainHttp (of an agent: --allow-plain-contact-points)'
+
+class Unauthorized extends Error {}
 
 export class Questioner {
   readonly #timeoutMs: number
+  readonly #credentials: Credentials
   readonly #lines = new Map<string, Line>()
 
-  constructor(timeoutMs: number) {
+  constructor(timeoutMs: number, credentials = new Credentials()) {
     this.#timeoutMs = timeoutMs
+    this.#credentials = credentials
   }
 
   /** Rejects with an error whose message says why there is no answer; the connection is gone by then. */
   async ask(contactPoint: Address, asker: string): Promise<ContactAnswer> {
     const key = formatAddress(contactPoint)
-    const line = this.#lines.get(key) ?? new Line()
+    const line = this.#lines.get(key) ?? new Line(this.#credentials)
     this.#lines.set(key, line)
     try {
       return await line.ask(contactPoint, asker, this.#timeoutMs)
@@ -48,45 +58,102 @@ class Line {
   readonly #agent = new Agent({ keepAlive: true, keepAliveMsecs: 60_000, maxSockets: 1 })
   /** Kept here as well: an agent that is destroyed forgets those that a request given up early hands back to it. */
   readonly #sockets = new Set<Socket>()
+  readonly #credentials: Credentials
+  /** What was found out about the other end holds until a question fails: then the line is made anew. */
+  #isPlain = false
+  #tokenIndex = 0
+  #isClosed = false
 
-  constructor() {
-    this.#agent.createConnection = (options) => {
-      const socket = connect(options as TcpNetConnectOpts)
+  constructor(credentials: Credentials) {
+    this.#credentials = credentials
+    this.#agent.createConnection = (given) => {
+      const options = given as TcpNetConnectOpts
+      const context = this.#isPlain ? undefined : credentials.context
+      const socket = context === undefined ? connect(options) : dialTls(options, context)
       this.#sockets.add(socket)
       socket.once('close', () => this.#sockets.delete(socket))
       return socket
     }
   }
 
-  ask({ host, port }: Address, asker: string, timeoutMs: number): Promise<ContactAnswer> {
+  async ask(point: Address, asker: string, timeoutMs: number): Promise<ContactAnswer> {
+    const question = { point, asker, timeoutMs, untilMs: performance.now() + timeoutMs }
+    const { tokens, allowsPlainHttp } = this.#credentials
+    for (;;) {
+      try {
+        return await this.#askOnce(question)
+      } catch (error) {
+        if (this.#isClosed) throw error
+        if (error instanceof Unauthorized && this.#tokenIndex + 1 < tokens.length) this.#tokenIndex += 1
+        else if (this.#isPlain || !speaksNoTls(error as Error)) throw error
+        else if (allowsPlainHttp) this.#isPlain = true
+        else throw new Error(NO_TLS, { cause: error })
+      }
+    }
+  }
+
+  #askOnce({ point, asker, timeoutMs, untilMs }: Question): Promise<ContactAnswer> {
     return new Promise((resolve, reject) => {
       const path = `/bootstrap/contact?from=${encodeURIComponent(asker)}`
+      const token = this.#credentials.tokens[this.#tokenIndex]
+      const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
       const fail = (error: Error): void => {
         clearTimeout(timer)
         reject(error)
       }
-      const request = get({ agent: this.#agent, host, port, path }, (response) => {
+      const request = get({ agent: this.#agent, ...point, path, headers }, (response) => {
+        const { socket } = response
+        const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined
         // Of an answer that is cut short nobody else is told.
         response.once('error', fail)
         readText(response, (text) => {
-          clearTimeout(timer)
           const answer = readContact(text)
-          if (answer === undefined) reject(new Error('what answers there is no contact point'))
-          else resolve(answer)
+          if (answer === undefined) return fail(new Error('what answers there is no contact point'))
+          // Discovery often knows a node by its IP address, and its certificate by its name.
+          const hosts = [...new Set([point.host, answer.address.host])]
+          if (
+            socket instanceof TLSSocket &&
+            !hosts.some((host) => certificate && isForHost(certificate, host))
+          )
+            return fail(new Error(`its certificate is not for ${hosts.join(', nor for ')}`))
+          clearTimeout(timer)
+          resolve(answer)
         })
       })
       request.once('error', fail)
       const timer = setTimeout(
         () => request.destroy(new Error(`no answer within ${timeoutMs} ms`)),
-        timeoutMs,
+        untilMs - performance.now(),
       )
     })
   }
 
   close(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy()
+    this.#isClosed = true
+    for (const socket of this.#sockets)
+      socket instanceof TLSSocket ? socket.destroy() : socket.resetAndDestroy()
     this.#agent.destroy()
   }
+}
+
+interface Question {
+  readonly point: Address
+  readonly asker: string
+  readonly timeoutMs: number
+  readonly untilMs: number
+}
+
+/** Nothing is sent before the certificate is known to be of a trusted authority. Its name is checked with the answer. */
+function dialTls({ host = '', port }: TcpNetConnectOpts, secureContext: SecureContext): TLSSocket {
+  const servername = isIP(host) === 0 ? host : ''
+  // Said in words, or an environment variable could turn it off.
+  const checks = { rejectUnauthorized: true, checkServerIdentity: () => undefined }
+  return connectTls({ host, port, servername, secureContext, ...checks })
+}
+
+/** To the first bytes of TLS a server without it answers in HTTP, or hangs up. */
+function speaksNoTls({ message }: Error): boolean {
+  return /wrong version number|packet length too long|before secure TLS connection/.test(message)
 }
 
 /** What is no answer ends the request, with the reason as its error. */
@@ -100,5 +167,7 @@ function readText(response: IncomingMessage, done: (text: string) => void): void
       response.destroy(new Error('it answers more than a contact point does'))
   })
   response.once('end', () => done(text))
-  if (statusCode !== 200) response.destroy(new Error(`it answers with status ${statusCode}`))
+  if (statusCode === 401)
+    response.destroy(new Unauthorized('it answers with status 401: this node lacks its management.readToken'))
+  else if (statusCode !== 200) response.destroy(new Error(`it answers with status ${statusCode}`))
 }

@@ -2,6 +2,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import type { JoinOptions } from '../join-cluster.js'
 import { runAgent } from './agent.js'
+import type { AgentSources } from './agent-certificates.js'
 import { addDowningFlags, type DowningFlags, downingOf, misplacedFlag } from './downing-flags.js'
 import { exitHelp } from './exit.js'
 import {
@@ -11,10 +12,11 @@ import {
   type ManagementFlags,
 } from './management-flags.js'
 import { clusterSecretsIn } from './secret-file.js'
+import { addTlsFlags, managementSources, nodeSources, type TlsFlags } from './tls-flags.js'
 import { whole } from './whole.js'
 
 /** As commander hands them over; the library checks them. */
-export interface AgentFlags extends DowningFlags, ManagementFlags {
+export interface AgentFlags extends DowningFlags, ManagementFlags, TlsFlags {
   readonly cluster: string
   readonly listen: string
   readonly advertise?: string
@@ -59,7 +61,7 @@ export function agentCommand(): Command {
       'a file with the secret that every node must know (default: everybody is let in)',
       clusterSecretsIn,
     )
-  return addReturnFlags(addManagementFlags(addDowningFlags(command)))
+  return addReturnFlags(addManagementFlags(addDowningFlags(addTlsFlags(command))))
     .addOption(
       new Option('--transport <kind>', 'how to talk').choices(['auto', 'native', 'net']).default('auto'),
     )
@@ -78,10 +80,23 @@ SIGTERM or SIGINT leaves the cluster gracefully; a second one exits at once.${ex
       })}`,
     )
     .action(async (flags: AgentFlags) => {
-      const fault = misplacedFlag(flags) ?? entranceFault(flags)
+      const fault = misplacedFlag(flags) ?? entranceFault(flags) ?? certificateFault(flags)
       if (fault !== undefined) command.error(`error: ${fault}`)
-      process.exitCode = await runAgent(joinOptions(flags), flags)
+      process.exitCode = await runAgent(joinOptions(flags), { ...flags, certificates: sourcesOf(flags) })
     })
+}
+
+function sourcesOf(flags: AgentFlags): AgentSources {
+  const folder = flags.managementTls
+  return {
+    node: nodeSources(flags),
+    management: typeof folder === 'string' ? managementSources(folder) : undefined,
+  }
+}
+
+function certificateFault(flags: AgentFlags): string | undefined {
+  if (flags.managementTls !== true || nodeSources(flags) !== undefined) return undefined
+  return '--management-tls goes with certificates: those of the node (--tls-dir), or a folder of its own after it'
 }
 
 /** How it finds its cluster, the first time and again. */

@@ -19,6 +19,16 @@ export type Line =
   | { readonly type: 'uncontrolled'; readonly message: string }
   /** What this agent remembers of its cluster could not be read or written; it serves all the same. */
   | { readonly type: 'memoryFault'; readonly message: string }
+  /** Connections from now on show this certificate. */
+  | {
+      readonly type: 'certificateLoaded'
+      readonly of: 'node' | 'management'
+      readonly subject: string
+      readonly serial: string
+      readonly validUntil: string
+    }
+  /** New certificates were not taken, or those in use will be refused; the agent runs on. */
+  | { readonly type: 'certificateFault'; readonly of: 'node' | 'management'; readonly message: string }
   /** Something could not be done; `code` is that of a `SkeinError`. */
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
   /** Lines before this one could not be written: the disk was full, or nobody read. */
@@ -45,6 +55,8 @@ export function logLine(atMs: number, { level, text }: EventText): string {
   return `${timeOfDay(atMs)} ${level.toUpperCase().padEnd(5)} ${text}`
 }
 
+const OWNERS = { node: 'this node', management: 'the management server' } as const
+
 function lineText(line: Line): EventText {
   if (line.type === 'started') {
     const text = `${line.nodeId} listens on ${line.address} over ${line.transport}, uid ${line.uid}, pid ${line.pid}`
@@ -53,6 +65,11 @@ function lineText(line: Line): EventText {
   if (line.type === 'failed') return { level: 'error', text: `${line.code}: ${line.message}` }
   if (line.type === 'uncontrolled' || line.type === 'memoryFault')
     return { level: 'warn', text: line.message }
+  if (line.type === 'certificateLoaded') {
+    const text = `${OWNERS[line.of]} shows ${line.subject}: serial ${line.serial}, valid until ${line.validUntil}`
+    return { level: 'info', text }
+  }
+  if (line.type === 'certificateFault') return { level: 'warn', text: `${OWNERS[line.of]}: ${line.message}` }
   if (line.type === 'outputLost') {
     return { level: 'warn', text: `${line.lines} line(s) before this one could not be written` }
   }

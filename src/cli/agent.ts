@@ -12,6 +12,8 @@ import type { Controlled } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
 import { type OpenedControl, openControl } from '../operate/control-socket/server.js'
 import type { MembersFile } from '../services/storage/members-file.js'
+import type { Cluster } from '../skein-node.js'
+import { AgentCertificates, type AgentSources } from './agent-certificates.js'
 import { serveParent } from './agent-control.js'
 import { humanLine, jsonLine, type Line } from './agent-lines.js'
 import { memoryOf } from './agent-memory.js'
@@ -26,6 +28,7 @@ export interface AgentStyle {
   readonly json: boolean
   /** Where the control socket is to be; false for none. Default: where `skein members` finds it. */
   readonly control?: string | false | undefined
+  readonly certificates?: AgentSources | undefined
 }
 
 /** Runs until the node has ended. Resolves with the exit code. */
@@ -48,15 +51,19 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   }
   const parent = serveParent(controlled)
   let control: ControlDoor | undefined
+  let certificates: AgentCertificates | undefined
   const { tell, unsubscribe } = printEvents(print)
   try {
+    certificates = new AgentCertificates(style.certificates)
     control = await openDoor(controlled, style.control)
     if (control.fault !== undefined) tell({ type: 'uncontrolled', message: control.fault })
     const made = (node: Membership) => {
       outsider = new Outsider(node, { hasStarted: false })
     }
     const lastMembers = memoryFor(options, style, tell)
-    cluster = await joinRemembering({ ...options, signal: joining.signal }, lastMembers, made)
+    const setup = (node: Cluster) => certificates?.renewFor(node, tell)
+    const all = { ...certificates.addTo(options), setup, signal: joining.signal }
+    cluster = await joinRemembering(all, lastMembers, made)
     const closed = await cluster.closed
     control.socket?.closeWith(closed)
     return exitCode(closed)
@@ -64,6 +71,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     print(failureLine(error))
     return isUsageError(error) ? EXIT.notBegun : EXIT.failed
   } finally {
+    certificates?.stop()
     control?.socket?.close()
     parent.stop()
     unhook()

@@ -18,6 +18,9 @@ import { whole } from './whole.js'
 export interface ManagementFlags {
   readonly management?: string
   readonly managementTokenFile?: readonly string[]
+  readonly managementReadTokenFile?: readonly string[]
+  /** A folder; true: with the certificates of the node. */
+  readonly managementTls?: string | true
   readonly managementAllowedHosts?: readonly string[]
   readonly discovery?: readonly Discovery[]
   readonly requiredContactPoints?: number
@@ -25,6 +28,7 @@ export interface ManagementFlags {
   readonly stableMarginMs?: number
   /** Commander's default is true. */
   readonly newCluster?: boolean
+  readonly allowPlainContactPoints?: boolean
 }
 
 export function addManagementFlags(command: Command): Command {
@@ -34,6 +38,15 @@ export function addManagementFlags(command: Command): Command {
       '--management-token-file <path>',
       'a file with what others must send to change anything there (default: nothing can be changed)',
       secretsIn,
+    )
+    .option(
+      '--management-read-token-file <path>',
+      'a file with what others must send to read anything there but health (default: everybody may)',
+      secretsIn,
+    )
+    .option(
+      '--management-tls [path]',
+      'speak HTTPS there: with the certificates of the node, or with tls.crt and tls.key of a folder',
     )
     .option(
       '--management-allowed-hosts <name,...>',
@@ -60,6 +73,10 @@ export function addManagementFlags(command: Command): Command {
       whole,
     )
     .option('--no-new-cluster', 'with --discovery: only join a cluster, never found one')
+    .option(
+      '--allow-plain-contact-points',
+      'with --discovery and --management-tls: also ask those that speak no TLS yet',
+    )
 }
 
 function names(text: string, before: readonly string[] = []): readonly string[] {
@@ -87,11 +104,9 @@ function discovery(text: string, before: readonly Discovery[] = []): readonly Di
 
 /** What is wrong with the flags together; undefined when nothing is. */
 export function entranceFault(flags: ManagementFlags): string | undefined {
-  const { management, managementTokenFile, discovery, requiredContactPoints } = flags
-  if (management === undefined && managementTokenFile !== undefined)
-    return '--management-token-file goes with --management <host:port>'
-  if (management === undefined && flags.managementAllowedHosts !== undefined)
-    return '--management-allowed-hosts goes with --management <host:port>'
+  const { management, discovery, requiredContactPoints } = flags
+  const [, alone] = OF_MANAGEMENT.find(([flag]) => flags[flag] !== undefined) ?? []
+  if (management === undefined && alone !== undefined) return `${alone} goes with --management <host:port>`
   if (discovery === undefined) {
     const stray = OF_BOOTSTRAP.find(([isGiven]) => isGiven(flags))
     return stray === undefined ? undefined : `${stray[1]} goes with --discovery <kind:value>`
@@ -103,11 +118,19 @@ export function entranceFault(flags: ManagementFlags): string | undefined {
   return undefined
 }
 
+const OF_MANAGEMENT: readonly (readonly [flag: keyof ManagementFlags, name: string])[] = [
+  ['managementTokenFile', '--management-token-file'],
+  ['managementReadTokenFile', '--management-read-token-file'],
+  ['managementTls', '--management-tls'],
+  ['managementAllowedHosts', '--management-allowed-hosts'],
+]
+
 const OF_BOOTSTRAP: readonly (readonly [isGiven: (flags: ManagementFlags) => boolean, name: string])[] = [
   [(flags) => flags.requiredContactPoints !== undefined, '--required-contact-points'],
   [(flags) => flags.probeIntervalMs !== undefined, '--probe-interval-ms'],
   [(flags) => flags.stableMarginMs !== undefined, '--stable-margin-ms'],
   [(flags) => flags.newCluster === false, '--no-new-cluster'],
+  [(flags) => flags.allowPlainContactPoints === true, '--allow-plain-contact-points'],
 ]
 
 /** Unset flags stay unset, so that the library's defaults stand. */
@@ -116,15 +139,18 @@ export function entranceOptions(flags: ManagementFlags): {
   readonly bootstrap: BootstrapOptions | undefined
 } {
   const { management: listen, managementTokenFile: token, discovery: parts } = flags
+  const { managementReadTokenFile: readToken, managementAllowedHosts: allowedHosts } = flags
+  // Those of a folder are added by who reads it.
+  const tls = flags.managementTls === true ? true : undefined
   return {
-    management:
-      listen === undefined ? undefined : { listen, token, allowedHosts: flags.managementAllowedHosts },
+    management: listen === undefined ? undefined : { listen, token, readToken, tls, allowedHosts },
     bootstrap: parts && {
       discovery: parts.length === 1 ? parts[0]! : aggregateDiscovery(parts),
       requiredContactPoints: flags.requiredContactPoints!,
       probeIntervalMs: flags.probeIntervalMs,
       stableMarginMs: flags.stableMarginMs,
       newClusterEnabled: flags.newCluster === false ? false : undefined,
+      allowPlainHttp: flags.allowPlainContactPoints,
     },
   }
 }

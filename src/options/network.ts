@@ -148,14 +148,14 @@ export const oneSecret: Check<Uint8Array> = (value, path) => {
 }
 
 /** As transports and servers take them. */
-export const tlsOption: Check<TlsOptions> = (value, path) => {
+export function tlsOption(value: unknown, path: string, check = checkTls): TlsOptions {
   if (typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value)) {
     // The error would quote the value, which may be a key under a name that is misspelt.
     const hidden = Object.fromEntries(Object.keys(value).map((name) => [name, '(not shown)']))
     refuseUnknownKeys(hidden, TLS_FIELDS, `${path}.`)
   }
   try {
-    return checkTls(value as CertificateOptions)
+    return check(value as CertificateOptions)
   } catch (error) {
     if (!(error instanceof BadTlsOption)) throw error
     const { field, found, expected } = error

@@ -65,6 +65,17 @@ export function checkTls(given: CertificateOptions): TlsOptions {
   return tls
 }
 
+/** For a server that asks its clients for no certificates: without `ca`, its own chain stands in. */
+export function checkServerTls(given: CertificateOptions): TlsOptions {
+  const lacksCa = given?.cert !== undefined && given.ca === undefined
+  return checkTls(lacksCa ? { ...given, ca: given.cert } : given)
+}
+
+/** For a client that shows no certificate. */
+export function checkAuthorities(ca: CertificateOptions['ca']): string {
+  return joined(certificatesOf('ca', ca))
+}
+
 /** Of what `checkTls` gives, for `node:tls`, which reads only the first list in a text of revocations. */
 export function secureContextOptions({ cert, key, ca, crl }: TlsOptions): SecureContextOptions {
   const lists = crl === undefined ? {} : { crl: pemBlocks(crl)!.map(({ text }) => text) }

@@ -74,7 +74,12 @@ function rig(token: unknown = 'bound') {
     close: vi.fn(),
   }
   app.listen.mockImplementation((_host, _port, _options, bound) => bound(token))
-  const uws = { App: () => app, us_listen_socket_close: vi.fn(), us_socket_local_port: () => 1 } satisfies Uws
+  const uws = {
+    App: () => app,
+    SSLApp: () => app,
+    us_listen_socket_close: vi.fn(),
+    us_socket_local_port: () => 1,
+  } satisfies Uws
   const host = new UwsHost(uws, { host: '127.0.0.1', port: 0 }, parts.reception, parts.limits)
   const behavior = app.ws.mock.calls[0]![1]
   const ask = (method: string, url: string, headers = {}) => {

@@ -129,7 +129,16 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   bootstrap: {
     files: /^src\/bootstrap\//,
-    may: [ADDRESS, /^src\/core\/model\.ts$/, /^src\/discovery\/discovery\.ts$/, CLOCK, OPTIONS, ERRORS, NODE],
+    may: [
+      ADDRESS,
+      /^src\/core\/model\.ts$/,
+      /^src\/discovery\/discovery\.ts$/,
+      /^src\/transport\/certificate-hosts\.ts$/,
+      CLOCK,
+      OPTIONS,
+      ERRORS,
+      NODE,
+    ],
   },
   control: { files: CONTROL, may: [CORE, CLUSTER, OPTIONS, /^src\/transport\/transport\.ts$/, ERRORS, NODE] },
   management: {
@@ -138,6 +147,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       ADDRESS,
       /^src\/core\/model\.ts$/,
       /^src\/operate\/metrics\/collecting\.ts$/,
+      /^src\/transport\/(transport|tls-options)\.ts$/,
       CLUSTER,
       CONTROL,
       OPTIONS,
@@ -261,6 +271,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       CONTROL,
       OPTIONS,
       /^src\/(bootstrap|operate\/management)\//,
+      /^src\/transport\/(transport|tls-options)\.ts$/,
       CLOCK,
       ERRORS,
     ],

@@ -13,6 +13,8 @@ export interface Leaf {
   readonly hosts: readonly string[]
   /** Days from now at which it ends; negative: expired. Default 1. */
   readonly days?: number
+  /** Days from now at which it begins. Default -10. */
+  readonly fromDays?: number
 }
 
 let serial = 0
@@ -61,6 +63,7 @@ export class Authority {
   issue(leaf: Leaf): TlsOptions {
     const keys = newKey()
     const certificate = newCertificate(leaf.hosts[0] ?? 'nobody', keys.publicKey)
+    certificate.validity.notBefore = new Date(Date.now() + (leaf.fromDays ?? -10) * DAY_MS)
     certificate.validity.notAfter = new Date(Date.now() + (leaf.days ?? 1) * DAY_MS)
     certificate.setIssuer(this.certificate.subject.attributes)
     const altNames = leaf.hosts.map((host) =>

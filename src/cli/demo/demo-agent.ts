@@ -8,6 +8,7 @@ import type { ClusterState } from '../../core/model.js'
 import type { ControlCommand, ControlReply } from '../../operate/control-socket/protocol.js'
 import type { BlockCommand } from '../agent-control.js'
 import type { Line } from '../agent-lines.js'
+import { TLS_VARIABLES } from '../tls-flags.js'
 
 /** A line as the agent printed it; `at` is its own wall clock in milliseconds. */
 export type Stamped<T> = T & { readonly at: number }
@@ -54,7 +55,11 @@ export class DemoAgent {
     this.nodeId = nodeId
     this.port = port
     const listen = ['--listen', `127.0.0.1:${port}`, '--node-id', nodeId, '--json', '--no-memory']
-    this.#child = fork(CLI, ['agent', ...args, ...listen], { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
+    // Certificates that the shell has for real agents are not for those of a demo.
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !name.startsWith(TLS_VARIABLES)),
+    )
+    this.#child = fork(CLI, ['agent', ...args, ...listen], { env, stdio: ['ignore', 'pipe', 'pipe', 'ipc'] })
     createInterface({ input: this.#child.stdout! }).on('line', (text) => this.#onLine(text, onLine))
     createInterface({ input: this.#child.stderr! }).on('line', (text) => {
       if (this.stderr.length < STDERR_LINES_MAX) this.stderr.push(text)

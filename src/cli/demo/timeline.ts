@@ -83,7 +83,9 @@ export class Timeline implements Reporter {
       line.type === 'failed' ||
       line.type === 'outputLost' ||
       line.type === 'uncontrolled' ||
-      line.type === 'memoryFault'
+      line.type === 'memoryFault' ||
+      line.type === 'certificateLoaded' ||
+      line.type === 'certificateFault'
     )
       return
     this.#print(this.#style('dim', `${this.#time()}  ${agent.name}: ${eventText(line).text}`))

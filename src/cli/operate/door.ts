@@ -11,17 +11,19 @@ export interface DoorFlags {
   readonly url?: string
   /** What is in it. */
   readonly tokenFile?: readonly string[]
+  readonly caFile?: string
 }
 
-export async function openDoor({ agent, url, tokenFile }: DoorFlags): Promise<AgentDoor> {
+export async function openDoor({ agent, url, tokenFile, caFile }: DoorFlags): Promise<AgentDoor> {
   if (url !== undefined) {
     const [{ httpClient }, { HttpDoor }] = await Promise.all([
       import('./http-client.js'),
       import('./http-door.js'),
     ])
-    return new HttpDoor(httpClient(url, tokenFile))
+    return new HttpDoor(httpClient(url, tokenFile, caFile))
   }
   if (tokenFile !== undefined) throw wrongUsage('--token-file goes with --url')
+  if (caFile !== undefined) throw wrongUsage('--ca-file goes with --url')
   return findAgent(agent)
 }
 

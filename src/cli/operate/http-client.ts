@@ -3,6 +3,10 @@ import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
+import { readBytes } from '../../options/text-file.js'
+import { BadTlsOption } from '../../transport/bad-tls-option.js'
+import { checkAuthorities } from '../../transport/tls-options.js'
+import { CERTIFICATE_FILE_BYTES_MAX } from '../certificate-files.js'
 import { NOT_JOINED, NoAgent, OperatorError, wrongUsage } from './operator-error.js'
 
 type Json = Readonly<Record<string, unknown>>
@@ -18,10 +22,13 @@ const CODES: Readonly<Record<string, string>> = {
 const REFUSED = 'ERR_REFUSED'
 
 export class HttpClient {
+  /** Whom to trust over TLS, as PEM. Undefined: those that Node.js knows. */
+  readonly ca: string | undefined
   readonly #base: URL
   readonly #token: string | undefined
 
-  constructor(url: URL, token: string | undefined) {
+  constructor(url: URL, token: string | undefined, ca?: string) {
+    this.ca = ca
     this.#base = url
     this.#token = token
   }
@@ -64,7 +71,7 @@ export class HttpClient {
       ...(body && { 'content-type': 'application/json' }),
     }
     return new Promise((resolve, reject) => {
-      request(`${this.place}${path}`, { method, headers, signal }, resolve)
+      request(`${this.place}${path}`, { method, headers, signal, ca: this.ca }, resolve)
         .on('error', reject)
         .end(body && JSON.stringify(body))
     })
@@ -91,7 +98,11 @@ export class HttpClient {
 const SILENT = 'the host may be cut off, or the JavaScript loop of the agent blocked'
 
 /** As `--url` and `--token-file` give them. Throws `OperatorError`. */
-export function httpClient(url: string, tokenFile: readonly string[] | undefined): HttpClient {
+export function httpClient(
+  url: string,
+  tokenFile: readonly string[] | undefined,
+  caFile?: string,
+): HttpClient {
   const base = URL.canParse(url) ? new URL(url) : undefined
   if (base === undefined || !/^https?:$/.test(base.protocol) || base.username !== '' || base.search !== '')
     throw wrongUsage(
@@ -100,7 +111,21 @@ export function httpClient(url: string, tokenFile: readonly string[] | undefined
   return new HttpClient(
     base,
     tokenFile === undefined ? tokenAround() : checked(tokenFile[0]!, 'the file of --token-file'),
+    authoritiesFor(base, caFile),
   )
+}
+
+function authoritiesFor({ protocol }: URL, caFile: string | undefined): string | undefined {
+  if (protocol !== 'https:' && caFile !== undefined)
+    throw wrongUsage('--ca-file goes with an address that begins with https://')
+  const path = caFile ?? (process.env['SKEIN_CA_FILE'] || undefined)
+  if (protocol !== 'https:' || path === undefined) return undefined
+  try {
+    return checkAuthorities(readBytes(path, CERTIFICATE_FILE_BYTES_MAX))
+  } catch (error) {
+    const why = error instanceof BadTlsOption ? `it is ${error.found}` : (error as Error).message
+    throw wrongUsage(`the authorities in ${path} cannot be read: ${why}`)
+  }
 }
 
 function tokenAround(): string | undefined {
@@ -136,12 +161,21 @@ function parse(text: string): Json | undefined {
   }
 }
 
+const UNTRUSTED =
+  'its certificate is of an authority that is not trusted here; name that with --ca-file <path>'
+
 const CAUSES: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'nobody listens there',
   ENOTFOUND: 'there is no host of this name',
   EAI_AGAIN: 'the name of its host cannot be looked up now',
   EHOSTUNREACH: 'there is no way to its host',
-  ECONNRESET: 'it has closed the connection, as a process does that is out of file descriptors',
+  ECONNRESET:
+    'it has closed the connection, as a process does that is out of file descriptors, or a server with TLS that is not asked by https://',
+  EPROTO: 'it speaks no TLS, or none that fits; try http://',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
+  SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
 }
 
 export function causeText({ code, message }: NodeJS.ErrnoException): string {

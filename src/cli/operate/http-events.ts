@@ -30,6 +30,7 @@ export class HttpEvents {
     const url = `${client.place.replace(/^http/, 'ws')}/events?format=lines`
     this.#socket = new WebSocket(url, {
       headers: client.headers,
+      ca: client.ca,
       handshakeTimeout: CONTROL_LIMITS.answerTimeoutMs,
       maxPayload: CONTROL_LIMITS.replyBytesMax,
     })

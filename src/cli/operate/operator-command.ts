@@ -53,6 +53,10 @@ export function addUrlFlags(command: Command): Command {
       'with --url: a file with the token of that server (default: $SKEIN_TOKEN)',
       secretsIn,
     )
+    .option(
+      '--ca-file <path>',
+      'with --url https://…: a file with the authorities to trust (default: $SKEIN_CA_FILE, else those of Node.js)',
+    )
 }
 
 export const OPERATE_MEANINGS = {

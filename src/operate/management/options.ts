@@ -2,17 +2,19 @@
 import type { Address } from '../../core/address.js'
 import { address, type Check, flag, logger, oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { silent } from '../../options/network.js'
+import { silent, tlsOption } from '../../options/network.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import type { AddressOption, Logger } from '../../options/types.js'
+import { checkServerTls } from '../../transport/tls-options.js'
+import type { CertificateOptions, TlsOptions } from '../../transport/transport.js'
 import { hostPatterns } from './allowed-hosts.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
 import type { MetricsRegistry } from './metrics.js'
 
 export interface ManagementOptions {
   /**
-   * Where to listen. Default `127.0.0.1:7626`: only this machine. What is told needs no token, and there is no TLS: put a proxy in
-   * front of any other address. With port 0 the system chooses one.
+   * Where to listen. Default `127.0.0.1:7626`: only this machine. On any other address think of `tls` and `readToken`.
+   * With port 0 the system chooses one.
    */
   readonly listen?: AddressOption | undefined
   /**
@@ -20,6 +22,16 @@ export interface ManagementOptions {
    * replaced by another. 16 to 256 visible ASCII characters. Default: nothing can be changed.
    */
   readonly token?: string | readonly string[] | undefined
+  /**
+   * With it nothing is told but to who sends it, or `token`; only `/health/` stays open. A browser asks for it as a password, and `bootstrap`
+   * sends it to other nodes. In the forms of `token`. Default: everybody may read.
+   */
+  readonly readToken?: string | readonly string[] | undefined
+  /**
+   * HTTPS, with these certificates; `true`: with those of the node, among the options of `joinCluster`. Clients are asked for none, so only
+   * `bootstrap` needs `ca`. Default: plain HTTP.
+   */
+  readonly tls?: boolean | CertificateOptions | undefined
   /**
    * Names under which the server may be asked, beside IP addresses, `localhost` and the node's own: that of a proxy in front,
    * `*.example.com` for all below a name, `*` for any. Other names get 403, so that no page reads the cluster by DNS rebinding.
@@ -42,6 +54,9 @@ export interface ManagementOptions {
 export interface ResolvedManagementOptions {
   readonly listen: Address
   readonly tokens: readonly string[]
+  readonly readTokens: readonly string[]
+  /** `true`: those of the node. */
+  readonly tls: TlsOptions | true | undefined
   readonly allowedHosts: readonly string[] | undefined
   readonly host: 'auto' | 'uws' | 'http'
   readonly dashboard: boolean
@@ -67,6 +82,22 @@ const tokenList: Check<readonly string[]> = (value, path) => {
   throw new InvalidOptionError(path, hidden, expected)
 }
 
+/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+export function serverTls(value: unknown, path: string): TlsOptions {
+  return tlsOption(value, path, checkServerTls)
+}
+
+export function withoutTls(): InvalidOptionError {
+  return new InvalidOptionError(
+    'tls',
+    '(not shown)',
+    'nothing: the management server was started without tls',
+  )
+}
+
+const certificates: Check<TlsOptions | true | undefined> = (value, path) =>
+  typeof value === 'boolean' ? value || undefined : serverTls(value, path)
+
 const registry: Check<MetricsRegistry> = (value, path) => {
   const { metrics, getSingleMetric } = (value ?? {}) as Partial<Record<string, unknown>>
   if (typeof metrics === 'function' && typeof getSingleMetric === 'function') return value as MetricsRegistry
@@ -76,6 +107,8 @@ const registry: Check<MetricsRegistry> = (value, path) => {
 const KNOWN = namesOf<ManagementOptions>({
   listen: true,
   token: true,
+  readToken: true,
+  tls: true,
   allowedHosts: true,
   host: true,
   dashboard: true,
@@ -89,6 +122,8 @@ export function resolveManagementOptions(given: unknown, prefix = ''): ResolvedM
   return {
     listen: reader.optional('listen', address(0), { host: '127.0.0.1', port: MANAGEMENT_PORT }),
     tokens: reader.optional('token', tokenList, []),
+    readTokens: reader.optional('readToken', tokenList, []),
+    tls: reader.optional('tls', certificates, undefined),
     allowedHosts: reader.optional('allowedHosts', hostPatterns, undefined),
     host: reader.optional('host', oneOf(['auto', 'uws', 'http']), 'auto'),
     dashboard: reader.optional('dashboard', flag, true),

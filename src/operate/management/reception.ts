@@ -30,6 +30,9 @@ const WITH_PARAMETER = Object.entries(ROUTES).flatMap(([path, route]) => {
   return at === -1 ? [] : [{ prefix: path.slice(0, at), route }]
 })
 
+/** For probes, which keep no secret, and restart a node that does not answer. */
+const HEALTH = '/health/'
+
 interface Found {
   readonly route: Route
   readonly parameter: string
@@ -119,7 +122,7 @@ export class RequestRouter {
       return { reply: refusal(414, 'tooLong', why) }
     }
     // Whoever restarts this node when it does not answer must get an answer.
-    if (!path.startsWith('/health/') && !this.#rate.admits(remote, performance.now())) {
+    if (!path.startsWith(HEALTH) && !this.#rate.admits(remote, performance.now())) {
       const why = `more than ${limits.requestsPerSecondMax} requests in a second came from ${remote}`
       return { reply: refusal(429, 'tooManyRequests', why, { 'retry-after': '1' }) }
     }
@@ -144,7 +147,17 @@ export class RequestRouter {
   }
 
   #read(request: Request, read: NonNullable<Route['GET']>, parameter: string): Outcome {
-    const { answers, files, feed } = this.#parts
+    const { answers, authority, files, feed, logger } = this.#parts
+    const { path, remote, headers } = request
+    const refused = path.startsWith(HEALTH) ? undefined : authority.refuseReading(headers.authorization)
+    if (refused !== undefined) {
+      if (this.#warnings.admits('', performance.now()))
+        logger.warn(
+          { path, remote },
+          `management: ${remote} asked for ${path} without a valid token, and was told nothing`,
+        )
+      return { reply: refused }
+    }
     const query = new URLSearchParams(request.query)
     const outcome = read({ request, query, parameter, answers, files, counters: () => this.counters() })
     if (!('subscribe' in outcome) || !feed.isFull) return outcome

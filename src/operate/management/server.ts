@@ -1,7 +1,9 @@
 /** The management server of a node: HTTP and WebSocket, for people, probes and other nodes. */
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/address.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
+import type { CertificateOptions } from '../../transport/transport.js'
 import type { Controlled } from '../control-socket/commands.js'
 import { Outsider } from '../control-socket/outsider.js'
 import { AllowedHosts, plainName } from './allowed-hosts.js'
@@ -10,15 +12,15 @@ import { Authority } from './authority.js'
 import { SharedEventFeed } from './event-feed.js'
 import { DASHBOARD_FOLDER, Files } from './files.js'
 import type { HostName } from './hosts/host.js'
-import { openHost } from './hosts/open.js'
+import { openHost, renew } from './hosts/open.js'
 import { MANAGEMENT_LIMITS, type ManagementLimits } from './limits.js'
 import { Metrics } from './metrics.js'
 import { Mishaps } from './mishaps.js'
-import { type ManagementOptions, resolveManagementOptions } from './options.js'
+import { type ManagementOptions, resolveManagementOptions, serverTls, withoutTls } from './options.js'
 import { RequestRouter } from './reception.js'
 
 export interface ManagementServer {
-  /** Where it listens, as in `http://127.0.0.1:7626`. */
+  /** Where it listens, as in `http://127.0.0.1:7626`; with `tls` it begins with `https`. */
   readonly url: string
   readonly port: number
   /** What serves: the package uWebSockets.js, or Node's own server. */
@@ -28,6 +30,11 @@ export interface ManagementServer {
    * `management.<name>`.
    */
   counters(): Readonly<Record<string, number>>
+  /**
+   * New certificates, for connections from now on; those that stand stay. Throws `ERR_SKEIN_INVALID_OPTION`, also where the server was made without
+   * `tls`, or `ERR_SKEIN_MANAGEMENT`; then the old ones stay.
+   */
+  setTls(tls: CertificateOptions): void
   /** Ends subscriptions and connections, then resolves. The node is unaffected. Idempotent. */
   close(): Promise<void>
 }
@@ -78,6 +85,13 @@ export async function openManagement(
 ): Promise<ManagementServer> {
   spelling(extras)
   const options = resolveManagementOptions(given)
+  const { tls } = options
+  if (tls === true)
+    throw new InvalidOptionError(
+      'tls',
+      tls,
+      'certificates: true, for those of the node, goes with joinCluster',
+    )
   const mishaps = new Mishaps(options.logger)
   const feed = new SharedEventFeed(limits, mishaps)
   const metrics = new Metrics(options.registry)
@@ -94,17 +108,22 @@ export async function openManagement(
     feed,
     limits,
     logger: options.logger,
-    authority: new Authority(options.tokens),
+    authority: new Authority(options.tokens, options.readTokens),
     files: new Files(options.dashboard ? (extras.dashboard ?? DASHBOARD_FOLDER) : undefined),
   })
-  const host = await openHost(options, reception, limits)
+  const host = await openHost({ ...options, tls }, reception, limits)
   let closing: Promise<void> | undefined
   const { port, name } = host
   return {
-    url: `http://${formatAddress({ host: options.listen.host, port })}`,
+    url: `${tls === undefined ? 'http' : 'https'}://${formatAddress({ host: options.listen.host, port })}`,
     port,
     host: name,
     counters: () => reception.counters(),
+    setTls: (next) => {
+      if (tls === undefined) throw withoutTls()
+      const checked = serverTls(next, 'tls')
+      if (closing === undefined) renew(host, checked)
+    },
     close: () => {
       feed.end('the node has ended, or no longer tells')
       metrics.stop()

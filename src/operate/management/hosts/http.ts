@@ -1,9 +1,18 @@
 /** The management endpoints on `node:http`, with WebSockets by `ws`: where uWebSockets.js is not installed, or not wanted. */
 import { once } from 'node:events'
-import { createServer, IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http'
+import {
+  createServer,
+  IncomingMessage,
+  type Server,
+  type ServerOptions,
+  ServerResponse,
+  STATUS_CODES,
+} from 'node:http'
+import { createServer as createSecureServer, Server as SecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import { WebSocketServer } from 'ws'
 import type { Address } from '../../../core/address.js'
+import type { TlsOptions } from '../../../transport/transport.js'
 import { ENDED } from '../event-feed.js'
 import {
   type BodyWanted,
@@ -51,22 +60,23 @@ export class HttpHost implements Host {
   readonly #limits: ManagementLimits
   readonly #server: Server
   readonly #webSockets: WebSocketServer
-  /** Those that the server no longer counts as its own. */
-  readonly #upgraded = new Set<Socket>()
+  /** Those that the server does not count as its own: no longer after an upgrade, not yet before TLS is up. */
+  readonly #uncounted = new Set<Socket>()
 
-  private constructor(reception: RequestRouter, limits: ManagementLimits) {
+  private constructor(reception: RequestRouter, limits: ManagementLimits, tls: TlsOptions | undefined) {
     this.#reception = reception
     this.#limits = limits
-    this.#server = createServer(
-      {
-        IncomingMessage: ManagementMessage,
-        maxHeaderSize: limits.headerBytesMax,
-        headersTimeout: limits.headersTimeoutMs,
-        requestTimeout: limits.requestTimeoutMs,
-        keepAliveTimeout: limits.keepAliveMs,
-        connectionsCheckingInterval: limits.sweepIntervalMs,
-      },
-      (message, response) => this.#contain(message.socket, () => this.#serve(message, response)),
+    const options = {
+      IncomingMessage: ManagementMessage,
+      maxHeaderSize: limits.headerBytesMax,
+      headersTimeout: limits.headersTimeoutMs,
+      requestTimeout: limits.requestTimeoutMs,
+      keepAliveTimeout: limits.keepAliveMs,
+      connectionsCheckingInterval: limits.sweepIntervalMs,
+    }
+    this.#server = tls === undefined ? createServer(options) : this.#secureServer(options, tls)
+    this.#server.on('request', (message, response) =>
+      this.#contain(message.socket, () => this.#serve(message, response)),
     )
     this.#server.maxConnections = limits.connectionsMax
     // Of an answer that nobody reads.
@@ -86,13 +96,33 @@ export class HttpHost implements Host {
     )
   }
 
+  #secureServer(options: ServerOptions, tls: TlsOptions): Server {
+    const handshakeTimeout = this.#limits.headersTimeoutMs
+    const server = createSecureServer({ ...options, ...shown(tls), handshakeTimeout })
+    server.on('connection', (socket: Socket) => {
+      this.#uncounted.add(socket)
+      socket.on('close', () => this.#uncounted.delete(socket))
+    })
+    // Ahead of Node's own listener, which would have an answer written where nobody can read it.
+    server.prependListener('tlsClientError', ({ code }: NodeJS.ErrnoException, socket) => {
+      if (code !== 'ECONNRESET') this.#reception.told(unreadable(code, this.#limits))
+      socket.destroy()
+    })
+    return server
+  }
+
+  setTls(tls: TlsOptions): void {
+    if (this.#server instanceof SecureServer) this.#server.setSecureContext(shown(tls))
+  }
+
   /** Rejects when the address cannot be bound. */
   static async open(
     { host, port }: Address,
     reception: RequestRouter,
     limits: ManagementLimits,
+    tls?: TlsOptions,
   ): Promise<HttpHost> {
-    const opened = new HttpHost(reception, limits)
+    const opened = new HttpHost(reception, limits, tls)
     const server = opened.#server
     // Else the workers of `node:cluster` and pm2 would share the address, and an order would reach any of their nodes.
     server.listen({ host, port, exclusive: true })
@@ -114,7 +144,7 @@ export class HttpHost implements Host {
     this.#server.closeIdleConnections()
     const timer = setTimeout(() => {
       this.#server.closeAllConnections()
-      for (const socket of this.#upgraded) socket.destroy()
+      for (const socket of this.#uncounted) socket.destroy()
     }, this.#limits.lingerMs)
     await closed
     clearTimeout(timer)
@@ -186,8 +216,8 @@ export class HttpHost implements Host {
   }
 
   #upgrade(message: IncomingMessage, socket: Socket, head: Buffer): void {
-    this.#upgraded.add(socket)
-    socket.on('close', () => this.#upgraded.delete(socket))
+    this.#uncounted.add(socket)
+    socket.on('close', () => this.#uncounted.delete(socket))
     socket.on('error', () => socket.destroy())
     const outcome = this.#reception.take(requestOf(message))
     if ('subscribe' in outcome) return this.#follow(message, socket, head, outcome.subscribe)
@@ -228,8 +258,14 @@ export class HttpHost implements Host {
   }
 }
 
+/** From TLS 1.2 on, as uWebSockets.js has it. */
+function shown({ cert, key }: TlsOptions) {
+  return { cert, key, minVersion: 'TLSv1.2' } as const
+}
+
 function unreadable(code: string | undefined, limits: ManagementLimits): Reply {
-  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return refusal(408, 'tooSlow', 'the request did not come in time')
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT' || code === 'ERR_TLS_HANDSHAKE_TIMEOUT')
+    return refusal(408, 'tooSlow', 'the request did not come in time')
   if (code === 'HPE_HEADER_OVERFLOW')
     return refusal(
       431,

@@ -3,28 +3,31 @@ import cluster from 'node:cluster'
 import { isMainThread } from 'node:worker_threads'
 import { formatAddress } from '../../../core/address.js'
 import { SkeinError } from '../../../errors.js'
+import type { TlsOptions } from '../../../transport/transport.js'
 import type { ManagementLimits } from '../limits.js'
 import type { ResolvedManagementOptions } from '../options.js'
 import type { RequestRouter } from '../reception.js'
 import type { Host } from './host.js'
 import { HttpHost } from './http.js'
 import { UwsHost } from './uws.js'
-import { loadUws, type Uws } from './uws-api.js'
+import { loadUws, type Uws, type UwsApp } from './uws-api.js'
+import { SecureUwsHost, secureApp } from './uws-tls.js'
 
 const IN_A_WORKER =
   'each worker of node:cluster or pm2 is a node of its own and needs its own address: add cluster.worker.id or NODE_APP_INSTANCE to the port, or give port 0'
 
 /** Rejects with `ERR_SKEIN_MANAGEMENT`. */
 export async function openHost(
-  { host, listen, logger }: ResolvedManagementOptions,
+  { host, listen, logger, tls }: ResolvedManagementOptions & { readonly tls: TlsOptions | undefined },
   reception: RequestRouter,
   limits: ManagementLimits,
 ): Promise<Host> {
-  let uws: Uws | undefined
+  let made: { readonly uws: Uws; readonly app: UwsApp } | undefined
   try {
     if (host === 'auto' && !isMainThread)
       throw new Error('it would end the whole process if this worker thread ended while it listens')
-    if (host !== 'http') uws = await loadUws()
+    const uws = host === 'http' ? undefined : await loadUws()
+    made = uws && { uws, app: tls === undefined ? uws.App() : secureApp(uws, tls) }
   } catch (error) {
     const reason = (error as Error).message
     if (host === 'uws') {
@@ -34,12 +37,21 @@ export async function openHost(
     logger.info({ reason }, 'management: node:http serves, since uWebSockets.js cannot be used')
   }
   try {
-    return uws === undefined
-      ? await HttpHost.open(listen, reception, limits)
-      : new UwsHost(uws, listen, reception, limits)
+    if (made === undefined) return await HttpHost.open(listen, reception, limits, tls)
+    return new (tls === undefined ? UwsHost : SecureUwsHost)(made.uws, listen, reception, limits, made.app)
   } catch (error) {
     const why = `the management server cannot listen on ${formatAddress(listen)}: ${(error as Error).message}`
     throw failure(why, cluster.isWorker ? IN_A_WORKER : 'choose another address', error)
+  }
+}
+
+/** Throws `ERR_SKEIN_MANAGEMENT`. */
+export function renew(host: Host, tls: TlsOptions): void {
+  try {
+    host.setTls?.(tls)
+  } catch (error) {
+    const why = `the management server keeps its old certificates: ${(error as Error).message}`
+    throw failure(why, 'call setTls again when that is put right', error)
   }
 }
 

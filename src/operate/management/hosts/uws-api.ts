@@ -71,6 +71,8 @@ export interface UwsApp {
 
 export interface Uws {
   App(): UwsApp
+  /** Reads the files before it returns, and throws where it cannot use them. */
+  SSLApp(options: { cert_file_name: string; key_file_name: string; passphrase: string }): UwsApp
   us_listen_socket_close(token: unknown): void
   us_socket_local_port(token: unknown): number
 }

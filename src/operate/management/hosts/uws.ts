@@ -40,7 +40,7 @@ interface Following {
 
 export class UwsHost implements Host {
   readonly name = 'uws'
-  readonly port: number
+  #address: Address
   readonly #uws: Uws
   readonly #app: UwsApp
   readonly #reception: RequestRouter
@@ -52,24 +52,53 @@ export class UwsHost implements Host {
   #toldLastAtMs = Number.NEGATIVE_INFINITY
   /** WebSockets that are open. */
   #following = 0
+  /** Event streams that their readers have not left. */
+  #streams = 0
   #closing: Promise<void> | undefined
 
   /** Throws when the address cannot be bound; uWebSockets.js does not say why. */
-  constructor(uws: Uws, { host, port }: Address, reception: RequestRouter, limits: ManagementLimits) {
+  constructor(
+    uws: Uws,
+    address: Address,
+    reception: RequestRouter,
+    limits: ManagementLimits,
+    app = uws.App(),
+  ) {
     this.#uws = uws
     this.#reception = reception
     this.#limits = limits
-    this.#app = uws.App()
+    this.#app = app
+    this.#address = address
     this.#setting = { limits, mishaps: reception.mishaps }
     this.#webSockets = webSocketsOf(this.#app)
     this.#app
       .ws('/events', this.#behavior())
       .any('/*', (response, request) => this.#asked(response, (answer) => this.#serve(answer, request)))
-      .listen(host, port, EXCLUSIVE_PORT, (token) => {
-        this.#listening = token
-      })
+    this.listen()
+  }
+
+  get port(): number {
+    return this.#address.port
+  }
+
+  get isFollowed(): boolean {
+    return this.#following + this.#streams > 0
+  }
+
+  /** At the port that it had before. Throws when that cannot be bound. */
+  listen(): void {
+    const { host, port } = this.#address
+    this.#app.listen(host, port, EXCLUSIVE_PORT, (token) => {
+      this.#listening = token
+    })
     if (this.#listening === false) throw new Error('the address is in use, or none of this machine')
-    this.port = uws.us_socket_local_port(this.#listening)
+    this.#address = { host, port: this.#uws.us_socket_local_port(this.#listening) }
+  }
+
+  /** Who is connected is served on. */
+  stopListening(): void {
+    if (this.#listening !== false) this.#uws.us_listen_socket_close(this.#listening)
+    this.#listening = false
   }
 
   close(): Promise<void> {
@@ -78,7 +107,7 @@ export class UwsHost implements Host {
   }
 
   async #close(): Promise<void> {
-    this.#uws.us_listen_socket_close(this.#listening)
+    this.stopListening()
     const toldMs = this.#following > 0 ? performance.now() : this.#toldLastAtMs
     const waitMs = toldMs + this.#limits.lingerMs - performance.now()
     if (waitMs > 0) await new Promise((over) => setTimeout(over, waitMs))
@@ -185,7 +214,9 @@ export class UwsHost implements Host {
     response.writeStatus(statusLine(200))
     for (const [name, value] of Object.entries(STREAM_HEADERS)) response.writeHeader(name, value)
     const subscriber = new UwsStreamSubscriber(subscription, response, this.#setting)
+    this.#streams += 1
     answer.onAborted = () => {
+      this.#streams -= 1
       subscriber.closed()
       this.#reception.dismiss(subscriber)
     }

@@ -1,0 +1,75 @@
+/** The certificates of an agent, from before it starts until it ends. */
+import type { JoinOptions } from '../join-cluster.js'
+import type { Cluster } from '../skein-node.js'
+import { checkServerTls, checkTls } from '../transport/tls-options.js'
+import type { TlsOptions } from '../transport/transport.js'
+import type { Line } from './agent-lines.js'
+import { CertificateFiles, type CertificateSources } from './certificate-files.js'
+import { CertificateRenewal, type RenewalParts } from './certificate-renewal.js'
+
+const LOOK_INTERVAL_MS = 1000
+
+type Owner = RenewalParts['of']
+
+/** Where those of the node are, and those that its management server has for itself. */
+export type AgentSources = Readonly<Partial<Record<Owner, CertificateSources | undefined>>>
+
+export class AgentCertificates {
+  readonly #first = new Map<Owner, { readonly files: CertificateFiles; readonly tls: TlsOptions }>()
+  #stop = (): void => {}
+
+  /** Throws `ERR_SKEIN_INVALID_OPTION`. */
+  constructor(all: AgentSources = {}) {
+    for (const of of ['node', 'management'] as const) {
+      const sources = all[of]
+      if (sources === undefined) continue
+      const files = new CertificateFiles(sources, of === 'node' ? checkTls : checkServerTls)
+      this.#first.set(of, { files, tls: files.certificatesIn(files.first) })
+    }
+  }
+
+  addTo(options: JoinOptions): JoinOptions {
+    const [node, management] = [this.#first.get('node'), this.#first.get('management')]
+    return {
+      ...options,
+      ...(node && { tls: node.tls }),
+      ...(management && { management: { ...options.management, tls: management.tls } }),
+    }
+  }
+
+  /** Without certificates SIGHUP keeps its meaning, and ends the process. */
+  renewFor(node: Cluster, tell: (line: Line) => void): void {
+    if (this.#first.size === 0) return
+    const renewals = [...this.#first].map(([of, { files, tls }]) => {
+      const host = of === 'node' ? node.self.address.host : undefined
+      const use = (next: TlsOptions) => node.setTls(next, of)
+      return new CertificateRenewal(files, tls, { of, host, use, tell, nowMs: Date.now })
+    })
+    let isAsked = false
+    let isLooking = false
+    // One look at a time, or what was read earlier could be taken later.
+    const look = async () => {
+      if (isLooking) return
+      isLooking = true
+      const wasAsked = isAsked
+      isAsked = false
+      for (const renewal of renewals) await renewal.look(wasAsked)
+      isLooking = false
+      if (isAsked) void look()
+    }
+    const ask = () => {
+      isAsked = true
+      void look()
+    }
+    const timer = setInterval(look, LOOK_INTERVAL_MS).unref()
+    process.on('SIGHUP', ask)
+    this.#stop = () => {
+      clearInterval(timer)
+      process.off('SIGHUP', ask)
+    }
+  }
+
+  stop(): void {
+    this.#stop()
+  }
+}

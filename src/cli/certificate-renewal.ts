@@ -1,0 +1,146 @@
+/**
+ * Takes new certificates from the files of an agent. It compares what is in them: Kubernetes swaps a link to their folder, of which a watch on a
+ * file hears nothing, and times of change may stay as they were.
+ */
+import { X509Certificate } from 'node:crypto'
+import { isForHost } from '../transport/certificate-hosts.js'
+import { pemBlocks } from '../transport/pem.js'
+import { subjectOf } from '../transport/tls-options.js'
+import type { TlsOptions } from '../transport/transport.js'
+import type { Line } from './agent-lines.js'
+import { type CertificateFiles, type Contents, isSame } from './certificate-files.js'
+
+/** The part of its life that a certificate has left when somebody should have renewed it. */
+const LAST_SHARE = 0.1
+
+export interface RenewalParts {
+  readonly of: 'node' | 'management'
+  /** The host that the node advertises, which its peers hold against the certificate. */
+  readonly host: string | undefined
+  readonly use: (tls: TlsOptions) => void
+  readonly tell: (line: Line) => void
+  readonly nowMs: () => number
+}
+
+export class CertificateRenewal {
+  readonly #files: CertificateFiles
+  readonly #parts: RenewalParts
+  #used: Contents
+  #seen: Contents
+  #tls: TlsOptions
+  #endsAtMs = 0
+  #warnsAtMs = 0
+  /** Each trouble is told once. */
+  #refusal: string | undefined
+
+  /** `tls` is what the node was started with. */
+  constructor(files: CertificateFiles, tls: TlsOptions, parts: RenewalParts) {
+    this.#files = files
+    this.#parts = parts
+    this.#used = files.first
+    this.#seen = files.first
+    this.#tls = tls
+    this.#inUse()
+    for (const flaw of this.#flawsOf(tls).values())
+      this.#warn(`${this.#subject} ${flaw}: others will refuse it`)
+  }
+
+  /** What has changed is taken once it is the same at two looks, since files are written one after the other; where `isAsked`, at once. */
+  async look(isAsked = false): Promise<void> {
+    const contents = await this.#files.read()
+    const isSettled = isSame(contents, this.#seen)
+    this.#seen = contents
+    const isInUse = isSame(contents, this.#used)
+    if (isAsked || isInUse) this.#refusal = undefined
+    if (isAsked || (isSettled && !isInUse)) this.#take(contents)
+    this.#mindTheEnd()
+  }
+
+  /** Tried again at each look: a certificate may become valid, and a disk may get room. */
+  #take(contents: Contents): void {
+    try {
+      const tls = this.#files.certificatesIn(contents)
+      const known = this.#flawsOf(this.#tls)
+      const [, flaw] = [...this.#flawsOf(tls)].find(([kind]) => !known.has(kind)) ?? []
+      if (flaw !== undefined) throw new Error(`${subjectOf(new X509Certificate(tls.cert))} ${flaw}`)
+      this.#parts.use(tls)
+      this.#tls = tls
+    } catch (error) {
+      const { message } = error as Error
+      if (message === this.#refusal) return
+      this.#refusal = message
+      const kept = `The old ones stay in use, and are valid until ${dateText(this.#endsAtMs)}`
+      this.#warn(
+        `new certificates cannot be used: ${message}. ${kept}; put the files right, and they are read again`,
+      )
+      return
+    }
+    this.#used = contents
+    this.#refusal = undefined
+    this.#inUse()
+  }
+
+  #inUse(): void {
+    const certificate = new X509Certificate(this.#tls.cert)
+    this.#endsAtMs = Date.parse(certificate.validTo)
+    this.#warnsAtMs = this.#endsAtMs - LAST_SHARE * (this.#endsAtMs - Date.parse(certificate.validFrom))
+    const { of, tell, nowMs } = this.#parts
+    // One that has ended already is told of as flawed.
+    if (nowMs() > this.#endsAtMs) this.#warnsAtMs = Number.POSITIVE_INFINITY
+    const validUntil = dateText(this.#endsAtMs)
+    tell({
+      type: 'certificateLoaded',
+      of,
+      subject: subjectOf(certificate),
+      serial: certificate.serialNumber,
+      validUntil,
+    })
+  }
+
+  #mindTheEnd(): void {
+    const nowMs = this.#parts.nowMs()
+    if (nowMs <= this.#warnsAtMs) return
+    const isOver = nowMs > this.#endsAtMs
+    this.#warnsAtMs = isOver ? Number.POSITIVE_INFINITY : this.#endsAtMs
+    const when = `${isOver ? 'has expired' : 'expires'} at ${dateText(this.#endsAtMs)}`
+    this.#warn(`${this.#subject} ${when}, and from then on new connections fail; put a new one in its place`)
+  }
+
+  get #subject(): string {
+    return subjectOf(new X509Certificate(this.#tls.cert))
+  }
+
+  /** Why others would refuse a certificate that can be read, by kind. */
+  #flawsOf(tls: TlsOptions): ReadonlyMap<string, string> {
+    const { of, host, nowMs } = this.#parts
+    const chain = certificatesIn(tls.cert)
+    const own = chain[0]!
+    const [fromMs, untilMs] = [Date.parse(own.validFrom), Date.parse(own.validTo)]
+    const flaws = new Map<string, string>()
+    if (nowMs() > untilMs) flaws.set('expired', `has expired at ${dateText(untilMs)}`)
+    if (nowMs() < fromMs) flaws.set('early', `is not valid before ${dateText(fromMs)}`)
+    if (host !== undefined && !isForHost(own, host))
+      flaws.set('host', `does not name ${host}, which this node advertises`)
+    if (of === 'node' && !isSigned(chain, certificatesIn(tls.ca)))
+      flaws.set('authority', 'is signed by none of the authorities that this node trusts')
+    return flaws
+  }
+
+  #warn(message: string): void {
+    this.#parts.tell({ type: 'certificateFault', of: this.#parts.of, message })
+  }
+}
+
+const dateText = (atMs: number) => new Date(atMs).toISOString().replace('.000', '')
+
+const certificatesIn = (pem: string) => pemBlocks(pem)!.map(({ text }) => new X509Certificate(text))
+
+function isSigned(
+  [own, ...others]: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+): boolean {
+  const signs = (issuer: X509Certificate) => own!.issuer === issuer.subject && own!.verify(issuer.publicKey)
+  if (trusted.some(signs)) return true
+  const next = others.find(signs)
+  return next !== undefined && isSigned([next, ...others.filter((other) => other !== next)], trusted)
+}

@@ -1,0 +1,85 @@
+/** Contact points that speak TLS and want a token, and a cluster that changes over to that. */
+import { afterEach, expect, it } from 'vitest'
+import { Credentials } from '../../src/bootstrap/credentials.js'
+import { Questioner } from '../../src/bootstrap/questioner.js'
+import { keepMajority } from '../../src/core/downing/keep-majority.js'
+import { staticDiscovery } from '../../src/discovery/static.js'
+import { type JoinOptions, joinCluster } from '../../src/join-cluster.js'
+import { freePorts } from '../../src/lab/live/free-ports.js'
+import { loadUws } from '../../src/operate/management/hosts/uws-api.js'
+import type { ManagementOptions } from '../../src/operate/management/options.js'
+import type { Cluster } from '../../src/skein-node.js'
+import { QUICK, WAIT_MS } from '../cluster/support.js'
+import { Authority } from '../transport/tls-certificates.js'
+
+const [OLD, NEW] = ['the-token-of-before', 'the-token-from-now-on']
+const tls = new Authority('ours').issue({ hosts: ['127.0.0.1'] })
+const named = new Authority('theirs').issue({ hosts: ['n1.example'] })
+const hosts = await loadUws().then(
+  () => ['http', 'uws'] as const,
+  () => ['http'] as const,
+)
+const open: Cluster[] = []
+
+afterEach(() => Promise.all(open.splice(0).map((node) => node.close())))
+
+function start(port: number, management: ManagementOptions, more: Partial<JoinOptions> = {}) {
+  return joinCluster({
+    name: 'found',
+    listen: '127.0.0.1:0',
+    downing: keepMajority(),
+    management: { listen: `127.0.0.1:${port}`, ...management },
+    setup: (node) => open.push(node),
+    ...QUICK,
+    ...more,
+  })
+}
+
+function among(ports: readonly number[], allowPlainHttp = false): Partial<JoinOptions> {
+  const discovery = staticDiscovery(ports.map((port) => `127.0.0.1:${port}`))
+  const fast = { probeIntervalMs: 100, stableMarginMs: 200, lookupIntervalMs: 100 }
+  return { bootstrap: { discovery, requiredContactPoints: ports.length, allowPlainHttp, ...fast } }
+}
+
+async function ask(port: number, ca: string, tokens: readonly string[] = []) {
+  const credentials = new Credentials(tokens)
+  credentials.trust({ ca })
+  const questioner = new Questioner(WAIT_MS, credentials)
+  return questioner.ask({ host: '127.0.0.1', port }, 'n2').finally(() => questioner.close())
+}
+
+it('nodes find each other with their own certificates, and with any token that they have in common', async () => {
+  const ports = await freePorts(2)
+  const tokens = [[OLD, NEW], [NEW]]
+  const nodes = await Promise.all(
+    ports.map((port, index) =>
+      start(port, { tls: true, readToken: tokens[index] }, { tls, ...among(ports) }),
+    ),
+  )
+  await expect.poll(() => nodes[0]!.state.members.length, { timeout: WAIT_MS }).toBe(2)
+  await expect(ask(ports[0]!, tls.ca, ['a-token-of-nobody-here'])).rejects.toThrow('management.readToken')
+  await expect(ask(ports[0]!, named.ca, [NEW])).rejects.toThrow(/unable to verify|self.signed/)
+})
+
+it.each(hosts)('a node with TLS joins one without on %s, only where that is allowed', async (host) => {
+  const ports = await freePorts(2)
+  await start(ports[0]!, { host })
+  await expect(ask(ports[0]!, tls.ca)).rejects.toThrow('allowPlainHttp')
+  const node = await start(ports[1]!, { tls, readToken: NEW }, among(ports, true))
+  expect(node.state.members).toHaveLength(2)
+})
+
+it('a certificate names the host that is asked or the one that is advertised, and follows setTls', async () => {
+  const [one, other] = (await freePorts(2)) as [number, number]
+  const node = await start(one, { tls: true }, { tls })
+  await ask(one, tls.ca)
+  node.setTls(named)
+  await expect(ask(one, named.ca)).rejects.toThrow('its certificate is not for 127.0.0.1')
+  const apart = await start(other, { tls }, { advertise: 'n1.example:0' })
+  apart.setTls(named, 'management')
+  expect(await ask(other, named.ca)).toMatchObject({ address: { host: 'n1.example' } })
+})
+
+it("a server cannot have the node's certificates where that has none", async () => {
+  await expect(start(0, { tls: true })).rejects.toMatchObject({ path: 'management.tls' })
+})

@@ -1,0 +1,173 @@
+/** The certificates of an agent: from flags and variables, and new ones while it runs. */
+import { execFileSync, spawnSync } from 'node:child_process'
+import { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connect } from 'node:tls'
+import { afterAll, afterEach, describe, expect, it } from 'vitest'
+import { AgentCertificates } from '../../src/cli/agent-certificates.js'
+import { humanLine } from '../../src/cli/agent-lines.js'
+import { CertificateFiles } from '../../src/cli/certificate-files.js'
+import { CertificateRenewal } from '../../src/cli/certificate-renewal.js'
+import { nodeSources } from '../../src/cli/tls-flags.js'
+import { checkTls } from '../../src/transport/tls-options.js'
+import type { TlsOptions } from '../../src/transport/transport.js'
+import { WAIT_MS } from '../cluster/support.js'
+import { Authority } from '../transport/tls-certificates.js'
+import { environment, SkeinProcess } from './process.js'
+
+const HOST = '127.0.0.1'
+const DAY_MS = 86_400_000
+const ours = new Authority('ours')
+const [first, second] = [ours.issue({ hosts: [HOST], days: 5 }), ours.issue({ hosts: [HOST], days: 5 })]
+const serialOf = ({ cert }: TlsOptions) => new X509Certificate(cert).serialNumber
+const home = mkdtempSync(join(tmpdir(), 'skein-certificates-'))
+const running: SkeinProcess[] = []
+
+afterEach(() => Promise.all(running.splice(0).map((one) => one.kill())))
+afterAll(() => rmSync(home, { recursive: true }))
+
+/** As the kubelet keeps a Secret: each file is a link through `..data`, and that link is swapped. */
+function mounted(tls: TlsOptions) {
+  const folder = mkdtempSync(join(home, 'secret-'))
+  let version = 0
+  const swap = ({ cert, key, ca }: TlsOptions) => {
+    const name = `..${++version}`
+    mkdirSync(join(folder, name))
+    for (const [file, text] of Object.entries({ 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca }))
+      writeFileSync(join(folder, name, file), text)
+    symlinkSync(name, join(folder, '..next'))
+    renameSync(join(folder, '..next'), join(folder, '..data'))
+  }
+  swap(tls)
+  for (const file of ['tls.crt', 'tls.key', 'ca.crt']) symlinkSync(`..data/${file}`, join(folder, file))
+  return { folder, swap }
+}
+
+describe('files that change', () => {
+  function renewing() {
+    const secret = mounted(first)
+    const files = new CertificateFiles(nodeSources({ tlsDir: secret.folder }, {})!, checkTls)
+    const seen = { used: [] as string[], lines: [] as string[], aheadMs: 0 }
+    const renewal = new CertificateRenewal(files, checkTls(first), {
+      of: 'node',
+      host: HOST,
+      use: (tls) => seen.used.push(serialOf(tls)),
+      tell: (line) => seen.lines.push(humanLine(line)),
+      nowMs: () => Date.now() + seen.aheadMs,
+    })
+    seen.lines.length = 0
+    const look = async (times: number) => {
+      for (let i = 0; i < times; i++) await renewal.look()
+    }
+    return { ...secret, renewal, seen, look }
+  }
+
+  it('are taken once, when they have come to rest', async () => {
+    const { swap, seen, look } = renewing()
+    await look(2)
+    swap({ ...first, cert: second.cert })
+    await look(1)
+    swap(second)
+    await look(4)
+    expect(seen.used).toEqual([serialOf(second)])
+    expect(seen.lines).toEqual([expect.stringContaining(`this node shows the certificate for ${HOST}`)])
+  })
+
+  it.each<[string, () => TlsOptions]>([
+    ['tls.key is the key of another certificate', () => ({ ...second, key: first.key })],
+    ['tls.crt is PEM that is cut short', () => ({ ...second, cert: second.cert.slice(0, 200) })],
+    ['ca.crt is empty', () => ({ ...second, ca: '' })],
+    ['has expired at', () => ours.issue({ hosts: [HOST], days: -1 })],
+    [`does not name ${HOST}`, () => ours.issue({ hosts: ['elsewhere.example'] })],
+    ['signed by none of the authorities', () => ({ ...second, ca: first.cert })],
+  ])('are left, with one line, where %s', async (words, broken) => {
+    const { swap, seen, look, renewal } = renewing()
+    swap(broken())
+    await look(4)
+    expect(seen.lines).toEqual([expect.stringMatching(`WARN .*${words}.*The old ones stay in use`)])
+    await renewal.look(true)
+    expect([seen.lines.length, seen.used]).toEqual([2, []])
+    swap(second)
+    await renewal.look(true)
+    expect(seen.used).toEqual([serialOf(second)])
+  })
+
+  it('are taken as soon as they are valid', async () => {
+    const { swap, seen, look } = renewing()
+    const later = ours.issue({ hosts: [HOST], fromDays: 1, days: 9 })
+    swap(later)
+    await look(3)
+    expect(seen.lines).toEqual([expect.stringContaining('is not valid before')])
+    seen.aheadMs = 2 * DAY_MS
+    await look(1)
+    expect(seen.used).toEqual([serialOf(later)])
+  })
+
+  it('are missed, once before the end of the old ones and once after it', async () => {
+    const { seen, look } = renewing()
+    for (const days of [3, 4, 6]) {
+      seen.aheadMs = days * DAY_MS
+      await look(2)
+    }
+    expect(seen.lines).toEqual([
+      expect.stringContaining('expires at'),
+      expect.stringContaining('has expired at'),
+    ])
+  })
+})
+
+it.each([
+  [{ tlsDir: '' }, {}, '--tls-cert-file is missing'],
+  [{ tlsDir: join(home, 'none') }, {}, 'tls.crt cannot be read: ENOENT'],
+  [{}, { SKEIN_TLS_CERT: first.cert, SKEIN_TLS_KEY: first.key }, '--tls-ca-file is missing'],
+  [{}, { SKEIN_TLS_CERT: btoa(first.cert) }, 'SKEIN_TLS_CERT is PEM that is still encoded as base64'],
+])('an agent does not start with %o, and names the source', (flags, env, words) => {
+  expect(() => new AgentCertificates({ node: nodeSources(flags, env) })).toThrow(words)
+})
+
+function agent(args: readonly string[], env: NodeJS.ProcessEnv = {}): SkeinProcess {
+  const common = ['agent', '--cluster', 'orders', '--listen', `${HOST}:0`, '--downing', 'manual', '--json']
+  running.push(new SkeinProcess([...common, ...args], { env: { ...environment(), ...env } }))
+  return running.at(-1)!
+}
+
+async function shownAt(address: unknown): Promise<string> {
+  const socket = connect({ host: HOST, port: Number(String(address).split(':').at(-1)), ...first })
+  await once(socket, 'secureConnect')
+  const { serialNumber } = socket.getPeerX509Certificate()!
+  socket.destroy()
+  return serialNumber
+}
+
+it('a running agent shows what was swapped in, on both its ports, and lives through SIGHUP', async () => {
+  const { folder, swap } = mounted(first)
+  const node = agent(['--management', `${HOST}:0`, '--management-tls'], { SKEIN_TLS_DIR: folder })
+  const places = [(await node.event('started'))['address'], (await node.event('managementListening'))['url']]
+  swap(second)
+  await node.line(new RegExp(`certificateLoaded.*${serialOf(second)}`))
+  swap({ ...first, key: '' })
+  await node.event('certificateFault')
+  node.signal('SIGHUP')
+  const faults = () => node.json.filter(({ type }) => type === 'certificateFault').length
+  await expect.poll(faults, { timeout: WAIT_MS }).toBe(2)
+  expect(await Promise.all(places.map(shownAt))).toEqual([serialOf(second), serialOf(second)])
+})
+
+const hasOpenssl3 = /^OpenSSL [3-9]/.test(String(spawnSync('openssl', ['version']).stdout))
+
+it.skipIf(!hasOpenssl3)('two agents form a cluster with the authority of the page on security', async () => {
+  const page = readFileSync(new URL('../../docs/security.md', import.meta.url), 'utf8')
+  const [, script] = /## A private authority.*?```sh\n(.*?)```/s.exec(page)!
+  const cwd = mkdtempSync(join(home, 'authority-'))
+  execFileSync('sh', ['-ec', `${script}issue n3 IP:${HOST}`], { cwd, stdio: 'pipe' })
+  const one = agent(['--tls-dir', join(cwd, 'n1')])
+  const seeds = String((await one.event('started'))['address'])
+  const files = { cert: 'n3/tls.crt', key: 'n3/tls.key', ca: 'ca.crt' }
+  const flags = Object.entries(files).map(([field, path]) => `--tls-${field}-file=${join(cwd, path)}`)
+  const other = agent([...flags, '--node-id', 'n3', '--seeds', seeds])
+  await one.line(/"type":"memberUp".*"n3"/, WAIT_MS)
+  expect([...one.lines, ...other.lines].join()).not.toContain('certificateFault')
+})
