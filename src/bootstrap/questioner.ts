@@ -4,17 +4,18 @@
  * Connections without TLS are reset rather than closed. Nothing is under way on them then, and a closed one would hold its port for a minute
  * (TIME_WAIT): a machine full of nodes that look for each other runs out of ports by that.
  */
+import type { X509Certificate } from 'node:crypto'
 import { Agent, get, type IncomingMessage } from 'node:http'
 import { connect, isIP, type Socket, type TcpNetConnectOpts } from 'node:net'
-import { connect as connectTls, type SecureContext, TLSSocket } from 'node:tls'
+import { connect as connectTls, TLSSocket } from 'node:tls'
 import { type Address, formatAddress } from '../core/address.js'
 import { isForHost } from '../transport/certificate-hosts.js'
 import { type ContactAnswer, readContact } from './contact.js'
 import { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
-const NO_TLS =
-  'it speaks no TLS, and this node asks over TLS; while a cluster changes over, set bootstrap.allowPlainHttp (of an agent: --allow-plain-contact-points)'
+const CHANGING_OVER =
+  'while a cluster changes over, set bootstrap.allowPlainHttp (of an agent: --allow-plain-contact-points)'
 
 class Unauthorized extends Error {}
 
@@ -59,17 +60,24 @@ class Line {
   /** Kept here as well: an agent that is destroyed forgets those that a request given up early hands back to it. */
   readonly #sockets = new Set<Socket>()
   readonly #credentials: Credentials
-  /** What was found out about the other end holds until a question fails: then the line is made anew. */
-  #isPlain = false
+  /**
+   * What was found out about the other end holds until a question fails: then the line is made anew. `perhapsPlain` comes before `secure` where it is
+   * allowed, and sends no token: a server with TLS hangs up on HTTP at once, while uWebSockets.js without it waits for the rest of a line.
+   */
+  #way: 'plain' | 'perhapsPlain' | 'secure'
   #tokenIndex = 0
+  /** Of the present connection. Node.js gives it only once. */
+  #certificate: X509Certificate | undefined
+  #isShakingHands = false
   #isClosed = false
 
   constructor(credentials: Credentials) {
     this.#credentials = credentials
+    const withTls = credentials.allowsPlainHttp ? 'perhapsPlain' : 'secure'
+    this.#way = credentials.context === undefined ? 'plain' : withTls
     this.#agent.createConnection = (given) => {
       const options = given as TcpNetConnectOpts
-      const context = this.#isPlain ? undefined : credentials.context
-      const socket = context === undefined ? connect(options) : dialTls(options, context)
+      const socket = this.#way === 'secure' ? this.#dialTls(options) : connect(options)
       this.#sockets.add(socket)
       socket.once('close', () => this.#sockets.delete(socket))
       return socket
@@ -78,32 +86,56 @@ class Line {
 
   async ask(point: Address, asker: string, timeoutMs: number): Promise<ContactAnswer> {
     const question = { point, asker, timeoutMs, untilMs: performance.now() + timeoutMs }
-    const { tokens, allowsPlainHttp } = this.#credentials
     for (;;) {
       try {
         return await this.#askOnce(question)
       } catch (error) {
-        if (this.#isClosed) throw error
-        if (error instanceof Unauthorized && this.#tokenIndex + 1 < tokens.length) this.#tokenIndex += 1
-        else if (this.#isPlain || !speaksNoTls(error as Error)) throw error
-        else if (allowsPlainHttp) this.#isPlain = true
-        else throw new Error(NO_TLS, { cause: error })
+        if (!this.#isClosed && this.#takeNextWay(error as Error)) continue
+        const { code, message } = error as NodeJS.ErrnoException
+        // What OpenSSL says of an answer in HTTP tells nobody anything.
+        if (this.#isShakingHands && /wrong version number|packet length too long/.test(message))
+          throw new Error(`it speaks no TLS; ${CHANGING_OVER}`, { cause: error })
+        if (this.#isShakingHands && (code === undefined || code === 'ECONNRESET'))
+          throw new Error(`${message}, perhaps since it speaks no TLS; ${CHANGING_OVER}`, { cause: error })
+        throw error
       }
     }
+  }
+
+  /** False where there is nothing else to try. */
+  #takeNextWay(error: NodeJS.ErrnoException): boolean {
+    const isUnauthorized = error instanceof Unauthorized
+    if (this.#way !== 'perhapsPlain')
+      return isUnauthorized && ++this.#tokenIndex < this.#credentials.tokens.length
+    this.#way = isUnauthorized ? 'plain' : 'secure'
+    return isUnauthorized || /^(ECONNRESET|HPE_)/.test(error.code ?? '')
+  }
+
+  /** Nothing is sent before the certificate is known to be of a trusted authority. Its name is checked with the answer. */
+  #dialTls({ host = '', port }: TcpNetConnectOpts): TLSSocket {
+    const servername = isIP(host) === 0 ? host : ''
+    // Said in words, or an environment variable could turn it off.
+    const checks = { rejectUnauthorized: true, checkServerIdentity: () => undefined }
+    const socket = connectTls({ host, port, servername, secureContext: this.#credentials.context, ...checks })
+    socket.once('connect', () => {
+      this.#isShakingHands = true
+    })
+    return socket.once('secureConnect', () => {
+      this.#isShakingHands = false
+      this.#certificate = socket.getPeerX509Certificate()
+    })
   }
 
   #askOnce({ point, asker, timeoutMs, untilMs }: Question): Promise<ContactAnswer> {
     return new Promise((resolve, reject) => {
       const path = `/bootstrap/contact?from=${encodeURIComponent(asker)}`
-      const token = this.#credentials.tokens[this.#tokenIndex]
+      const token = this.#way === 'perhapsPlain' ? undefined : this.#credentials.tokens[this.#tokenIndex]
       const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
       const fail = (error: Error): void => {
         clearTimeout(timer)
         reject(error)
       }
       const request = get({ agent: this.#agent, ...point, path, headers }, (response) => {
-        const { socket } = response
-        const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined
         // Of an answer that is cut short nobody else is told.
         response.once('error', fail)
         readText(response, (text) => {
@@ -111,10 +143,8 @@ class Line {
           if (answer === undefined) return fail(new Error('what answers there is no contact point'))
           // Discovery often knows a node by its IP address, and its certificate by its name.
           const hosts = [...new Set([point.host, answer.address.host])]
-          if (
-            socket instanceof TLSSocket &&
-            !hosts.some((host) => certificate && isForHost(certificate, host))
-          )
+          const certificate = this.#certificate
+          if (this.#way === 'secure' && !hosts.some((host) => certificate && isForHost(certificate, host)))
             return fail(new Error(`its certificate is not for ${hosts.join(', nor for ')}`))
           clearTimeout(timer)
           resolve(answer)
@@ -141,19 +171,6 @@ interface Question {
   readonly asker: string
   readonly timeoutMs: number
   readonly untilMs: number
-}
-
-/** Nothing is sent before the certificate is known to be of a trusted authority. Its name is checked with the answer. */
-function dialTls({ host = '', port }: TcpNetConnectOpts, secureContext: SecureContext): TLSSocket {
-  const servername = isIP(host) === 0 ? host : ''
-  // Said in words, or an environment variable could turn it off.
-  const checks = { rejectUnauthorized: true, checkServerIdentity: () => undefined }
-  return connectTls({ host, port, servername, secureContext, ...checks })
-}
-
-/** To the first bytes of TLS a server without it answers in HTTP, or hangs up. */
-function speaksNoTls({ message }: Error): boolean {
-  return /wrong version number|packet length too long|before secure TLS connection/.test(message)
 }
 
 /** What is no answer ends the request, with the reason as its error. */

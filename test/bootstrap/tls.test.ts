@@ -41,10 +41,10 @@ function among(ports: readonly number[], allowPlainHttp = false): Partial<JoinOp
   return { bootstrap: { discovery, requiredContactPoints: ports.length, allowPlainHttp, ...fast } }
 }
 
-async function ask(port: number, ca: string, tokens: readonly string[] = []) {
+async function ask(port: number, ca: string, tokens: readonly string[] = [], timeoutMs = WAIT_MS) {
   const credentials = new Credentials(tokens)
   credentials.trust({ ca })
-  const questioner = new Questioner(WAIT_MS, credentials)
+  const questioner = new Questioner(timeoutMs, credentials)
   return questioner.ask({ host: '127.0.0.1', port }, 'n2').finally(() => questioner.close())
 }
 
@@ -62,11 +62,13 @@ it('nodes find each other with their own certificates, and with any token that t
 })
 
 it.each(hosts)('a node with TLS joins one without on %s, only where that is allowed', async (host) => {
-  const ports = await freePorts(2)
-  await start(ports[0]!, { host })
-  await expect(ask(ports[0]!, tls.ca)).rejects.toThrow('allowPlainHttp')
-  const node = await start(ports[1]!, { tls, readToken: NEW }, among(ports, true))
-  expect(node.state.members).toHaveLength(2)
+  const [plain, one, other] = (await freePorts(3)) as [number, number, number]
+  await start(plain, { host, readToken: host === 'http' ? NEW : undefined })
+  // uWebSockets.js says nothing to the first bytes of TLS.
+  await expect(ask(plain, tls.ca, [], host === 'uws' ? 1000 : WAIT_MS)).rejects.toThrow('allowPlainHttp')
+  await start(one, { host, tls, readToken: NEW }, among([plain, one], true))
+  const last = await start(other, { tls, readToken: NEW }, among([one, other], true))
+  expect(last.state.members).toHaveLength(3)
 })
 
 it('a certificate names the host that is asked or the one that is advertised, and follows setTls', async () => {
