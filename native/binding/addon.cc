@@ -9,7 +9,7 @@ namespace {
 
 // Of event records, codes and arguments; changes together with `ADDON_LAYOUT` in
 // src/transport/native/addon.ts.
-constexpr int kLayout = 4;
+constexpr int kLayout = 5;
 
 Napi::Object Init(Napi::Env env, Napi::Object exports) {
   skein::binding::EnvState* state = skein::binding::EnvState::Create(env);

@@ -41,6 +41,7 @@ Napi::Function TransportWrap::Define(Napi::Env env) {
                          InstanceMethod<&TransportWrap::Quarantine>("quarantine"),
                          InstanceMethod<&TransportWrap::OpenLane>("openLane"),
                          InstanceMethod<&TransportWrap::SetHeartbeat>("setHeartbeat"),
+                         InstanceMethod<&TransportWrap::SetTls>("setTls"),
                          InstanceMethod<&TransportWrap::RecordBeats>("recordBeats"),
                          InstanceMethod<&TransportWrap::AdoptLane>("adoptLane"),
                          InstanceMethod<&TransportWrap::Close>("close"),
@@ -147,6 +148,21 @@ void TransportWrap::OpenLane(const Napi::CallbackInfo& info) {
 
 void TransportWrap::SetHeartbeat(const Napi::CallbackInfo& info) {
   if (attached_ && info[0].IsObject()) host_->SetHeartbeat(HeartbeatOf(info[0].As<Napi::Object>()));
+}
+
+Napi::Value TransportWrap::SetTls(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  if (!info[0].IsObject()) return Napi::String::New(env, "no settings");
+  if (host_ != nullptr && options_.tls == nullptr) return Napi::String::New(env, "started without TLS");
+  const auto object = info[0].As<Napi::Object>();
+  io::TlsSettings settings{TextOf(object, "cert"), TextOf(object, "key"), TextOf(object, "ca"), TextOf(object, "crl")};
+  if (const uint32_t records = CountOf(object, "recordsPerKey"); records != 0) settings.records_per_key = records;
+  std::string why;
+  std::shared_ptr<const io::TlsContext> context = io::TlsContext::Create(settings, &why);
+  if (context == nullptr) return Napi::String::New(env, why);
+  options_.tls = context;
+  if (attached_) host_->SetTls(std::move(context));
+  return env.Undefined();
 }
 
 void TransportWrap::RecordBeats(const Napi::CallbackInfo& info) {

@@ -37,6 +37,9 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   // (handOver) -> index of a lane of this environment; -1 when its socket is gone.
   Napi::Value AdoptLane(const Napi::CallbackInfo& info);
   void SetHeartbeat(const Napi::CallbackInfo& info);
+  // (settings) -> undefined, or why OpenSSL does not take them, and then nothing has changed. The first one comes
+  // before `start`, or there is no TLS.
+  Napi::Value SetTls(const Napi::CallbackInfo& info);
   void RecordBeats(const Napi::CallbackInfo& info);
   void Close(const Napi::CallbackInfo& info);
   void Dispose(const Napi::CallbackInfo& info);

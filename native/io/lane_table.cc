@@ -38,6 +38,8 @@ struct LaneTable::Lane {
   LaneTable* table = nullptr;
   Descriptor socket;
   KeptBytes kept;
+  std::unique_ptr<TlsSession> tls;
+  std::vector<uint8_t> unsent;  // sealed, and not taken by the kernel yet
   int32_t index = -1;
   int armed = 0;  // events that libuv polls for
   bool attached = false;
@@ -45,6 +47,7 @@ struct LaneTable::Lane {
   bool ended = false;          // reported
   bool write_blocked = false;  // kWritable is owed
   bool write_closed = false;   // shut down, or broken
+  bool fin_owed = false;       // behind `unsent`
   bool deferred = false;
   // What a failed write found; reported when the read side has come to its end.
   LaneEvent failure = LaneEvent::kEnded;
@@ -52,6 +55,8 @@ struct LaneTable::Lane {
   bool Receives() const { return attached && reading && !ended; }
   // Nobody hears of room before somebody is attached.
   bool AwaitsRoom() const { return attached && write_blocked; }
+  // No poll tells of this end: it was read together with what came before it.
+  bool TlsHasEnded() const { return tls != nullptr && tls->State() != TlsState::kOpen; }
 };
 
 int LaneTable::Start(uv_loop_t* loop, uint8_t* buffer, uint32_t buffer_bytes, OnEvent on_event, void* data) {
@@ -119,6 +124,8 @@ int32_t LaneTable::Adopt(HandedOver handed) {
   adopted->table = this;
   adopted->socket = std::move(handed.socket);
   adopted->kept = std::move(handed.unread);
+  adopted->tls = std::move(handed.tls);
+  if (adopted->tls != nullptr) adopted->tls->KeepBuffers();
   ++handles_;
   uv_unref(reinterpret_cast<uv_handle_t*>(&adopted->poll));
   adopted->index = TakeSlot(adopted);
@@ -130,31 +137,66 @@ void LaneTable::Attach(int32_t index) {
   Lane* lane = Find(index);
   if (lane == nullptr || lane->attached) return;
   lane->attached = true;
-  if (lane->kept.count != 0) Defer(lane);
+  if (lane->kept.count != 0 || lane->TlsHasEnded()) Defer(lane);
   Arm(lane);
 }
 
 size_t LaneTable::Write(int32_t index, core::Bytes bytes) {
   Lane* lane = Find(index);
   if (lane == nullptr || lane->write_closed || bytes.empty()) return 0;
-  ssize_t count;
-  do {
-    count = send(lane->socket.Get(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-  } while (count < 0 && errno == EINTR);
-  if (count < 0 && !WouldBlock(errno)) {
-    lane->write_closed = true;
-    lane->write_blocked = false;
-    lane->failure = EndOf(errno);
-    // The error is taken off the socket by now, so the read side is made to end, whatever it was.
-    shutdown(lane->socket.Get(), SHUT_RDWR);
-    return 0;
-  }
-  const size_t taken = count < 0 ? 0 : static_cast<size_t>(count);
-  if (taken < bytes.size() && !lane->write_blocked) {
+  const size_t taken = lane->tls == nullptr ? Send(lane, bytes) : SealAndSend(lane, bytes);
+  if (taken < bytes.size() && !lane->write_closed && !lane->write_blocked) {
     lane->write_blocked = true;
     Arm(lane);
   }
   return taken;
+}
+
+size_t LaneTable::Send(Lane* lane, core::Bytes bytes) {
+  ssize_t count;
+  do {
+    count = send(lane->socket.Get(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  } while (count < 0 && errno == EINTR);
+  if (count < 0 && !WouldBlock(errno)) BreakWrites(lane, EndOf(errno));
+  return count < 0 ? 0 : static_cast<size_t>(count);
+}
+
+void LaneTable::BreakWrites(Lane* lane, LaneEvent failure) {
+  lane->write_closed = true;
+  lane->write_blocked = false;
+  lane->failure = failure;
+  lane->unsent.clear();
+  // The error is taken off the socket by now, so the read side is made to end, whatever it was.
+  shutdown(lane->socket.Get(), SHUT_RDWR);
+}
+
+size_t LaneTable::SealAndSend(Lane* lane, core::Bytes bytes) {
+  size_t taken = 0;
+  while (taken < bytes.size() && lane->unsent.empty()) {
+    const size_t count = std::min<size_t>(bytes.size() - taken, tls_limits::kSealBytesMax);
+    if (!lane->tls->Seal(bytes.subspan(taken, count), &sealed_)) BreakWrites(lane, LaneEvent::kError);
+    SendSealed(lane);
+    if (lane->write_closed) break;
+    taken += count;
+  }
+  return taken;
+}
+
+void LaneTable::SendSealed(Lane* lane) {
+  const size_t sent = lane->unsent.empty() && !sealed_.empty() ? Send(lane, sealed_) : 0;
+  if (sent < sealed_.size() && lane->failure == LaneEvent::kEnded) {
+    lane->unsent.insert(lane->unsent.end(), sealed_.begin() + static_cast<ptrdiff_t>(sent), sealed_.end());
+    Arm(lane);
+  }
+  sealed_.clear();
+}
+
+void LaneTable::SendUnsent(Lane* lane) {
+  const size_t sent = Send(lane, lane->unsent);
+  lane->unsent.erase(lane->unsent.begin(), lane->unsent.begin() + static_cast<ptrdiff_t>(sent));
+  if (!lane->unsent.empty()) return;
+  std::vector<uint8_t>().swap(lane->unsent);
+  if (std::exchange(lane->fin_owed, false)) shutdown(lane->socket.Get(), SHUT_WR);
 }
 
 void LaneTable::SetReading(int32_t index, bool on) {
@@ -172,8 +214,13 @@ void LaneTable::Shutdown(int32_t index) {
   if (lane == nullptr || lane->write_closed) return;
   lane->write_closed = true;
   lane->write_blocked = false;
+  if (lane->tls != nullptr) {
+    lane->tls->SealEnd(&sealed_);
+    SendSealed(lane);
+  }
+  lane->fin_owed = !lane->unsent.empty();
   // Fails only on a connection that is broken, which the read side reports.
-  shutdown(lane->socket.Get(), SHUT_WR);
+  if (!lane->fin_owed) shutdown(lane->socket.Get(), SHUT_WR);
   Arm(lane);
 }
 
@@ -201,7 +248,8 @@ void LaneTable::Discard(Lane* lane) {
 
 // Asks libuv for what is wanted now.
 void LaneTable::Arm(Lane* lane) {
-  const int events = (lane->Receives() ? UV_READABLE : 0) | (lane->AwaitsRoom() ? UV_WRITABLE : 0);
+  const bool writes = lane->AwaitsRoom() || !lane->unsent.empty();
+  const int events = (lane->Receives() ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0);
   // Each change costs two system calls.
   if (events == lane->armed) return;
   lane->armed = events;
@@ -227,7 +275,8 @@ void LaneTable::OnPoll(Lane* lane, int status, int events) {
     // Whatever JavaScript did: from here on the lane may be gone.
     if ((lane = Find(index)) == nullptr) return;
   }
-  if ((events & UV_WRITABLE) != 0 && lane->AwaitsRoom()) {
+  if ((events & UV_WRITABLE) != 0 && !lane->unsent.empty()) SendUnsent(lane);
+  if ((events & UV_WRITABLE) != 0 && lane->AwaitsRoom() && lane->unsent.empty()) {
     lane->write_blocked = false;
     on_event_(data_, index, LaneEvent::kWritable, 0);
     if ((lane = Find(index)) == nullptr) return;
@@ -239,15 +288,30 @@ void LaneTable::Receive(Lane* lane) {
   const uint32_t kept = lane->kept.count;
   // Its turn is not there yet, but the socket's end must not come before it.
   if (lane->deferred && kept != 0) return Deliver(lane, kept);
+  if (lane->TlsHasEnded()) return EndIfTlsHas(lane);
+  // Records lie so far behind their plaintext that all of them are opened, with the one that the session has begun:
+  // no poll would tell of what it kept.
+  const uint32_t at = lane->tls == nullptr ? kept : kept + tls_limits::kRecordBytesMax;
+  if (at >= buffer_bytes_) return End(lane, LaneEvent::kError);
   ssize_t count;
   do {
-    count = recv(lane->socket.Get(), buffer_ + kept, buffer_bytes_ - kept, MSG_DONTWAIT);
+    count = recv(lane->socket.Get(), buffer_ + at, buffer_bytes_ - at, MSG_DONTWAIT);
   } while (count < 0 && errno == EINTR);
   if (count < 0 && WouldBlock(errno)) return;
   if (count < 0) return End(lane, EndOf(errno));
   // FIN, or what a failed write has left of an error.
   if (count == 0) return End(lane, lane->failure);
-  Deliver(lane, kept + static_cast<uint32_t>(count));
+  if (lane->tls == nullptr) return Deliver(lane, kept + static_cast<uint32_t>(count));
+  const size_t opened = lane->tls->Open({buffer_ + at, static_cast<size_t>(count)}, buffer_ + kept, &sealed_);
+  // Reading may have something to say: an alert, or the answer to a key update.
+  if (!sealed_.empty()) SendSealed(lane);
+  opened == 0 ? EndIfTlsHas(lane) : Deliver(lane, kept + static_cast<uint32_t>(opened));
+}
+
+// Like any end it waits while reading is off, and for what is to be offered again.
+void LaneTable::EndIfTlsHas(Lane* lane) {
+  if (!lane->TlsHasEnded() || !lane->Receives() || lane->deferred) return;
+  End(lane, lane->tls->State() == TlsState::kEnded ? lane->failure : LaneEvent::kError);
 }
 
 // What is kept goes in front; what was received already lies behind it.
@@ -259,7 +323,7 @@ void LaneTable::Deliver(Lane* lane, uint32_t bytes) {
   if ((lane = Find(index)) == nullptr) return;
   lane->kept.Assign({buffer_ + taken, bytes - taken});
   // No room for another byte: whoever reads this lane waits for a frame that is too long.
-  if (lane->kept.count == buffer_bytes_) End(lane, LaneEvent::kError);
+  lane->kept.count == buffer_bytes_ ? End(lane, LaneEvent::kError) : EndIfTlsHas(lane);
 }
 
 void LaneTable::End(Lane* lane, LaneEvent how) {
@@ -287,7 +351,7 @@ void LaneTable::OnIdle() {
     Lane* lane = Find(index);
     if (lane == nullptr || !lane->deferred) continue;
     lane->deferred = false;
-    if (lane->Receives() && lane->kept.count != 0) Deliver(lane, lane->kept.count);
+    lane->Receives() && lane->kept.count != 0 ? Deliver(lane, lane->kept.count) : EndIfTlsHas(lane);
     if ((lane = Find(index)) != nullptr) Arm(lane);
   }
 }

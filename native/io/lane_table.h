@@ -12,6 +12,7 @@
 
 #include "../core/bytes.h"
 #include "descriptor.h"
+#include "tls_session.h"
 
 namespace skein::io {
 
@@ -26,7 +27,8 @@ struct KeptBytes {
 // A socket on its way from the control plane to a lane table, and what was read past its handshake.
 struct HandedOver {
   Descriptor socket;
-  KeptBytes unread;
+  KeptBytes unread;  // plaintext
+  std::unique_ptr<TlsSession> tls{};  // null: this socket has none
 };
 
 // The order is the code that crosses to `src/transport/native/lane-sockets.ts`.
@@ -56,7 +58,8 @@ class LaneTable {
   // kGenerations times; calls with it do nothing.
 
   void Attach(int32_t index);
-  // How many bytes the kernel took. Fewer: kWritable follows, or the lane's end.
+  // How many bytes the kernel took; with TLS, how many were sealed, of which up to kSealBytesMax may still wait
+  // here for it. Fewer: kWritable follows, or the lane's end.
   size_t Write(int32_t index, core::Bytes bytes);
   // What was kept is offered again when reading is resumed.
   void SetReading(int32_t index, bool on);
@@ -77,6 +80,14 @@ class LaneTable {
   int32_t TakeSlot(Lane* lane);
   void OnPoll(Lane* lane, int status, int events);
   void OnIdle();
+  // How many bytes the kernel took.
+  size_t Send(Lane* lane, core::Bytes bytes);
+  void BreakWrites(Lane* lane, LaneEvent failure);
+  size_t SealAndSend(Lane* lane, core::Bytes bytes);
+  // Behind what waits already; what the kernel does not take waits, too.
+  void SendSealed(Lane* lane);
+  void SendUnsent(Lane* lane);
+  void EndIfTlsHas(Lane* lane);
   void Receive(Lane* lane);
   void Deliver(Lane* lane, uint32_t bytes);
   void End(Lane* lane, LaneEvent how);
@@ -91,6 +102,9 @@ class LaneTable {
   uint32_t buffer_bytes_ = 0;
   OnEvent on_event_ = nullptr;
   void* data_ = nullptr;
+
+  // What a session has just sealed; empty between calls.
+  std::vector<uint8_t> sealed_;
 
   std::vector<Slot> slots_;
   std::vector<uint32_t> free_slots_;

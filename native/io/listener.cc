@@ -212,7 +212,7 @@ void NodeHost::AcceptAll(uint64_t now_us) {
 
 void NodeHost::Admit(Descriptor accepted, const std::string& remote, uint64_t now_us) {
   // Accepted even when it will be refused: a backlog that nobody empties would refuse everybody.
-  auto socket = std::make_unique<Socket>(thread_->Loop(), this, 0);
+  auto socket = NewSocket(0, std::nullopt);
   if (socket->Open(std::move(accepted)) != 0) return;
   const core::ConnectionId id = plane_->OnAccepted(remote, now_us);
   // Too many handshakes: the socket closes with this scope.

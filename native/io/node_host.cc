@@ -11,7 +11,10 @@ namespace skein::io {
 
 NodeHost::NodeHost(NodeOptions options, ControlThread* thread, JsLoop* js_loop, uint8_t* ring,
                    uint32_t ring_bytes)
-    : options_(std::move(options)), thread_(thread), js_loop_(js_loop), ring_(ring, ring_bytes) {}
+    : options_(std::move(options)), thread_(thread), js_loop_(js_loop), ring_(ring, ring_bytes) {
+  tls_ = std::move(options_.tls);
+  has_tls_ = tls_ != nullptr;
+}
 
 NodeHost::~NodeHost() = default;
 
@@ -99,6 +102,12 @@ void NodeHost::SetHeartbeat(const core::HeartbeatOptions& heartbeat) {
 
 void NodeHost::RecordBeats(bool on) { Enqueue({.kind = CommandKind::kRecordBeats, .on = on}); }
 
+void NodeHost::SetTls(std::shared_ptr<const TlsContext> tls) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  // The former one is freed outside of the lock, unless a connection still has it.
+  tls_.swap(tls);
+}
+
 HandedOver NodeHost::TakeHandOver(core::ConnectionId id) {
   const std::lock_guard<std::mutex> lock(mutex_);
   auto entry = hand_overs_.extract(id);
@@ -119,6 +128,7 @@ void NodeHost::Abandon() {
     finished_ = true;
     CloseListener();
     sockets_.clear();
+    pool_.reset();
     plane_.reset();
     thread_->Detach(this);
   });
@@ -183,7 +193,10 @@ void NodeHost::RunEarlyCommands(uint64_t now_us) {
 }
 
 void NodeHost::Run(const Command& command, uint64_t now_us) {
-  if (command.kind == CommandKind::kStart) return Listen();
+  if (command.kind == CommandKind::kStart) {
+    if (has_tls_) pool_ = HandshakePool::Of(thread_->Loop());
+    return has_tls_ && pool_ == nullptr ? StartFailed(UV_EAGAIN, "start a thread for TLS on") : Listen();
+  }
   if (command.kind == CommandKind::kClose) {
     closing_ = true;
     CloseListener();
@@ -272,6 +285,15 @@ void NodeHost::MaybeFinish() {
   Emit({.type = core::EventType::kClosed});
 }
 
+std::unique_ptr<Socket> NodeHost::NewSocket(core::ConnectionId id, std::optional<std::string> dialled) {
+  auto socket = std::make_unique<Socket>(thread_->Loop(), this, id);
+  if (!has_tls_) return socket;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  auto session = std::make_unique<TlsSession>(tls_, std::move(dialled));
+  socket->Secure(std::make_unique<TlsChannel>(std::move(session), pool_.get()));
+  return socket;
+}
+
 Socket* NodeHost::FindSocket(core::ConnectionId id) const {
   const auto entry = sockets_.find(id);
   return entry == sockets_.end() ? nullptr : entry->second.get();
@@ -280,7 +302,7 @@ Socket* NodeHost::FindSocket(core::ConnectionId id) const {
 // ------------------------------------------------------------------ effects
 
 void NodeHost::Dial(core::ConnectionId id, const core::Endpoint& to) {
-  auto socket = std::make_unique<Socket>(thread_->Loop(), this, id);
+  auto socket = NewSocket(id, to.host);
   Socket* dialling = socket.get();
   sockets_[id] = std::move(socket);
   dialling->Connect(to);
@@ -308,7 +330,10 @@ void NodeHost::Destroy(core::ConnectionId id) { sockets_.erase(id); }
 
 void NodeHost::HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) {
   HandedOver handed;
-  if (Socket* socket = FindSocket(id)) handed.socket = socket->HandOver();
+  if (Socket* socket = FindSocket(id)) {
+    handed.socket = socket->HandOver();
+    handed.tls = socket->TakeSession();
+  }
   handed.unread.Assign(unread);
   // This loop's handle goes first, so that the socket is in one poll set at a time.
   sockets_.erase(id);
@@ -337,6 +362,11 @@ bool NodeHost::KeepHandOver(core::ConnectionId id, HandedOver handed) {
   if (hand_overs_.size() >= core::limits::kHandOversMax) return false;
   hand_overs_.emplace(id, std::move(handed));
   return true;
+}
+
+bool NodeHost::MayBeCalled(core::ConnectionId id, const std::string& host) const {
+  const Socket* socket = FindSocket(id);
+  return socket != nullptr && socket->MayBeCalled(host);
 }
 
 bool NodeHost::Emit(const core::Event& event) {
@@ -379,6 +409,11 @@ void NodeHost::OnSocketData(Socket& socket, core::Bytes bytes) {
 void NodeHost::OnSocketEnd(Socket& socket, core::EndKind kind) {
   const uint64_t now_us = Begin();
   plane_->OnEnd(socket.Id(), kind, now_us);
+}
+
+void NodeHost::OnSocketRejected(Socket& socket, core::BadInputReason reason) {
+  const uint64_t now_us = Begin();
+  plane_->OnRejected(socket.Id(), reason, now_us);
 }
 
 void NodeHost::OnSocketDirty(Socket& socket) {

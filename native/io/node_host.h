@@ -25,6 +25,7 @@ namespace skein::io {
 struct NodeOptions {
   core::ControlPlaneOptions plane;  // `bind` is what to listen on; `advertised` is filled when it is bound
   std::optional<core::Endpoint> advertise;
+  std::shared_ptr<const TlsContext> tls;  // null: no TLS
 };
 
 enum class SendResult : uint8_t { kSent, kNoLink, kOutboxFull };
@@ -54,6 +55,8 @@ class NodeHost final : public core::Effects,
   void OpenLane(core::Uid uid, core::Lane lane, uint32_t dial);
   void SetHeartbeat(const core::HeartbeatOptions& heartbeat);
   void RecordBeats(bool on);
+  // For connections from this call on; only where the options had a context.
+  void SetTls(std::shared_ptr<const TlsContext> tls);
   // The socket of a kLaneOpened event, once; not open when the transport has ended meanwhile.
   HandedOver TakeHandOver(core::ConnectionId id);
   void Close();
@@ -84,6 +87,7 @@ class NodeHost final : public core::Effects,
   void Reset(core::ConnectionId id) override;
   void Destroy(core::ConnectionId id) override;
   void HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) override;
+  bool MayBeCalled(core::ConnectionId id, const std::string& host) const override;
   bool Emit(const core::Event& event) override;
   bool InboxFull() const override { return ring_.Full(); }
   uint32_t LoopAgeMs(uint64_t now_us) override;
@@ -92,6 +96,7 @@ class NodeHost final : public core::Effects,
   void OnSocketConnected(Socket& socket) override;
   void OnSocketData(Socket& socket, core::Bytes bytes) override;
   void OnSocketEnd(Socket& socket, core::EndKind kind) override;
+  void OnSocketRejected(Socket& socket, core::BadInputReason reason) override;
   void OnSocketDirty(Socket& socket) override;
   void OnSocketConnectFailed(Socket& socket, core::GatedReason reason) override;
   uv_buf_t ReceiveBuffer() override { return thread_->ReceiveBuffer(); }
@@ -150,9 +155,11 @@ class NodeHost final : public core::Effects,
   bool KeepHandOver(core::ConnectionId id, HandedOver handed);
   void OpenGate(const core::Event& link_up);
   void MaybeFinish();
+  // With TLS where this transport has it. `dialled`: the host that the peer must be called; none for an acceptor.
+  std::unique_ptr<Socket> NewSocket(core::ConnectionId id, std::optional<std::string> dialled);
   Socket* FindSocket(core::ConnectionId id) const;
 
-  const NodeOptions options_;
+  NodeOptions options_;  // without its context
   ControlThread* const thread_;
   JsLoop* const js_loop_;
   EventRing ring_;
@@ -165,10 +172,12 @@ class NodeHost final : public core::Effects,
   std::unordered_map<core::Uid, std::shared_ptr<Gate>> gates_;  // guarded by mutex_
   // Lane sockets that JavaScript has been told of and has not taken yet.
   std::unordered_map<core::ConnectionId, HandedOver> hand_overs_;  // guarded by mutex_
+  std::shared_ptr<const TlsContext> tls_;                          // guarded by mutex_
   std::atomic<bool> has_commands_{false};
 
   // The control thread's own.
   OpensslAuth auth_;
+  std::shared_ptr<HandshakePool> pool_;  // with TLS, from the start on; outlives the sockets
   std::unique_ptr<core::ControlPlane> plane_;
   std::map<core::ConnectionId, std::unique_ptr<Socket>> sockets_;
   std::vector<core::ConnectionId> dirty_;
@@ -176,6 +185,7 @@ class NodeHost final : public core::Effects,
   std::vector<Command> early_;  // that came before there was a control plane
   Listener* listener_ = nullptr;
   Resolve* resolve_ = nullptr;
+  bool has_tls_ = false;
   bool touched_ = false;  // settles before the loop sleeps
   bool wake_wanted_ = false;
   bool closing_ = false;

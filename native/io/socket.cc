@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "../core/limits.h"
 
@@ -55,6 +56,8 @@ Socket::Socket(uv_loop_t* loop, SocketOwner* owner, core::ConnectionId id)
     : loop_(loop), owner_(owner), id_(id) {}
 
 Socket::~Socket() {
+  // A stopped process never ends its side: every dial that is given up would linger in the kernel for a minute.
+  if (dialled_ && tls_ != nullptr && tls_->IsShaking()) ResetOnClose();
   CloseHandle();
   pending_.clear();
   pending_offset_ = 0;
@@ -87,7 +90,8 @@ Connector& Socket::NewConnector() {
     connector_.reset();
     if (!connected.IsOpen()) return owner_->OnSocketConnectFailed(*this, failure);
     if (Open(std::move(connected)) != 0) return owner_->OnSocketConnectFailed(*this, core::GatedReason::kUnreachable);
-    owner_->OnSocketConnected(*this);
+    dialled_ = true;
+    tls_ == nullptr ? owner_->OnSocketConnected(*this) : Shake({});
   });
   return *connector_;
 }
@@ -98,25 +102,29 @@ int Socket::Open(Descriptor connected) {
   if (status != 0) return status;
   // From here on the handle closes it.
   connected.Release();
+  open_ = true;
+  uv_tcp_nodelay(&handle_->tcp, 1);
   StartReading();
   return 0;
 }
 
 void Socket::StartReading() {
-  open_ = true;
-  uv_tcp_nodelay(&handle_->tcp, 1);
   uv_read_start(
       handle_->Stream(),
       [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
         Socket* self = static_cast<Handle*>(handle->data)->socket;
         *buffer = self == nullptr ? uv_buf_init(nullptr, 0) : self->owner_->ReceiveBuffer();
+        if (self == nullptr || self->tls_ == nullptr) return;
+        // The plaintext goes in front.
+        buffer->base += tls_limits::kRecordBytesMax;
+        buffer->len -= tls_limits::kRecordBytesMax;
       },
       [](uv_stream_t* stream, ssize_t count, const uv_buf_t* buffer) {
         Socket* self = Handle::Of(stream)->socket;
         if (self == nullptr || count == 0) return;
         if (count > 0) {
-          const auto* bytes = reinterpret_cast<const uint8_t*>(buffer->base);
-          self->owner_->OnSocketData(*self, core::Bytes(bytes, static_cast<size_t>(count)));
+          const core::Bytes bytes(reinterpret_cast<const uint8_t*>(buffer->base), static_cast<size_t>(count));
+          self->tls_ == nullptr ? self->owner_->OnSocketData(*self, bytes) : self->OnSealed(bytes);
         } else {
           uv_read_stop(stream);
           self->owner_->OnSocketEnd(*self, EndKindOf(count));
@@ -128,7 +136,8 @@ uint64_t Socket::QueuedBytes() const {
   // libuv counts down the chunk it holds, so that a half-written one is half unwritten.
   const size_t in_flight =
       handle_ == nullptr || !writing_ ? 0 : uv_stream_get_write_queue_size(handle_->Stream());
-  return pending_.size() - pending_offset_ + in_flight;
+  const uint64_t unwritten = pending_.size() - pending_offset_ + in_flight;
+  return tls_ == nullptr ? unwritten : tls_->UnwrittenBytes(unwritten);
 }
 
 void Socket::AttachGate(std::shared_ptr<Gate> gate) {
@@ -152,23 +161,35 @@ void Socket::SettleGate() {
 uint64_t Socket::Write(core::Bytes head, core::Bytes body) {
   // Nothing leaves a broken connection; its end is about to be reported.
   if (!open_) return queued_total_;
-  pending_.insert(pending_.end(), head.begin(), head.end());
-  pending_.insert(pending_.end(), body.begin(), body.end());
+  if (tls_ != nullptr) {
+    tls_->Queue(head, body);
+  } else {
+    pending_.insert(pending_.end(), head.begin(), head.end());
+    pending_.insert(pending_.end(), body.begin(), body.end());
+  }
   queued_total_ += head.size() + body.size();
   SettleGate();
-  if (!dirty_) {
-    dirty_ = true;
-    owner_->OnSocketDirty(*this);
-  }
+  MarkDirty();
   return queued_total_;
 }
 
 void Socket::Shutdown() {
   shutdown_wanted_ = true;
-  if (!dirty_) {
-    dirty_ = true;
-    owner_->OnSocketDirty(*this);
-  }
+  MarkDirty();
+  if (tls_ == nullptr || !tls_->IsShaking()) return;
+  // Nobody waits for this handshake any more, only for the peer's end.
+  tls_->GiveUp();
+  deaf_ = true;
+  if (handle_ != nullptr) StartReading();
+}
+
+void Socket::MarkDirty() {
+  if (!std::exchange(dirty_, true)) owner_->OnSocketDirty(*this);
+}
+
+bool Socket::HasPending() {
+  if (tls_ != nullptr && pending_offset_ == pending_.size()) tls_->SealNext(shutdown_wanted_, &pending_);
+  return pending_offset_ < pending_.size();
 }
 
 void Socket::ResetOnClose() {
@@ -182,7 +203,7 @@ void Socket::Flush() {
   dirty_ = false;
   // While libuv holds a chunk everything waits here, in order; its callback comes back.
   if (!open_ || writing_) return;
-  while (pending_offset_ < pending_.size()) {
+  while (HasPending()) {
     const int status = TryWrite();
     if (status == UV_EAGAIN) QueueWrite();
     if (status < 0 && status != UV_EAGAIN) Broken();
@@ -215,7 +236,7 @@ int Socket::TryWrite() {
 Descriptor Socket::HandOver() {
   // A handshake is a few kilobytes on a fresh connection: a kernel that does not take them never will.
   if (!open_ || writing_) return {};
-  while (pending_offset_ < pending_.size()) {
+  while (HasPending()) {
     if (TryWrite() != 0) return {};
   }
   uv_os_fd_t fd = -1;
@@ -263,7 +284,56 @@ void Socket::Broken() {
   open_ = false;
   pending_.clear();
   pending_offset_ = 0;
+  if (tls_ != nullptr) tls_->DropQueue();
   SettleGate();
+}
+
+// ------------------------------------------------------------------ TLS
+
+bool Socket::MayBeCalled(const std::string& host) const {
+  return tls_ == nullptr || (tls_->Session() != nullptr && tls_->Session()->IsCalled(host));
+}
+
+void Socket::OnSealed(core::Bytes sealed) {
+  if (deaf_) return;
+  tls_->IsShaking() ? Shake(sealed) : Unseal(sealed);
+}
+
+// What comes meanwhile waits in the kernel, the end of the connection too.
+void Socket::Shake(core::Bytes sealed) {
+  uv_read_stop(handle_->Stream());
+  tls_->Shake(sealed, [this](HandshakeStep& step) { OnShaken(step); });
+}
+
+void Socket::OnShaken(HandshakeStep& step) {
+  if (open_) pending_.insert(pending_.end(), step.output.begin(), step.output.end());
+  MarkDirty();
+  StartReading();
+  if (tls_->IsShaking()) return;
+  const Handle* handle = handle_;
+  if (dialled_ && tls_->Session()->State() == TlsState::kOpen) owner_->OnSocketConnected(*this);
+  // The owner may have deleted this object.
+  if (handle->socket != nullptr) Unseal(step.input);
+}
+
+void Socket::Unseal(core::Bytes sealed) {
+  auto* plain = reinterpret_cast<uint8_t*>(owner_->ReceiveBuffer().base);
+  const size_t pending = pending_.size();
+  const size_t count = tls_->Session()->Open(sealed, plain, &pending_);
+  // Reading has something to say: an alert, or the answer to a key update.
+  if (pending_.size() != pending) MarkDirty();
+  const Handle* handle = handle_;
+  if (count != 0) owner_->OnSocketData(*this, {plain, count});
+  if (handle->socket == nullptr) return;
+  const TlsState state = tls_->Session()->State();
+  if (state == TlsState::kOpen) return;
+  deaf_ = true;
+  if (state == TlsState::kEnded) {
+    uv_read_stop(handle_->Stream());
+    return owner_->OnSocketEnd(*this, core::EndKind::kEof);
+  }
+  using Reason = core::BadInputReason;
+  owner_->OnSocketRejected(*this, state == TlsState::kUnauthenticated ? Reason::kUnauthenticated : Reason::kBadMagic);
 }
 
 }  // namespace skein::io

@@ -274,7 +274,7 @@ export class MemberNode extends NodeEvents implements Membership {
 
   setTls(tls: CertificateOptions): void {
     if (this.#life.transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', "nothing: only transport 'net' speaks TLS")
+      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
     this.#incarnations.setTls(plainTls(tls))
   }
 

@@ -67,7 +67,7 @@ export interface MemberOptions {
    * else gets in under that nodeId. Takes an explicit `nodeId`.
    */
   readonly nodeSecret?: string | Uint8Array | undefined
-  /** TLS 1.3 with mutual authentication; takes the `net` transport. */
+  /** TLS 1.3 with mutual authentication, on either transport. */
   readonly tls?: CertificateOptions | undefined
   /** Messages between nodes: bounds, timeouts, handlers. */
   readonly messaging?: MessagingOptions | undefined

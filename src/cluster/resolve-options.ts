@@ -106,7 +106,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
   const roles = reader.optional('roles', roleList, [])
   const downing = readDowning(reader, seeds)
   const { secrets, tls } = readAdmission(reader)
-  const transport = readTransport(reader, tls)
+  const transport = readTransport(reader)
   const onLoop = transport === 'net' || (transport === 'auto' && !nativeAvailable())
   const aggregation: ResolvedOptions['aggregation'] = reader.optional(
     'aggregation',

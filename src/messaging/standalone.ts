@@ -107,7 +107,7 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
   peers(): readonly PeerStatus[]
   /** Monotonic counters of the messaging layer, the lanes and the transport. */
   counters(): Readonly<Record<string, number>>
-  /** New certificates for connections from now on; `net` with `tls` only. */
+  /** New certificates for connections from now on; with `tls` only. */
   setTls(tls: CertificateOptions): void
   /** Sends what is queued, says goodbye, closes. Idempotent. */
   close(): Promise<void>
@@ -127,7 +127,7 @@ export async function createTransport(options: MessageTransportOptions): Promise
   const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), 'transport')
   const { listen, advertise, nodeId } = readPlace(reader)
   const admission = readAdmission(reader)
-  const wanted = readTransport(reader, admission.tls)
+  const wanted = readTransport(reader)
   const onLoop = wanted === 'net' || (wanted === 'auto' && !nativeAvailable())
   const heartbeat = readHeartbeat(reader, onLoop)
   const dial = readDial(reader)
@@ -289,7 +289,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
 
   setTls(tls: CertificateOptions): void {
     if (this.#transport.setTls === undefined)
-      throw new InvalidOptionError('tls', '(not shown)', "nothing: only transport 'net' speaks TLS")
+      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
     this.#transport.setTls(plainTls(tls))
   }
 

@@ -35,20 +35,8 @@ const transportOption: Check<'auto' | 'native' | 'net' | TransportFactory> = (va
   throw new InvalidOptionError(path, value, `'auto', 'native', 'net' or a function that makes a transport`)
 }
 
-/** With `tls` it is the transport that speaks it. */
-export function readTransport(
-  reader: Reader,
-  tls: TlsOptions | undefined,
-): 'auto' | 'native' | 'net' | TransportFactory {
-  const transport = reader.optional(
-    'transport',
-    transportOption,
-    tls === undefined ? 'auto' : 'net',
-    tls === undefined ? 'default' : 'derived',
-  )
-  if (tls === undefined || transport !== 'native')
-    return transport === 'auto' && tls !== undefined ? 'net' : transport
-  throw new InvalidOptionError('tls', '(not shown)', "nothing with transport 'native': 'net' speaks TLS")
+export function readTransport(reader: Reader): 'auto' | 'native' | 'net' | TransportFactory {
+  return reader.optional('transport', transportOption, 'auto')
 }
 
 /** Where to listen, what to be called there, and by which name to be known. */

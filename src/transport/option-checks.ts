@@ -23,7 +23,15 @@ export function checkSecrets(secrets: TransportOptions['secrets']): void {
 /** For transports without TLS. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function refuseTls(tls: TransportOptions['tls'], kind: TransportKind): void {
   if (tls !== undefined)
-    throw invalid(`tls is given, and the ${kind} transport has none; use transport 'net'`)
+    throw invalid(`tls is given, and the ${kind} transport has none; use transport 'native' or 'net'`)
+}
+
+/** For `setTls`: peers could not follow a node that began to speak TLS. Throws `ERR_SKEIN_INVALID_OPTION`. */
+export function requireTls<T>(tls: T | undefined): asserts tls is T {
+  if (tls !== undefined) return
+  const message =
+    'setTls on a transport that was made without option tls; nothing has changed. Make it with tls'
+  throw new SkeinError('ERR_SKEIN_INVALID_OPTION', message)
 }
 
 function invalid(what: string): SkeinError {

@@ -161,7 +161,7 @@ export interface TransportOptions {
    * know, so that one is rotated by adding the new one everywhere, then removing the old. Default: none, everybody is let in.
    */
   readonly secrets?: readonly Uint8Array[]
-  /** TLS 1.3 with mutual authentication. The `net` transport only; others refuse it with `ERR_SKEIN_INVALID_OPTION`. */
+  /** TLS 1.3 with mutual authentication. On `native` and `net`; a transport in memory refuses it with `ERR_SKEIN_INVALID_OPTION`. */
   readonly tls?: TlsOptions
 }
 

@@ -36,7 +36,7 @@ describe.skipIf(NATIVE_MISSING)('the native adapter', () => {
     }
   })
 
-  it('rejects what no hello can carry, secrets out of bounds, and TLS', () => {
+  it('rejects what no hello can carry, secrets out of bounds, and empty certificates', () => {
     const options = transportOptions(bench.harness, freshUid())
     const cases = [
       { ...options, identity: { ...options.identity, uid: 'xyz' } },

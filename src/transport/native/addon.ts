@@ -4,11 +4,11 @@
  */
 import type { Hello } from '../../wire/hello.js'
 import type { TcpEnds } from '../lane-socket.js'
-import type { DialOptions, HeartbeatOptions, PeerStatus } from '../transport.js'
+import type { DialOptions, HeartbeatOptions, PeerStatus, TlsOptions } from '../transport.js'
 import type { LaneSockets } from './lane-sockets.js'
 
 /** Layout of events and arguments; must equal `kLayout` in `native/binding/addon.cc`. */
-export const ADDON_LAYOUT = 4
+export const ADDON_LAYOUT = 5
 
 /** Flattened transport options. Times in milliseconds. */
 export interface NativeOptions {
@@ -29,6 +29,12 @@ export interface NativeOptions {
   readonly secrets: readonly Uint8Array[]
 }
 
+/** What `checkTls` gives. */
+export interface NativeTls extends TlsOptions {
+  /** After so many records a connection changes its keys; only tests give it. */
+  readonly recordsPerKey?: number
+}
+
 /** One transport on the control thread. Every method but `peers` returns without waiting for that thread. */
 export interface NativeHandle {
   /**
@@ -46,6 +52,8 @@ export interface NativeHandle {
   quarantine(uid: string, reason: number): void
   openLane(uid: string, lane: number, dial: number): void
   setHeartbeat(heartbeat: HeartbeatOptions): void
+  /** For connections from now on; the first comes before `start`. Returns OpenSSL's reason where nothing has changed. */
+  setTls(tls: NativeTls): string | undefined
   recordBeats(on: boolean): void
   /** Index of the lane whose socket a `laneOpened` has announced under this number; -1 when it is gone or cannot be polled. */
   adoptLane(handOver: number): number

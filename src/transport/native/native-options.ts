@@ -2,15 +2,14 @@
 import { isUid } from '../../core/address.js'
 import { SkeinError } from '../../errors.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
-import { checkSecrets, refuseTls } from '../option-checks.js'
+import { checkSecrets } from '../option-checks.js'
 import type { TransportOptions } from '../transport.js'
 import type { NativeOptions } from './addon.js'
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for what no hello can carry, and for TLS. `randomSeed`: 16 hex digits. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` for what no hello can carry. `randomSeed`: 16 hex digits. */
 export function toNativeOptions(options: TransportOptions, randomSeed: string): NativeOptions {
   const { identity, listen, advertise, heartbeat, dial } = options
   if (!isUid(identity.uid)) throw invalidOption('identity.uid', identity.uid, '16 lower-case hex digits')
-  refuseTls(options.tls, 'native')
   checkSecrets(options.secrets)
   checkBytes('identity.cluster', identity.cluster, TRANSPORT_LIMITS.clusterNameBytesMax)
   checkBytes('identity.nodeId', identity.nodeId, TRANSPORT_LIMITS.nodeIdBytesMax)

@@ -5,14 +5,18 @@
 import { randomBytes } from 'node:crypto'
 import { type Address, formatAddress, type Uid } from '../../core/address.js'
 import { SkeinError } from '../../errors.js'
+import { BadTlsOption } from '../bad-tls-option.js'
 import { checkMessage } from '../control/engine.js'
 import { NATIVE_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
+import { requireTls } from '../option-checks.js'
+import { checkTls } from '../tls-options.js'
 import type {
   DataLane,
   HeartbeatOptions,
   PeerStatus,
   QuarantineReason,
   SendResult,
+  TlsOptions,
   Transport,
   TransportCounters,
   TransportEvent,
@@ -29,7 +33,7 @@ import { nativeUnixPorts } from './unix-ports.js'
 
 type Sink = (batch: readonly TransportEvent[]) => void
 
-/** Throws `ERR_SKEIN_ADDON_LOAD` without a binary and `ERR_SKEIN_INVALID_OPTION` for what no hello can carry, and for TLS. */
+/** Throws `ERR_SKEIN_ADDON_LOAD` without a binary and `ERR_SKEIN_INVALID_OPTION` for what no hello can carry, and for certificates that cannot be used. */
 export function createNativeTransport(options: TransportOptions): Transport {
   return new NativeTransport(options)
 }
@@ -60,7 +64,15 @@ class NativeTransport implements Transport {
     this.mover = new LaneMover(options, nativeUnixPorts(addon))
     const nativeOptions = toNativeOptions(options, randomBytes(8).toString('hex'))
     this.native = new addon.NativeTransport({ ...nativeOptions, hostTag: this.mover.hostTag })
+    if (options.tls !== undefined) this.setTls(options.tls)
     this.lanes = LaneSockets.of(addon)
+  }
+
+  setTls(tls: TlsOptions): void {
+    requireTls(this.options.tls)
+    const reason = this.native.setTls(checkTls(tls))
+    if (reason !== undefined)
+      throw new BadTlsOption('', `refused by OpenSSL (${reason})`, 'certificates and a key for TLS 1.3')
   }
 
   start(sink: Sink): Promise<Address> {

@@ -11,6 +11,7 @@ import { ControlDriver, type EventSink, type SocketEffect } from '../control/dri
 import { advertisedAddress, EngineTransport } from '../control/engine-transport.js'
 import type { ConnectionId } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
+import { requireTls } from '../option-checks.js'
 import type {
   QuarantineReason,
   TlsOptions,
@@ -71,11 +72,7 @@ class NetTransport extends EngineTransport {
   }
 
   setTls(tls: TlsOptions): void {
-    if (this.tls === undefined) {
-      const message =
-        'setTls on a transport that was made without option tls; nothing has changed. Make it with tls'
-      throw new SkeinError('ERR_SKEIN_INVALID_OPTION', message)
-    }
+    requireTls(this.tls)
     this.tls.replace(tls)
   }
 

@@ -1,0 +1,204 @@
+// OpenSSL reads from and writes to the caller's memory, through a BIO of our own: its memory BIOs would copy every
+// byte once more. It does not read ahead, so it never holds more than a part of one record.
+#include "tls_session.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <cstring>
+#include <string_view>
+#include <utility>
+
+#include "openssl_gate.h"
+
+namespace skein::io {
+namespace {
+
+// By the words that `tlsFault` of src/transport/net/socket-errors.ts looks for. Empties this thread's queue of
+// errors, which on a JavaScript thread is Node's as well.
+bool TakeErrorsOfCertificates() {
+  bool found = false;
+  while (const unsigned long error = ERR_get_error()) {
+    const char* words = ERR_reason_error_string(error);
+    const std::string_view reason = words == nullptr ? "" : words;
+    for (const char* word : {"cert", "unknown ca", "signature"}) found |= reason.find(word) != reason.npos;
+  }
+  return found;
+}
+
+}  // namespace
+
+// What OpenSSL may read and where it writes, for as long as one of our calls lasts.
+class TlsSession::Call {
+ public:
+  Call(TlsSession* session, core::Bytes input, std::vector<uint8_t>* wire) : session_(session) {
+    session->input_ = input;
+    session->wire_ = wire;
+    session->starved_ = false;
+  }
+  ~Call() {
+    session_->input_ = {};
+    session_->wire_ = nullptr;
+  }
+
+ private:
+  const InsideOpenssl inside_;
+  TlsSession* const session_;
+};
+
+TlsSession::TlsSession(std::shared_ptr<const TlsContext> context, std::optional<std::string> dialled)
+    : context_(std::move(context)), dialled_(std::move(dialled)) {}
+
+TlsSession::~TlsSession() {
+  const InsideOpenssl inside;
+  SSL_free(ssl_);
+}
+
+const BIO_METHOD* TlsSession::Memory() {
+  static const BIO_METHOD* const method = [] {
+    BIO_METHOD* made = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "skein");
+    if (made == nullptr) return made;
+    BIO_meth_set_read(made, OnRead);
+    BIO_meth_set_write(made, OnWrite);
+    BIO_meth_set_ctrl(made, [](BIO*, int command, long, void*) -> long { return command == BIO_CTRL_FLUSH; });
+    return made;
+  }();
+  return method;
+}
+
+int TlsSession::OnRead(BIO* bio, char* to, int room) {
+  auto* self = static_cast<TlsSession*>(BIO_get_data(bio));
+  BIO_clear_retry_flags(bio);
+  if (self->input_.empty() || self->flooded_) {
+    self->starved_ = true;
+    BIO_set_retry_read(bio);
+    return -1;
+  }
+  const size_t count = std::min(self->input_.size(), static_cast<size_t>(room));
+  std::memcpy(to, self->input_.data(), count);
+  self->input_ = self->input_.subspan(count);
+  return static_cast<int>(count);
+}
+
+// Takes everything, so that OpenSSL never has a write to repeat.
+int TlsSession::OnWrite(BIO* bio, const char* from, int count) {
+  std::vector<uint8_t>* wire = static_cast<TlsSession*>(BIO_get_data(bio))->wire_;
+  const auto* bytes = reinterpret_cast<const uint8_t*>(from);
+  if (wire != nullptr) wire->insert(wire->end(), bytes, bytes + count);
+  return count;
+}
+
+// A dialler breaks off with an alert, before it has shown its own certificate. An acceptor goes on, to refuse in
+// words of the protocol: to the dialler the handshake is over by then.
+int TlsSession::OnVerify(int good, X509_STORE_CTX* store) {
+  auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  auto* self = static_cast<TlsSession*>(BIO_get_data(SSL_get_rbio(ssl)));
+  if (good != 1) self->distrusted_ = true;
+  if (!self->distrusted_ && X509_STORE_CTX_get_error_depth(store) == 0) {
+    self->hosts_ = CertifiedHosts(X509_STORE_CTX_get0_cert(store));
+    self->distrusted_ = self->dialled_.has_value() && !self->IsCalled(*self->dialled_);
+    if (self->distrusted_) X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
+  }
+  return self->distrusted_ && self->dialled_.has_value() ? 0 : 1;
+}
+
+void TlsSession::OnMessage(int written, int, int type, const void* body, size_t length, SSL*, void* session) {
+  auto* self = static_cast<TlsSession*>(session);
+  if (type == SSL3_RT_HEADER) ++self->records_of_key_;
+  if (written != 0) return;
+  if (type == SSL3_RT_HEADER && ++self->records_in_ % tls_limits::kRecordsPerAside == 0) {
+    self->asides_left_ = std::min(self->asides_left_ + 1, tls_limits::kAsidesMax);
+  } else if (type == SSL3_RT_HANDSHAKE && self->state_ == TlsState::kOpen) {
+    self->asides_left_ == 0 ? void(self->flooded_ = true) : void(--self->asides_left_);
+  } else if (type == SSL3_RT_ALERT && length == 2) {
+    self->notified_ = static_cast<const uint8_t*>(body)[1] == SSL_AD_CLOSE_NOTIFY;
+  }
+}
+
+bool TlsSession::Begin() {
+  ssl_ = SSL_new(context_->Get());
+  BIO* memory = ssl_ == nullptr || Memory() == nullptr ? nullptr : BIO_new(Memory());
+  if (memory == nullptr) return false;
+  BIO_set_data(memory, this);
+  BIO_set_init(memory, 1);
+  SSL_set_bio(ssl_, memory, memory);
+  SSL_set_verify(ssl_, SSL_VERIFY_PEER, OnVerify);
+  SSL_set_msg_callback(ssl_, OnMessage);
+  SSL_set_msg_callback_arg(ssl_, this);
+  dialled_.has_value() ? SSL_set_connect_state(ssl_) : SSL_set_accept_state(ssl_);
+  // A literal address is no name to ask a server for.
+  if (!dialled_.has_value() || !BytesOfLiteral(*dialled_).empty()) return true;
+  std::string name = *dialled_;
+  return SSL_ctrl(ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data()) == 1;
+}
+
+size_t TlsSession::Shake(core::Bytes sealed, std::vector<uint8_t>* wire) {
+  const Call call(this, sealed, wire);
+  const bool begun = ssl_ != nullptr || Begin();
+  begun && SSL_do_handshake(ssl_) == 1 ? OnShaken() : OnStopped();
+  return sealed.size() - input_.size();
+}
+
+void TlsSession::OnShaken() {
+  ERR_clear_error();
+  can_seal_ = true;
+  const bool shown = SSL_get0_peer_certificate(ssl_) != nullptr;
+  const bool trusted = shown && !distrusted_ && SSL_get_verify_result(ssl_) == X509_V_OK;
+  state_ = trusted ? TlsState::kOpen : TlsState::kUnauthenticated;
+}
+
+// SSL_get_error is not asked: it believes whatever somebody else has left in this thread's queue of errors, and to
+// empty that before each call would cost every message.
+void TlsSession::OnStopped() {
+  if (starved_ && !flooded_) return;
+  const bool of_certificates = TakeErrorsOfCertificates() || distrusted_;
+  if (notified_ && !flooded_) {
+    state_ = TlsState::kEnded;
+    return;
+  }
+  can_seal_ = false;
+  state_ = of_certificates ? TlsState::kUnauthenticated : TlsState::kNotTls;
+}
+
+size_t TlsSession::Open(core::Bytes sealed, uint8_t* plain, std::vector<uint8_t>* wire) {
+  const Call call(this, sealed, wire);
+  const size_t room = sealed.size() + tls_limits::kRecordBytesMax;
+  size_t opened = 0;
+  while (state_ == TlsState::kOpen && !input_.empty()) {
+    size_t count = 0;
+    if (SSL_read_ex(ssl_, plain + opened, room - opened, &count) != 1) OnStopped();
+    opened += count;
+  }
+  return opened;
+}
+
+bool TlsSession::Seal(core::Bytes plain, std::vector<uint8_t>* wire) {
+  if (!can_seal_) return false;
+  const Call call(this, {}, wire);
+  // The peer is asked to change its key as well: `node:tls` never does by itself.
+  if (records_of_key_ >= context_->RecordsPerKey()) {
+    records_of_key_ = 0;
+    can_seal_ = SSL_key_update(ssl_, SSL_KEY_UPDATE_REQUESTED) == 1;
+  }
+  size_t count = 0;
+  if (can_seal_ && SSL_write_ex(ssl_, plain.data(), plain.size(), &count) == 1) return true;
+  // Also where OpenSSL waits for the rest of a ticket or key update that the peer has broken off.
+  starved_ = false;
+  notified_ = false;
+  OnStopped();
+  return false;
+}
+
+void TlsSession::SealEnd(std::vector<uint8_t>* wire) {
+  if (!std::exchange(can_seal_, false)) return;
+  const Call call(this, {}, wire);
+  if (SSL_shutdown(ssl_) < 0) ERR_clear_error();
+}
+
+void TlsSession::KeepBuffers() {
+  const InsideOpenssl inside;
+  SSL_clear_mode(ssl_, SSL_MODE_RELEASE_BUFFERS);
+}
+
+}  // namespace skein::io
