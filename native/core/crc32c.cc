@@ -4,6 +4,7 @@
 #include <array>
 
 #if defined(__x86_64__)
+#include <cpuid.h>
 #include <nmmintrin.h>
 #elif defined(__ARM_FEATURE_CRC32)
 #include <arm_acle.h>
@@ -27,7 +28,19 @@ constexpr std::array<uint32_t, 256> BuildTable() {
 constexpr std::array<uint32_t, 256> kTable = BuildTable();
 
 #if defined(__x86_64__)
-__attribute__((target("sse4.2"))) uint32_t Crc32cByInstruction(Bytes bytes, uint32_t previous) {
+// Not by `__builtin_cpu_supports`, which needs the runtime library of gcc or clang.
+bool HasCrcInstruction() {
+  unsigned eax = 0, ebx = 0, ecx = 0, edx = 0;
+  return __get_cpuid(1, &eax, &ebx, &ecx, &edx) != 0 && (ecx & bit_SSE4_2) != 0;
+}
+
+// For clang the instruction is a feature of its own since version 14.
+#if defined(__clang__) && __has_include(<crc32intrin.h>)
+__attribute__((target("sse4.2,crc32")))
+#else
+__attribute__((target("sse4.2")))
+#endif
+uint32_t Crc32cByInstruction(Bytes bytes, uint32_t previous) {
   uint64_t crc = static_cast<uint32_t>(~previous);
   const uint8_t* at = bytes.data();
   size_t left = bytes.size();
@@ -57,8 +70,8 @@ uint32_t Crc32cByTable(Bytes bytes, uint32_t previous) {
 
 uint32_t Crc32c(Bytes bytes, uint32_t previous) {
 #if defined(__x86_64__)
-  if (__builtin_cpu_supports("sse4.2")) return Crc32cByInstruction(bytes, previous);
-  return Crc32cByTable(bytes, previous);
+  static const bool has_instruction = HasCrcInstruction();
+  return has_instruction ? Crc32cByInstruction(bytes, previous) : Crc32cByTable(bytes, previous);
 #elif defined(__ARM_FEATURE_CRC32)
   return Crc32cByInstruction(bytes, previous);
 #else

@@ -81,8 +81,10 @@ class ControlThread {
   core::DeadlineTable<NodeHost*> deadlines_;
   core::PauseMeter pause_meter_;
   uint64_t paused_us_ = 0;
+#if defined(__linux__)
   int64_t suspended_us_ = 0;
   bool knows_suspended_ = false;
+#endif
   // Turns of the loop that must still read sockets before deadlines may fire: those in the gap of a pause are
   // not due until the input that waited has been read.
   int turns_before_deadlines_ = 0;
