@@ -78,6 +78,7 @@
             'native/binding/core_bindings.cc',
             'native/binding/effect_log.cc',
             'native/binding/env_state.cc',
+            'native/binding/host_checks.cc',
             'native/binding/lane_bindings.cc',
             'native/binding/loop_call.cc',
             'native/binding/plane_values.cc',
@@ -91,8 +92,8 @@
           'ldflags': [
             # Prebuilt binaries travel: no C++ runtime of the system is needed, none of ours is exported.
             '-static-libstdc++', '-Wl,--gc-sections', '-Wl,--exclude-libs,ALL',
-            # A control thread that waits for a name server may outlive the worker that loaded the addon.
-            '-Wl,-z,nodelete',
+            # A program that lacks one of Node's symbols fails to load the addon, instead of dying at the first call.
+            '-Wl,-z,now',
           ],
         }],
       ],

@@ -1,6 +1,7 @@
 // The addon's exports. Context-aware: everything per environment hangs off EnvState.
 #include "core_bindings.h"
 #include "env_state.h"
+#include "host_checks.h"
 #include "napi_headers.h"
 #include "transport_wrap.h"
 #include "unix_bindings.h"
@@ -12,6 +13,7 @@ namespace {
 constexpr int kLayout = 5;
 
 Napi::Object Init(Napi::Env env, Napi::Object exports) {
+  if (!skein::binding::CheckHost(env)) return exports;
   skein::binding::EnvState* state = skein::binding::EnvState::Create(env);
   if (state == nullptr) return exports;
   exports.Set("NativeTransport", skein::binding::TransportWrap::Define(env));

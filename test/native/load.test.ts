@@ -41,10 +41,11 @@ describe('the loader', () => {
     else copyFileSync(content.copyOf, file)
   }
 
-  /** What a fresh process says when it loads the addon from the package at `root`. */
-  async function load(): Promise<{ ok?: true; code?: string; message?: string }> {
+  /** What a fresh process says when it loads the addon from the package at `root`. `before` makes it pass for another kind. */
+  async function load(before = ''): Promise<{ ok?: true; code?: string; message?: string }> {
     const script = `
       const { loadAddon, nativeAvailable } = await import(${JSON.stringify(join(root, 'dist/transport/native/load.js'))})
+      ${before}
       try {
         loadAddon()
         console.log(JSON.stringify({ ok: nativeAvailable() }))
@@ -77,6 +78,48 @@ describe('the loader', () => {
     expect(code).toBe('ERR_SKEIN_ADDON_LOAD')
     expect(message).toMatch(/skein\.node \(.*(invalid ELF header|file too short|not a mach-o)/i)
   })
+
+  const passFor = (platform: string, arch: string, glibc?: string) => `
+    Object.defineProperties(process, { platform: { value: '${platform}' }, arch: { value: '${arch}' } })
+    process.report.getReport = () => ({ header: ${JSON.stringify({ glibcVersionRuntime: glibc })} })`
+
+  it('looks for each binary that is published where it is put', async () => {
+    const { TARGETS } = (await import(join(ROOT, 'scripts/cross/targets.mjs'))) as {
+      TARGETS: readonly { name: string; system: string; arch: string }[]
+    }
+    for (const { name, system, arch } of TARGETS) {
+      const host = passFor(
+        system === 'macos' ? 'darwin' : 'linux',
+        arch,
+        system === 'glibc' ? '2.28' : undefined,
+      )
+      expect((await load(host)).message).toContain(`tried prebuilds/${name}/skein.node (not there)`)
+    }
+  })
+
+  it.each([
+    ['Bun 1.3.0', "process.versions.bun = '1.3.0'"],
+    ['Deno 2.5.0', "process.versions.deno = '2.5.0'"],
+    ['Electron 38.0.0', "process.versions.electron = '38.0.0'"],
+    ['Windows', passFor('win32', 'x64')],
+  ])('opens no binary under %s, and advises no build', async (name, host) => {
+    put('build/Release/skein.node', 'not a binary')
+    const { code, message } = await load(`${host}\nprocess.dlopen = () => process.exit(1)`)
+    expect(code).toBe('ERR_SKEIN_ADDON_LOAD')
+    expect(message).toContain(name)
+    expect(message).not.toContain('build:native')
+  })
+
+  it.skipIf(NATIVE_MISSING || process.platform !== 'linux')(
+    'leaves the binary in memory when its worker ends',
+    async () => {
+      const script = `
+      const worker = new worker_threads.Worker(${JSON.stringify(`require(${JSON.stringify(BINARY)})`)}, { eval: true })
+      worker.on('exit', () => console.log(fs.readFileSync('/proc/self/maps', 'utf8').includes('skein.node')))`
+      const { stdout } = await promisify(execFile)(process.execPath, ['--eval', script])
+      expect(stdout).toBe('true\n')
+    },
+  )
 
   it.skipIf(NATIVE_MISSING)('takes the prebuilt binary, else the one built here', async () => {
     put('build/Release/skein.node', { copyOf: BINARY })

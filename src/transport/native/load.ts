@@ -27,6 +27,8 @@ export function nativeAvailable(): boolean {
 }
 
 function findAddon(): Addon {
+  const obstacle = obstacleOn(process)
+  if (obstacle !== undefined) throw new SkeinError('ERR_SKEIN_ADDON_LOAD', obstacle)
   const folder = ownFolder()
   if (folder === undefined) throw new SkeinError('ERR_SKEIN_ADDON_LOAD', NOT_FOUND)
   const root = join(folder, '..')
@@ -56,6 +58,18 @@ function findAddon(): Addon {
   )
 }
 
+/** Programs that pass for Node.js, by their key in `process.versions`. */
+const OTHER_RUNTIMES = { bun: 'Bun', deno: 'Deno', electron: 'Electron' } as const
+
+/** Why no binary is even tried: where one loads and then calls what is not there, the process ends. */
+function obstacleOn({ platform, versions }: NodeJS.Process): string | undefined {
+  for (const [key, name] of Object.entries(OTHER_RUNTIMES)) {
+    if (versions[key] === undefined) continue
+    return `the native binary calls the libuv and OpenSSL of Node.js, which ${name} ${versions[key]} does not offer it`
+  }
+  return platform === 'win32' ? 'there is no native binary for Windows' : undefined
+}
+
 /** As a shell takes it for one word. */
 function quoted(path: string): string {
   return /[^\w@%+=:,./\\-]/.test(path) ? JSON.stringify(path) : path
@@ -70,5 +84,5 @@ function platformName(): string {
   Reflect.set(report, 'excludeNetwork', true)
   const { header } = report.getReport() as { header: { glibcVersionRuntime?: string } }
   Reflect.set(report, 'excludeNetwork', former)
-  return `${platform}${header.glibcVersionRuntime === undefined ? 'musl' : ''}-${arch}`
+  return `${platform}${header.glibcVersionRuntime ? '' : 'musl'}-${arch}`
 }
