@@ -1,5 +1,6 @@
 /** Which agent of this machine is meant: the only one, or the one that `--agent` names. */
 import { existsSync } from 'node:fs'
+import { basename } from 'node:path'
 import { ask } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import {
@@ -15,7 +16,7 @@ import { SocketDoor } from './socket-door.js'
 
 /** `reference` is a nodeId, an address, a uid, or the path of a socket, with a slash. Rejects with `OperatorError`. */
 export async function findAgent(reference: string | undefined): Promise<SocketDoor> {
-  if (reference?.includes('/') === true && existsSync(reference)) {
+  if (reference !== undefined && basename(reference) !== reference && existsSync(reference)) {
     const { who } = await new SocketDoor(reference, undefined).ask({ cmd: 'who' })
     return new SocketDoor(reference, who)
   }

@@ -148,6 +148,7 @@ class LivePage {
 
   /** Stops all that runs in front on this terminal, as Ctrl-Z does by itself: whoever has started this waits for it as well. */
   #sleep(): void {
+    if (process.platform === 'win32') return
     this.#hide()
     process.kill(0, 'SIGTSTP')
     setTimeout(this.#wake, STOPPING_MS)

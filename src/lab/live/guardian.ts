@@ -8,14 +8,18 @@ import { type ChildProcess, spawn } from 'node:child_process'
 const SCRIPT = `trap '' INT TERM HUP; while read -r pid; do pids="$pids $pid"; done; kill -CONT $pids`
 
 export class Guardian {
-  readonly #shell: ChildProcess = spawn('/bin/sh', ['-c', SCRIPT], { stdio: ['pipe', 'ignore', 'ignore'] })
+  /** Windows stops no process, and has no such shell. */
+  readonly #shell: ChildProcess | undefined =
+    process.platform === 'win32'
+      ? undefined
+      : spawn('/bin/sh', ['-c', SCRIPT], { stdio: ['pipe', 'ignore', 'ignore'] })
 
   guard(pid: number): void {
-    this.#shell.stdin?.write(`${pid}\n`)
+    this.#shell?.stdin?.write(`${pid}\n`)
   }
 
   /** No longer needed: nobody is stopped. */
   dismiss(): void {
-    this.#shell.kill('SIGKILL')
+    this.#shell?.kill('SIGKILL')
   }
 }

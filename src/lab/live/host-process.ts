@@ -56,6 +56,10 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
 
   /** By its handle: a pid that was taken again is never hit. */
   signal(signal: NodeJS.Signals): void {
+    if (signal === 'SIGSTOP' && process.platform === 'win32')
+      throw new LiveFailure(
+        `${this.name} cannot be paused: Windows has no SIGSTOP. Choose a scenario without pauses`,
+      )
     this.#child.kill(signal)
   }
 

@@ -13,6 +13,7 @@ import {
   type Happened,
   type RecordedBeats,
 } from './protocol.js'
+import { endpointOf } from './socket-file.js'
 
 /** The agent was reached and refused, or could not be reached: then `code` is the system's, or `ERR_NO_ANSWER`. */
 export class ControlFailure extends Error {
@@ -35,7 +36,7 @@ export async function ask(
   command: ControlCommand,
   timeoutMs: number = CONTROL_LIMITS.answerTimeoutMs,
 ): Promise<ControlAnswer> {
-  for await (const answer of answers(connect(path), command, timeoutMs)) return answer
+  for await (const answer of answers(connect(endpointOf(path)), command, timeoutMs)) return answer
   throw new ControlFailure('ERR_NO_ANSWER', HUNG_UP)
 }
 
@@ -52,7 +53,7 @@ export interface Watched {
  * Rejects with `ControlFailure`, also when `signal` fires.
  */
 export async function* follow(path: string, signal?: AbortSignal): AsyncGenerator<Watched, void> {
-  const socket = connect({ path, ...(signal === undefined ? {} : { signal }) })
+  const socket = connect({ path: endpointOf(path), ...(signal === undefined ? {} : { signal }) })
   yield* answers(socket, { cmd: 'watch', events: true }, CONTROL_LIMITS.answerTimeoutMs)
 }
 
@@ -64,7 +65,7 @@ export async function* record(
   path: string,
   signal?: AbortSignal,
 ): AsyncGenerator<RecordedBeats | Closed, void> {
-  const socket = connect({ path, ...(signal === undefined ? {} : { signal }) })
+  const socket = connect({ path: endpointOf(path), ...(signal === undefined ? {} : { signal }) })
   const recorded = answers(socket, { cmd: 'record' }, CONTROL_LIMITS.answerTimeoutMs)
   for await (const { beats, closed } of recorded) yield (beats ?? closed)!
 }

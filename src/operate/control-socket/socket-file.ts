@@ -1,6 +1,6 @@
 /**
  * Where control sockets lie, and how one gets there. A socket appears under its name only when it is owner-only and listens: so one
- * that refuses connections is abandoned, and may be removed by whoever finds it.
+ * that refuses connections is abandoned, and may be removed by whoever finds it. On Windows a note stands in its place (`named-pipe.ts`).
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -14,13 +14,17 @@ import {
   renameSync,
   rmSync,
   unlinkSync,
+  writeFileSync,
 } from 'node:fs'
 import { connect, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { SkeinError } from '../../errors.js'
+import { freshPipeName, pipeNamedIn } from './named-pipe.js'
 
 const EXTENSION = '.sock'
+
+const IS_WINDOWS = process.platform === 'win32'
 
 /** What the kernel takes as the path of a socket; longer ones would be cut without a word. */
 const PATH_BYTES_MAX = process.platform === 'linux' ? 107 : 103
@@ -52,6 +56,15 @@ function removeSocket(path: string): void {
   }
 }
 
+function isSocket(path: string): boolean {
+  return IS_WINDOWS ? pipeNamedIn(path) !== undefined : statOf(path)?.isSocket() === true
+}
+
+/** What to connect to, for the socket at `path`. */
+export function endpointOf(path: string): string {
+  return IS_WINDOWS ? (pipeNamedIn(path) ?? path) : path
+}
+
 function isOurs(stat: BigIntStats | undefined): boolean {
   return stat !== undefined && Number(stat.uid) === process.getuid?.()
 }
@@ -61,6 +74,8 @@ function isOurs(stat: BigIntStats | undefined): boolean {
  * `XDG_RUNTIME_DIR`, so whoever looks for agents looks into all of them.
  */
 export function controlFolders(): readonly string[] {
+  // There each user has a folder for temporary files of their own.
+  if (IS_WINDOWS) return [join(tmpdir(), 'skein')]
   const folders = [join(tmpdir(), `skein-${process.getuid?.()}`)]
   const runtime = process.env['XDG_RUNTIME_DIR']
   // Kept by `su` and `sudo -E`, it may be another user's.
@@ -74,6 +89,8 @@ export function faultOf(folder: string): string | undefined {
   if (stat === undefined) return undefined
   // A link or another owner's folder in a public place is how somebody else would listen in.
   if (!stat.isDirectory()) return `${folder} is not a folder; remove it`
+  // Node.js makes owners and modes up there.
+  if (IS_WINDOWS) return undefined
   if (!isOurs(stat)) return `${folder} belongs to another user (uid ${stat.uid}); remove it`
   if ((stat.mode & 0o077n) !== 0n) return `${folder} is open to other users; chmod 700 it`
   return undefined
@@ -88,7 +105,7 @@ export function socketPaths(): readonly string[] {
         .sort()
         .map((name) => join(folder, name)),
     )
-    .filter((path) => path.endsWith(EXTENSION) && statOf(path)?.isSocket() === true)
+    .filter((path) => path.endsWith(EXTENSION) && isSocket(path))
 }
 
 /** A name that nobody has had: a socket that is removed as abandoned is never a successor's. */
@@ -118,12 +135,14 @@ export async function sweepFor(nodeId: string): Promise<void> {
 /** True when nobody listened there; then the socket is gone. */
 export async function removeIfAbandoned(path: string): Promise<boolean> {
   const code = await new Promise<string | undefined>((done) => {
-    const socket = connect(path)
+    const socket = connect(endpointOf(path))
     socket.once('connect', () => done(undefined))
     socket.once('error', (error: NodeJS.ErrnoException) => done(error.code))
     socket.once('connect', () => socket.destroy())
   })
-  if (code !== 'ECONNREFUSED') return code === 'ENOENT'
+  // A pipe goes with its process, and leaves its note behind.
+  const hasLostPipe = IS_WINDOWS && code === 'ENOENT' && isSocket(path)
+  if (code !== 'ECONNREFUSED' && !hasLostPipe) return code === 'ENOENT'
   removeSocket(path)
   return true
 }
@@ -144,17 +163,19 @@ export async function bindPrivately(server: Server, given: string): Promise<Boun
   try {
     folder = mkdtempSync(join(dirname(path), '.skein-'))
     const hidden = join(folder, 's')
+    const endpoint = IS_WINDOWS ? freshPipeName() : hidden
     const bytes = Math.max(Buffer.byteLength(path), Buffer.byteLength(hidden))
-    if (bytes > PATH_BYTES_MAX)
+    if (!IS_WINDOWS && bytes > PATH_BYTES_MAX)
       throw new Error(`the path of a socket has at most ${PATH_BYTES_MAX} bytes, this one needs ${bytes}`)
     await new Promise<void>((listening, failed) => {
       server.once('error', failed)
       // In a worker of `node:cluster` the socket would else be the primary's, and every connection would wait for that process.
-      server.listen({ path: hidden, exclusive: true }, () => {
+      server.listen({ path: endpoint, exclusive: true }, () => {
         server.off('error', failed)
         listening()
       })
     })
+    if (IS_WINDOWS) writeFileSync(hidden, endpoint)
     chmodSync(hidden, 0o600)
     renameSync(hidden, path)
     return { path, inode: lstatSync(path, { bigint: true }).ino }
@@ -172,9 +193,8 @@ export function unbind({ path, inode }: BoundSocket): void {
 }
 
 async function refuseIfTaken(path: string): Promise<void> {
-  const stat = statOf(path)
-  if (stat === undefined) return
-  if (!stat.isSocket()) throw controlError(`${path} exists and is no socket; it was left as it is`)
+  if (statOf(path) === undefined) return
+  if (!isSocket(path)) throw controlError(`${path} exists and is no socket; it was left as it is`)
   if (!(await removeIfAbandoned(path)))
     throw controlError(`somebody listens at ${path} already; choose another path`)
 }

@@ -31,7 +31,9 @@ export async function writeDurably(path: string, parts: readonly Uint8Array[]): 
 export async function makeFolder(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true })
   if (first === undefined) return
-  for (let made = resolve(path); made.length >= first.length; made = dirname(made))
+  // It is as relative as `path`, and might be shorter than the root of the file system.
+  const top = resolve(first)
+  for (let made = resolve(path); made.length >= top.length; made = dirname(made))
     await syncFolder(dirname(made))
 }
 

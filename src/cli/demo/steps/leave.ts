@@ -7,15 +7,17 @@ import { round } from './form.js'
 /** What every other node sees of a member that leaves, in this order. */
 const FAREWELL = ['memberLeft', 'memberExited', 'memberRemoved'] as const
 
-/** As an operator or a supervisor would: by SIGTERM. */
+/** As an operator or a supervisor would: by SIGTERM. On Windows that kills, so it is asked as `skein leave` does. */
 export async function leave(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary } = ctx
   const leaver = fleet.named('n2')
   const { uid } = leaver
   const others = fleet.others(leaver)
   const askedMs = wallClockMs()
-  leaver.signal('SIGTERM')
-  report.note(`SIGTERM to ${leaver.name}: it leaves`)
+  const hasSignals = process.platform !== 'win32'
+  if (hasSignals) leaver.signal('SIGTERM')
+  else await leaver.request({ cmd: 'leave' })
+  report.note(hasSignals ? `SIGTERM to ${leaver.name}: it leaves` : `${leaver.name} is asked to leave`)
   const removed = await seenByAll(fleet, others, 'memberRemoved', uid, askedMs, WAIT.exitMs)
   await fleet.until(`${leaver.name} ends`, WAIT.exitMs, () => !leaver.alive)
   must(leaver.exit === 0, `${leaver.name} ended with ${leaver.exit}, not 0`)

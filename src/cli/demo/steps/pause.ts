@@ -20,6 +20,7 @@ export async function quiet(ctx: DemoContext): Promise<void> {
 /** A stopped process is silent: nothing but time tells, so this is the detector's own speed. */
 export async function pause(ctx: DemoContext): Promise<void> {
   const { fleet, report, summary, stableAfterMs } = ctx
+  if (process.platform === 'win32') return report.passed('skipped: Windows has no SIGSTOP', {})
   const paused = fleet.named(`n${ctx.nodes - 1}`)
   const others = fleet.others(paused)
   const stoppedMs = wallClockMs()
