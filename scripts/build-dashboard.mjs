@@ -1,7 +1,7 @@
 // The dashboard of the management server, by Vite: src/operate/management/dashboard/ becomes a page with one script and one style sheet, which
 // need nothing else. Built only when a file that went into it has changed.
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { join, normalize, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 
 const FOLDER = 'operate/management/dashboard'
@@ -55,7 +55,8 @@ export async function buildDashboard(root) {
         name: 'sources',
         buildEnd() {
           for (const id of this.getModuleIds()) {
-            const path = id.split('?')[0]
+            // Vite writes slashes, on Windows too.
+            const path = normalize(id.split('?')[0])
             if (path.startsWith(root) && existsSync(path)) sources.add(path)
           }
         },

@@ -10,7 +10,6 @@ import {
   constants,
   copyFileSync,
   existsSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -20,7 +19,7 @@ import {
 import { availableParallelism } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { binaryPath, prebuildPath } from './native-paths.mjs'
+import { binaryPath, prebuildPath, writeWhole } from './native-paths.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const stampFile = join(root, 'build/.skein-native')
@@ -32,8 +31,8 @@ const nodeGyp = [
   process.env.npm_config_node_gyp ?? '',
 ].find((path) => existsSync(path))
 
-const missing = missingTools()
-if (missing.length === 0) {
+const obstacle = whatIsInTheWay()
+if (obstacle === undefined) {
   const stamp = stampOfInputs()
   const outputs = withTests ? [binaryPath(root), testBinary] : [binaryPath(root)]
   const fresh =
@@ -47,15 +46,13 @@ if (missing.length === 0) {
   const consequence = existsSync(prebuildPath(root))
     ? 'the prebuilt binary is used as it is, changes under native/ are not'
     : "transport 'auto' will take 'net': heartbeats then leave from the JavaScript thread and stalls are not reported"
-  console.error(
-    `build: native half ${optional ? 'skipped' : 'cannot be built'}, not found: ${missing.join(', ')}; ${consequence}`,
-  )
+  console.error(`build: native half ${optional ? 'skipped' : 'cannot be built'}, ${obstacle}; ${consequence}`)
   process.exitCode = optional ? 0 : 1
 }
 
 function build() {
   if (!withTests) {
-    writeWhole()
+    writeWhole(root)
     // It would be taken for one of these sources.
     rmSync(testBinary, { force: true })
   }
@@ -76,17 +73,6 @@ function build() {
     rmSync(gypFile, { force: true })
   }
   return true
-}
-
-/** Whoever installs compiles once, and does not wait for the same headers thirty-six times. */
-function writeWhole() {
-  const whole = join(root, 'build/whole')
-  mkdirSync(whole, { recursive: true })
-  for (const folder of ['core', 'io', 'binding']) {
-    const sources = readdirSync(join(root, 'native', folder)).filter((name) => name.endsWith('.cc'))
-    const lines = sources.sort().map((name) => `#include "../../native/${folder}/${name}"\n`)
-    writeFileSync(join(whole, `${folder}.cc`), lines.join(''))
-  }
 }
 
 function nodedir() {
@@ -110,6 +96,12 @@ function runGyp(command, args) {
 function removeOlderPrebuild() {
   const shipped = prebuildPath(root)
   if (existsSync(shipped) && statSync(shipped).mtimeMs < statSync(binaryPath(root)).mtimeMs) rmSync(shipped)
+}
+
+function whatIsInTheWay() {
+  if (process.platform === 'win32') return 'it is not made for Windows'
+  const missing = missingTools()
+  return missing.length === 0 ? undefined : `not found: ${missing.join(', ')}`
 }
 
 /** node-gyp needs a C++ compiler, make and Python; the environment may name others than the usual ones. */

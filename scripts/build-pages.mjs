@@ -31,7 +31,7 @@ export async function buildPages(root, paths) {
 async function bundle(root, mains) {
   const [file, licenses] = SCRIPT.map((path) => join(root, 'dist', path))
   const lines = mains.map((path, i) => {
-    const name = JSON.stringify(path.split(sep)[1])
+    const name = JSON.stringify(path.split('/')[1])
     return `import { main as main${i} } from ${JSON.stringify(join(root, 'src', path))}\nif (PAGE === ${name}) main${i}()\n`
   })
   const entry = {
@@ -55,7 +55,7 @@ async function bundle(root, mains) {
 /** Every package that a module came from, with its licence in full. */
 function licenseText(modules) {
   const folders = modules.flatMap(
-    (path) => path.match(/^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/)?.[0] ?? [],
+    (path) => path.replaceAll(sep, '/').match(/^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/)?.[0] ?? [],
   )
   return [...new Set(folders)]
     .sort()

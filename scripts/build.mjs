@@ -12,7 +12,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isOfDashboard } from './build-dashboard.mjs'
 import { buildEntries, ENTRIES_FOLDER, entryOutputs } from './build-entries.mjs'
@@ -105,10 +105,11 @@ function modifiedMs(path) {
   return existsSync(path) ? statSync(path).mtimeMs : undefined
 }
 
-/** Files below `dir`, relative to it, sorted. */
+/** Files below `dir`, relative to it, sorted; with slashes, on Windows too. */
 function listFiles(dir) {
   return readdirSync(dir, { recursive: true })
     .filter((path) => statSync(join(dir, path)).isFile())
+    .map((path) => path.replaceAll(sep, '/'))
     .sort()
 }
 

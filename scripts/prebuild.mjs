@@ -1,11 +1,11 @@
-// Puts the built addon where the package ships it, stripped, after checking that it will load elsewhere: no glibc newer
-// than GLIBC_MAX, no shared libstdc++. Linux only; needs binutils.
-// With --if-built a machine that cannot make such a binary goes on with what it has, which is good for itself: so it is before
-// `build`, where npm runs the script of this name too, and where a git URL is installed.
+// Fills prebuilds/, which the package ships, with the binaries that `npm run build:cross` has made of the sources as they are.
+// Without --if-built all platforms must be there: so it is for publishing. With it, this machine's own build stands in for its platform,
+// stripped: so it is for `npm pack`, where a git URL is installed, and before `build`, where npm runs the script of this name too.
 import { spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { crossBinary, currentTargets, TARGETS } from './cross/targets.mjs'
 import { binaryPath, prebuildPath } from './native-paths.mjs'
 
 /** The glibc of the oldest systems that a binary built here is meant for: RHEL 9; Ubuntu 22.04 has a newer one. */
@@ -25,12 +25,38 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const built = binaryPath(root)
 const shipped = prebuildPath(root)
 
-const optional = process.argv.includes('--if-built') && process.env.SKEIN_REQUIRE_NATIVE !== '1'
-if (optional && !existsSync(built)) {
-  console.log(
-    'prebuild: no native binary was built here, none is shipped; the net transport serves without it',
-  )
-} else {
+const current = currentTargets()
+const missing = TARGETS.filter((target) => !current.includes(target))
+if (missing.length > 0 && !process.argv.includes('--if-built')) {
+  const names = missing.map(({ name }) => name).join(', ')
+  console.error(`prebuild: no binary of these sources for ${names}; run: npm run build:cross`)
+  process.exit(1)
+}
+for (const target of current) ship(target)
+// What an earlier run has left is of other sources.
+for (const path of missing.map(placeOf)) if (path !== shipped) rmSync(path, { force: true })
+if (current.length > 0) console.log(`prebuild: ${current.map(({ name }) => name).join(', ')}`)
+if (!current.map(placeOf).includes(shipped)) shipOwnBuild()
+
+function placeOf({ name }) {
+  return join(root, 'prebuilds', name, 'skein.node')
+}
+
+function ship(target) {
+  const fresh = `${crossBinary(target)}.${process.pid}`
+  copyFileSync(crossBinary(target), fresh)
+  mkdirSync(dirname(placeOf(target)), { recursive: true })
+  renameSync(fresh, placeOf(target))
+}
+
+function shipOwnBuild() {
+  const optional = process.env.SKEIN_REQUIRE_NATIVE !== '1'
+  if (optional && !existsSync(built)) {
+    console.log(
+      'prebuild: no native binary was built here, none is shipped; the net transport serves without it',
+    )
+    return
+  }
   try {
     prebuild()
   } catch (error) {
@@ -47,9 +73,9 @@ function keepForThisMachine() {
 }
 
 function prebuild() {
-  if (process.platform !== 'linux')
-    throw new Error(`prebuilt binaries are made on Linux, this is ${process.platform}`)
   if (!existsSync(built)) throw new Error(`${relative(root, built)} is missing; run: npm run build:native`)
+  // What it needs of the system is looked at only where there is a glibc to compare with.
+  if (!basename(dirname(shipped)).startsWith('linux-')) return keepForThisMachine()
   mkdirSync(dirname(shipped), { recursive: true })
   // Written beside and renamed: a process that loads the binary meanwhile sees the old one or the new one, whole.
   // Not in the same folder: `npm pack` may be reading it.

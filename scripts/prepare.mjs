@@ -1,7 +1,8 @@
 // Makes a package out of a checkout: with --pack always, else when somebody installs it from elsewhere. npm runs `prepare` in its
 // clone of a git URL before it packs that; pnpm and yarn run `prepack` there. npm also runs `prepare` after `npm ci` in a checkout,
 // where there is nothing to do: `npm test` and `npm start` build what is stale.
-import { spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { realpathSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -11,24 +12,28 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 /** Where the package manager was called. */
 const calledIn = process.env.INIT_CWD
 const isInstalled = calledIn === undefined || realpathSync(calledIn) !== realpathSync(root)
-if (isInstalled || process.argv.includes('--pack')) prepare()
+if (isInstalled || process.argv.includes('--pack')) await prepare()
 
-function prepare() {
-  if (!run('build-native.mjs', '--if-possible', '--without-tests')) {
+async function prepare() {
+  // Side by side: each half ends with a part that keeps one core busy.
+  const [hasNative, hasTypeScript] = await Promise.all([
+    run('build-native.mjs', '--if-possible', '--without-tests'),
+    run('build.mjs', 'ts', ...(isInstalled ? ['--no-check'] : [])),
+  ])
+  if (!hasNative) {
     if (process.env.SKEIN_REQUIRE_NATIVE === '1') process.exit(1)
     // Nobody is refused the rest for a compiler that is too old. A binary of other sources must not go along.
     for (const path of [binaryPath(root), prebuildPath(root)]) rmSync(path, { force: true })
     console.error('prepare: the package has no native binary; the net transport serves without it')
   }
-  if (!run('build.mjs', 'ts', ...(isInstalled ? ['--no-check'] : [])) || !run('prebuild.mjs', '--if-built'))
-    process.exit(1)
+  if (!hasTypeScript || !(await run('prebuild.mjs', '--if-built'))) process.exit(1)
 }
 
-function run(script, ...args) {
-  const { status, error } = spawnSync(process.execPath, [join(root, 'scripts', script), ...args], {
+async function run(script, ...args) {
+  const child = spawn(process.execPath, [join(root, 'scripts', script), ...args], {
     cwd: root,
     stdio: 'inherit',
   })
-  if (error !== undefined) throw error
+  const [status] = await once(child, 'exit')
   return status === 0
 }

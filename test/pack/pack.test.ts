@@ -2,8 +2,9 @@
  * The package as a user gets it: packed, installed into an empty project with scripts off and no compiler on the PATH,
  * then imported, required, type-checked and run, over both transports.
  */
-import { rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import manifest from '../../package.json' with { type: 'json' }
 import {
@@ -21,6 +22,7 @@ import {
   withNative,
 } from './support.js'
 
+/** Without binaries. With all six, scripts/cross/check.mjs holds it below twice as much. */
 const TARBALL_BYTES_MAX = 2 * 1024 * 1024
 
 let scratch: string
@@ -61,7 +63,21 @@ describe('the tarball', () => {
         /^(src|test|bench|scripts\/(?!build-native|native-paths)|\.)|\/\.|native\/test|\.test\./.test(path),
       ),
     ).toEqual([])
-    expect(packed.size).toBeLessThan(TARBALL_BYTES_MAX)
+    const binaryBytes = paths
+      .filter((path) => path.startsWith('prebuilds/'))
+      .reduce(
+        (sum, path) => sum + gzipSync(readFileSync(join(project, 'node_modules/skein', path))).length,
+        0,
+      )
+    expect(packed.size - binaryBytes).toBeLessThan(TARBALL_BYTES_MAX)
+  })
+
+  test('has only names that Windows and macOS can unpack', () => {
+    const paths = packed.files.map(({ path }) => path.toLowerCase())
+    expect(
+      paths.filter((path) => /[:*?"<>|\\]|[. ](\/|$)|(^|\/)(con|prn|aux|nul|com\d|lpt\d)([./]|$)/.test(path)),
+    ).toEqual([])
+    expect(new Set(paths).size).toBe(paths.length)
   })
 
   test('has the binary for this platform', ({ skip }) => {

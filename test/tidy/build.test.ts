@@ -189,6 +189,20 @@ test('native: without a compiler it is an error where it is required', () => {
   expect(stderr).toMatch(/cannot be built, not found: a C\+\+ compiler/)
 })
 
+test('native: on Windows it is skipped, whatever tools there are', () => {
+  const pretence = join(tree, 'windows.cjs')
+  writeFileSync(
+    pretence,
+    `require('node:child_process')\nObject.defineProperty(process, 'platform', { value: 'win32' })`,
+  )
+  const { status, stderr } = build('native', {
+    NODE_OPTIONS: `--require ${pretence}`,
+    SKEIN_REQUIRE_NATIVE: '',
+  })
+  expect(status).toBe(0)
+  expect(stderr).toMatch(/skipped, it is not made for Windows; transport 'auto' will take 'net'/)
+})
+
 test('an unknown half is refused', () => {
   expect(build('rust').status).toBe(2)
 })

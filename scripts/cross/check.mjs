@@ -1,0 +1,74 @@
+// Checks the binaries of `npm run build:cross` as far as Debian on x64 can, and names what was not run:
+//   npm run check:cross -- [--quick] [linux-arm64 …]
+// --quick leaves out the unit tests and the contract suite on arm64. A check that lacks a tool fails the run, as one that fails does.
+import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { inspectHeaders, inspectImports, must, NotRun } from './inspect.mjs'
+import { contractSuite, install, threeNodes, unitTests } from './run.mjs'
+import { buildShim, systemsOf } from './systems.mjs'
+import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
+
+const CONTRACT = ['test/contract/native.test.ts']
+
+const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true })
+const counts = { passed: 0, failed: 0 }
+const notRun = []
+
+await check('tarball', () => {
+  runScript('build.mjs', 'ts')
+  runScript('prebuild.mjs', '--if-built')
+  return install()
+})
+for (const target of chosenTargets(positionals)) await checkTarget(target)
+for (const line of notRun) console.log(`not run: ${line}`)
+console.log(`${counts.passed} passed, ${counts.failed} failed`)
+process.exitCode = counts.failed === 0 ? 0 : 1
+
+async function checkTarget(target) {
+  const { name, system } = target
+  const isBuilt = await check(`${name}: headers`, () => {
+    if (!currentTargets().includes(target))
+      throw new NotRun('no binary of these sources: npm run build:cross')
+    return inspectHeaders(target)
+  })
+  if (isBuilt === undefined) return
+  await check(`${name}: imports`, () => inspectImports(target))
+  const systems = systemsOf(target)
+  for (const each of systems) {
+    await check(`${name}: three nodes on ${each.title}`, () => {
+      if (system === 'musl') buildShim(target)
+      return threeNodes(target, each)
+    })
+  }
+  if (system === 'macos') notRun.push(`${name}: at all; that takes a Mac`)
+  if (system === 'musl') notRun.push(`${name}: in a Node.js that was built for musl`)
+  if (name !== 'linux-arm64') return
+  notRun.push('arm64: on a real CPU, whose memory order is weaker than that of qemu on x64')
+  if (values.quick) return void notRun.push(`${name}: unit tests and contract suite (--quick)`)
+  await check(`${name}: unit tests`, () => unitTests(target))
+  await check(`${name}: contract suite on ${systems[0].title}`, () =>
+    contractSuite(target, systems[0], CONTRACT),
+  )
+}
+
+/** Whether it passed; undefined where it was not run. */
+async function check(title, run) {
+  try {
+    console.log(`ok      ${title}: ${await run()}`)
+    counts.passed += 1
+    return true
+  } catch (error) {
+    counts.failed += 1
+    if (error instanceof NotRun) return void notRun.push(`${title}: ${error.message}`)
+    console.log(`FAILED  ${title}: ${error.message}`)
+    return false
+  }
+}
+
+function runScript(script, ...args) {
+  const { status } = spawnSync(process.execPath, [join(ROOT, 'scripts', script), ...args], {
+    stdio: 'inherit',
+  })
+  must(status === 0, `${script} has failed`)
+}

@@ -1,0 +1,43 @@
+// One of three processes that form two clusters on the native transport, one with a secret and one with TLS, and ask each other.
+//   node member.mjs <nodeId> [<seed of the first> <seed of the second>]
+// It prints its addresses, then the binary that it has loaded, and leaves when its input ends. It lies beside the installed package.
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { joinCluster } from 'skein'
+
+/** An emulator on a busy machine is slow, and speed is not the question. */
+const PATIENCE_MS = 300_000
+const PAYLOAD_BYTES = [100, 2_000_000]
+
+const [nodeId, ...seeds] = process.argv.slice(2)
+const pem = (name) => readFileSync(new URL(`${name}.pem`, import.meta.url), 'utf8')
+const KINDS = [
+  { name: 'secret', secret: 'known to these three, and to nobody else' },
+  { name: 'tls', tls: { ca: pem('cert'), cert: pem('cert'), key: pem('key') } },
+]
+
+const clusters = []
+for (const [index, kind] of KINDS.entries()) {
+  const setup = (cluster) => cluster.handle('echo', (bytes) => bytes.slice())
+  const common = { nodeId, listen: '127.0.0.1:0', transport: 'native', joinTimeoutMs: PATIENCE_MS, setup }
+  clusters.push(await joinCluster({ ...common, ...kind, ...(seeds.length > 0 && { seeds: [seeds[index]] }) }))
+}
+console.log(clusters.map(({ self }) => `127.0.0.1:${self.address.port}`).join(' '))
+
+for (const cluster of clusters) {
+  const ready = () => cluster.state.members.filter((m) => m.status === 'up' && m.reachability === 'reachable')
+  while (ready().length < 3) await sleep(50)
+  for (const member of ready()) {
+    for (const bytes of PAYLOAD_BYTES) {
+      const sent = Buffer.alloc(bytes, `${nodeId} to ${member.nodeId}`)
+      const answer = await cluster.request(member, 'echo', sent, { timeoutMs: PATIENCE_MS })
+      if (!sent.equals(answer)) throw new Error(`${member.nodeId} has answered something else`)
+    }
+  }
+}
+console.log(Object.keys(createRequire(import.meta.url).cache).find((path) => path.endsWith('skein.node')))
+
+await once(process.stdin.resume(), 'end')
+await Promise.all(clusters.map((cluster) => cluster.shutdown()))
