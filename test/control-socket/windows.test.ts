@@ -52,7 +52,7 @@ async function startAgent(): Promise<string> {
 }
 
 test('an agent runs on net, is found by its note, and leaves without a signal', async () => {
-  expect(await startAgent()).toContain('there is no native binary for Windows')
+  expect(await startAgent()).toContain('"transport":"net"')
   expect(notes()).toEqual([expect.stringMatching(/host_1-[0-9a-f]{8}\.sock$/)])
   expect((await skein('members')).stdout).toContain('host:1')
   const ended = once(agent!, 'exit')
