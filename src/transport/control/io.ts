@@ -29,7 +29,7 @@ export type Input =
       readonly connection: ConnectionId
       readonly reason: DialFailure | 'handshake'
     }
-  /** Below the engine something was wrong with the peer, before a byte of its stream was read; none will be. */
+  /** Below the engine something was wrong with the peer; no more of its stream is read. */
   | { readonly type: 'rejected'; readonly connection: ConnectionId; readonly reason: BadInputReason }
   /** Bytes read. The engine keeps the view. */
   | { readonly type: 'data'; readonly connection: ConnectionId; readonly bytes: Uint8Array }

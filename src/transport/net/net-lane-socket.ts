@@ -39,9 +39,10 @@ export class NetLaneSocket implements LaneSocket {
     socket.setKeepAlive(true, NET_LIMITS.laneKeepAliveMs)
     socket.on('end', () => this.onEnding('ended'))
     socket.on('drain', () => this.onDrain())
-    // Always followed by `close`.
     socket.on('error', (error) => {
       this.failure = error
+      // `close` reports it. Node leaves a socket open whose TLS breaks after the handshake.
+      socket.destroy()
     })
     socket.on('close', () =>
       this.onEnding(this.failure === undefined || isReset(this.failure) ? 'reset' : 'error'),

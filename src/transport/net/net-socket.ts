@@ -188,9 +188,14 @@ export class NetSocket {
     if (this.state === 'open') this.events.onEnded()
   }
 
-  /** Always followed by `close`, which reports it. */
+  /** Followed by `close`, which reports it; but Node leaves a socket open whose TLS breaks after the handshake. */
   private readonly onError = (error: Error): void => {
+    const { socket } = this
     this.failure = error
+    if (socket.destroyed || this.state !== 'open' || !(socket instanceof TLSSocket)) return
+    socket.destroy()
+    const fault = tlsFault(socket, error)
+    if (fault !== undefined) this.events.onRejected(fault)
   }
 
   private readonly onClose = (): void => {
