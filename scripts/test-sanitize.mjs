@@ -1,6 +1,7 @@
 // Runs the C++ unit tests and the tests of the native transport under sanitizers: `node scripts/test-sanitize.mjs
 // [address|thread]`, both one after the other without an argument. `address` finds errors of memory and undefined behaviour,
 // `thread` data races between the control thread and the JavaScript loops. Exits with 1 on any report or failed test.
+// With SKEIN_FUZZ_INPUTS=10000000 it runs only the seeded fuzzer, on so many inputs; SKEIN_FUZZ_SEED chooses them.
 //
 // Needs Linux, python3, make, and g++ with its sanitizer libraries (libasan, libubsan, libtsan; Debian's g++ brings them).
 // Where the kernel's vm.mmap_rnd_bits is above 28, libtsan before GCC 14 starts only under `setarch -R`.
@@ -28,13 +29,17 @@ const COPIED = [
   ...['native', 'scripts', 'src', 'test'],
   ...['package.json', 'tsconfig.json', 'vitest.config.ts'],
 ]
-const SUITES = [
+const ALL_SUITES = [
   'test/contract/native.test.ts',
+  'test/contract/native-tls.test.ts',
   'test/contract/interop.test.ts',
+  'test/contract/interop-tls.test.ts',
   'test/contract/memory.test.ts',
   'test/native',
 ]
-const BOUND_MS = 20 * 60 * 1000
+const isFuzzing = process.env.SKEIN_FUZZ_INPUTS !== undefined
+const SUITES = isFuzzing ? ['test/native/fuzz-seeded.test.ts'] : ALL_SUITES
+const BOUND_MS = (isFuzzing ? 240 : 20) * 60 * 1000
 
 const KINDS = {
   address: {

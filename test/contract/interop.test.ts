@@ -16,7 +16,7 @@ import {
 } from './harness.js'
 import { laneContract } from './lane-contract.js'
 import { laneStreamContract } from './lane-stream-contract.js'
-import { realHarness } from './real-harness.js'
+import { alternating, realHarness } from './real-harness.js'
 import { contractParts } from './transport-contract.js'
 
 type Factory = (options: TransportOptions) => Transport
@@ -181,15 +181,6 @@ function interop(makeA: Factory, makeB: Factory): void {
     expect(eventsOf(a, 'linkDown')[0]!.reason).toBe('disconnected')
     expect(eventsOf(b, 'linkDown')[0]!.reason).toBe('goodbye')
   })
-}
-
-/** A harness whose nodes are of either kind in turn. */
-function alternating(makeA: Factory, makeB: Factory): Harness {
-  let made = 0
-  return realHarness((options) => {
-    made += 1
-    return made % 2 === 1 ? makeA(options) : makeB(options)
-  }, true)
 }
 
 if (nativeAvailable() || process.env['SKEIN_REQUIRE_NATIVE'] === '1') {

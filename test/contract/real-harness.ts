@@ -134,3 +134,15 @@ export function realHarness(
     },
   }
 }
+
+type Factory = (options: TransportOptions) => Transport
+
+/** A harness whose nodes are of either kind in turn. */
+export function alternating(makeA: Factory, makeB: Factory, secured?: TlsOptions): Harness {
+  let made = 0
+  const make: Factory = (options) => {
+    made += 1
+    return made % 2 === 1 ? makeA(options) : makeB(options)
+  }
+  return realHarness(make, true, secured)
+}

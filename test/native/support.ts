@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { createNativeTransport } from '../../src/transport/native/native-transport.js'
+import type { TlsOptions } from '../../src/transport/transport.js'
 import { type Harness, type Node, WAIT_MS_MAX } from '../contract/harness.js'
 import { realHarness } from '../contract/real-harness.js'
 
@@ -73,8 +74,8 @@ export interface Bench {
 }
 
 /** A harness for native transports and what must be closed after a test. */
-export function makeBench(): Bench {
-  const harness = realHarness(createNativeTransport, true)
+export function makeBench(tls?: TlsOptions): Bench {
+  const harness = realHarness(createNativeTransport, true, tls)
   const open: Node[] = []
   return {
     harness,
