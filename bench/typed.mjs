@@ -130,7 +130,10 @@ function lineOf({ name, perSecond, cpuUs, ratio }) {
 /** Runs a turn whenever it is told for how long. */
 async function serve(one) {
   const skein = await import(pathToFileURL(join(one.checkout, 'dist/index.js')))
-  const start = () => skein.createTransport({ listen: '127.0.0.1:0', messaging: one.messaging })
+  // Over TCP, since an older checkout has nothing else, nor the option.
+  const hasUnix = 'unixSockets' in skein.describeOptions({ name: 'bench', listen: '127.0.0.1:0' })
+  const overTcp = hasUnix ? { unixSockets: false } : {}
+  const start = () => skein.createTransport({ listen: '127.0.0.1:0', ...overTcp, messaging: one.messaging })
   const [a, b] = [await start(), await start()]
   if (one.isIntercepted) for (const end of [a, b]) end.use((_, next) => next())
   const peer = a.peer(b.address)

@@ -15,7 +15,13 @@ const BYTES = 100
 export const RECORD_BYTES = 8
 
 const { loss = 0, lossesFile, ledger, ...options } = JSON.parse(process.argv[2])
-const node = await joinCluster({ name: 'sessions', transport: 'native', downing: manual(), ...options })
+const node = await joinCluster({
+  name: 'sessions',
+  transport: 'native',
+  unixSockets: false,
+  downing: manual(),
+  ...options,
+})
 if (loss > 0) loseFrames(loss, lossesFile)
 if (ledger !== undefined) keepIn(ledger)
 let arrived = 0

@@ -9,6 +9,7 @@ import { readOptions } from './options.mjs'
 import { IDLE_PEERS, tryPeer } from './peers/index.mjs'
 import { runCell, runIdle } from './run.mjs'
 import { median, PRIMARY, rounded, rowsOf, Samples } from './statistics.mjs'
+import { suiteBars } from './suites.mjs'
 import { renderBars, renderRows, showFigure } from './table.mjs'
 
 /** Messages in flight by size; about 4 MiB of them for a size that is not listed. */
@@ -20,17 +21,23 @@ const IN_FLIGHT = new Map([
 ])
 /** A mode this many times worse than the best of its peer so far is not measured again; placement alone may cost 2x. */
 const MODE_KEPT_WITHIN = 2.5
+/** Of each peer, after the first round of a suite. */
+const SUITE_MODES_MAX = 2
 /** Memory hardly varies, and a run of it is long. */
 const IDLE_ROUNDS_MAX = 2
 
 const options = readOptions(process.argv.slice(2))
-install()
+const { suite } = options
+// The one package of a suite, ws, is a dependency of skein.
+if (suite === undefined) install()
 const problem = pinProblem(options.pin)
 if (problem !== undefined) note(problem)
 const { peers, skipped } = await loadPeers()
-const cells = options.kinds.flatMap((kind) =>
-  kind === 'idle' ? [{ kind, bytes: 0 }] : options.bytes.map((bytes) => ({ kind, bytes })),
-)
+const cells =
+  suite?.cells ??
+  options.kinds.flatMap((kind) =>
+    kind === 'idle' ? [{ kind, bytes: 0 }] : options.bytes.map((bytes) => ({ kind, bytes })),
+  )
 const samples = new Samples()
 const failures = []
 for (let round = 1; round <= options.rounds; round += 1) {
@@ -65,7 +72,10 @@ async function measureCell({ kind, bytes }, round) {
 function modesToMeasure(kind, bytes, peer, round) {
   const able = peer.modesOf?.(kind) ?? peer.modes
   if (round === 1) return able
-  const near = samples.ranked(kind, bytes, peer).filter(({ worse }) => worse <= MODE_KEPT_WITHIN)
+  const near = samples
+    .ranked(kind, bytes, peer)
+    .filter(({ worse }) => worse <= MODE_KEPT_WITHIN)
+    .slice(0, suite === undefined ? undefined : SUITE_MODES_MAX)
   return able.filter((mode) => near.some((kept) => kept.mode === mode))
 }
 
@@ -88,7 +98,8 @@ async function measure(run) {
 
 async function report() {
   const rows = rowsOf(samples, cells, peers)
-  const bars = barsOf(samples, rows, peers, options.pin)
+  const bars =
+    suite === undefined ? barsOf(samples, rows, peers, options.pin) : suiteBars(suite, samples, peers)
   const machine = describeMachine()
   const outDir = resolve(options.out)
   mkdirSync(outDir, { recursive: true })
@@ -102,10 +113,9 @@ async function report() {
     skipped,
     failures,
   }
-  const stem = join(outDir, `transport-${pin}`)
+  const stem = join(outDir, `${options.suiteName ?? 'transport'}-${pin}`)
   writeFileSync(`${stem}.json`, `${JSON.stringify(record, null, 1)}\n`)
-  const { plotRows } = await import('./plot.mjs')
-  const svg = plotRows(rows, machine, options)
+  const svg = suite === undefined ? (await import('./plot.mjs')).plotRows(rows, machine, options) : undefined
   if (svg !== undefined) writeFileSync(`${stem}.svg`, svg)
   progress('')
   if (options.json) {

@@ -1,6 +1,7 @@
 // The command line of `npm run bench:transport`.
 import { list, number, readFlags } from '../flags.mjs'
-import { PEERS } from './peers/index.mjs'
+import { FURTHER_PEERS, PEERS } from './peers/index.mjs'
+import { SUITES } from './suites.mjs'
 
 export const KINDS = ['rtt', 'window', 'oneway', 'idle']
 
@@ -8,6 +9,8 @@ export const PROGRAMS = [
   'heartbeat-blocked',
   'heartbeat-deviation',
   'heartbeat-saturation',
+  'tls-blocked',
+  'tls-crowd',
   'idle-memory',
   'dead-peers',
   'soak',
@@ -18,7 +21,8 @@ const HELP = `npm run bench:transport [-- options]
   --rounds N          interleaved rounds, default 5
   --seconds S         measured per run, default 1
   --warm S            before that, default 1; with less, V8 is still at work
-  --peers a,b         default ${PEERS.join(',')}
+  --peers a,b         default ${PEERS.join(',')}; also ${FURTHER_PEERS.join(',')}
+  --suite ${Object.keys(SUITES).join('|')}    a short comparison with its own bars, in place of --peers, --kinds and --bytes
   --kinds a,b         default ${KINDS.join(',')}
   --bytes a,b         default 100,1024,65536,1048576
   --connections N     of an idle run, default 5000
@@ -34,6 +38,7 @@ const FLAGS = {
   seconds: { type: 'string', default: '1' },
   warm: { type: 'string', default: '1' },
   peers: { type: 'string', default: PEERS.join(',') },
+  suite: { type: 'string', default: '' },
   kinds: { type: 'string', default: KINDS.join(',') },
   bytes: { type: 'string', default: '100,1024,65536,1048576' },
   connections: { type: 'string', default: '5000' },
@@ -44,12 +49,16 @@ const FLAGS = {
 /** Exits with 2 and what is wrong when a value is none. */
 export function readOptions(argv) {
   const values = readFlags(argv, FLAGS, HELP)
+  const suiteName = values.suite === '' ? undefined : list('suite', values.suite, Object.keys(SUITES))[0]
+  const suite = SUITES[suiteName]
   return {
+    suiteName,
+    suite,
     json: values.json,
     rounds: number('rounds', values.rounds, 1, 100, true),
     seconds: number('seconds', values.seconds, 0.1, 60),
     warmSeconds: number('warm', values.warm, 0, 60),
-    peers: list('peers', values.peers, PEERS),
+    peers: suite?.peers ?? list('peers', values.peers, [...PEERS, ...FURTHER_PEERS]),
     kinds: list('kinds', values.kinds, KINDS),
     bytes: values.bytes.split(',').map((text) => number('bytes', text, 9, 16 * 1024 * 1024, true)),
     connections: number('connections', values.connections, 1, 6000, true),

@@ -48,7 +48,9 @@ export function renderRows(rows, machine, { rounds, seconds, pin }) {
   let text = `\n${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node}, load ${machine.load}\n`
   text += `medians of ${rounds} interleaved rounds of ${seconds} s, ${where}; ratios within a round\n`
   for (const [group, members] of groupRows(rows)) {
-    const columns = COLUMNS[members[0].kind]
+    // A ratio to a peer that was not measured has no column.
+    const isEmpty = (column) => column.startsWith('ratio') && members.every((row) => row[column] === null)
+    const columns = COLUMNS[members[0].kind].filter((column) => !isEmpty(column))
     text += `\n${group}\n${'  peer'.padEnd(NAME_WIDTH)}${columns.map((c) => pad(HEADS[c], c)).join('')}\n`
     for (const row of members) text += renderRow(row, columns)
   }

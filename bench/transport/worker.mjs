@@ -66,6 +66,7 @@ async function runClient(kind, address, bytes, inFlight, warmSeconds, seconds) {
     if (line !== 'go') break
     const before = cpuUs()
     const result = await run(Number(seconds))
+    client.check?.()
     say({ ...result, cpuUs: cpuUs() - before })
   }
   await client.close()

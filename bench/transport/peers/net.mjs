@@ -4,6 +4,7 @@
 //   cork       one write per message, corked until the end of the turn, so that one writev leaves
 //   coalesced  copied into one buffer, written at the end of the turn or of the batch read, or when it is full
 //   onread     written as coalesced, read into one buffer of ours, where the others parse in Node's own read buffers
+import { once } from 'node:events'
 import { createServer, connect as netConnect, Socket } from 'node:net'
 
 export const name = 'net'
@@ -18,33 +19,51 @@ const DIRECT_BYTES_MIN = 16 * 1024
 const PENDING_BYTES_HIGH = 1024 * 1024
 const PENDING_BYTES_LOW = 256 * 1024
 
-export async function serve({ mode, onMessage, onRequest }) {
-  const onread = mode === 'onread'
+/** With `path` on a Unix socket. */
+export function serve(handlers, path) {
+  const onread = handlers.mode === 'onread'
   const server = createServer({ noDelay: true, pauseOnConnect: onread }, (accepted) => {
-    const reader = new FrameReader(onread)
-    const socket = onread ? reopened(accepted, reader) : accepted
-    const writer = createWriter(socket, mode, onread)
-    socket.on('error', () => socket.destroy())
-    reader.onBatch = () => writer.flush()
-    reader.onFrame = (correlation, body) => {
-      if (correlation === 0) return onMessage(body)
-      const answer = onRequest(body)
-      if (typeof answer.then === 'function') answer.then((bytes) => writer.frame(correlation, bytes))
-      else writer.frame(correlation, answer)
-    }
-    if (onread) socket.resume()
-    else socket.on('data', (chunk) => reader.read(chunk))
+    const reader = new FrameReader()
+    answerOn(onread ? reopened(accepted, reader) : accepted, reader, handlers)
   })
-  await new Promise((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve))
-  return { address: `127.0.0.1:${server.address().port}`, close: () => server.close() }
+  return listening(server, path)
+}
+
+export async function listening(server, path) {
+  await once(server.listen(path === undefined ? { host: '127.0.0.1', port: 0 } : { path }), 'listening')
+  return { address: path ?? `127.0.0.1:${server.address().port}`, close: () => server.close() }
+}
+
+export function answerOn(socket, reader, { mode, onMessage, onRequest }) {
+  const onread = mode === 'onread'
+  const writer = createWriter(socket, mode, onread)
+  socket.on('error', () => socket.destroy())
+  reader.onBatch = () => writer.flush()
+  reader.onFrame = (correlation, body) => {
+    if (correlation === 0) return onMessage(body)
+    const answer = onRequest(body)
+    if (typeof answer.then === 'function') answer.then((bytes) => writer.frame(correlation, bytes))
+    else writer.frame(correlation, answer)
+  }
+  if (onread) socket.resume()
+  else socket.on('data', (chunk) => reader.read(chunk))
 }
 
 export async function connect(address, { mode }) {
+  const reader = new FrameReader()
+  const socket = netConnect(dialOptions(address, reader, mode))
+  await once(socket, 'connect')
+  return clientOn(socket, reader, mode)
+}
+
+export function dialOptions(address, reader, mode) {
   const [host, port] = address.split(':')
+  const place = port === undefined ? { path: address } : { host, port: Number(port), noDelay: true }
+  return { ...place, ...(mode === 'onread' ? reader.options() : {}) }
+}
+
+export function clientOn(socket, reader, mode) {
   const onread = mode === 'onread'
-  const reader = new FrameReader(onread)
-  const socket = netConnect({ host, port: Number(port), noDelay: true, ...(onread ? reader.options() : {}) })
-  await new Promise((resolve, reject) => socket.once('connect', resolve).once('error', reject))
   const writer = createWriter(socket, mode)
   const waiting = new Slots()
   socket.on('close', () => waiting.rejectAll(new Error('the connection was closed')))
@@ -99,7 +118,7 @@ export class Slots {
 }
 
 /** Cuts what is read into frames: `onFrame(correlation, body)` for each, `onBatch()` after those of one read. */
-class FrameReader {
+export class FrameReader {
   #partial
   #have = 0
 

@@ -1,4 +1,4 @@
-// skein's public API on the native transport.
+// skein's public API on the native transport, over TCP as the other peers are.
 import * as skein from '../../../dist/index.js'
 
 const { createTransport } = skein
@@ -11,10 +11,15 @@ const LANE_IDLE_MS = 600_000
 export const name = 'skein'
 export const { modes, missing, serve, connect } = peerOn('native')
 
-/** The peer on one of skein's transports. */
-export function peerOn(transport) {
-  const start = () =>
-    createTransport({ listen: '127.0.0.1:0', transport, messaging: { laneIdleMs: LANE_IDLE_MS } })
+/** The peer on one of skein's transports; `more` gives further options. */
+export function peerOn(transport, more = () => ({})) {
+  const options = () => ({
+    transport,
+    unixSockets: false,
+    messaging: { laneIdleMs: LANE_IDLE_MS },
+    ...more(),
+  })
+  const start = () => createTransport({ listen: '127.0.0.1:0', ...options() })
   return {
     modes: [''],
     missing: () => (typeof createTransport === 'function' ? undefined : 'this build has no createTransport'),
@@ -32,7 +37,17 @@ export function peerOn(transport) {
         send: (bytes) => peer.send(SINK, bytes),
         drain: () => peer.drain(),
         close: () => node.close(),
+        check: () => expectLanes(node, options().unixSockets ? 'unix' : 'tcp'),
       }
     },
   }
+}
+
+/** A lane that has quietly stayed on TCP would be measured under the wrong name. */
+function expectLanes(node, wanted) {
+  const other = node
+    .peers()
+    .flatMap(({ lanes = [] }) => lanes)
+    .find(({ over }) => over !== wanted)
+  if (other !== undefined) throw new Error(`a lane is not on ${wanted}: ${JSON.stringify(other)}`)
 }

@@ -2,8 +2,9 @@
 //   plain   one frame, one write
 //   corked  the socket below is corked until the end of the turn
 import { once } from 'node:events'
+import { createServer } from 'node:http'
 import WebSocket, { WebSocketServer } from 'ws'
-import { Slots } from './net.mjs'
+import { listening, Slots } from './net.mjs'
 
 export const name = 'ws'
 export const modes = ['plain', 'corked']
@@ -11,10 +12,11 @@ export const modes = ['plain', 'corked']
 const PENDING_BYTES_HIGH = 1024 * 1024
 const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 
-export async function serve({ mode, onMessage, onRequest }) {
+/** With `path` on a Unix socket. */
+export function serve({ mode, onMessage, onRequest }, path) {
+  const http = createServer()
   const server = new WebSocketServer({
-    host: '127.0.0.1',
-    port: 0,
+    server: http,
     perMessageDeflate: false,
     maxPayload: MESSAGE_BYTES_MAX,
   })
@@ -28,12 +30,11 @@ export async function serve({ mode, onMessage, onRequest }) {
       else send(correlation, onRequest(body))
     })
   })
-  await once(server, 'listening')
-  return { address: `127.0.0.1:${server.address().port}`, close: () => server.close() }
+  return listening(http, path)
 }
 
 export async function connect(address, { mode }) {
-  const socket = new WebSocket(`ws://${address}`, {
+  const socket = new WebSocket(address.startsWith('/') ? `ws+unix:${address}` : `ws://${address}`, {
     perMessageDeflate: false,
     maxPayload: MESSAGE_BYTES_MAX,
     generateMask: (mask) => mask.fill(0),

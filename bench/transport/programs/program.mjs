@@ -6,6 +6,7 @@ import { buildProbe } from '../raw/build.mjs'
 import { CLUSTER } from '../run.mjs'
 
 const SUBJECT = fileURLToPath(new URL('./subject.mjs', import.meta.url))
+const MEMBERS = fileURLToPath(new URL('./members.mjs', import.meta.url))
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 
@@ -34,6 +35,13 @@ export async function startSubject(words = [], nodeOptions = []) {
   const child = new Child(process.execPath, [...nodeOptions, SUBJECT, ...words])
   const { ready } = await child.next()
   return Object.assign(child, { address: ready })
+}
+
+/** A process for members of a cluster; `way` is plain or tls. */
+export async function startMembers(way) {
+  const child = new Child(process.execPath, [MEMBERS, way])
+  await child.next()
+  return child
 }
 
 /** A hand-made peer of `address`: see `probe/main.cc`. */

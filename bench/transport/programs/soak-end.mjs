@@ -23,6 +23,8 @@ process.stdin.once('end', () => process.exit(0))
 const options = {
   listen: '127.0.0.1:0',
   transport,
+  // The lanes must go through the relays.
+  unixSockets: false,
   messaging: { unreachableTimeoutMs: UNREACHABLE_MS },
 }
 // What a process keeps open once it has had a transport is no leak.

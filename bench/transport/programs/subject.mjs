@@ -1,12 +1,14 @@
-// A node under test: `subject.mjs [TRANSPORT]`. Lines on stdin, each answered by one line on stdout:
+// A node under test: `subject.mjs [TRANSPORT] [tls]`. Lines on stdin, each answered by one line on stdout:
 //   block MS            says so, then does not let the loop turn
+//   found               founds a cluster beside it, on the same loop, and says where
 //   busy SECONDS        80 % of the time in bursts of 50 to 200 ms
 //   flood ADDRESS SECONDS  both lanes, as full as back-pressure lets them be
 //   interval MS         starts a setInterval; its deviations are kept
 //   deviations          p50, p99 and max of them, in milliseconds
 //   counts              messages and bytes that have arrived, and RSS after a collection
 import { createInterface } from 'node:readline'
-import { createTransport } from '../../../dist/index.js'
+import { createTransport, joinCluster, manual } from '../../../dist/index.js'
+import { certificates } from '../certificates.mjs'
 
 const BURST_MIN_MS = 50
 const BURST_MAX_MS = 200
@@ -17,11 +19,13 @@ const LARGE_BYTES = 1024 * 1024
 const LANE_IDLE_MS = 3_600_000
 
 process.stdin.once('end', () => process.exit(0))
-const transport = await createTransport({
+const options = {
   listen: '127.0.0.1:0',
   transport: process.argv[2] ?? 'native',
-  messaging: { laneIdleMs: LANE_IDLE_MS },
-})
+  tls: process.argv[3] === 'tls' ? certificates() : undefined,
+  unixSockets: false,
+}
+const transport = await createTransport({ ...options, messaging: { laneIdleMs: LANE_IDLE_MS } })
 const counts = { messages: 0, bytes: 0 }
 transport.handle('flood', (bytes) => {
   counts.messages += 1
@@ -35,6 +39,10 @@ const commands = {
   block: (ms) => {
     say({ blocking: true })
     setImmediate(spin, ms)
+  },
+  found: async () => {
+    const { self } = await joinCluster({ ...options, name: 'bench', downing: manual() })
+    say({ member: `${self.address.host}:${self.address.port}` })
   },
   busy: (seconds) => {
     const end = performance.now() + seconds * 1000

@@ -1,0 +1,36 @@
+// One certificate for 127.0.0.1 and its authority, as docs/security.md makes them. Processes that are started later find them in their environment.
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+const NEW = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 2'
+const COMMANDS = [
+  `${NEW} -subj /CN=authority -keyout ca.key -out ca`,
+  `${NEW} -subj /CN=node -keyout key -out cert -CA ca -CAkey ca.key -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE`,
+]
+
+/** `{cert, key, ca}`. */
+export function certificates() {
+  process.env.BENCH_CERTIFICATES ??= JSON.stringify(make())
+  return JSON.parse(process.env.BENCH_CERTIFICATES)
+}
+
+/** Why there can be none; else they are made, once for all runs. */
+export function missingCertificates() {
+  if (spawnSync('openssl', ['version']).error !== undefined) return 'openssl was not found'
+  certificates()
+  return undefined
+}
+
+function make() {
+  const cwd = mkdtempSync(join(tmpdir(), 'skein-bench-'))
+  try {
+    for (const command of COMMANDS) execFileSync('openssl', command.split(' '), { cwd, stdio: 'pipe' })
+    return Object.fromEntries(
+      ['cert', 'key', 'ca'].map((name) => [name, readFileSync(join(cwd, name), 'utf8')]),
+    )
+  } finally {
+    rmSync(cwd, { recursive: true })
+  }
+}
