@@ -1,101 +1,41 @@
-import { once } from 'node:events'
-import { connect as connectPlain, createServer, type Socket } from 'node:net'
-import * as tls from 'node:tls'
-import { afterEach, describe, expect, it } from 'vitest'
-import type { Address } from '../../src/core/address.js'
-import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
-import { createNetTransport } from '../../src/transport/net/net-transport.js'
-import { TlsEnds } from '../../src/transport/net/tls-ends.js'
-import type { TlsOptions } from '../../src/transport/transport.js'
-import { decodeFrame, decodeRefusal, FrameKind, RefusalReason } from '../../src/wire/frame.js'
-import {
-  closeNodes,
-  counter,
-  eventsOf,
-  expectUndisturbed,
-  freshUid,
-  isLinked,
-  type Node,
-  type NodeOptions,
-  startNode,
-  transportOptions,
-} from '../contract/harness.js'
+import { connect as connectPlain, createServer } from 'node:net'
+import { describe, expect, it } from 'vitest'
+import { counter, eventsOf, expectUndisturbed, isLinked, type Node, startNode } from '../contract/harness.js'
 import { isSame, openLane, pattern } from '../contract/lane-probe.js'
-import { realHarness } from '../contract/real-harness.js'
-import { Authority } from './tls-certificates.js'
+import { hasOpenssl, revocationsBy } from './openssl.js'
+import {
+  badInputs,
+  elsewhere,
+  expired,
+  good,
+  harness,
+  LOCAL,
+  linked,
+  open,
+  ours,
+  PAIRS,
+  played,
+  secured,
+  showing,
+  stranger,
+  takeTurns,
+  theirs,
+} from './tls-rig.js'
 
-const LOCAL = '127.0.0.1'
-const ours = new Authority('ours')
-const theirs = new Authority('theirs')
-const good = ours.issue({ hosts: [LOCAL] })
-const stranger = theirs.issue({ hosts: [LOCAL] })
-const elsewhere = ours.issue({ hosts: ['elsewhere.example', '127.0.0.2'] })
-const expired = ours.issue({ hosts: [LOCAL], days: -1 })
+const early = ours.issue({ hosts: [LOCAL], fromDays: 1, days: 2 })
+const revoked = ours.issue({ hosts: [LOCAL] })
 
-/** Trusts ours, and shows what `shown` has. */
-const showing = (shown: TlsOptions): TlsOptions => ({ ...shown, ca: ours.pem })
-
-const harness = realHarness(createNetTransport, false)
-const open: Node[] = []
-const played: { destroy(): void }[] = []
-
-afterEach(async () => {
-  for (const each of played.splice(0)) each.destroy()
-  await harness.dispose()
-  await closeNodes(harness, open.splice(0))
-})
-
-function secured(options: TlsOptions, more: NodeOptions = {}): Promise<Node> {
-  const certified = {
-    ...harness,
-    createTransport: (base: Parameters<typeof createNetTransport>[0]) =>
-      createNetTransport({ ...base, tls: options }),
-  }
-  return startNode(certified, open, more)
+/** A good peer, which is to notice nothing. */
+async function witnessOf(node: Node): Promise<Node> {
+  const witness = await secured(good)
+  witness.transport.connect(node.address, node.uid)
+  await harness.waitFor(() => isLinked(node, witness.uid) && isLinked(witness, node.uid), 'the witness')
+  return witness
 }
 
-async function linked(first = good, second = good): Promise<[Node, Node]> {
-  const [a, b] = [await secured(first), await secured(second)]
-  a.transport.connect(b.address, b.uid)
-  await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'both sides to be linked')
-  return [a, b]
-}
+describe.each(PAIRS)('TLS between nodes, %s and %s', (first, second) => {
+  takeTurns(first, second)
 
-const badInputs = (node: Node) => eventsOf(node, 'badInput').map((event) => event.reason)
-
-/** A connection without TLS, at which the test writes what it likes. */
-function plainTo(address: Address): Socket & { readonly isOver: boolean } {
-  const socket = Object.assign(connectPlain(address), { isOver: false })
-  socket.on('error', () => {})
-  socket.on('data', () => {})
-  socket.on('close', () => {
-    socket.isOver = true
-  })
-  played.push(socket)
-  return socket
-}
-
-/** Somebody who speaks TLS, but not as a node does; resolves with what the node has said, once it is over. */
-async function strangeClient(
-  address: Address,
-  options: tls.ConnectionOptions,
-  says = Buffer.alloc(0),
-): Promise<Buffer> {
-  const socket = tls.connect({ ...address, ca: ours.pem, servername: '', ...options })
-  played.push(socket)
-  const received: Buffer[] = []
-  let isOver = false
-  socket.on('error', () => {})
-  socket.on('close', () => {
-    isOver = true
-  })
-  socket.on('data', (chunk: Buffer) => received.push(chunk))
-  socket.write(says)
-  await harness.waitFor(() => isOver, 'the end of the connection')
-  return Buffer.concat(received)
-}
-
-describe('TLS between nodes', () => {
   it('carries the link and the lanes, and nothing of it can be read on the way', async () => {
     const [a, b] = [await secured(good), await secured(good)]
     const seen: Buffer[] = []
@@ -161,14 +101,18 @@ describe('TLS between nodes', () => {
   })
 })
 
-describe('TLS with a node that cannot prove who it is', () => {
+describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (first, second) => {
+  takeTurns(first, second)
+
   it.each([
     ['another authority', showing(stranger)],
     ['a certificate that has expired', expired],
     ['a certificate for another host', elsewhere],
+    ['a certificate that is not valid yet', early],
   ])('as the dialler, with %s: is refused, and both sides say why', async (_, shown) => {
     const b = await secured(good)
     const a = await secured(shown)
+    const witness = await witnessOf(b)
     a.transport.connect(b.address, b.uid)
     await harness.waitFor(() => eventsOf(a, 'refused').length > 0, 'the refusal')
     expect(eventsOf(a, 'refused')[0]).toEqual({
@@ -182,14 +126,16 @@ describe('TLS with a node that cannot prove who it is', () => {
     expect(eventsOf(b, 'badInput')[0]!.remote).toMatch(/^127\.0\.0\.1:\d+$/)
     expect(counter(b, 'badInput.unauthenticated')).toBeGreaterThan(0)
     await harness.waitFor(() => eventsOf(a, 'refused').length > 1, 'another try')
-    expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
+    expect([eventsOf(a, 'linkUp').length, eventsOf(b, 'linkUp').length]).toEqual([0, 1])
+    await expectUndisturbed(harness, b, witness)
   })
 
   it.each([
     ['another authority', showing(stranger)],
     ['a certificate that has expired', expired],
     ['a certificate for another host', elsewhere],
-  ])('as the acceptor, with %s: is not told anything', async (_, shown) => {
+    ['a certificate that is not valid yet', early],
+  ])('as the acceptor, with %s: is refused, and told so by an alert where the dialler has one', async (_, shown) => {
     const b = await secured(shown)
     const a = await secured(good)
     a.transport.connect(b.address, b.uid)
@@ -201,6 +147,10 @@ describe('TLS with a node that cannot prove who it is', () => {
       reason: 'unauthenticated',
     })
     expect(counter(a, 'framesOut')).toBe(0)
+    // `node:tls` judges a certificate after the handshake, and hangs up without an alert.
+    if (second === 'native')
+      await harness.waitFor(() => counter(b, 'badInput.unauthenticated') > 0, 'the acceptor to hear why')
+    expect(badInputs(b).filter((reason) => reason !== 'unauthenticated')).toEqual([])
     expect(eventsOf(b, 'linkUp')).toEqual([])
   })
 
@@ -230,75 +180,6 @@ describe('TLS with a node that cannot prove who it is', () => {
     expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
   })
 
-  it('for a lane: the link stays', async () => {
-    const [a, b] = await linked()
-    b.transport.setTls!(expired)
-    a.transport.openLane(b.uid, 'ordinary', 1)
-    await harness.waitFor(() => eventsOf(a, 'laneFailed').length === 1, 'the failure')
-    expect(eventsOf(a, 'laneFailed')[0]).toMatchObject({ uid: b.uid, dial: 1, reason: 'handshake' })
-    expect(badInputs(a)).toEqual(['unauthenticated'])
-    await expectUndisturbed(harness, a, b)
-  })
-
-  it('without a certificate is refused in words, before anything that it says is read', async () => {
-    const [a, b] = await linked()
-    const received = await strangeClient(a.address, {})
-    const refusal = decodeFrame(new Uint8Array(received.subarray(4)))
-    expect(refusal.kind).toBe(FrameKind.refusal)
-    expect(decodeRefusal(refusal.body)!.reason).toBe(RefusalReason.unauthenticated)
-    expect(badInputs(a)).toEqual(['unauthenticated'])
-    await expectUndisturbed(harness, a, b)
-  })
-
-  it('without a certificate is not let near the parser', async () => {
-    const a = await secured(good)
-    await strangeClient(a.address, {}, Buffer.alloc(10_000, 0xff))
-    expect(badInputs(a)).toEqual(['unauthenticated'])
-    expect([counter(a, 'framesIn'), counter(a, 'badInput.frameTooLarge')]).toEqual([0, 0])
-  })
-})
-
-describe('TLS with somebody who does not speak it', () => {
-  it.each([
-    ['a plain HTTP request', Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n')],
-    ['garbage', Buffer.alloc(300, 0xa7)],
-    ['a hello without TLS', Buffer.from([76, 0, 0, 0, 1, 2, 3, 4, 1, 0, 0, 0, ...new Uint8Array(68)])],
-    ['a record that is no client hello', Buffer.from([0x16, 3, 1, 0, 4, 9, 0, 0, 0])],
-    ['an alert', Buffer.from([0x15, 3, 3, 0, 2, 2, 40])],
-  ])('%s is counted as badMagic and closed', async (_, bytes) => {
-    const [a, b] = await linked()
-    const socket = plainTo(a.address)
-    socket.write(bytes)
-    await harness.waitFor(() => socket.isOver, 'the connection to be closed')
-    await harness.waitFor(() => badInputs(a).length === 1, 'the news')
-    expect(eventsOf(a, 'badInput')[0]).toEqual({
-      type: 'badInput',
-      remote: expect.stringMatching(/^127\.0\.0\.1:\d+$/),
-      reason: 'badMagic',
-    })
-    await expectUndisturbed(harness, a, b)
-  })
-
-  it('a client of TLS 1.2 is refused, whatever certificate it has', async () => {
-    const [a, b] = await linked()
-    await strangeClient(a.address, { cert: good.cert, key: good.key, maxVersion: 'TLSv1.2' })
-    await harness.waitFor(() => badInputs(a).length === 1, 'the news')
-    expect(badInputs(a)).toEqual(['badMagic'])
-    await expectUndisturbed(harness, a, b)
-  })
-
-  it('a server of TLS 1.2 is no peer', async () => {
-    const server = tls.createServer({ ...good, maxVersion: 'TLSv1.2', requestCert: true })
-    server.on('tlsClientError', () => {})
-    played.push({ destroy: () => server.close() })
-    await new Promise<void>((resolve) => server.listen(0, LOCAL, resolve))
-    const a = await secured(good)
-    a.transport.connect({ host: LOCAL, port: (server.address() as { port: number }).port })
-    await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
-    expect(eventsOf(a, 'gated')[0]!.reason).toBe('handshake')
-    expect(badInputs(a)[0]).toBe('badMagic')
-  })
-
   it('a node without TLS is counted by the one that has it, whoever dials', async () => {
     const [plain, sure] = [await startNode(harness, open), await secured(good)]
     plain.transport.connect(sure.address)
@@ -314,129 +195,35 @@ describe('TLS with somebody who does not speak it', () => {
     expect(eventsOf(sure, 'gated')[0]!.reason).toBe('handshake')
   })
 
-  it('a server that talks first is no peer', async () => {
-    const listener = await harness.listenRaw()
-    const a = await secured(good)
-    a.transport.connect(listener.address)
-    await harness.waitFor(() => listener.streams.length > 0, 'the dial')
-    listener.streams[0]!.write(Buffer.from('220 mail.example ESMTP\r\n'))
+  it.skipIf(!hasOpenssl)('that is revoked: is refused, whoever dials, and others are not', async () => {
+    const crl = revocationsBy(theirs) + revocationsBy(ours, revoked)
+    const [a, b] = [await secured({ ...good, crl }), await secured(revoked)]
+    const c = await secured(good)
+    c.transport.connect(a.address, a.uid)
+    await harness.waitFor(() => isLinked(a, c.uid) && isLinked(c, a.uid), 'the link to another')
+    b.transport.connect(a.address, a.uid)
+    await harness.waitFor(() => eventsOf(b, 'refused').length > 0, 'the refusal')
+    a.transport.connect(b.address, b.uid)
     await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
-    expect(eventsOf(a, 'gated')[0]!.reason).toBe('handshake')
-    expect(badInputs(a)[0]).toBe('badMagic')
+    expect(new Set(badInputs(a))).toEqual(new Set(['unauthenticated']))
+    expect(eventsOf(b, 'linkUp')).toEqual([])
+    await expectUndisturbed(harness, a, c)
   })
-})
 
-describe('TLS that does not come to an end', () => {
-  it('is closed in time, whether nothing came or half a client hello', async () => {
+  it('for a lane: the link stays', async () => {
     const [a, b] = await linked()
-    const silent = plainTo(a.address)
-    const half = plainTo(a.address)
-    half.write(Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]))
-    await harness.waitFor(() => silent.isOver && half.isOver, 'both to be closed')
-    expect(badInputs(a)).toEqual(['handshakeTimeout', 'handshakeTimeout'])
+    b.transport.setTls!(expired)
+    a.transport.openLane(b.uid, 'ordinary', 1)
+    await harness.waitFor(() => eventsOf(a, 'laneFailed').length === 1, 'the failure')
+    expect(eventsOf(a, 'laneFailed')[0]).toMatchObject({ uid: b.uid, dial: 1, reason: 'handshake' })
+    expect(badInputs(a)).toEqual(['unauthenticated'])
     await expectUndisturbed(harness, a, b)
   })
-
-  it('counts against the pending handshakes, and costs none once there are too many', async () => {
-    const [a, b] = await linked()
-    const pending = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax }, () => plainTo(a.address))
-    for (const socket of pending) socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1]))
-    await harness.waitFor(() => counter(a, 'accepts') >= pending.length, 'all of them')
-    const excess = plainTo(a.address)
-    await harness.waitFor(() => excess.isOver, 'the excess to be closed')
-    expect(badInputs(a)).toEqual(['tooManyConnections'])
-    for (const socket of pending) socket.destroy()
-    // Somebody who hangs up gives room, and is nobody's fault.
-    const dials = () => eventsOf(b, 'laneOpened').length + eventsOf(b, 'laneFailed').length
-    for (let dial = 1; dial <= 50 && eventsOf(b, 'laneOpened').length === 0; dial += 1) {
-      b.transport.openLane(a.uid, 'ordinary', dial)
-      await harness.waitFor(() => dials() === dial, 'the outcome')
-    }
-    expect(eventsOf(b, 'laneOpened')).toHaveLength(1)
-    expect(new Set(badInputs(a))).toEqual(new Set(['tooManyConnections']))
-  })
-
-  it('because the peer has hung up is not counted, and leaves nothing behind', async () => {
-    const a = await secured(good)
-    const round = async () => {
-      const sockets = [plainTo(a.address), plainTo(a.address), plainTo(a.address)] as const
-      await Promise.all(sockets.map((socket) => once(socket, 'connect')))
-      sockets[1].write(Buffer.from([0x16, 3, 1, 2, 0, 1]))
-      sockets[0].end()
-      sockets[1].end()
-      sockets[2].resetAndDestroy()
-      await harness.waitFor(() => sockets.every((socket) => socket.isOver), 'all to be closed')
-    }
-    await round()
-    await harness.advance(50)
-    const before = harness.openDescriptors()!
-    for (let index = 0; index < 5; index += 1) await round()
-    await harness.waitFor(() => harness.openDescriptors()! <= before, `no more than ${before} descriptors`)
-    expect(badInputs(a)).toEqual([])
-  })
-
-  it('is forgotten with its connection', async () => {
-    const ends = new TlsEnds(good)
-    const remembered = () => (Reflect.get(ends, 'handshakes') as Map<string, unknown>).size
-    const accepted: Socket[] = []
-    const outcomes: string[] = []
-    const server = createServer((socket) => {
-      accepted.push(socket)
-      socket.on('error', () => {})
-      ends.accept(socket, {
-        onSecure: (secure) => {
-          outcomes.push('secure')
-          played.push(secure)
-        },
-        onFault: (fault) => outcomes.push(fault),
-      })
-    })
-    played.push({ destroy: () => server.close() })
-    await new Promise<void>((resolve) => server.listen(0, LOCAL, resolve))
-    const address = { host: LOCAL, port: (server.address() as { port: number }).port }
-    const [gone, strange] = [plainTo(address), plainTo(address)]
-    await harness.waitFor(() => accepted.length === 2, 'both')
-    expect(remembered()).toBe(2)
-    gone.destroy()
-    strange.write('what?')
-    await harness.waitFor(() => remembered() === 0, 'nothing to be remembered')
-    expect(outcomes).toEqual(['badMagic'])
-    const client = tls.connect({ ...address, ca: ours.pem, servername: '' })
-    played.push(client)
-    await harness.waitFor(() => outcomes.length === 2, 'the client')
-    expect([remembered(), outcomes[1]]).toEqual([0, 'secure'])
-  })
-
-  it('is given up by a dialler in its own time', async () => {
-    const listener = await harness.listenRaw()
-    const a = await secured(good, { dial: { connectTimeoutMs: 200 } })
-    a.transport.connect(listener.address)
-    await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
-    expect(eventsOf(a, 'gated')[0]!.reason).toBe('timeout')
-    expect(badInputs(a)).toEqual([])
-  })
-
-  it('because the acceptor has hung up is a failed handshake', async () => {
-    const listener = await harness.listenRaw()
-    const a = await secured(good)
-    a.transport.connect(listener.address)
-    await harness.waitFor(() => listener.streams.length > 0, 'the dial')
-    listener.streams[0]!.end()
-    await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
-    expect(eventsOf(a, 'gated')[0]!.reason).toBe('handshake')
-    expect(badInputs(a)).toEqual([])
-  })
-
-  it('ends with the transport', async () => {
-    const a = await secured(good)
-    const silent = plainTo(a.address)
-    await harness.waitFor(() => counter(a, 'accepts') === 1, 'the connection')
-    await a.transport.close()
-    await harness.waitFor(() => silent.isOver, 'its end')
-  })
 })
 
-describe('new certificates', () => {
+describe.each(PAIRS)('new certificates, %s and %s', (first, second) => {
+  takeTurns(first, second)
+
   it('are shown and asked for on new connections; those that stand stay', async () => {
     const [a, b] = await linked()
     const next = theirs.issue({ hosts: [LOCAL] })
@@ -454,46 +241,8 @@ describe('new certificates', () => {
     await openLane(harness, b, a, 'ordinary', 2)
   })
 
-  it.each([
-    ['no certificate', { ...good, cert: 'nothing' }],
-    ['an empty certificate', { ...good, cert: '' }],
-    ['a key of another certificate', { ...good, key: stranger.key }],
-    ['a broken key', { ...good, key: good.key.replace(/\n[A-Za-z0-9+/]/, '\n!') }],
-    ['no authority', { ...good, ca: '' }],
-    ['a text without authorities', { ...good, ca: 'authorities: none' }],
-    ['a broken authority', { ...good, ca: `${ours.pem}${ours.pem.replace(/\nMII/, '\nAAA')}` }],
-    ['a certificate that is no text', { ...good, cert: 5 as unknown as string }],
-    ['nothing', null as unknown as TlsOptions],
-  ])('that are wrong (%s) are rejected, at the start and later, and the old ones stay', async (_, wrong) => {
-    const invalid = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
-    expect(() => createNetTransport({ ...transportOptions(harness, freshUid()), tls: wrong })).toThrow(
-      invalid,
-    )
-    const [a, b] = [await secured(good), await secured(good)]
-    expect(() => a.transport.setTls!(wrong)).toThrow(invalid)
-    a.transport.connect(b.address, b.uid)
-    await harness.waitFor(() => isLinked(a, b.uid), 'a link by the old ones, dialled')
-    const c = await secured(good)
-    c.transport.connect(a.address, a.uid)
-    await harness.waitFor(() => isLinked(a, c.uid), 'a link by the old ones, accepted')
-  })
-
-  it('that are wrong are named, and no key is quoted', () => {
-    const wrong = { ...good, key: stranger.key }
-    const make = () => createNetTransport({ ...transportOptions(harness, freshUid()), tls: wrong })
-    expect(make).toThrow(/tls\.key is the key of another certificate: .*Nothing has changed/)
-    expect(make).not.toThrow(/BEGIN|PRIVATE/)
-  })
-
   it('of several authorities are trusted each, so that one can be exchanged for another', async () => {
     const both = { ...good, ca: `${ours.pem}\n${theirs.pem}` }
     await linked({ ...stranger, ca: both.ca }, both)
-  })
-
-  it('cannot be given to a transport that was made without', async () => {
-    const node = await startNode(harness, open)
-    expect(() => node.transport.setTls!(good)).toThrow(
-      expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' }),
-    )
   })
 })
