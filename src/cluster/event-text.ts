@@ -8,7 +8,7 @@ import type { DeadLetter } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'
 import { targetsText, wayOutText } from './detection/infeasible.js'
 import type { EventOf, ShellEvent } from './events.js'
-import { NOT_ADMITTED, secretsText } from './secret-text.js'
+import { CERTIFICATE_RULES, NOT_ADMITTED, secretsText } from './secret-text.js'
 
 export interface EventText {
   readonly level: keyof Logger
@@ -163,11 +163,18 @@ function refusedText({ address, reason, isUnproven }: EventOf<'refused'>): strin
     : text
 }
 
+/** To a node without TLS the first bytes of TLS read as the length of a frame. */
+const REJECTION_HINTS: Partial<Record<EventOf<'connectionRejected'>['reason'], string>> = {
+  badMagic: '. If that is a node: all need `tls`, or none',
+  frameTooLarge: '. If that is a node: all need `tls`, or none',
+  unauthenticated: `. With \`tls\`, ${CERTIFICATE_RULES}`,
+}
+
 function rejectedText({ remote, reason, node, secrets }: EventOf<'connectionRejected'>): string {
   if (reason === 'tooManyConnections')
     return `a connection from ${remote} was closed: ${reason}; this process is out of file descriptors, or too many connect at once`
   if (node === undefined || secrets === undefined)
-    return `a connection from ${remote} was closed: ${reason}; nothing else changed`
+    return `a connection from ${remote} was closed: ${reason}; nothing else changed${REJECTION_HINTS[reason] ?? ''}`
   return `no link to ${nodeText(node)} by way of ${remote}: ${secretsText(secrets)}`
 }
 

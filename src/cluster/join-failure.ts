@@ -5,7 +5,7 @@ import { SkeinError } from '../errors.js'
 import type { TransportEvent } from '../transport/transport.js'
 import { blockersText, formingText, isJoinRefusal, joinRefusalText } from './event-text.js'
 import type { EventOf } from './events.js'
-import { NOT_ADMITTED, secretsText } from './secret-text.js'
+import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from './secret-text.js'
 
 /** The end of each message to whoever awaits the join. */
 const CLOSED = '. This node is closed'
@@ -16,7 +16,7 @@ export function attemptText(error: unknown): string {
   return message.endsWith(CLOSED) ? message.slice(0, -CLOSED.length) : message
 }
 
-type SeedState = 'answers' | 'refuses' | 'gone' | 'silent' | 'undialled'
+type SeedState = 'answers' | 'refuses' | 'hangsUp' | 'gone' | 'silent' | 'undialled'
 
 /** What became of the dials to each seed, for the message of a join that failed. */
 export class JoinDiary {
@@ -35,14 +35,15 @@ export class JoinDiary {
     if (event.type === 'gated') {
       const tries = event.attempts === 1 ? '1 attempt' : `${event.attempts} attempts`
       // A refused handshake is told by its own reason; the gate that follows it adds nothing.
-      if (event.reason === 'handshake') return
+      if (event.reason === 'handshake' && this.#stateOf(formatAddress(event.address)) === 'refuses') return
       this.#note(event.address, STATES[event.reason] ?? 'silent', `${GATES[event.reason]} (${tries})`)
     } else if (event.type === 'refused') {
       this.#note(event.address, 'refuses', REFUSALS[event.reason] ?? event.reason)
-    } else if (event.type === 'badInput' && event.secrets !== undefined) {
+    } else if (event.type === 'badInput' && event.reason === 'unauthenticated') {
+      const text = event.secrets === undefined ? NOT_TRUSTED : secretsText(event.secrets)
       // Strangers who dial this node have their own addresses, without number.
       if (this.#seeds.some((seed) => formatAddress(seed) === event.remote))
-        this.#last.set(event.remote, { state: 'refuses', text: secretsText(event.secrets) })
+        this.#last.set(event.remote, { state: 'refuses', text })
     } else if (event.type === 'linkUp') {
       this.#note(event.peer.address, 'answers', 'connected, and did not let this node in')
     }
@@ -63,6 +64,7 @@ export class JoinDiary {
       string[],
       string[],
     ]
+    const hangingUp = named('hangsUp')
     return [
       ...(answering.length === 0
         ? []
@@ -71,6 +73,9 @@ export class JoinDiary {
       ...(silent.length === 0
         ? []
         : [`Nothing is heard from ${silent.join(', ')}: check its host, and the way there`]),
+      ...(hangingUp.length === 0
+        ? []
+        : [`Check that a node listens at ${hangingUp.join(', ')}, and that all nodes have \`tls\`, or none`]),
       ...(named('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
       ...(this.#isSeed
         ? []
@@ -96,12 +101,17 @@ export class JoinDiary {
 
 const LOCKED_OUT: ReadonlySet<string> = new Set([
   NOT_ADMITTED,
+  NOT_TRUSTED,
   ...(['onlyHere', 'onlyThere', 'differ'] as const).map(secretsText),
 ])
 
 type GatedReason = Extract<TransportEvent, { type: 'gated' }>['reason']
 
-const STATES: Partial<Record<GatedReason, SeedState>> = { refused: 'gone', noDescriptors: 'undialled' }
+const STATES: Partial<Record<GatedReason, SeedState>> = {
+  refused: 'gone',
+  handshake: 'hangsUp',
+  noDescriptors: 'undialled',
+}
 
 const GATES: Record<GatedReason, string> = {
   refused: 'connection refused',

@@ -36,6 +36,11 @@ it.each<[TransportEvent[], string, string]>([
     '',
   ],
   [
+    [gated('refused'), gated('handshake', 2)],
+    'handshake failed (2 attempts)',
+    'Check that a node listens at 127.0.0.1:7002, and that all nodes have `tls`, or none',
+  ],
+  [
     [{ type: 'linkUp', peer: { ...a, bind: b.address }, session: 1 }],
     'connected, and did not let this node in',
     'If 127.0.0.1:7002 is in no cluster itself, `skein found` there founds one',
@@ -44,6 +49,16 @@ it.each<[TransportEvent[], string, string]>([
   const diary = new JoinDiary([own.address, a.address], own.address)
   for (const event of events) diary.note(event)
   expect([String(diary), diary.wayOut, diary.isLockedOut]).toEqual([`127.0.0.1:7002: ${text}`, wayOut, false])
+})
+
+it('a seed whose certificate is refused is not called silent', () => {
+  const diary = new JoinDiary([a.address])
+  diary.note({ type: 'badInput', remote: '127.0.0.1:7002', reason: 'unauthenticated' })
+  diary.note(gated('handshake'))
+  expect([String(diary), diary.isLockedOut]).toEqual([
+    expect.stringContaining('its certificate is refused'),
+    true,
+  ])
 })
 
 it('there is no other advice while all that answer want another secret', () => {

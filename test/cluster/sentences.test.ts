@@ -50,6 +50,7 @@ it.each<[ShellEvent, RegExp]>([
   [{ ...refused, isUnproven: true }, /nothing is concluded/],
   [{ ...refused, reason: 'unauthenticated' }, /set `secret`/],
   [{ type: 'connectionRejected', remote: 'r', reason: 'badCrc' }, /^warn .*from r was closed: badCrc/],
+  [{ type: 'connectionRejected', remote: 'r', reason: 'badMagic' }, /all need `tls`, or none/],
   [letter, /^warn a message \("t", 3 bytes\) to n1.*unreachable$/],
   [{ ...letter, reason: 'closed', count: 2 }, /^debug 2 messages/],
   [{ ...letter, maybeDelivered: true }, /may have been/],

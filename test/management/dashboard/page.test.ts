@@ -6,8 +6,10 @@ import { gzipSync } from 'node:zlib'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
+import type { ManagementOptions } from '../../../src/operate/management/options.js'
 import { type ManagementServer, openManagement } from '../../../src/operate/management/server.js'
 import { Nodes, WAIT_MS } from '../../cluster/support.js'
+import { Authority } from '../../transport/tls-certificates.js'
 
 const FOLDER = fileURLToPath(new URL('../../../dist/operate/management/dashboard/', import.meta.url))
 const BROWSERS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
@@ -63,12 +65,12 @@ describe.skipIf(executablePath === undefined)(
       expect(complaints).toEqual([])
     })
 
-    function serve(port: number): Promise<ManagementServer> {
+    function serve(port: number, more: ManagementOptions = {}): Promise<ManagementServer> {
       const [first] = members as [Membership]
       const { cluster } = first.state
       const controlled = { name: { cluster, nodeId: 'first' }, cluster: () => first, leave: () => {} }
       const options = { listen: `127.0.0.1:${port}`, token: TOKEN, host: 'http' } as const
-      return openManagement(controlled, options, { dashboard: FOLDER })
+      return openManagement(controlled, { ...options, ...more }, { dashboard: FOLDER })
     }
 
     async function open(options: BrowserContextOptions = {}): Promise<void> {
@@ -183,6 +185,19 @@ describe.skipIf(executablePath === undefined)(
       await says('.events li', 'events of that time are missing')
       expect(complaints.every((text) => /connection|Failed to load/i.test(text))).toBe(true)
       complaints = []
+    })
+
+    it('follows events over TLS, for whoever logs in with the token for reading', async () => {
+      const [plain, readToken] = [server, 'known-to-who-may-read']
+      server = await serve(0, { readToken, tls: new Authority('ours').issue({ hosts: ['127.0.0.1'] }) })
+      try {
+        await open({ ignoreHTTPSErrors: true, httpCredentials: { username: 'me', password: readToken } })
+        await says('#connection', 'Live')
+        await page.goto('about:blank')
+      } finally {
+        await server.close()
+        server = plain
+      }
     })
 
     it('downs a member for whoever has the token', async () => {
