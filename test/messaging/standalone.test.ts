@@ -59,7 +59,7 @@ describe('a standalone transport', () => {
   )
 
   it('takes no certificates where it speaks no TLS', () => {
-    expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/speaks TLS/)
+    expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/speaks no TLS/)
   })
 
   it('tells its listeners of links and letters, until they are taken off', async () => {
