@@ -167,6 +167,7 @@ Napi::Value EncodeHelloBody(const Napi::CallbackInfo& info) {
   hello.dialed = endpoint("dialed");
   const std::string lane = object.Has("lane") ? TextOf(object, "lane") : kLaneNames[0];
   hello.lane = static_cast<core::Lane>(std::find(kLaneNames.begin(), kLaneNames.end(), lane) - kLaneNames.begin());
+  hello.host_tag = UidOf(object.Get("hostTag"));
   const core::Bytes nonce = BytesOf(object.Get("nonce"));
   if (nonce.size() == sizeof(core::Nonce)) hello.nonce = core::Load<core::Nonce>(nonce.data());
   return BytesToValue(info.Env(), core::EncodeHelloBody(hello));
@@ -189,6 +190,7 @@ Napi::Value DecodeHelloBody(const Napi::CallbackInfo& info) {
   object.Set("dialed", EndpointToValue(env, hello->dialed));
   if (hello->lane != core::Lane::kControl) object.Set("lane", kLaneNames[static_cast<size_t>(hello->lane)]);
   if (hello->nonce.has_value()) object.Set("nonce", BytesToValue(env, *hello->nonce));
+  if (hello->host_tag != 0) object.Set("hostTag", UidToValue(env, hello->host_tag));
   return object;
 }
 

@@ -40,6 +40,7 @@ const hellos: fc.Arbitrary<Hello> = fc.record(
     dialed: address,
     lane: fc.constantFrom('ordinary', 'large'),
     nonce: fc.uint8Array({ minLength: nonceBytes, maxLength: nonceBytes }),
+    hostTag: uid,
   },
   {
     requiredKeys: [
