@@ -88,7 +88,9 @@ export class JoinDiary {
   }
 
   #note(address: Address, state: SeedState, text: string): void {
-    this.#last.set(formatAddress(address), { state, text })
+    // A seed may be written otherwise than it is advertised.
+    const seed = this.#seeds.find((one) => sameAddress(one, address)) ?? address
+    this.#last.set(formatAddress(seed), { state, text })
   }
 
   toString(): string {

@@ -1,5 +1,5 @@
 /** Which member an operator means by a uid, a nodeId or an address. */
-import { type Address, formatAddress } from '../core/address.js'
+import { type Address, formatAddress, parseAddress, sameAddress } from '../core/address.js'
 import type { Member } from '../core/model.js'
 import { SkeinError } from '../errors.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -23,9 +23,9 @@ export function nameOf(reference: NodeReference): string {
 export function findMember<M extends Member>(members: readonly M[], reference: NodeReference): M {
   const name = nameOf(reference)
   const isUid = typeof reference !== 'string' && 'uid' in reference
-  const found = members.filter(
-    (m) => m.uid === name || (!isUid && (m.nodeId === name || formatAddress(m.address) === name)),
-  )
+  const address = parseAddress(name)
+  const isThere = (m: M) => address !== undefined && sameAddress(m.address, address)
+  const found = members.filter((m) => m.uid === name || (!isUid && (m.nodeId === name || isThere(m))))
   if (found.length === 1) return found[0]!
   if (members.length === 0) throw outside()
   const quoted = JSON.stringify(name)

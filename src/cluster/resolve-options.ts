@@ -2,7 +2,7 @@
  * Options in, every value with its origin out. Nothing is started here, so whatever is wrong is told before
  * anything happens. Defaults that depend on other options follow them, so that no default breaks a rule.
  */
-import { type Address, formatAddress } from '../core/address.js'
+import { type Address, addressKey } from '../core/address.js'
 import { manual } from '../core/downing/manual.js'
 import { CORE_LIMITS } from '../core/limits.js'
 import { MACHINE_DEFAULTS } from '../core/settings.js'
@@ -268,7 +268,7 @@ function following(
   return reader.optional(key, check, moved, moved === base ? 'default' : 'derived')
 }
 
-const seedList = listOf(address(1), 1, CORE_LIMITS.seedsMax, formatAddress)
+const seedList = listOf(address(1), 1, CORE_LIMITS.seedsMax, addressKey)
 const roleList = listOf(role, 0, CORE_LIMITS.rolesPerMemberMax, (name) => name)
 
 /** A cluster that others join by a list of seeds can be cut; what then happens must not be a surprise. */

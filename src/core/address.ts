@@ -62,14 +62,26 @@ export function formatAddress(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`
 }
 
-/** Reads `host:port` or `[v6]:port`; undefined when the text is neither. */
+/** Reads `host:port` or `[v6]:port`, and `v6:port` where that leaves little doubt; undefined when the text is none of them. */
 export function parseAddress(text: string): Address | undefined {
-  const match = /^(?:\[([0-9A-Fa-f:.%a-z]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(text)
+  const match = /^(?:\[([\w:.%-]+)\]|([^[\]\s]+)):(\d{1,5})$/.exec(text)
   if (match === null) return undefined
-  const host = match[1] ?? match[2]
+  const [, bracketed, bare = ''] = match
   const port = Number(match[3])
-  if (host === undefined || port > 65_535) return undefined
-  return { host, port }
+  if (port > 65_535 || (bare.includes(':') && !isBareIpv6(bare, port))) return undefined
+  return { host: bracketed ?? bare, port }
+}
+
+/** Below this the last group of an IPv6 literal is hardly meant as a port. */
+const BARE_PORT_MIN = 1024
+
+/** As `${POD_IP}:7355` comes out on a network of IPv6. `fd00::1:2` is rather an address whose port is missing. */
+function isBareIpv6(host: string, port: number): boolean {
+  const [literal = '', zone] = host.toLowerCase().split('%')
+  if (groupsOf(literal) === undefined) return false
+  return (
+    zone !== undefined || port === 0 || port >= BARE_PORT_MIN || groupsOf(`${literal}:${port}`) === undefined
+  )
 }
 
 /** Orders by host as text, then by port as a number: the order that chooses leaders. */
@@ -83,9 +95,9 @@ export function sameAddress(a: Address, b: Address): boolean {
   return a.port === b.port && (a.host === b.host || normalHost(a.host) === normalHost(b.host))
 }
 
-/** The same text for all that are `sameAddress`. */
+/** The same text for all that are `sameAddress`: as `formatAddress` writes the usual one of them. */
 export function addressKey({ host, port }: Address): string {
-  return `${normalHost(host)}:${port}`
+  return formatAddress({ host: normalHost(host), port })
 }
 
 /** Or a name that is one already. */
@@ -95,20 +107,39 @@ const IPV6_GROUPS = 8
 const MAPPED_PREFIX = '0:0:0:0:0:ffff:'
 
 /** One text for all ways to write a host. Hosts are kept and shown as they were written: names of nodes are made of them. */
-function normalHost(host: string): string {
+export function normalHost(host: string): string {
   if (IPV4.test(host)) return host
   const lower = host.toLowerCase()
   if (!lower.includes(':')) return lower
+  const known = NORMAL_IPV6.get(lower) ?? normalIpv6(lower)
+  if (NORMAL_IPV6.size >= NORMAL_IPV6_MAX) NORMAL_IPV6.clear()
+  NORMAL_IPV6.set(lower, known)
+  return known
+}
+
+/** An address may be looked up for each message, and reading a literal takes longer than sending one. */
+const NORMAL_IPV6 = new Map<string, string>()
+const NORMAL_IPV6_MAX = 16_384
+
+function normalIpv6(lower: string): string {
   const zoneAt = lower.indexOf('%')
   const literal = zoneAt < 0 ? lower : lower.slice(0, zoneAt)
   const groups = groupsOf(literal)
   if (groups === undefined) return lower
   const text = groups.map((group) => group.toString(16)).join(':')
-  if (!text.startsWith(MAPPED_PREFIX)) return text + lower.slice(literal.length)
+  if (!text.startsWith(MAPPED_PREFIX)) return shortened(text) + lower.slice(literal.length)
   return groups
     .slice(-2)
     .flatMap((group) => [group >> 8, group & 0xff])
     .join('.')
+}
+
+/** The longest run of zeros is left out, and of equal ones the first, as systems write it. */
+function shortened(groups: string): string {
+  const runs = groups.match(/(?:^|:)0(?::0)+(?::|$)/g) ?? []
+  const zeros = (run: string) => run.split('0').length
+  const [longest] = runs.toSorted((a, b) => zeros(b) - zeros(a))
+  return longest === undefined ? groups : groups.replace(longest, '::')
 }
 
 /** The eight numbers of an IPv6 literal; undefined for what is none. */

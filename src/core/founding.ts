@@ -6,7 +6,7 @@
  *
  * Whoever refuses connections is no voter: there is no process, while in a cut there is silence.
  */
-import { type Address, formatAddress, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, NO_UID, parseAddress, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { type Env, earliest } from './env.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import type { Message } from './model.js'
@@ -244,7 +244,8 @@ export class Founding {
   private referee(): readonly Address[] {
     const { downing, lastMembers } = this.env.settings
     if (downing.keepsOne !== true || lastMembers.length === 0) return []
-    return this.called.filter((address) => formatAddress(address) === downing.settings?.['address'])
+    const referee = parseAddress(String(downing.settings?.['address']))
+    return this.called.filter((address) => referee !== undefined && sameAddress(address, referee))
   }
 
   private foundsAloneMs(): number {

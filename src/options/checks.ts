@@ -3,7 +3,7 @@
  * what it expected; it never guesses. Undefined means "not given" everywhere and never reaches a check.
  */
 import { isIP } from 'node:net'
-import { type Address, parseAddress } from '../core/address.js'
+import { type Address, normalHost, parseAddress } from '../core/address.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import type { Logger } from './types.js'
@@ -88,6 +88,12 @@ export function address(portMin: 0 | 1): Check<Address> {
   const expectation = `'host:port' or { host, port } with a host name or IP literal and a port from ${portMin} to 65535`
   return (value, path) => {
     const parsed = typeof value === 'string' ? parseAddress(value) : addressOf(value, path)
+    if (parsed === undefined && typeof value === 'string' && isIP(value) === 6)
+      throw new InvalidOptionError(
+        path,
+        value,
+        `a port behind the IPv6 address, and brackets around it: '[${value}]:7355'`,
+      )
     if (parsed === undefined || !isHost(parsed.host)) throw new InvalidOptionError(path, value, expectation)
     if (!Number.isInteger(parsed.port) || parsed.port < portMin || parsed.port > 65_535) {
       throw new InvalidOptionError(path, value, expectation)
@@ -138,12 +144,13 @@ function isHost(host: string): boolean {
 
 /** True for the hosts that only this machine reaches. */
 export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
+  const normal = normalHost(host)
+  return normal === 'localhost' || normal === '::1' || (isIP(normal) === 4 && normal.startsWith('127.'))
 }
 
 /** True for the hosts that mean "every interface": a peer cannot dial them. */
 export function isUnspecified(host: string): boolean {
-  return host === '0.0.0.0' || (isIP(host) === 6 && /^[0:]+(?:%.*)?$/.test(host))
+  return /^(?:0\.0\.0\.0|::(?:%.*)?)$/.test(normalHost(host))
 }
 
 /** A list whose repetitions say nothing and are dropped; `key` tells what is a repetition. */

@@ -1,7 +1,10 @@
 import { isIPv6 } from 'node:net'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { sameAddress } from '../../src/core/address.js'
+import { addressKey, formatAddress, parseAddress, sameAddress } from '../../src/core/address.js'
+import { keepReferee } from '../../src/core/downing/keep-referee.js'
+import type { ObservedMember } from '../../src/core/downing/strategy.js'
+import { address, isLoopback, isUnspecified } from '../../src/options/checks.js'
 
 const isSame = (a: string, b: string, port = 7000) =>
   sameAddress({ host: a, port: 7000 }, { host: b, port }) &&
@@ -75,4 +78,47 @@ describe('sameAddress', () => {
       }),
     )
   })
+})
+
+it('the key of an IPv6 address is as the platform writes it', () => {
+  fc.assert(
+    fc.property(literals, (host) => {
+      fc.pre(!canonical(host).startsWith('[::ffff:'))
+      expect(addressKey({ host, port: 1 })).toBe(`${canonical(host)}:1`)
+    }),
+  )
+})
+
+it.each([
+  ['fd00::1:7355', '[fd00::1]:7355'],
+  [':::0', '[::]:0'],
+  ['1:2:3:4:5:6:7:8:80', '[1:2:3:4:5:6:7:8]:80'],
+  ['fe80::1%br-Zone:80', '[fe80::1%br-Zone]:80'],
+  ['[fe80::1%br-Zone]:80', '[fe80::1%br-Zone]:80'],
+  ['fd00::1:2', undefined],
+  ['fd00::7355', undefined],
+  ['a:b:7355', undefined],
+  ['http://a:7355', undefined],
+])('%s is read as %s', (text, meant) => {
+  const parsed = parseAddress(text)
+  expect(parsed && formatAddress(parsed)).toBe(meant)
+})
+
+it('an IPv6 address without a port is told how to have one', () => {
+  expect(() => address(1)('fd00::1:2', 'seeds[0]')).toThrow("'[fd00::1:2]:7355'")
+})
+
+it('hosts of this machine only, and of every interface, are known in each spelling', () => {
+  expect(['LocalHost', '0:0:0:0:0:0:0:1', '::ffff:127.0.0.1', '::2'].map(isLoopback)).toEqual([
+    true,
+    true,
+    true,
+    false,
+  ])
+  expect(['0::0', '::ffff:0.0.0.0', '::0.0.0.0', '::1'].map(isUnspecified)).toEqual([true, true, true, false])
+})
+
+it('a referee is known though its address is written otherwise', () => {
+  const referee = { uid: '1', address: { host: 'fd00::1', port: 1 } } as ObservedMember
+  expect(keepReferee({ address: '[FD00:0::1]:1' }).isEnough?.([referee], new Set(['1']))).toBe(true)
 })

@@ -1,4 +1,4 @@
-import { type Address, formatAddress, parseAddress } from '../address.js'
+import { type Address, formatAddress, parseAddress, sameAddress } from '../address.js'
 import { counts, split } from './counting.js'
 import { type DowningOptions, timesOf } from './options.js'
 import type { DowningStrategy, ObservedMember, Verdict } from './strategy.js'
@@ -22,7 +22,7 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
     keepsOne: true,
     isEnough: (members, reached) => {
       // Its present incarnation, where an earlier one still counts.
-      const held = members.filter((m) => formatAddress(m.address) === referee).map((m) => m.uid)
+      const held = members.filter((m) => isAt(m, parsed)).map((m) => m.uid)
       const present = held.toSorted().at(-1)
       return present !== undefined && reached.has(present) && reached.size >= downAllIfLessThanNodes
     },
@@ -30,10 +30,15 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
   }
 }
 
+function isAt(member: ObservedMember, address: Address | undefined): boolean {
+  return address !== undefined && sameAddress(member.address, address)
+}
+
 function decideReferee(members: readonly ObservedMember[], referee: string, least: number): Verdict {
   const { here, there } = split(members.filter(counts))
   const evidence = { referee, reachable: here.length, unreachable: there.length }
-  if (!here.some((m) => formatAddress(m.address) === referee)) {
+  const address = parseAddress(referee)
+  if (!here.some((m) => isAt(m, address))) {
     const why = `${referee}, the referee, is not on this side`
     return { decision: 'downReachable', evidence: { ...evidence, why } }
   }
