@@ -37,16 +37,10 @@ core::EndKind EndKindOf(ssize_t status) {
 }
 
 // Beats say nothing of a data lane: the kernel ends one that makes no progress.
-void SetLaneOptions(int fd) {
-  const auto set = [fd](int level, int name, int value) {
-    setsockopt(fd, level, name, &value, sizeof(value));
-  };
-  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+void SetLaneOptions([[maybe_unused]] int fd) {
 #if defined(TCP_USER_TIMEOUT)
-  constexpr int kSeconds = core::limits::kLaneUserTimeoutMs / 1000;
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, core::limits::kLaneUserTimeoutMs);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, kSeconds);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, kSeconds);
+  const int timeout_ms = core::limits::kLaneUserTimeoutMs;
+  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
 #endif
 }
 

@@ -3,9 +3,10 @@
  * are only the start, the hand-over of events out of the ring, and the end.
  */
 import { randomBytes } from 'node:crypto'
-import { type Address, formatAddress, type Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/address.js'
 import { SkeinError } from '../../errors.js'
 import { BadTlsOption } from '../bad-tls-option.js'
+import { cannotListen } from '../cannot-listen.js'
 import { checkMessage } from '../control/engine.js'
 import { NATIVE_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import { requireTls } from '../option-checks.js'
@@ -172,9 +173,7 @@ class NativeTransport implements Transport {
         if (event.type === 'started') return resolve(event.address)
         this.native.dispose()
         const why = event.type === 'startFailed' ? event.message : 'closed meanwhile'
-        const where = formatAddress(this.options.listen)
-        const message = `cannot listen on ${where}: ${why}. Nothing was started; choose a free address of this machine`
-        reject(new SkeinError('ERR_SKEIN_BIND', message, { retryable: true }))
+        reject(cannotListen(this.options.listen, why))
       }
       this.sink = sink
       const ring = new ArrayBuffer(NATIVE_LIMITS.ringBytes)

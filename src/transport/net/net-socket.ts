@@ -2,11 +2,12 @@
  * One `node:net` socket as the engine sees it, with or without TLS: what one turn writes leaves in one system call, bytes
  * are reported as written when the kernel has them, and closing is shutdown, drain, close.
  */
-import { connect, type Socket } from 'node:net'
+import { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { type Address, formatAddress } from '../../core/address.js'
 import type { DialFailure } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
+import { Connector } from './connector.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { dialFailure, isReset, type TlsFault, tlsFault } from './socket-errors.js'
 import { namesHost, type TlsEnds } from './tls-ends.js'
@@ -38,6 +39,7 @@ export class NetSocket {
   private queue: Uint8Array[] = []
   private queuedBytes = 0
   private flushPosted = false
+  private connector: Connector | undefined
   private fault: TlsFault | undefined
   private failure: NodeJS.ErrnoException | undefined
 
@@ -59,8 +61,13 @@ export class NetSocket {
       setImmediate(() => events.onFailed('unreachable'))
       return undefined
     }
-    const socket = tls?.dial(address) ?? connect({ ...address, allowHalfOpen: true })
-    return new NetSocket(socket, events, true, 'connecting')
+    // One that is never connected stands in until it is known which attempt has won.
+    const dialling = new NetSocket(new Socket(), events, true, 'connecting')
+    dialling.connector = new Connector(address, {
+      onConnected: (socket) => dialling.adopt(tls?.dial(address, socket.setNoDelay(true)) ?? socket),
+      onFailed: (reason) => events.onFailed(reason),
+    })
+    return dialling
   }
 
   /** A socket that the listener accepted: with `allowHalfOpen`, or else to be secured. */
@@ -102,6 +109,7 @@ export class NetSocket {
   /** Before TLS is up there is nobody to say it to: closes, which is reported. */
   end(): void {
     if (this.state !== 'open') {
+      this.connector?.stop()
       this.socket.destroy()
       return
     }
@@ -131,6 +139,13 @@ export class NetSocket {
     return this.socket.destroyed ? undefined : new NetLaneSocket(this.socket, unread)
   }
 
+  private adopt(socket: Socket): void {
+    this.unlisten()
+    this.socket = socket.setNoDelay(true)
+    this.listen()
+    this.onConnect()
+  }
+
   private listen(): void {
     const { socket, state } = this
     socket.on('error', this.onError).on('close', this.onClose)
@@ -141,6 +156,8 @@ export class NetSocket {
   }
 
   private unlisten(): void {
+    this.connector?.stop()
+    this.connector = undefined
     this.socket
       .off('close', this.onClose)
       .off('data', this.onData)

@@ -3,7 +3,7 @@
  * does not turn sends no beats, and shows here as a pause of our own; stalls of peers are never reported.
  */
 import { createServer, type Server, type Socket } from 'node:net'
-import { type Address, formatAddress, type Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Hello } from '../../wire/hello.js'
 import { ControlPlane } from '../control/control-plane.js'
@@ -20,6 +20,8 @@ import type {
   TransportOptions,
 } from '../transport.js'
 import { LaneMover } from '../unix/lane-mover.js'
+import { bindServer } from './bind-server.js'
+import { KEEP_ALIVE } from './connector.js'
 import { LoopTimer } from './loop-timer.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { NetSocket, remoteOf, type SocketEvents } from './net-socket.js'
@@ -97,7 +99,9 @@ class NetTransport extends EngineTransport {
     const { listen, advertise } = this.options
     // Until TLS is up there is nothing to say to somebody who has hung up.
     const allowHalfOpen = this.tls === undefined
-    const server = createServer({ allowHalfOpen, noDelay: true }, (socket) => this.onAccepted(socket))
+    const server = createServer({ allowHalfOpen, noDelay: true, ...KEEP_ALIVE }, (socket) =>
+      this.onAccepted(socket),
+    )
     const bind = await bindServer(server, listen)
     this.server = server
     const advertised = advertisedAddress(bind, advertise)
@@ -168,23 +172,4 @@ class NetTransport extends EngineTransport {
       },
     }
   }
-}
-
-/** Binds and listens; resolves with the bound address, rejects with `ERR_SKEIN_BIND`. */
-function bindServer(server: Server, listen: Address): Promise<Address> {
-  return new Promise((resolve, reject) => {
-    server.once('error', (cause) => {
-      const message = `cannot listen on ${formatAddress(listen)}: ${cause.message}. Nothing was started; choose a free address of this machine`
-      reject(new SkeinError('ERR_SKEIN_BIND', message, { cause, retryable: true }))
-    })
-    // `exclusive`: under `node:cluster` two workers must not share one incarnation's address.
-    server.listen({ host: listen.host, port: listen.port, exclusive: true }, () => {
-      server.removeAllListeners('error')
-      // An accept that fails (out of descriptors) loses that connection; its dialler tries again.
-      server.on('error', () => {})
-      const bound = server.address()
-      if (bound === null || typeof bound === 'string') reject(new TypeError('a TCP server has an address'))
-      else resolve({ host: bound.address, port: bound.port })
-    })
-  })
 }

@@ -10,10 +10,11 @@ const RESET_CODES = new Set(['ECONNRESET', 'EPIPE', 'ECONNABORTED'])
 const CERTIFICATE_WORDS = /cert|unknown.ca|signature/i
 
 export function dialFailure(error: NodeJS.ErrnoException | undefined): DialFailure {
-  // Node tries each address of a name, and gives the whole the code of the first.
+  // One for each address of a name.
   const errors: readonly (NodeJS.ErrnoException | undefined)[] =
     error instanceof AggregateError ? error.errors : [error]
   const has = (code: string): boolean => errors.some((each) => each?.code === code)
+  if (has('EMFILE') || has('ENFILE')) return 'noDescriptors'
   if (has('ETIMEDOUT')) return 'timeout'
   // A refusal says that the process is gone, unless it may listen at an address that did not answer.
   return has('ECONNREFUSED') && !has('EHOSTUNREACH') ? 'refused' : 'unreachable'

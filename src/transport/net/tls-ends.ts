@@ -60,8 +60,9 @@ export class TlsEnds {
   }
 
   /** The peer must be called what it was dialled by. */
-  dial({ host, port }: Address): TLSSocket {
+  dial({ host, port }: Address, connected?: Socket): TLSSocket {
     const socket = connect({
+      socket: connected,
       host,
       port,
       // A literal address is no name to ask a server for.

@@ -1,0 +1,12 @@
+/** The error of a transport that cannot listen. */
+import { type Address, formatAddress } from '../core/address.js'
+import { SkeinError } from '../errors.js'
+
+/** `why`: in the words of the system, with the name of its error. */
+export function cannotListen(listen: Address, why: string, cause?: unknown): SkeinError {
+  const way = /\bE[MN]FILE\b/.test(why)
+    ? 'this process has no file descriptors left: raise its limit (ulimit -n)'
+    : 'choose a free address of this machine'
+  const message = `cannot listen on ${formatAddress(listen)}: ${why}. Nothing was started; ${way}`
+  return new SkeinError('ERR_SKEIN_BIND', message, { retryable: true, ...(cause !== undefined && { cause }) })
+}
