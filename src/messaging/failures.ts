@@ -84,6 +84,23 @@ export class CutOffError extends UnsentError {
   }
 }
 
+const NO_DESCRIPTORS = 'this process has no file descriptors left (see ulimit -n), and cannot connect to'
+
+/** The same where the peer may be well: this process cannot dial. */
+export class NoDescriptorsError extends UnsentError {
+  constructor(peer: Sender, what: string) {
+    super(peer, `${what}: ${NO_DESCRIPTORS} ${peerText(peer)}`)
+  }
+}
+
+/** What is told in place of an error that blames the peer, or the way to it. */
+export function forLackOfDescriptors(error: SkeinError, peer: Sender, what: string): SkeinError {
+  if (error instanceof UnsentError) return new NoDescriptorsError(peer, what)
+  if (error.code !== 'ERR_SKEIN_UNREACHABLE' && error.code !== 'ERR_SKEIN_TIMEOUT') return error
+  const message = `${what}: ${NO_DESCRIPTORS} ${peerText(peer)}. It may have been handled, unless it never left`
+  return new SkeinError(error.code, message, { retryable: true })
+}
+
 /** The error that a failure frame stands for. */
 export function remoteFailure(peer: Sender, topic: string, code: number, text: string): SkeinError {
   const who = peerText(peer)

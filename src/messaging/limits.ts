@@ -67,6 +67,8 @@ export const MESSAGING_LIMITS = {
   unreachableTimeoutMs: 10_000,
   /** How long `close` waits for the acknowledgement of what was queued. */
   closeTimeoutMs: 1000,
+  /** Other names than the advertised one under which a transport without membership remembers to have found itself. */
+  ownNamesMax: 64,
   /** Default of `laneIdleMs`: a lane without traffic for this long is closed. */
   laneIdleMs: 60_000,
   /** Default of `lanesMax`: open data lanes of this node. */

@@ -1,5 +1,5 @@
 /** An endpoint on a real loop: time, turns and randomness are the platform's, or those of whoever tests it. */
-import { formatAddress } from '../core/address.js'
+import { sameAddress } from '../core/address.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { LoopSocket } from '../transport/data/loop-socket.js'
@@ -47,7 +47,7 @@ export class LiveEndpoint {
     const { transport } = this
     const isSelf = (address: Parameters<LaneDialler['disconnect']>[0]) => {
       const { self } = this.endpoint
-      return self !== undefined && formatAddress(address) === formatAddress(self.address)
+      return self !== undefined && sameAddress(address, self.address)
     }
     return {
       connect: (address, uid) => {

@@ -59,7 +59,12 @@ export abstract class Messenger<To> implements Messaging<To> {
   }
 
   peer(to: To): Peer {
-    return new NamedPeer(to, this.#resolve)
+    return new NamedPeer(to, this.#resolve, (link) => this.isCurrent(link))
+  }
+
+  /** Whether a name that was found to be this peer need not be looked up again. */
+  protected isCurrent(link: PeerLink): boolean {
+    return link.association.ended === undefined
   }
 
   handle(topic: AnyTopic, handler: MessageHandler<never, unknown>, options?: ListenOptions): Registration {
@@ -88,13 +93,15 @@ export abstract class Messenger<To> implements Messaging<To> {
   }
 }
 
-/** A name and the peer it was found to be; looked up again when that one has ended. */
+/** A name and the peer it was found to be; looked up again when that one is no longer current. */
 class NamedPeer<To> implements Peer {
   readonly #to: To
   readonly #resolve: (to: To) => PeerLink
+  readonly #isCurrent: (link: PeerLink) => boolean
   #link: PeerLink
 
-  constructor(to: To, resolve: (to: To) => PeerLink) {
+  constructor(to: To, resolve: (to: To) => PeerLink, isCurrent: (link: PeerLink) => boolean) {
+    this.#isCurrent = isCurrent
     this.#to = to
     this.#resolve = resolve
     this.#link = resolve(to)
@@ -133,7 +140,7 @@ class NamedPeer<To> implements Peer {
 
   #current(topic: string): PeerLink {
     try {
-      if (this.#link.association.ended !== undefined) this.#link = this.#resolve(this.#to)
+      if (!this.#isCurrent(this.#link)) this.#link = this.#resolve(this.#to)
       return this.#link
     } catch (error) {
       throw about(error, this.#link.sender, topic, false)

@@ -8,7 +8,9 @@ import {
   abortedError,
   about,
   CutOffError,
+  forLackOfDescriptors,
   isRefusal,
+  NoDescriptorsError,
   peerText,
   readFailure,
   remoteFailure,
@@ -111,6 +113,24 @@ export class OutboundRequests {
     if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
   }
 
+  /** It waits no longer here, and is not told so: another link takes it over. */
+  take(correlation: number): PendingRequest | undefined {
+    return this.table.take(correlation)
+  }
+
+  /** Asks what has never left another link, in the time that is left of it. */
+  takeOver(pending: PendingRequest, bytes: Uint8Array, options: RequestOptions): void {
+    const { topic, deadlineMs, signal, resolve, reject } = pending
+    const { plane, counters } = this.link.endpoint
+    const timeoutMs = Math.max(1, Math.ceil(deadlineMs - plane.nowMs()))
+    try {
+      this.begin(topic, bytes, { ...options, timeoutMs, signal }, resolve, reject)
+      counters.requestsOut -= 1
+    } catch (error) {
+      reject(about(error, this.link.sender, topic, false))
+    }
+  }
+
   private giveUp(correlation: number, error: SkeinError): void {
     const pending = this.table.take(correlation)
     if (pending === undefined) return
@@ -123,7 +143,9 @@ export class OutboundRequests {
     error: SkeinError,
     maybeHandled = !(error instanceof UnsentError),
   ): void {
-    reject(about(error, this.link.sender, topic, maybeHandled))
+    const { association, sender } = this.link
+    const told = association.lacksDescriptors ? forLackOfDescriptors(error, sender, whatOf({ topic })) : error
+    reject(about(told, sender, topic, maybeHandled))
   }
 
   private sayCancel(correlation: number, { isLarge }: PendingRequest): void {
@@ -152,6 +174,7 @@ export class OutboundRequests {
     if (this.link.isCutOff) throw new CutOffError(this.link.sender, whatOf({ topic }))
     if (association.linked || association.gatedUntilMs === undefined || association.hasSocket) return
     if (this.link.endpoint.plane.keeper?.mayFindWay(this.link) === true) return
+    if (association.lacksDescriptors) throw new NoDescriptorsError(this.link.sender, whatOf({ topic }))
     const leftMs = Math.max(0, Math.round(association.gatedUntilMs - this.link.endpoint.plane.nowMs()))
     throw new UnsentError(
       this.link.sender,

@@ -32,6 +32,7 @@ import type {
   TransportEvent,
   TransportKind,
 } from '../transport/transport.js'
+import { Callees } from './callees.js'
 import { readMessaging } from './check-options.js'
 import type { MessagingEndpoint, MessagingEvent } from './endpoint.js'
 import type { Interceptor } from './interceptors.js'
@@ -150,7 +151,7 @@ export async function createTransport(options: MessageTransportOptions): Promise
   const node = new StandaloneNode(
     transport,
     identity,
-    log,
+    { log, dial },
     (self) =>
       new LiveEndpoint(
         messaging,
@@ -208,11 +209,13 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   #closing: Promise<void> | undefined
   readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
+  readonly #callees: Callees
+  #lacksDescriptors = false
 
   constructor(
     transport: Transport,
     identity: { readonly uid: Uid; readonly nodeId: string },
-    log: Logger,
+    { log, dial }: { readonly log: Logger; readonly dial: DialOptions },
     make: (self: StandaloneNode) => LiveEndpoint,
   ) {
     super()
@@ -223,6 +226,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     const live = make(this)
     this.#live = live
     this.#endpoint = live.endpoint
+    this.#callees = new Callees(live.endpoint, transport, dial)
     this.serve(this.#endpoint.topics, (to) => this.#linkTo(to))
   }
 
@@ -325,16 +329,32 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   #receive(event: TransportEvent): void {
-    this.#endpoint.plane.onTransportEvent(event)
+    this.#callees.onTransportEvent(event)
+    this.#noteDescriptors(event)
     if (event.type !== 'message' && event.type !== 'laneOpened' && event.type !== 'laneFailed')
       this.tell(event)
   }
 
+  /** Once, until a connection has been made again. */
+  #noteDescriptors(event: TransportEvent): void {
+    if (event.type === 'laneOpened') this.#lacksDescriptors = false
+    if (this.#lacksDescriptors || !('reason' in event) || event.reason !== 'noDescriptors') return
+    this.#lacksDescriptors = true
+    const text =
+      'this process has no file descriptors left: it can neither make nor take connections; those that it has go on. Raise the limit (ulimit -n), or find what keeps so many open'
+    this.#log.error({ nodeId: this.nodeId }, text)
+  }
+
+  /** What is sent to a peer without a socket concerns `Callees`. */
+  protected override isCurrent(link: PeerLink): boolean {
+    return link.association.hasSocket
+  }
+
   #linkTo(to: PeerAddress): PeerLink {
-    const { plane } = this.#endpoint
-    if (typeof to === 'string') return (plane.getAt(to) ?? plane.ensureAt(addressOf(to))).client
-    if ('uid' in to) return plane.ensure(to.uid, to.address, to.nodeId).client
-    return plane.ensureAt(addressOf(to)).client
+    const known = typeof to === 'string' ? this.#endpoint.plane.getAt(to) : undefined
+    if (known?.hasSocket === true) return known.client
+    if (typeof to !== 'string' && 'uid' in to) return this.#callees.of(to)
+    return this.#callees.at(addressOf(to))
   }
 }
 

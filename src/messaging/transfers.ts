@@ -24,14 +24,18 @@ const LANE_BYTES = 8 * DATA_LIMITS.frameBodyBytesMax
 /** Of messages begun at once; far below what a peer takes. */
 const BEGUN_BYTES = MESSAGING_LIMITS.assemblyBytesMax / 4
 
-interface Outgoing {
-  readonly id: number
+/** A message or a request, as it was queued. */
+export interface Queued {
   readonly kind: number
   readonly topic: string
   readonly correlation: number
-  readonly patience: number
   readonly bytes: Uint8Array
   readonly headers: Uint8Array | undefined
+}
+
+interface Outgoing extends Queued {
+  readonly id: number
+  readonly patience: number
   sent: number
   /** Nobody waits for its answer any more; its last chunk is on its way all the same, or the peer would wait for it. */
   isCanceled: boolean
@@ -39,6 +43,7 @@ interface Outgoing {
 
 /** A message that the lane has taken whole; remembered until the peer has. */
 interface HandedOver {
+  readonly id: number
   readonly topic: string
   readonly bytes: number
   readonly endPosition: number
@@ -80,6 +85,9 @@ export class Transfers {
   private begunBytes = 0
   private waiting: Outgoing[] = []
   private handed: HandedOver[] = []
+  /** Queued while the peer had no socket, and since the lane has last sent anything: where it stood then. */
+  private unsent: Outgoing[] = []
+  private unsentAt = 0
   private turn = 0
   private nextId = 1
   private readonly incoming = new Map<number, Incoming>()
@@ -103,7 +111,7 @@ export class Transfers {
     if (queued > 0 && queued + bytes.length > options.largeOutboxBytesMax) throw this.link.outboxFull(lane)
     // Before anything is queued: it may throw.
     this.link.numberOf(lane, topic)
-    this.waiting.push({
+    const message = {
       id: this.takeId(),
       kind,
       topic,
@@ -114,7 +122,10 @@ export class Transfers {
       headers,
       sent: 0,
       isCanceled: false,
-    })
+    }
+    this.waiting.push(message)
+    this.forgetSent()
+    if (!this.link.association.hasSocket) this.unsent.push(message)
     this.waitingBytes += bytes.length + (headers?.length ?? 0)
     this.pump()
   }
@@ -122,6 +133,7 @@ export class Transfers {
   /** Hands chunks to the lane, one of each message in turn, while it has room. */
   pump(): void {
     const lane = this.link.lane('large')
+    this.forgetSent()
     if (this.handed.length > 0) this.forgetAcknowledged(lane.outbox.ackedPosition)
     if (this.begun.length === 0 && this.waiting.length === 0) return
     while (lane.outbox.unsentBytes < LANE_BYTES) {
@@ -144,6 +156,7 @@ export class Transfers {
     if (message === undefined) return this.link.writeCancel(this.link.lane('large'), correlation)
     message.isCanceled = true
     if (message.sent > 0) return
+    this.unsent = this.unsent.filter((other) => other !== message)
     this.waitingBytes -= unsentOf(message)
     this.begunBytes -= this.begun.includes(message) ? message.bytes.length : 0
     this.begun = this.begun.filter((other) => other !== message)
@@ -196,7 +209,25 @@ export class Transfers {
   onAbandoned(reason: AssociationEnd): void {
     for (const { topic, bytes } of this.handed) this.link.deadLetters(reason).add(topic, bytes, true)
     this.handed = []
+    this.unsent = []
     this.giveUp(reason, (message) => message.sent > 0)
+  }
+
+  /** Takes out what was queued while the peer had no socket, if nothing has left since. The link must be ended next. */
+  takeUnsent(): readonly Queued[] {
+    this.forgetSent()
+    const taken = new Set(this.unsent.map(({ id }) => id))
+    const stays = ({ id }: { readonly id: number }) => !taken.has(id)
+    this.begun = this.begun.filter(stays)
+    this.waiting = this.waiting.filter(stays)
+    this.handed = this.handed.filter(stays)
+    return this.unsent
+  }
+
+  private forgetSent(): void {
+    const { sentMostPosition } = this.link.lane('large').outbox
+    if (sentMostPosition !== this.unsentAt && this.unsent.length > 0) this.unsent = []
+    this.unsentAt = sentMostPosition
   }
 
   /** Nothing more goes out, and what was half received will not be completed. */
@@ -236,7 +267,7 @@ export class Transfers {
     if (message.isCanceled) this.link.writeCancel(this.link.lane('large'), message.correlation)
     // Of requests and responses their promises tell.
     if (message.kind !== DataKind.message) return
-    this.handed.push({ topic: message.topic, bytes: message.bytes.length, endPosition })
+    this.handed.push({ id: message.id, topic: message.topic, bytes: message.bytes.length, endPosition })
   }
 
   private forgetAcknowledged(position: number): void {

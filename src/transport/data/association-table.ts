@@ -1,5 +1,5 @@
 /** Associations by incarnation and by address, and the control links that stand, also those to peers without an association. */
-import { formatAddress, type Uid } from '../../core/address.js'
+import { addressKey, type Uid } from '../../core/address.js'
 import type { PeerHello } from '../transport.js'
 import type { Association } from './association.js'
 import type { Lane } from './lane.js'
@@ -30,7 +30,7 @@ export class AssociationTable<T, C> {
     return this.byUid.get(uid)
   }
 
-  /** By `host:port`. */
+  /** By `addressKey`. */
   at(name: string): Association<T, C> | undefined {
     return this.byAddress.get(name)
   }
@@ -42,7 +42,7 @@ export class AssociationTable<T, C> {
 
   /** It is the one meant by its address, unless another one is. */
   settle(association: Association<T, C>): void {
-    const name = formatAddress(association.address)
+    const name = addressKey(association.address)
     if (!this.byAddress.has(name)) this.byAddress.set(name, association)
   }
 
@@ -56,7 +56,7 @@ export class AssociationTable<T, C> {
   remove(association: Association<T, C>): void {
     this.all.delete(association)
     if (this.byUid.get(association.uid) === association) this.byUid.delete(association.uid)
-    const name = formatAddress(association.address)
+    const name = addressKey(association.address)
     if (this.byAddress.get(name) === association) this.byAddress.delete(name)
   }
 
@@ -83,7 +83,7 @@ export class AssociationTable<T, C> {
   }
 
   linkUp(peer: PeerHello): void {
-    const name = formatAddress(peer.address)
+    const name = addressKey(peer.address)
     this.links.set(peer.uid, { nodeId: peer.nodeId, name })
     this.linkedAt.set(name, peer.uid)
   }

@@ -28,6 +28,8 @@ export class Association<T, C> {
   ended: AssociationEnd | undefined
   /** A dial has failed since the last link; the next one follows by then. */
   gatedUntilMs: number | undefined
+  /** The last dial, of a link or a lane, has failed because this process could open no socket. */
+  lacksDescriptors = false
   /** The one lane dial in flight. */
   opening: Lane<T> | undefined
   /** Lane dials and sockets that came to nothing in a row. */
@@ -68,6 +70,12 @@ export class Association<T, C> {
 
   laneOf(name: DataLane): Lane<T> | undefined {
     return name === 'ordinary' ? this.ordinary : this.large
+  }
+
+  /** Another incarnation has answered at its address. One that still speaks, from elsewhere, gives way to a later one only. */
+  isReplacedBy(uid: Uid): boolean {
+    if (this.uid === '' || this.uid === uid) return false
+    return this.uid < uid || (!this.linked && !this.hasSocket)
   }
 
   /** Those in use so far. */

@@ -9,7 +9,7 @@
  * Reading is never paused as back-pressure between nodes: acks travel on the lane itself, and two nodes that stop reading because their outboxes
  * are full would wait for each other for ever. Outboxes are bounded at the sender, streams by credit, requests by a count that answers `busy`.
  */
-import { type Address, formatAddress, type Uid } from '../../core/address.js'
+import { type Address, addressKey, type Uid } from '../../core/address.js'
 import { type Deadline, DeadlineHeap } from '../../time/deadlines.js'
 import type { LaneEnd } from '../lane-socket.js'
 import { DATA_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
@@ -30,6 +30,8 @@ import { goneForGood, tooManyPeers } from './peer-errors.js'
 import { SegmentPool } from './segments.js'
 
 export type * from './data-plane-ports.js'
+
+type EventOf<T> = Extract<TransportEvent, { type: T }>
 
 const DIAL_MAX = 0xffff_ffff
 
@@ -92,7 +94,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return this.table.get(uid)
   }
 
-  /** By `host:port`. */
+  /** By `addressKey`. */
   getAt(address: string): Association<T, C> | undefined {
     return this.table.at(address)
   }
@@ -116,7 +118,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   ensureIfRoom(uid: Uid, address: Address, nodeId: string): Association<T, C> | undefined {
     const known = this.table.get(uid)
     if (known !== undefined || this.gone.has(uid)) return known
-    const waiting = this.table.at(formatAddress(address))
+    const waiting = this.table.at(addressKey(address))
     const association = this.table.named(waiting, uid) ?? this.createIfRoom(uid, address)
     if (association !== undefined) association.nodeId = nodeId
     return association
@@ -124,7 +126,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   /** The association with whoever lives at an address. Throws when too many peers are busy. */
   ensureAt(address: Address): Association<T, C> {
-    const name = formatAddress(address)
+    const name = addressKey(address)
     const known = this.table.at(name) ?? this.createIfRoom(this.table.linkedUidAt(name), address)
     if (known === undefined) throw tooManyPeers()
     return known
@@ -215,11 +217,11 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       case 'linkDown':
         return this.onLinkDown(event.uid)
       case 'gated':
-        return this.onGated(event.address, event.retryInMs)
+        return this.onGated(event)
       case 'laneOpened':
         return this.onLaneOpened(event)
       case 'laneFailed':
-        return this.onLaneFailed(event.uid, event.lane)
+        return this.onLaneFailed(event)
       case 'quarantinedBy':
         return this.endPeer(event.uid, 'quarantined')
       case 'identityChanged':
@@ -267,13 +269,13 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   /** Withdraws the wish for a link, unless it is another incarnation's at the same address as well. */
-  private giveUpLink(association: Association<T, C>): void {
+  giveUpLink(association: Association<T, C>): void {
     if (!association.wanted) return
     association.wanted = false
-    const name = formatAddress(association.address)
+    const name = addressKey(association.address)
     this.transport.disconnect(association.address)
     for (const other of this.table.values()) {
-      if (other.wanted && formatAddress(other.address) === name) this.connect(other)
+      if (other.wanted && addressKey(other.address) === name) this.connect(other)
     }
   }
 
@@ -305,7 +307,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     const association = new Association<T, C>(uid, address, this.onRetry, this.onLost)
     association.client = this.user.clientOf(association)
     this.table.add(association)
-    const former = this.table.at(formatAddress(address))
+    const former = this.table.at(addressKey(address))
     // One address, one incarnation: whoever had it before is not there any more.
     if (former !== undefined && former.uid !== '' && uid > former.uid) this.end(former, 'peerReset')
     this.table.settle(association)
@@ -314,7 +316,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   private onLinkUp(peer: PeerHello): void {
     this.table.linkUp(peer)
-    const there = this.table.at(formatAddress(peer.address))
+    const there = this.table.at(addressKey(peer.address))
     this.endReplaced(there, peer.uid)
     const association = this.table.get(peer.uid) ?? this.table.named(there, peer.uid)
     if (association === undefined) return
@@ -333,25 +335,21 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association.hasWork) this.startLost(association)
   }
 
-  private onGated(address: Address, retryInMs: number): void {
-    const association = this.table.at(formatAddress(address))
+  private onGated({ address, reason, retryInMs }: EventOf<'gated'>): void {
+    const association = this.table.at(addressKey(address))
     if (association === undefined || association.linked) return
     association.gatedUntilMs = this.turnMs + retryInMs
+    association.lacksDescriptors = reason === 'noDescriptors'
     const { client, hasSocket } = association
     if (!hasSocket && this.keeper?.takesOver(client) !== true) client.onUnreachable()
   }
 
-  /**
-   * Another incarnation has answered at an address: what waits for the one before would wait in vain, and keep whoever lives there now from
-   * being asked. One that still speaks, from elsewhere, gives way to a later one only.
-   */
+  /** What waits for the one before would wait in vain, and keep whoever lives there now from being asked. */
   private endReplaced(known: Association<T, C> | undefined, by: Uid): void {
-    if (known === undefined || known.uid === '' || known.uid === by) return
-    const isSilent = !known.linked && !known.hasSocket
-    if (isSilent || known.uid < by) this.end(known, 'peerReset')
+    if (known?.isReplacedBy(by) === true) this.end(known, 'peerReset')
   }
 
-  private onLaneOpened(event: Extract<TransportEvent, { type: 'laneOpened' }>): void {
+  private onLaneOpened(event: EventOf<'laneOpened'>): void {
     const { peer } = event
     const { table } = this
     // What was queued before the end may still be waiting for this.
@@ -360,7 +358,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       this.gone.has(peer.uid)
     )
       return event.socket.destroy()
-    const there = table.at(formatAddress(peer.address))
+    const there = table.at(addressKey(peer.address))
     this.endReplaced(there, peer.uid)
     const association =
       table.get(peer.uid) ?? table.named(there, peer.uid) ?? this.createIfRoom(peer.uid, peer.address)
@@ -369,6 +367,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       return event.socket.destroy()
     }
     association.nodeId = peer.nodeId
+    association.lacksDescriptors = false
     const lane = this.lane(association, event.lane)
     if (association.opening === lane && event.socket.via === undefined) association.opening = undefined
     const had = lane.socket !== undefined
@@ -387,11 +386,12 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (event.socket.via === undefined) this.dialBeside(association)
   }
 
-  private onLaneFailed(uid: Uid, name: DataLane): void {
+  private onLaneFailed({ uid, lane: name, reason }: EventOf<'laneFailed'>): void {
     const association = this.table.get(uid)
     const lane = association?.laneOf(name)
     if (association === undefined || lane === undefined) return
     if (association.opening === lane) association.opening = undefined
+    association.lacksDescriptors = reason === 'noDescriptors'
     if (lane.socket === undefined) this.planReopen(association)
   }
 

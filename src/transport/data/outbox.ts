@@ -76,6 +76,11 @@ export class Outbox {
     return this.acked
   }
 
+  /** What lies behind this has never left. */
+  get sentMostPosition(): number {
+    return this.sentMost
+  }
+
   get unsentBytes(): number {
     return this.end - this.sent
   }
@@ -262,11 +267,11 @@ export class Outbox {
     return bytes >= count * DATA_OVERHEAD_BYTES && (received === this.end) === (frames === this.frames)
   }
 
-  /** Everything not acknowledged, oldest first; then a new epoch begins, empty. */
-  abandon(epoch: number, each: (frame: UnackedFrame) => void): void {
+  /** The frames from a position on that is not acknowledged, oldest first. */
+  eachFrom(position: number, each: (frame: UnackedFrame) => void): void {
     for (const segment of this.segments) {
       const { view, bytes, end } = segment
-      for (let at = Math.max(0, this.acked - segment.base); at + DATA_OVERHEAD_BYTES <= end; ) {
+      for (let at = Math.max(0, position - segment.base); at + DATA_OVERHEAD_BYTES <= end; ) {
         const to = Math.min(end, frameEnd(view, at))
         each({
           kind: view.getUint8(at + KIND_AT),
@@ -281,6 +286,17 @@ export class Outbox {
         at = to
       }
     }
+  }
+
+  /** Hides the frames from a position on from `abandon`, which must follow. */
+  cutOff(position: number): void {
+    for (const segment of this.segments)
+      segment.end = Math.min(segment.end, Math.max(0, position - segment.base))
+  }
+
+  /** Everything not acknowledged, oldest first; then a new epoch begins, empty. */
+  abandon(epoch: number, each: (frame: UnackedFrame) => void): void {
+    this.eachFrom(this.acked, each)
     this.release(false)
     this.epoch = epoch
     this.end = 0

@@ -1,0 +1,175 @@
+/** Peers of a transport without membership that die, stay away and come back; on a simulated network and under simulated time. */
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import {
+  createTransport,
+  type MessageTransport,
+  type MessageTransportOptions,
+} from '../../src/messaging/standalone.js'
+import { systemClock } from '../../src/time/clock.js'
+import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
+import type { TransportOptions } from '../../src/transport/transport.js'
+
+const THERE = { host: 'fd00::2', port: 7355 }
+const TO = '[fd00::2]:7355'
+const LARGE_BYTES = 700_000
+
+let network: MemoryNetwork
+let caller: MessageTransport
+let open: MessageTransport[]
+/** Topics and counts of dead letters. */
+let lost: string[]
+
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const dials = () => caller.counters()['dials']!
+/** The longest back-off there is, and nothing left to chance. */
+const dial = { backoffMinMs: 100, backoffMaxMs: 3_600_000 }
+
+async function start(
+  listen: string,
+  options: Partial<MessageTransportOptions> = {},
+): Promise<MessageTransport> {
+  const transport = (given: TransportOptions) => network.createTransport(given)
+  const node = await createTransport({ listen, transport, dial, ...options })
+  open.push(node)
+  return node
+}
+
+/** Answers with its name, and notes what it is sent. */
+async function callee(name: string, options: Partial<MessageTransportOptions> = {}) {
+  const node = await start(TO, options)
+  const notes: string[] = []
+  node.handle('who', () => name)
+  node.handle('note', (bytes, { headers }) => void notes.push(`${bytes.length}${headers['tag'] ?? ''}`))
+  return { node, notes }
+}
+
+/** The answer, or the message of the error; after so much time at the latest. */
+async function ask(
+  withinMs = 200,
+  bytes = 1,
+  to: Parameters<MessageTransport['peer']>[0] = TO,
+): Promise<string> {
+  let outcome = 'no outcome'
+  void caller
+    .request(to, 'who', new Uint8Array(bytes))
+    .then((answer) => new TextDecoder().decode(answer), String)
+    .then((text) => {
+      outcome = text
+    })
+  await pass(withinMs)
+  return outcome
+}
+
+async function crashed(): Promise<MessageTransport> {
+  const { node } = await callee('old')
+  expect(await ask()).toBe('old')
+  network.crash(THERE)
+  open.pop()
+  await pass(20)
+  return node
+}
+
+beforeEach(async () => {
+  vi.useFakeTimers()
+  network = new MemoryNetwork({ clock: systemClock, latency: { minMs: 1, maxMs: 1 } })
+  open = []
+  lost = []
+  caller = await start('[fd00::1]:7355')
+  caller.on('deadLetter', ({ topic, count }) => void lost.push(`${topic} ${count}`))
+})
+
+afterEach(async () => {
+  await Promise.all([...open.map((node) => node.close()), pass(3000)])
+  vi.useRealTimers()
+})
+
+describe('a peer that has crashed', () => {
+  it.each([0, 3000, 8000, 600_000])('answers the first request when it is back after %i ms', async (ms) => {
+    await crashed()
+    expect(await ask()).toMatch(/dials to .* fail .* not sent/)
+    await pass(ms)
+    await callee('new')
+    expect(await ask()).toBe('new')
+  })
+
+  it('is reached at once through a handle, and with a large request', async () => {
+    const peer = caller.peer(TO)
+    await crashed()
+    await pass(60_000)
+    const { notes } = await callee('new')
+    peer.send('note', new Uint8Array(1))
+    expect([await ask(200, LARGE_BYTES), notes]).toEqual(['new', ['1']])
+  })
+
+  it('leaves to its successor what was sent to the address meanwhile, in order and with its headers', async () => {
+    await crashed()
+    caller.send(TO, 'note', new Uint8Array(1), { headers: { tag: 'a' } })
+    caller.send(TO, 'note', new Uint8Array(70_000), { headers: { tag: 'b' } })
+    await ask()
+    caller.send(TO, 'note', new Uint8Array(LARGE_BYTES))
+    for (const length of [2, 60_000, 3]) caller.send(TO, 'note', new Uint8Array(length))
+    await pass(8000)
+    const { notes } = await callee('new')
+    await pass(1200)
+    const isLarge = (note: string) => Number.parseInt(note, 10) > 65_536
+    expect(notes.filter((note) => !isLarge(note))).toEqual(['1a', '2', '60000', '3'])
+    expect([notes.filter(isLarge), lost]).toEqual([['70000b', `${LARGE_BYTES}`], []])
+  })
+
+  it('takes with it what had left for it', async () => {
+    await callee('old')
+    await ask()
+    network.pause(THERE)
+    caller.send(TO, 'note', new Uint8Array(1))
+    await pass(20)
+    network.crash(THERE)
+    open.pop()
+    await pass(20)
+    caller.send(TO, 'note', new Uint8Array(2))
+    const { notes } = await callee('new')
+    await pass(1200)
+    expect([notes, lost]).toEqual([['2'], ['note 1']])
+  })
+
+  it('takes with it what was meant for that incarnation', async () => {
+    const old = await crashed()
+    caller.send(old, 'note', new Uint8Array(1))
+    const { notes } = await callee('new')
+    await pass(1200)
+    expect([notes, lost, await ask()]).toEqual([[], ['note 1'], 'new'])
+  })
+
+  it('is not dialled while nothing waits for it', async () => {
+    await crashed()
+    await pass(1000)
+    const before = dials()
+    await pass(3_600_000)
+    expect(dials()).toBe(before)
+  })
+
+  it('is dialled some ten times a second, however often it is asked', async () => {
+    await crashed()
+    const before = dials()
+    for (let asked = 0; asked < 1000; asked += 1) await ask(1)
+    expect(dials() - before).toBeLessThan(40)
+  })
+})
+
+describe('a peer that lives', () => {
+  it('keeps its back-off while it refuses this node', async () => {
+    await callee('stranger', { name: 'other' })
+    await ask(5000)
+    const before = dials()
+    for (let asked = 0; asked < 100; asked += 1) expect(await ask(20)).toMatch(/not sent/)
+    expect(dials() - before).toBeLessThan(8)
+  })
+
+  it('is one peer, however its address is written', async () => {
+    await callee('here')
+    for (const to of ['[FD00:0:0:0:0:0:0:2]:7355', 'fd00::2:7355', { host: 'fd00::0.0.0.2', port: 7355 }]) {
+      expect(await ask()).toBe('here')
+      expect(await ask(200, 1, to)).toBe('here')
+    }
+    expect(caller.counters()).toMatchObject({ linksUp: 1, associationsEnded: 0 })
+  })
+})
