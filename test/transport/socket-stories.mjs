@@ -1,0 +1,207 @@
+/** The stories of sockets.test.ts: `node socket-stories.mjs BUILT TRANSPORT STORY`, in namespaces of network and mounts that are its own. */
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { lookup } from 'node:dns/promises'
+import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { networkInterfaces, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+const [built, transport, story] = process.argv.slice(2)
+const { createTransport, joinCluster, keepMajority } = await import(built)
+const sh = (script, input = '') => execFileSync('sh', ['-ec', script], { input, encoding: 'utf8' })
+const setting = (name, value) => writeFileSync(`/proc/sys/net/${name}`, `${value}`)
+/** No time limit decides a story. */
+const PATIENT = {
+  dial: { connectTimeoutMs: 60_000 },
+  messaging: { requestTimeoutMs: 30_000, unreachableTimeoutMs: 30_000 },
+}
+
+assert.deepEqual(networkInterfaces(), {}, 'this changes the network: run it under unshare --net --mount')
+sh('ip link set lo up')
+
+function hosts(names) {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-hosts-'))
+  const lines = Object.entries(names).flatMap(([name, list]) => list.map((ip) => `${ip} ${name}\n`))
+  const files = { hosts: lines.join(''), 'host.conf': 'multi on\n', 'nsswitch.conf': 'hosts: files\n' }
+  for (const [name, text] of Object.entries(files)) {
+    writeFileSync(join(folder, name), text)
+    sh(`[ ! -e /etc/${name} ] || mount --bind ${join(folder, name)} /etc/${name}`)
+  }
+  rmSync(folder, { recursive: true })
+}
+
+/** Packets that fit one of these are lost, and no others. */
+function lose(...matches) {
+  const rules = matches.map((match) => `${match} drop\n`).join('')
+  sh(
+    'nft -f -',
+    `flush ruleset\ntable inet t {\nchain i {\ntype filter hook input priority 0\n${rules}}\n}\n`,
+  )
+}
+
+const sockets = (filter) => sh(`ss -Hnto ${filter}`).split('\n').filter(Boolean)
+
+async function until(is, what, boundMs = 30_000) {
+  for (const endMs = performance.now() + boundMs; !is(); await sleep(50))
+    assert.ok(performance.now() < endMs, `waited in vain for ${what}`)
+}
+
+async function start(listen, options = {}) {
+  const node = await createTransport({ listen, transport, ...PATIENT, ...options })
+  node.handle('who', () => node.uid)
+  return node
+}
+
+const who = async (node, to) => new TextDecoder().decode(await node.request(to, 'who', ''))
+const member = (options) => joinCluster({ name: 'story', transport, joinTimeoutMs: 30_000, ...options })
+const inOrder = async (name) =>
+  (await lookup(name, { all: true, verbatim: true })).map(({ address }) => address)
+
+async function names() {
+  const range = (net, count) => Array.from({ length: count }, (_, at) => `127.0.${net}.${at + 1}`)
+  hosts({
+    silent: range(1, 3),
+    slow: range(2, 2),
+    many: range(3, 7),
+    partly: ['fd00::9', '192.0.2.9', '127.0.4.1'],
+  })
+  const [silent, slow, many] = await Promise.all(['silent', 'slow', 'many'].map(inOrder))
+  const caller = await start('127.0.0.1:0')
+  const gated = []
+  caller.on('gated', (event) => gated.push(event))
+
+  lose(`ip daddr { ${silent[0]}, ${silent[1]} }`)
+  const third = await start(`${silent[2]}:7001`, { advertise: 'silent:7001' })
+  assert.equal(await who(caller, 'silent:7001'), third.uid)
+  assert.deepEqual(sockets('state syn-sent'), [], 'attempts that have lost are ended')
+
+  lose(`ip daddr { ${slow[0]}, ${slow[1]} }`)
+  const first = await start(`${slow[0]}:7002`, { advertise: 'slow:7002' })
+  const answer = who(caller, 'slow:7002')
+  await until(() => sockets('state syn-sent').length === 2, 'two attempts side by side')
+  lose(`ip daddr ${slow[1]}`)
+  assert.equal(await answer, first.uid)
+
+  const last = await start(`${many.at(-1)}:7003`, { advertise: 'many:7003' })
+  assert.equal(await who(caller, 'many:7003'), last.uid)
+  assert.deepEqual(gated, [])
+
+  // There is a way to the others, which puts them first, but they are not of this machine.
+  sh('ip route add 192.0.2.0/24 dev lo src 127.0.0.1')
+  const partly = await start('partly:7004')
+  assert.equal(await who(caller, 'partly:7004'), partly.uid)
+}
+
+async function ipv6() {
+  // What `[::]` takes must not depend on this.
+  setting('ipv6/bindv6only', 1)
+  const both = await start('[::]:7001', { advertise: '127.0.0.1:7001' })
+  assert.equal(await who(await start('[::1]:0'), '127.0.0.1:7001'), both.uid)
+
+  sh('ip addr del 127.0.0.1/8 dev lo; for n in 1 2 3; do ip addr add fd00::$n/128 dev lo nodad; done')
+  // As `${POD_IP}:7355` comes out, in two parts, and at length.
+  const seeds = ['[FD00:0:0:0:0:0:0:1]:7355']
+  const members = [
+    await member({ listen: 'fd00::1:7355', seeds }),
+    await member({ listen: { host: 'fd00::2', port: 7355 }, seeds }),
+    await member({ listen: ':::7356', advertise: 'fd00::3:7356', seeds }),
+  ]
+  await until(() => members.every(({ state }) => state.members.length === 3), 'a cluster of three')
+  members[1].handle('who', () => 'second')
+  assert.equal(await who(members[2], '[fd00:0::2]:7355'), 'second')
+
+  sh('ip link add br-Zone type veth peer name far; ip link set br-Zone up; ip link set far up')
+  sh('ip addr add fe80::7/64 dev br-Zone nodad')
+  await until(() => networkInterfaces()['br-Zone'] !== undefined, 'the interface')
+  const { scopeid } = networkInterfaces()['br-Zone'][0]
+  const caller = await start('[fd00::1]:0')
+  for (const there of ['[fe80::7%br-Zone]:7002', `[fe80::7%${scopeid}]:7003`]) {
+    const zoned = await start(there)
+    assert.equal(await who(caller, there), zoned.uid)
+  }
+}
+
+async function ownNames() {
+  hosts({ localhost: ['127.0.0.1', '::1'] })
+  const spellings = ['localhost', 'LocalHost', '[::1]', '[0:0:0:0:0:0:0:1]', '127.0.0.1']
+  const node = await start('[::]:7001', { advertise: '[::1]:7001' })
+  for (const host of spellings) assert.equal(await who(node, `${host}:7001`), node.uid)
+  const seeds = spellings.map((host) => `${host}:7002`)
+  const alone = await member({
+    listen: '[::]:7002',
+    advertise: 'localhost:7002',
+    seeds,
+    downing: keepMajority(),
+  })
+  assert.equal(alone.state.members.length, 1)
+}
+
+/** Lanes stay on TCP, as between hosts. */
+async function pair() {
+  const options = { unixSockets: false }
+  const [caller, callee] = [await start('127.0.0.1:7001', options), await start('127.0.0.2:7002', options)]
+  assert.equal(await who(caller, callee.address), callee.uid)
+  // With nothing in flight, the timer that `ss` shows is that of keep-alive.
+  const isIdle = (line) => line.includes('keepalive')
+  await sleep(200)
+  await until(
+    () => sockets('state established').filter(isIdle).length === 4,
+    'both ends of link and lane to be kept alive',
+    10_000,
+  )
+  return { caller, callee }
+}
+
+async function reboot() {
+  const { caller, callee } = await pair()
+  setting('ipv4/tcp_orphan_retries', 1)
+  lose('meta l4proto tcp')
+  await callee.close()
+  await until(() => sockets('sport = 7002').length === 0, 'the kernel to forget the connections')
+  lose()
+  const next = await start('127.0.0.2:7002')
+  // It leaves on a socket that is dead, so that nobody can know what has become of it.
+  await assert.rejects(who(caller, next.address), { message: /took the place of/, maybeHandled: true })
+  assert.equal(await who(caller, next.address), next.uid)
+}
+
+async function vanish() {
+  const { caller, callee } = await pair()
+  lose('meta l4proto tcp')
+  await until(() => sockets('').length === 0, 'all sockets to be closed', 50_000)
+  assert.deepEqual([caller.peers(), callee.peers()], [[], []])
+}
+
+async function descriptors() {
+  hosts({ named: ['127.0.0.1'] })
+  const errors = []
+  const logger = { debug() {}, info() {}, warn() {}, error: (_, text) => errors.push(text) }
+  const caller = await start('127.0.0.1:0', { logger, unixSockets: false })
+  const callees = [await start('127.0.0.1:0'), await start('named:0'), await start('127.0.0.1:0')]
+  const reasons = new Set()
+  caller.on('gated', ({ reason }) => reasons.add(reason))
+  await who(caller, callees[2].address)
+  sh(`prlimit --pid ${process.pid} --nofile=100:`)
+  const held = []
+  assert.throws(() => {
+    for (;;) held.push(openSync('/dev/null'))
+  }, /EMFILE/)
+
+  const told = { message: /no file descriptors left.*ulimit -n/ }
+  for (const { address } of callees.slice(0, 2)) await assert.rejects(who(caller, address), told)
+  assert.deepEqual([...reasons], ['noDescriptors'])
+  // The link stands, and the lane is missing.
+  await assert.rejects(
+    caller.request(callees[2].address, 'who', '', { lane: 'large', timeoutMs: 1000 }),
+    told,
+  )
+  await assert.rejects(start('127.0.0.1:0'), told)
+  assert.match(errors.join('\n'), /^this process has no file descriptors left.*$/)
+
+  for (const fd of held) closeSync(fd)
+  for (const { address, uid } of callees) assert.equal(await who(caller, address), uid)
+}
+
+await { names, ipv6, ownNames, reboot, vanish, descriptors }[story]()
+process.exit(0)
