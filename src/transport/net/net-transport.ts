@@ -120,6 +120,8 @@ class NetTransport extends EngineTransport {
   }
 
   private onAccepted(socket: Socket): void {
+    // Bun does not hand the option of the server on.
+    socket.allowHalfOpen = this.tls === undefined
     const id = this.driver.newConnectionId()
     // Known before the engine hears of it: it may refuse the connection at once.
     const accepted = NetSocket.accepted(socket, this.eventsOf(id))
