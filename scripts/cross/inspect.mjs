@@ -10,6 +10,11 @@ export class NotRun extends Error {}
 
 const EXPORTED = ['napi_register_module_v1', 'node_api_module_get_api_version_v1']
 
+/** Its header, and `new` and `delete`: these are weak, and take their memory from `malloc` as those of the system do. */
+const OF_MACH_O = /^(_mh_dylib_header$|__dso_handle$|_Z(nw|na|dl|da))/
+/** In a table of Mach-O: a symbol of no particular library. */
+const LOOKED_UP = /flat-namespace +_(\S+)/g
+
 /** What every system of the kind has: Node.js itself links these. */
 const LIBRARIES = {
   glibc: /^(lib(c|m|pthread|dl)\.so\.\d|ld-linux-(x86-64|aarch64)\.so\.\d)$/,
@@ -24,7 +29,7 @@ export function inspectHeaders(target) {
     target.system === 'macos' ? machOHeaders(target, binary) : elfHeaders(target, binary)
   const foreign = libraries.filter((name) => !LIBRARIES[target.system].test(name))
   must(foreign.length === 0, `needs ${foreign.join(', ')}`)
-  const exported = exportsOf(target, binary).filter((name) => !/^_?(mh_|_dso_handle)/.test(name))
+  const exported = exportsOf(target, binary).filter((name) => !OF_MACH_O.test(name))
   must(exported.sort().join() === EXPORTED.join(), `exports ${exported.slice(0, 20).join(', ')}`)
   return [...oldest, `binds at load, links ${libraries.join(' ')}`].join(', ')
 }
@@ -71,7 +76,7 @@ function machOHeaders({ arch }, binary) {
     'is not signed, and macOS on arm64 would refuse it',
   )
   must(!text.includes('LC_RPATH'), 'has a search path')
-  const lazy = all(output('llvm-objdump', '--macho', '--lazy-bind', binary), /flat-namespace +_(\S+)/g)
+  const lazy = all(output('llvm-objdump', '--macho', '--lazy-bind', binary), LOOKED_UP)
   must(lazy.length === 0, `binds ${lazy.slice(0, 20).join(', ')} only at the first call`)
   return {
     libraries: all(text, /cmd LC_LOAD_DYLIB\n.*\n +name (\S+)/g),
@@ -96,7 +101,7 @@ export function inspectImports(target) {
 function ofProgram(target) {
   const binary = crossBinary(target)
   if (target.system === 'macos') {
-    return all(output('llvm-nm', '-m', '--undefined-only', binary), / _(\S+) \(dynamically looked up\)/g)
+    return all(output('llvm-objdump', '--macho', '--bind', '--lazy-bind', binary), LOOKED_UP)
   }
   const strong = all(output('llvm-nm', '--dynamic', '--undefined-only', binary), / U (\S+)/g)
   if (target.system === 'glibc') return strong.filter((name) => !name.includes('@GLIBC_'))
@@ -106,7 +111,7 @@ function ofProgram(target) {
 
 function exportsOf({ system }, file) {
   if (system === 'macos')
-    return all(output('llvm-objdump', '--macho', '--exports-trie', file), /^0x\w+ +_(\S+)/gm)
+    return all(output('llvm-nm', '--extern-only', '--defined-only', '--just-symbol-name', file), /^_(\S+)/gm)
   return all(output('llvm-nm', '--dynamic', '--defined-only', '--just-symbol-name', file), /^([^@\n]+)/gm)
 }
 
