@@ -191,7 +191,7 @@ TEST("hello: no uid, no dial, no lane of ours, nothing to dial, names too long a
   CHECK(refused([](Hello& hello) { hello.advertised.host.clear(); }));
   CHECK(refused([](Hello& hello) { hello.advertised.port = 0; }));
   CHECK(refused([](Hello& hello) { hello.cluster.assign(256, 'x'); }));
-  CHECK(refused([](Hello& hello) { hello.node_id.assign(1, char{-1}); }));
+  CHECK(refused([](Hello& hello) { hello.node_id.assign(1, '\xff'); }));
   CHECK(!refused([](Hello& hello) { hello.node_id.assign(255, 'x'); }));
   CHECK(!refused([](Hello& hello) { hello.node_id.clear(); }));
 }

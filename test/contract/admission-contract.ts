@@ -166,7 +166,9 @@ function strangersContract(context: ContractContext): void {
         await harness.waitFor(() => eventsOf(a, 'gated').length >= 2, 'two dials to fail')
         expect(eventsOf(a, 'gated').every((event) => event.reason === 'handshake')).toBe(true)
         expect(new Set(badInputs(a))).toEqual(new Set(['unauthenticated']))
-        expect(counter(a, 'badInput.unauthenticated')).toBe(badInputs(a).length)
+        // It dials on, and its counter is ahead of an event that is still on its way.
+        const isCounted = () => counter(a, 'badInput.unauthenticated') === badInputs(a).length
+        await harness.waitFor(isCounted, 'as many events as were counted')
         expect([...eventsOf(a, 'refused'), ...eventsOf(b, 'refused')]).toEqual([])
         expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
         expect(eventsOf(a, 'badInput')[0]).toMatchObject({ remote: formatAddress(b.address) })
