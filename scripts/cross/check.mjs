@@ -9,7 +9,7 @@ import { contractSuite, install, threeNodes, unitTests } from './run.mjs'
 import { buildShim, systemsOf } from './systems.mjs'
 import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
 
-const CONTRACT = ['test/contract/native.test.ts']
+const CONTRACT = ['native', 'native-tls', 'unix'].map((name) => `test/contract/${name}.test.ts`)
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true })
 const counts = { passed: 0, failed: 0 }

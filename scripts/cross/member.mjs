@@ -9,6 +9,12 @@ import { joinCluster } from 'skein'
 
 /** An emulator on a busy machine is slow, and speed is not the question. */
 const PATIENCE_MS = 300_000
+const PATIENT = {
+  joinTimeoutMs: PATIENCE_MS,
+  dial: { connectTimeoutMs: 30_000 },
+  heartbeat: { acceptablePauseMs: 30_000 },
+  messaging: { unreachableTimeoutMs: PATIENCE_MS },
+}
 const PAYLOAD_BYTES = [100, 2_000_000]
 
 const [nodeId, ...seeds] = process.argv.slice(2)
@@ -20,8 +26,13 @@ const KINDS = [
 
 const clusters = []
 for (const [index, kind] of KINDS.entries()) {
-  const setup = (cluster) => cluster.handle('echo', (bytes) => bytes.slice())
-  const common = { nodeId, listen: '127.0.0.1:0', transport: 'native', joinTimeoutMs: PATIENCE_MS, setup }
+  const setup = (cluster) => {
+    cluster.handle('echo', (bytes) => bytes.slice())
+    cluster.on('gated', ({ reason }) =>
+      console.error(`${nodeId}, with ${kind.name}: a dial has failed: ${reason}`),
+    )
+  }
+  const common = { nodeId, listen: '127.0.0.1:0', transport: 'native', ...PATIENT, setup }
   clusters.push(await joinCluster({ ...common, ...kind, ...(seeds.length > 0 && { seeds: [seeds[index]] }) }))
 }
 console.log(clusters.map(({ self }) => `127.0.0.1:${self.address.port}`).join(' '))

@@ -118,7 +118,11 @@ export function contractSuite(target, { command }, files) {
   writeFileSync(node, `#!/bin/sh\nexec ${command.map((word) => `'${word}'`).join(' ')} "$@"\n`, {
     mode: 0o755,
   })
-  writeFileSync(preload, `process.execPath = ${JSON.stringify(node)}\n`)
+  const lines = [
+    `process.execPath = ${JSON.stringify(node)}`,
+    `if (process.send && process.arch !== '${target.arch}') throw new Error('a worker runs on ' + process.arch)`,
+  ]
+  writeFileSync(preload, lines.join('\n'))
   const vitest = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', '--maxWorkers=1', ...files]
   finish([process.execPath, ...vitest, '--reporter=dot', '--reporter=json', `--outputFile.json=${report}`], {
     NODE_OPTIONS: `--require ${JSON.stringify(preload)}`,

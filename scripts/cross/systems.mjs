@@ -15,9 +15,9 @@ export function systemsOf(target) {
     command: [...launcher, nodeProgram(`linux-${arch}`, major)],
   })
   if (system === 'macos') return []
-  if (system === 'musl') return [on('musl', onMusl(target), 22)]
+  if (system === 'musl') return [on('musl', onMusl(target), arch === 'x64' ? 22 : 24)]
   const oldest = `glibc ${GLIBC_OLDEST}`
-  if (name === 'linux-arm64') return [20, 24].map((major) => on(oldest, onOldestGlibc(arch), major))
+  if (name === 'linux-arm64') return [on(oldest, onOldestGlibc(arch), 20)]
   return [on(oldest, onOldestGlibc(arch), 20), on('Debian 11', onDebian11(), 22), on('this machine', [], 24)]
 }
 
@@ -40,21 +40,13 @@ export function muslLoader(arch) {
 
 /** Neither Debian nor conda-forge has a Node.js for musl: the one for glibc runs on it, with the few functions that it misses. */
 function onMusl(target) {
-  return [
-    ...muslLoader(target.arch),
-    '--library-path',
-    cxxLibraries(target.arch),
-    '--preload',
-    shimOf(target),
-  ]
+  return [...muslLoader(target.arch), '--library-path', `${workFolder(target)}:${cxxLibraries(target.arch)}`]
 }
 
+/** Under the name of glibc's loader, which Node.js asks for as a library. */
 export function buildShim(target) {
-  link(target, shimOf(target), ['-shared', join(ROOT, 'scripts/cross/node-on-musl.c')], 'cc')
-}
-
-function shimOf(target) {
-  return join(workFolder(target), 'node-on-musl.so')
+  const shim = join(workFolder(target), GLIBC_LOADER[target.arch])
+  link(target, shim, ['-shared', join(ROOT, 'scripts/cross/node-on-musl.c')], 'cc')
 }
 
 /** For Node.js; the addon needs none. */
