@@ -4,6 +4,7 @@ import { Server } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { explainLanes } from '../../src/cluster/lane-facts.js'
 import { joinCluster } from '../../src/join-cluster.js'
 import { noHostNetwork } from '../../src/lab/live/host-network.js'
 import { createTransport } from '../../src/messaging/standalone.js'
@@ -75,6 +76,9 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
     expect(taken).toEqual(Array.from({ length: count }, (_, number) => number))
     expect(sockets[0]!.isUnix).toBe(true)
     expect(a.peers()[0]!.lanes).toEqual([{ lane: 'ordinary', over: 'tcp', whyNotUnix: 'noSocket' }])
+    expect(explainLanes(a.peers())!.why).toContain(
+      `1 over TCP; on TCP to 127.0.0.1:${b.address.port}: no Unix socket`,
+    )
   })
 
   it('workers of node:cluster meet without their primary', async () => {
