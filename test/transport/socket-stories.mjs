@@ -31,16 +31,16 @@ function hosts(names) {
   rmSync(folder, { recursive: true })
 }
 
-/** Packets that fit one of these are lost, and no others. */
-function lose(...matches) {
-  const rules = matches.map((match) => `${match} drop\n`).join('')
+/** In place of the rule before. */
+function filter(rule = '') {
   sh(
     'nft -f -',
-    `flush ruleset\ntable inet t {\nchain i {\ntype filter hook input priority 0\n${rules}}\n}\n`,
+    `flush ruleset\ntable inet t {\nchain i {\ntype filter hook input priority 0\n${rule}\n}\n}\n`,
   )
 }
 
-const sockets = (filter) => sh(`ss -Hnto ${filter}`).split('\n').filter(Boolean)
+const lose = (match) => filter(`${match} drop`)
+const sockets = (which) => sh(`ss -Hnto ${which}`).split('\n').filter(Boolean)
 
 async function until(is, what, boundMs = 30_000) {
   for (const endMs = performance.now() + boundMs; !is(); await sleep(50))
@@ -155,11 +155,11 @@ async function pair() {
 
 async function reboot() {
   const { caller, callee } = await pair()
-  setting('ipv4/tcp_orphan_retries', 1)
-  lose('meta l4proto tcp')
+  // Its last words reach nobody, and the reset makes its kernel forget them.
+  filter('tcp sport 7002 reject with tcp reset')
   await callee.close()
   await until(() => sockets('sport = 7002').length === 0, 'the kernel to forget the connections')
-  lose()
+  filter()
   const next = await start('127.0.0.2:7002')
   // It leaves on a socket that is dead, so that nobody can know what has become of it.
   await assert.rejects(who(caller, next.address), { message: /took the place of/, maybeHandled: true })
@@ -169,8 +169,8 @@ async function reboot() {
 async function vanish() {
   const { caller, callee } = await pair()
   lose('meta l4proto tcp')
-  await until(() => sockets('').length === 0, 'all sockets to be closed', 50_000)
-  assert.deepEqual([caller.peers(), callee.peers()], [[], []])
+  await until(() => sockets('state established').length === 0, 'all sockets to be closed', 50_000)
+  await until(() => caller.peers().length + callee.peers().length === 0, 'both to have noticed')
 }
 
 async function descriptors() {
