@@ -188,7 +188,9 @@ export async function standalone(): Promise<void> {
   await expectHello(a.stream(to, 'mirror', only(hello)))
   await throughPeer(a.peer(to))
   await typed<PeerAddress>(a, b, to)
-  assert.deepEqual([a.kind, a.nodeId, a.peers()[0]?.uid], ['net', 'a', b.uid])
+  // 'auto' takes the best that there is, which with `tls` was `net` in the release.
+  assert.ok(['net', 'native'].includes(a.kind))
+  assert.deepEqual([a.nodeId, a.peers()[0]?.uid], ['a', b.uid])
   assert.ok(Object.keys(a.counters()).length > 0)
   a.setTls(tls)
 
