@@ -52,7 +52,7 @@ async function buildTypeScript() {
   // tsc trusts its own record: with an output gone it would emit nothing.
   if (!complete) rmSync(buildInfo, { force: true })
   run(process.execPath, [
-    join(root, 'node_modules/typescript/bin/tsc'),
+    join(root, 'node_modules/typescript-7/bin/tsc'),
     '-p',
     join(root, 'tsconfig.build.json'),
     // Half of the time, for whoever installs a commit, or checks the types by themselves.
@@ -76,7 +76,7 @@ function stampOf(sources) {
     'package.json',
     'scripts/build-entries.mjs',
     'scripts/drop-comments.mjs',
-    'node_modules/typescript/package.json',
+    'node_modules/typescript-7/package.json',
   ]
   return inputs
     .map((path) => `${path} ${modifiedMs(join(root, path))} ${statSync(join(root, path)).size}\n`)
