@@ -73,6 +73,28 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
     expect([counter(a, 'framesIn'), counter(a, 'badInput.frameTooLarge')]).toEqual([0, 0])
   })
 
+  it.each([
+    ['no certificate', {}],
+    ['a certificate, which may have expired since', { cert: good.cert, key: good.key }],
+  ])('cannot resume a session in which it has shown %s', async (_, shown) => {
+    const a = await secured(good)
+    const visit = async (more: tls.ConnectionOptions) => {
+      const socket = tls.connect({ ...a.address, ca: ours.pem, servername: '', ...more })
+      played.push(socket)
+      let session: Buffer | undefined
+      socket.on('session', (given) => {
+        session = given
+      })
+      await once(socket, 'secureConnect')
+      const isResumed = socket.isSessionReused()
+      await once(socket.resume().end(Buffer.alloc(100, 0xff)), 'close')
+      return { session, isResumed }
+    }
+    const { session } = await visit(shown)
+    expect((await visit({ session })).isResumed).toBe(false)
+    expect(badInputs(a)[1]).toBe('unauthenticated')
+  })
+
   it('a client of TLS 1.2 is refused, whatever certificate it has', async () => {
     const [a, b] = await linked()
     await strangeClient(a.address, { cert: good.cert, key: good.key, maxVersion: 'TLSv1.2' })

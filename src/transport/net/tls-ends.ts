@@ -3,6 +3,7 @@
  * authorities have signed. Whose name it has to bear is asked for the host that was dialled here, and for the host that a
  * hello advertises by `namesHost`.
  */
+import { constants } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
 import {
   checkServerIdentity,
@@ -11,6 +12,7 @@ import {
   createServer,
   type PeerCertificate,
   type SecureContext,
+  type SecureContextOptions,
   type Server,
   type TLSSocket,
 } from 'node:tls'
@@ -35,7 +37,7 @@ export class TlsEnds {
 
   /** Throws `ERR_SKEIN_INVALID_OPTION`. */
   constructor(tls: TlsOptions) {
-    const options = secureContextOptions(checkTls(tls))
+    const options = contextOptionsOf(tls)
     this.context = createSecureContext(options)
     // Who has no certificate, or one that nobody here trusts, is let in as far as to be refused in words and counted; Node
     // would close without either. `onSecure` asks, before a byte of it is read.
@@ -54,7 +56,7 @@ export class TlsEnds {
 
   /** For connections from now on. Throws `ERR_SKEIN_INVALID_OPTION`, and then nothing has changed. */
   replace(tls: TlsOptions): void {
-    const options = secureContextOptions(checkTls(tls))
+    const options = contextOptionsOf(tls)
     this.context = createSecureContext(options)
     this.server.setSecureContext(options)
   }
@@ -95,6 +97,14 @@ export class TlsEnds {
     this.handshakes.delete(path)
     return handshake
   }
+}
+
+/**
+ * No session is resumed: without tickets a server looks it up in a cache, and Node keeps none. Whoever resumes shows no certificate, and
+ * Node calls it `authorized` even if it never had one.
+ */
+function contextOptionsOf(tls: TlsOptions): SecureContextOptions {
+  return { ...secureContextOptions(checkTls(tls)), secureOptions: constants.SSL_OP_NO_TICKET }
 }
 
 /** Whether the peer's certificate is one for this host: a name by its DNS names, a literal address by its addresses. */
