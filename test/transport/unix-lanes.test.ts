@@ -86,6 +86,20 @@ onLinux.each(PAIRS)('a lane from %s to %s', (dialler, acceptor) => {
     expect([a, b].map((node) => counter(node, 'lanesMoved'))).toEqual([1, 1])
   })
 
+  it('gives out what a peer has written before it closed, though a write has failed since', async () => {
+    const [a, b] = [await start(dialler), await start(acceptor)]
+    a.transport.connect(b.address, b.uid)
+    await harness.waitFor(() => isLinked(a, b.uid) && isLinked(b, a.uid), 'the link')
+    const [here, there] = (await openLane(harness, a, b)).map((end) => end.attach())
+    there!.send(pattern(1000))
+    // On net it leaves at the end of the turn; nothing is polled before the write below.
+    await Promise.resolve()
+    there!.socket.destroy()
+    here!.send(pattern(10))
+    await harness.waitFor(() => here!.ends.length > 0, 'the end')
+    expect(here!.receivedBytes).toBe(1000)
+  })
+
   it('stays where either end says no', async () => {
     const no = { unixSockets: false }
     expect(await carriers(await start(dialler, no), await start(acceptor))).toEqual(['tcp', 'tcp'])

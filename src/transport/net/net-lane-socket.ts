@@ -37,7 +37,8 @@ export class NetLaneSocket implements LaneSocket {
     this.unsentBytesMax = Math.max(NET_LIMITS.laneUnsentBytesMax, socket.writableHighWaterMark)
     socket.pause()
     socket.setKeepAlive(true, NET_LIMITS.laneKeepAliveMs)
-    socket.on('end', () => this.onEnding('ended'))
+    if (isUnix) this.outliveFailedWrites()
+    socket.on('end', () => this.onEnding(this.failure === undefined ? 'ended' : 'reset'))
     socket.on('drain', () => this.onDrain())
     socket.on('error', (error) => {
       this.failure = error
@@ -101,6 +102,25 @@ export class NetLaneSocket implements LaneSocket {
     this.handler = undefined
     this.held.clear()
     this.socket.destroy()
+  }
+
+  /**
+   * Unlike TCP a Unix socket fails the very first write after its peer has closed, and Node would close it then, with the peer's last
+   * answers and acks unread. So the stream is not told, and reading finds the end behind them.
+   */
+  private outliveFailedWrites(): void {
+    const { socket } = this
+    const write = socket._write.bind(socket)
+    const writev = socket._writev!.bind(socket)
+    const noting = (done: (error?: Error | null) => void) => (error?: Error | null) => {
+      if (!error || !isReset(error)) return done(error)
+      this.failure = error
+      this.finished = true
+      this.wantsRoom = false
+      done()
+    }
+    socket._write = (chunk, encoding, done) => write(chunk, encoding, noting(done))
+    socket._writev = (chunks, done) => writev(chunks, noting(done))
   }
 
   private begin(): void {
