@@ -176,8 +176,7 @@ export class Callees {
     const outage = this.outages.get(link)
     const unsent = outage === undefined || outage.isPersonal ? [] : takeUnsent(link, outage.mark)
     if (unsent.length > 0) this.estate = { unsent, heir }
-    this.endpoint.plane.end(link.association, 'peerReset')
-    this.settleEstate()
+    this.endpoint.plane.end(link.association, 'peerReset', () => this.settleEstate())
   }
 
   private settleEstate(): void {

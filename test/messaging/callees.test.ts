@@ -116,6 +116,15 @@ describe('a peer that has crashed', () => {
     expect([notes.filter(isLarge), lost]).toEqual([['70000b', `${LARGE_BYTES}`], []])
   })
 
+  it('leaves to its successor what is sent just before this node closes', async () => {
+    await crashed()
+    await pass(1000)
+    const { notes } = await callee('new')
+    caller.send(TO, 'note', new Uint8Array(1))
+    await Promise.all([caller.close(), pass(3000)])
+    expect([notes, lost]).toEqual([['1'], []])
+  })
+
   it('takes with it what had left for it', async () => {
     await callee('old')
     await ask()

@@ -169,8 +169,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     return lane.dialHighest
   }
 
-  /** Ends an association: what is in it is given up with this reason, and it is forgotten. */
-  end(association: Association<T, C>, reason: AssociationEnd): void {
+  /** Ends an association: what is in it is given up with this reason, and it is forgotten. `close` waits for what `passOn` queues. */
+  end(association: Association<T, C>, reason: AssociationEnd, passOn?: () => void): void {
     if (association.ended !== undefined) return
     association.ended = reason
     this.counters.associationsEnded += 1
@@ -184,6 +184,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       this.abandon(association, lane, reason)
     }
     association.client.onEnded(reason)
+    passOn?.()
     this.settle()
   }
 
