@@ -10,7 +10,7 @@ import type { MessagingEndpoint } from './endpoint.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import type { Sender } from './messaging.js'
 import type { PeerLink } from './peer-link.js'
-import { isAhead, type Mark, passOn, takeUnsent, type Unsent } from './unsent.js'
+import { isAhead, type Mark, markOf, passOn, takeUnsent, type Unsent } from './unsent.js'
 
 /** Of a peer that has been without a socket. */
 interface Outage {
@@ -105,8 +105,11 @@ export class Callees {
     const { plane } = this.endpoint
     const { association } = link
     const outage = this.outageOf(link)
-    const { outbox } = link.lane('ordinary')
-    if (!isAhead(outage.mark, outbox)) outage.mark = { epoch: outbox.epoch, position: outbox.endPosition }
+    if (!isAhead(outage.mark, link)) {
+      outage.mark = markOf(link)
+      // Nothing before the mark is passed on. The large lane has no mark.
+      if (association.large?.isNeeded !== true) outage.isPersonal = false
+    }
     if (!association.hasUnacked && link.waitingBytes === 0) outage.isPersonal = false
     const { gatedUntilMs } = association
     if (gatedUntilMs === undefined || (outage.isRefusing && plane.nowMs() < gatedUntilMs)) return outage

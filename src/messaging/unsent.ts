@@ -1,5 +1,4 @@
 /** What was queued for a peer and has never left, on its way to another peer: the one that is found at the address in the end. */
-import type { Outbox } from '../transport/data/outbox.js'
 import { DataKind } from '../wire/data-frame.js'
 import { decodeHeaders } from './headers.js'
 import type { PeerLink } from './peer-link.js'
@@ -12,15 +11,28 @@ export interface Unsent extends Queued {
   readonly pending: PendingRequest | undefined
 }
 
-/** A place in the stream of an outbox, between two messages. */
+/** A place in the stream of the ordinary lane, between two messages. */
 export interface Mark {
   readonly epoch: number
   readonly position: number
+  /** How much had come from the peer by then, on either lane. */
+  readonly arrivals: number
 }
 
-/** Whether nothing behind the mark has left. */
-export function isAhead(mark: Mark | undefined, outbox: Outbox): mark is Mark {
-  return mark?.epoch === outbox.epoch && mark.position >= outbox.sentMostPosition
+export function markOf(link: PeerLink): Mark {
+  const { epoch, endPosition } = link.lane('ordinary').outbox
+  return { epoch, position: endPosition, arrivals: arrivalsOf(link) }
+}
+
+function arrivalsOf({ association }: PeerLink): number {
+  return (association.ordinary?.arrivals ?? 0) + (association.large?.arrivals ?? 0)
+}
+
+/** Whether nothing behind the mark has left, and the peer has been silent since: while it has a socket nobody notes for whom a message is meant. */
+export function isAhead(mark: Mark | undefined, link: PeerLink): mark is Mark {
+  if (mark?.arrivals !== arrivalsOf(link)) return false
+  const { epoch, sentMostPosition } = link.lane('ordinary').outbox
+  return mark.epoch === epoch && mark.position >= sentMostPosition
 }
 
 /** Takes out of a link what was queued while it had no socket, on the ordinary lane from `mark` on. The link must be ended next. */
@@ -37,7 +49,7 @@ export function takeUnsent(link: PeerLink, mark: Mark | undefined): Unsent[] {
 
 function takeOrdinary(link: PeerLink, mark: Mark | undefined): Queued[] {
   const lane = link.association.ordinary
-  if (lane === undefined || !isAhead(mark, lane.outbox)) return []
+  if (lane === undefined || !isAhead(mark, link)) return []
   const taken: Queued[] = []
   const topics = new Map<number, string>()
   let headers: Uint8Array | undefined

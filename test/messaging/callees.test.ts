@@ -125,6 +125,20 @@ describe('a peer that has crashed', () => {
     expect([notes, lost]).toEqual([['1'], []])
   })
 
+  it('takes with it what was meant for that incarnation while only the large lane was open', async () => {
+    const { node: old } = await callee('old')
+    caller.send(TO, 'note', new Uint8Array(LARGE_BYTES))
+    await pass(200)
+    network.pause(THERE)
+    caller.send(old, 'note', new Uint8Array(1))
+    await pass(20)
+    network.crash(THERE)
+    open.pop()
+    const { notes } = await callee('new')
+    await pass(1200)
+    expect([notes, lost]).toEqual([[], ['note 1']])
+  })
+
   it('takes with it what had left for it', async () => {
     await callee('old')
     await ask()
@@ -146,6 +160,21 @@ describe('a peer that has crashed', () => {
     const { notes } = await callee('new')
     await pass(1200)
     expect([notes, lost, await ask()]).toEqual([[], ['note 1'], 'new'])
+  })
+
+  it('leaves to its successor what was sent to the address, though it was once reached by its incarnation', async () => {
+    const { node: old } = await callee('old')
+    expect(await ask(200, 1, old)).toBe('old')
+    network.pause(THERE)
+    caller.send(TO, 'note', new Uint8Array(1))
+    await pass(20)
+    network.crash(THERE)
+    open.pop()
+    await pass(20)
+    caller.send(TO, 'note', new Uint8Array(2))
+    const { notes } = await callee('new')
+    await pass(1200)
+    expect([notes, lost]).toEqual([['2'], ['note 1']])
   })
 
   it('is not dialled while nothing waits for it', async () => {
