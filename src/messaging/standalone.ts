@@ -347,7 +347,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
 
   /** What is sent to a peer without a socket concerns `Callees`. */
   protected override isCurrent(link: PeerLink): boolean {
-    return link.association.hasSocket
+    return super.isCurrent(link) && link.association.hasSocket
   }
 
   #linkTo(to: PeerAddress): PeerLink {

@@ -202,6 +202,18 @@ describe('a peer that lives', () => {
     expect(dials() - before).toBeLessThan(8)
   })
 
+  it('is looked up anew by a handle that a listener of its dead letters uses', async () => {
+    const { node } = await callee('here')
+    await ask(200, LARGE_BYTES)
+    const peer = caller.peer(TO)
+    const accepted: boolean[] = []
+    peer.send('note', new Uint8Array(1))
+    const listening = caller.on('deadLetter', () => accepted.push(peer.send('note', new Uint8Array(2))), {})
+    caller.quarantine(node.uid)
+    listening()
+    expect(accepted).toEqual([true])
+  })
+
   it('is one peer, however its address is written', async () => {
     await callee('here')
     for (const to of ['[FD00:0:0:0:0:0:0:2]:7355', 'fd00::2:7355', { host: 'fd00::0.0.0.2', port: 7355 }]) {
