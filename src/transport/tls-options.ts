@@ -36,6 +36,15 @@ type Kind = (typeof KINDS)[keyof typeof KINDS]
  * What comes out can go in again. Dates and names are for the peers to judge. Throws `ERR_SKEIN_INVALID_OPTION`, which quotes no key.
  */
 export function checkTls(given: CertificateOptions): TlsOptions {
+  return checked(given, true)
+}
+
+/** For a server that asks its clients for no certificates: without authorities, its own chain stands in. */
+export function checkServerTls(given: CertificateOptions): TlsOptions {
+  return checked(given, false)
+}
+
+function checked(given: CertificateOptions, needsCa: boolean): TlsOptions {
   if (typeof given !== 'object' || given === null)
     throw new BadTlsOption('', 'no object', 'an object with cert, key and ca')
   if (given.passphrase !== undefined && typeof given.passphrase !== 'string')
@@ -50,10 +59,11 @@ export function checkTls(given: CertificateOptions): TlsOptions {
   const chain = certificates.filter((each) => each !== own)
   // As in `node:tls`, the authorities that come in a pfx are trusted; but here only where no others are named.
   const brought = isPfx && given.ca === undefined ? chain.filter(({ parsed }) => parsed.ca) : []
+  const named = () => (needsCa || given.ca !== undefined ? certificatesOf('ca', given.ca) : certificates)
   const tls: TlsOptions = {
     cert: joined([own, ...chain]),
     key: key.export({ type: 'pkcs8', format: 'pem' }) as string,
-    ca: joined(brought.length > 0 ? brought : certificatesOf('ca', given.ca)),
+    ca: joined(brought.length > 0 ? brought : named()),
     ...revocationsOf(given.crl),
   }
   try {
@@ -63,12 +73,6 @@ export function checkTls(given: CertificateOptions): TlsOptions {
     throw new BadTlsOption(isPfx ? 'pfx' : 'cert', `refused by OpenSSL (${reasonOf(cause)})`, expected, cause)
   }
   return tls
-}
-
-/** For a server that asks its clients for no certificates: without `ca`, its own chain stands in. */
-export function checkServerTls(given: CertificateOptions): TlsOptions {
-  const lacksCa = given?.cert !== undefined && given.ca === undefined
-  return checkTls(lacksCa ? { ...given, ca: given.cert } : given)
 }
 
 /** For a client that shows no certificate. */

@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { inspect } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { plainTls } from '../../src/options/network.js'
-import { checkTls } from '../../src/transport/tls-options.js'
+import { checkServerTls, checkTls } from '../../src/transport/tls-options.js'
 import type { CertificateOptions } from '../../src/transport/transport.js'
 import { hasOpenssl, pfxOf, revocationsBy } from './openssl.js'
 import { Authority } from './tls-certificates.js'
@@ -103,6 +103,12 @@ describe.skipIf(!hasOpenssl)('of what openssl writes', () => {
     expect(checkTls({ pfx: [{ buf, passphrase: 'sesame' }], ca: other.cert }).ca).toBe(checkTls(other).cert)
     expect(() => checkTls({ pfx: buf })).toThrow('tls.passphrase is missing')
     expect(() => checkTls({ pfx: buf, passphrase: 'no' })).toThrow('tls.passphrase is wrong')
+  })
+
+  it('a server takes a pfx without an authority, and a node does not', () => {
+    const given = { pfx: pfxOf({ ...good, ca: other.cert }, 'sesame'), passphrase: 'sesame' }
+    expect(checkServerTls(given).key).toBe(plain.key)
+    expect(() => checkTls(given)).toThrow('tls.ca is missing')
   })
 
   it('lists of revocations are kept, as PEM and as DER', () => {
