@@ -21,7 +21,7 @@ import {
 import { type ManagementServer, openManagement } from './operate/management/server.js'
 import { isLoopback } from './options/checks.js'
 import { InvalidOptionError } from './options/invalid-option.js'
-import { tlsOption } from './options/network.js'
+import { plainTls, tlsOption } from './options/network.js'
 import { systemClock } from './time/clock.js'
 import { secureContextOptions } from './transport/tls-options.js'
 import type { CertificateOptions, TlsOptions } from './transport/transport.js'
@@ -61,7 +61,7 @@ export class NodeManagement {
 
   /** The node has new ones. */
   followTls(tls: CertificateOptions): void {
-    if (this.#checked.tls === true) this.#use(tlsOption(tls, 'tls'))
+    if (this.#checked.tls === true) this.#use(plainTls(tls))
   }
 
   /** For the server alone. */

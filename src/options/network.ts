@@ -20,6 +20,7 @@ import {
 } from '../transport/transport.js'
 import { address, type Check, integer, isUnspecified, listOf, oneOf, real, text } from './checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
+import { meantBy } from './nearest.js'
 import type { Reader } from './reader.js'
 import type { Logger, TransportFactory } from './types.js'
 
@@ -135,11 +136,17 @@ export const oneSecret: Check<Uint8Array> = (value, path) => {
   return secretList(value, path)[0] as Uint8Array
 }
 
-/** As transports and servers take them. */
-export function tlsOption(value: unknown, path: string, check = checkTls): TlsOptions {
+/** As transports and servers take them. Names that are no field are refused, unless they `pass`. */
+export function tlsOption(
+  value: unknown,
+  path: string,
+  check = checkTls,
+  pass = (_name: string) => false,
+): TlsOptions {
   if (typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value)) {
     // The error would quote the value, which may be a key under a name that is misspelt.
-    const hidden = Object.fromEntries(Object.keys(value).map((name) => [name, '(not shown)']))
+    const names = Object.keys(value).filter((name) => !pass(name))
+    const hidden = Object.fromEntries(names.map((name) => [name, '(not shown)']))
     refuseUnknownKeys(hidden, TLS_FIELDS, `${path}.`)
   }
   try {
@@ -151,9 +158,9 @@ export function tlsOption(value: unknown, path: string, check = checkTls): TlsOp
   }
 }
 
-/** What `setTls` was given. */
+/** What `setTls` was given: it may hold things of its owner's, under names that are like no field. */
 export function plainTls(tls: CertificateOptions): TlsOptions {
-  return tlsOption(tls, 'tls')
+  return tlsOption(tls, 'tls', checkTls, (name) => meantBy(name, TLS_FIELDS) === undefined)
 }
 
 /** Who is let in: secrets that peers must know, and certificates. */

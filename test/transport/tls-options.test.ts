@@ -83,6 +83,11 @@ it('quotes no key that has the wrong name', () => {
   expect(inspect(error)).not.toContain('MII')
 })
 
+it('lets setTls be given things of its owner beside the certificates, but no slip', () => {
+  expect(plainTls({ ...good, serial: 7, expiresAt: 0 } as CertificateOptions)).toEqual(plain)
+  expect(() => plainTls({ ...good, crls: [] } as CertificateOptions)).toThrow('expected tls.crl')
+})
+
 describe.skipIf(!hasOpenssl)('of what openssl writes', () => {
   const legacy = '-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1'
   it.each([
