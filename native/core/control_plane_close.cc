@@ -187,6 +187,13 @@ void ControlPlane::OnDeadline(uint64_t now_us) {
 }
 
 void ControlPlane::Fire(const DeadlineKey& key, uint64_t now_us) {
+  // The observer suspects itself first. And what is given up half-way has to be done again, by one who has too much
+  // to do already.
+  const Connection* timed = key.kind == DeadlineKind::kConnection ? FindConnection(key.id) : nullptr;
+  const bool shakes = timed != nullptr && timed->phase != Phase::kComplete && timed->phase != Phase::kClosing;
+  if ((shakes || key.kind == DeadlineKind::kWatchStart) && effects_->HandshakesAreBehind(now_us)) {
+    return deadlines_.Set(key, now_us + uint64_t{limits::kTickMs} * 1000);
+  }
   switch (key.kind) {
     case DeadlineKind::kConnection:
       if (Connection* connection = FindConnection(key.id)) OnConnectionDeadline(*connection, now_us);

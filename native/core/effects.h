@@ -39,6 +39,9 @@ class Effects {
   virtual void HandOver(ConnectionId id, const LaneHandOver& lane, Bytes unread) = 0;
   // False when the peer has shown a certificate, and that is not one for this host.
   virtual bool MayBeCalled(ConnectionId /*id*/, const std::string& /*host*/) const { return true; }
+  // True while handshakes of TLS wait for this process: that one is not through says nothing of its peer then. It
+  // does not last.
+  virtual bool HandshakesAreBehind(uint64_t /*now_us*/) { return false; }
 
   // False when a message did not fit into the bounded inbox and was not taken. Other events always fit.
   virtual bool Emit(const Event& event) = 0;

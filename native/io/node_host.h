@@ -88,6 +88,7 @@ class NodeHost final : public core::Effects,
   void Destroy(core::ConnectionId id) override;
   void HandOver(core::ConnectionId id, const core::LaneHandOver& lane, core::Bytes unread) override;
   bool MayBeCalled(core::ConnectionId id, const std::string& host) const override;
+  bool HandshakesAreBehind(uint64_t now_us) override { return pool_ != nullptr && pool_->IsBehind(now_us); }
   bool Emit(const core::Event& event) override;
   bool InboxFull() const override { return ring_.Full(); }
   uint32_t LoopAgeMs(uint64_t now_us) override;

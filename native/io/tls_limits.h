@@ -20,6 +20,12 @@ inline constexpr uint32_t kRecordsPerKey = 1u << 23;
 inline constexpr uint32_t kAsidesMax = 32;
 inline constexpr uint32_t kRecordsPerAside = 1024;
 
+// Handshakes are behind from when one has waited so long for a thread, and for a while after it: the peers, who
+// may be as busy, have to answer. Timeouts wait meanwhile, but not for ever: strangers could keep the threads busy.
+inline constexpr uint64_t kBehindAfterUs = 100'000;
+inline constexpr uint64_t kBehindLastsUs = 1'000'000;
+inline constexpr uint64_t kBehindUsMax = 30'000'000;
+
 // Threads that shake hands, per process; never more than there are processors.
 inline constexpr uint32_t kHandshakeThreadsMax = 4;
 

@@ -1,6 +1,7 @@
-// More handshakes may be asked for than fit into their timeouts: a hundred nodes that start at once. Taken in turn,
-// all would get half-way and none to the end. So what has begun is finished first, and then the newest begins, which
-// has the most time left. What times out meanwhile has cost nothing, and is dialled again.
+// More handshakes may be asked for than fit into their timeouts: a hundred nodes that start at once. So what has begun
+// is finished first, then client hellos are answered, and then our own dials begin, in their order. Of the hellos the
+// newest and the oldest take turns: only the newest has time left if its dialler is not behind, and the oldest would
+// wait for ever if he is.
 #include "tls_pool.h"
 
 #include <openssl/crypto.h>
@@ -13,6 +14,9 @@
 
 namespace skein::io {
 namespace {
+
+// Peers that wait come first, but a flood of strangers must not keep us from dialling.
+constexpr uint32_t kAcceptsPerDial = 4;
 
 // Of this control thread: one that was left to end by itself may still be there when the next one starts.
 thread_local HandshakePool* g_pool = nullptr;
@@ -57,11 +61,13 @@ bool HandshakePool::StartThread() {
 }
 
 void HandshakePool::Run(std::shared_ptr<HandshakeStep> step) {
+  step->queued_us = uv_hrtime() / 1000;
   bool all_busy;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
-    (step->session->HasBegun() ? begun_ : fresh_).push_back(std::move(step));
-    all_busy = begun_.size() + fresh_.size() > idle_threads_;
+    auto& steps = step->session->HasBegun() ? begun_ : step->input.empty() ? dials_ : accepts_;
+    steps.push_back(std::move(step));
+    all_busy = WaitingCount() > idle_threads_;
   }
   changed_.notify_one();
   // If none can be started, those that there are do the work.
@@ -72,17 +78,38 @@ void HandshakePool::Cancel(const std::shared_ptr<HandshakeStep>& step) {
   step->on_done = nullptr;
   const std::lock_guard<std::mutex> lock(mutex_);
   std::erase(begun_, step);
-  std::erase(fresh_, step);
+  std::erase(accepts_, step);
+  std::erase(dials_, step);
+}
+
+bool HandshakePool::IsBehind(uint64_t now_us) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  NoteWaiting(now_us);
+  return now_us < std::min(behind_until_us_, behind_since_us_ + tls_limits::kBehindUsMax);
+}
+
+void HandshakePool::NoteWaiting(uint64_t now_us) {
+  const auto waits = [now_us](const auto& steps) {
+    return !steps.empty() && steps.front()->queued_us + tls_limits::kBehindAfterUs < now_us;
+  };
+  if (!waits(begun_) && !waits(accepts_) && !waits(dials_)) return;
+  if (now_us >= behind_until_us_) behind_since_us_ = now_us;
+  behind_until_us_ = now_us + tls_limits::kBehindLastsUs;
 }
 
 std::shared_ptr<HandshakeStep> HandshakePool::AwaitStep() {
   std::unique_lock<std::mutex> lock(mutex_);
   ++idle_threads_;
-  changed_.wait(lock, [this] { return ending_ || !begun_.empty() || !fresh_.empty(); });
+  changed_.wait(lock, [this] { return ending_ || WaitingCount() != 0; });
   --idle_threads_;
   if (ending_) return nullptr;
-  std::shared_ptr<HandshakeStep> step = std::move(begun_.empty() ? fresh_.back() : begun_.front());
-  begun_.empty() ? fresh_.pop_back() : begun_.pop_front();
+  NoteWaiting(uv_hrtime() / 1000);
+  const bool is_dials_turn = !dials_.empty() && (accepts_.empty() || accepts_in_a_row_ >= kAcceptsPerDial);
+  if (begun_.empty()) accepts_in_a_row_ = is_dials_turn ? 0 : accepts_in_a_row_ + 1;
+  auto& steps = !begun_.empty() ? begun_ : is_dials_turn ? dials_ : accepts_;
+  const auto next = &steps == &accepts_ && accepts_in_a_row_ % 2 == 1 ? steps.end() - 1 : steps.begin();
+  std::shared_ptr<HandshakeStep> step = std::move(*next);
+  steps.erase(next);
   return step;
 }
 

@@ -21,6 +21,7 @@ struct HandshakeStep {
   std::unique_ptr<TlsSession> session;
   std::vector<uint8_t> input;  // afterwards: what lay behind the handshake
   std::vector<uint8_t> output;
+  uint64_t queued_us = 0;
   std::function<void(HandshakeStep&)> on_done;
 };
 
@@ -36,12 +37,17 @@ class HandshakePool : public std::enable_shared_from_this<HandshakePool> {
   void Run(std::shared_ptr<HandshakeStep> step);
   // Its `on_done` is not called, and it costs nothing more unless it runs already.
   void Cancel(const std::shared_ptr<HandshakeStep>& step);
+  // Whether steps have had to wait of late.
+  bool IsBehind(uint64_t now_us);
 
  private:
   bool StartThread();
   void Work();
   // Null when the pool ends.
   std::shared_ptr<HandshakeStep> AwaitStep();
+  // Under the lock.
+  size_t WaitingCount() const { return begun_.size() + accepts_.size() + dials_.size(); }
+  void NoteWaiting(uint64_t now_us);
   void OnDone();
 
   uv_async_t* wake_ = nullptr;
@@ -50,11 +56,15 @@ class HandshakePool : public std::enable_shared_from_this<HandshakePool> {
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  // Steps that wait, at most one for each socket: of handshakes that have begun, and first steps.
+  // Steps that wait, at most one for each socket: of handshakes that have begun, and first steps of either end.
   std::deque<std::shared_ptr<HandshakeStep>> begun_;    // guarded by mutex_
-  std::deque<std::shared_ptr<HandshakeStep>> fresh_;    // guarded by mutex_
+  std::deque<std::shared_ptr<HandshakeStep>> accepts_;  // guarded by mutex_
+  std::deque<std::shared_ptr<HandshakeStep>> dials_;    // guarded by mutex_
+  uint32_t accepts_in_a_row_ = 0;                       // guarded by mutex_
   std::vector<std::shared_ptr<HandshakeStep>> done_;    // guarded by mutex_
   size_t idle_threads_ = 0;                             // guarded by mutex_
+  uint64_t behind_since_us_ = 0;                        // guarded by mutex_
+  uint64_t behind_until_us_ = 0;                        // guarded by mutex_
   bool ending_ = false;                                 // guarded by mutex_
 };
 

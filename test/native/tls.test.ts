@@ -167,7 +167,15 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     },
   )
 
-  /** Whether the node takes a hello that advertises this host. */
+  it('more handshakes at once than fit into their timeout all come through', async () => {
+    const [a, b] = await linkedPair(bench.harness, bench.open, { dial: { connectTimeoutMs: 300 } })
+    for (let dial = 1; dial <= 100; dial += 1) a.transport.openLane(b.uid, 'ordinary', dial)
+    const outcomes = () => eventsOf(a, 'laneOpened').length + eventsOf(a, 'laneFailed').length
+    await waitFor(() => outcomes() === 100, 'all outcomes', 50_000)
+    expect([...eventsOf(a, 'laneFailed'), ...eventsOf(b, 'badInput')]).toEqual([])
+  })
+
+  /** The hosts that the node lets a hello advertise. */
   async function admits(node: Node, shown: TlsOptions, hosts: readonly string[]): Promise<string[]> {
     const harness = realHarness(createNetTransport, false, shown)
     const admitted: string[] = []
