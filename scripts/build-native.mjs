@@ -51,18 +51,17 @@ if (obstacle === undefined) {
 }
 
 function build() {
-  if (!withTests) {
-    writeWhole(root)
-    // It would be taken for one of these sources.
-    rmSync(testBinary, { force: true })
-  }
-  const given = { skein_tests: withTests, skein_werror: werror, skein_whole: !withTests }
+  writeWhole(root)
+  if (withTests) writeWhole(root, ['test'])
+  // It would be taken for one of these sources.
+  else rmSync(testBinary, { force: true })
+  const given = { skein_tests: withTests, skein_werror: werror }
   const options = Object.entries(given).map(([name, isOn]) => `-D${name}=${isOn ? 1 : 0}`)
   // node-gyp reads no other name. It does not lie there for good: pnpm and yarn compile whatever package has such a file.
   const gypFile = join(root, 'binding.gyp')
   copyFileSync(join(root, 'native/skein.gyp'), gypFile)
   try {
-    // make itself skips what is up to date, so a changed file costs that file and a link.
+    // make itself skips what is up to date, so a changed file costs its folder and a link.
     runGyp('configure', [...nodedir(), '--', ...options])
     runGyp('build', ['--jobs', String(availableParallelism()), ...nodedir()])
   } catch (error) {

@@ -20,13 +20,8 @@ using core::Lane;
 using core::Proof;
 using namespace std::string_view_literals;
 
-constexpr uint64_t kSecondUs = 1'000'000;
-constexpr core::Uid kLow = 0x100;
-constexpr core::Uid kHigh = 0x200;
-
 const std::vector<uint8_t> kOld(16, 'o');
 const std::vector<uint8_t> kNew(256, 'n');
-const std::vector<uint8_t> kOther(32, 'x');
 
 // As `docs/protocol.md` has it, and not as the code does it.
 Proof ProofBy(const std::vector<uint8_t>& secret, std::string_view label, Bytes hello, Bytes ack) {

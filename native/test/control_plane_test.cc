@@ -9,10 +9,6 @@ namespace {
 
 using core::EventType;
 
-constexpr uint64_t kSecondUs = 1'000'000;
-constexpr core::Uid kLow = 0x100;
-constexpr core::Uid kHigh = 0x200;
-
 bool Suspects(const WorldNode& one, const WorldNode& other) {
   bool suspected = false;
   for (const SeenEvent& event : one.events) {

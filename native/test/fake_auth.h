@@ -1,10 +1,15 @@
 // Admission without a library: a keyed hash that no adversary would be stopped by, and nonces from a seed.
 #pragma once
 
+#include <vector>
+
 #include "../core/auth.h"
 #include "../core/backoff.h"
 
 namespace skein::test {
+
+// A secret that the peer does not have.
+inline const std::vector<uint8_t> kOther(32, 'x');
 
 class FakeAuth final : public core::Authenticator {
  public:

@@ -7,10 +7,6 @@
 
 namespace skein::test {
 
-inline constexpr uint64_t kSecondUs = 1'000'000;
-inline constexpr core::Uid kLow = 0x100;
-inline constexpr core::Uid kHigh = 0x200;
-
 // Two nodes with a link, dialled by the first.
 struct Linked {
   explicit Linked(uint64_t seed) : world(seed), a(world.Add(kLow)), b(world.Add(kHigh)) {

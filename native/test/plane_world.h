@@ -12,6 +12,10 @@
 
 namespace skein::test {
 
+inline constexpr uint64_t kSecondUs = 1'000'000;
+inline constexpr core::Uid kLow = 0x100;
+inline constexpr core::Uid kHigh = 0x200;
+
 struct SeenEvent {
   core::EventType type;
   uint8_t reason;

@@ -17,13 +17,9 @@ using core::RefusalBody;
 using core::RefusalReason;
 using namespace std::string_view_literals;
 
-constexpr uint64_t kSecondUs = 1'000'000;
-constexpr core::Uid kLow = 0x100;
-constexpr core::Uid kHigh = 0x200;
 constexpr core::Uid kThird = 0x300;
 
 const std::vector<uint8_t> kShared(16, 's');
-const std::vector<uint8_t> kOther(32, 'x');
 
 // As `docs/protocol.md` has it, and not as the code does it.
 std::vector<uint8_t> Proven(const RefusalBody& refusal, const std::vector<uint8_t>& secret, Bytes hello) {

@@ -1,9 +1,10 @@
 // Runs a binary. Each function returns what it found, and throws when that will not do.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { writeWhole } from '../native-paths.mjs'
 import { existing, must, NotRun } from './inspect.mjs'
 import { onOldestGlibc } from './systems.mjs'
 import { ROOT, workFolder } from './targets.mjs'
@@ -100,10 +101,7 @@ function startMember([program, ...words], args) {
 export function unitTests(target) {
   const launcher = onOldestGlibc(target.arch)
   expectPrograms(launcher)
-  const [listed] = /'core_sources': \[[^\]]+/.exec(readFileSync(join(ROOT, 'native/skein.gyp'), 'utf8'))
-  const tests = readdirSync(join(ROOT, 'native/test')).filter((name) => name.endsWith('.cc'))
-  const sources = [...listed.match(/native\/io\/\w+\.cc/g), ...tests.map((name) => `native/test/${name}`)]
-  const objects = sources.map((source) => compile(target, join(ROOT, source), ['-O1']))
+  const objects = writeWhole(ROOT, ['test']).map((source) => compile(target, source, ['-O1']))
   const program = join(workFolder(target), 'unit-tests')
   link(target, program, [join(workFolder(target), 'core.o'), ...objects, '-Wl,--gc-sections'])
   return finish([...launcher, program]).trim()
