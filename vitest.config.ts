@@ -12,7 +12,8 @@ const ROOT = dirname(fileURLToPath(import.meta.url))
  */
 const THOROUGH = [
   ...['pack/git', 'pack/managers', 'pack/bundlers', 'pack/types', 'sim/planted', 'sim/swarm'],
-  ...['contract/net-tls', 'integration/partition', 'integration/load', 'native/churn'],
+  ...['contract/net-tls', 'contract/native-tls', 'contract/interop-tls'],
+  ...['integration/partition', 'integration/load', 'native/churn'],
 ].map((name) => `test/${name}.test.ts`)
 
 /** Computes: without clocks, sockets and state of its own outside a test. */
@@ -57,8 +58,8 @@ const PATIENT = [
 
 /** Real nodes that mostly wait for each other's timers: three of these files share two cores without being late. */
 const IDLE = [
-  ...['cli', 'cluster', 'contract/net-tls', 'examples', 'integration/partition'],
-  ...['readme', 'released', 'scenarios'],
+  ...['cli', 'cluster', 'contract/net-tls', 'contract/native-tls', 'contract/interop-tls'],
+  ...['examples', 'integration/partition', 'readme', 'released', 'scenarios'],
 ].map((path) => (path.includes('/') ? `test/${path}.test.ts` : `test/${path}/**/*.test.ts`))
 
 /** An installation has a time limit that users were promised: no other test takes the processor from its compiler. */
