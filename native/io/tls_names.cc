@@ -84,6 +84,8 @@ bool CertifiedHosts::Include(std::string_view host) const {
   const std::string name = ComparableName(WithoutZone(host));
   const std::string address = BytesOfLiteral(name);
   if (!address.empty()) return std::ranges::find(addresses_, address) != addresses_.end();
+  // As Node 24: a star does not stand for what no name of a host can hold.
+  if (name.find_first_of("#/:<>?@[\\]^|") != std::string::npos || !IsWellFormedPattern(name)) return false;
   return std::ranges::any_of(names_, [&name](const std::string& pattern) { return FitsPattern(name, pattern); });
 }
 

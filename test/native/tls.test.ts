@@ -202,6 +202,12 @@ describe.skipIf(NATIVE_MISSING)('TLS in the addon', () => {
     expect(await admits(await startNode(bench.harness, bench.open), shown, hosts)).toEqual(named)
   })
 
+  it('a wildcard does not stand for what is no name of a host', async () => {
+    const shown = authority.issue({ hosts: ['*.nodes.example'] })
+    const hosts = ['a', 'a/b', 'a@b', 'a b', 'a\0', ''].map((label) => `${label}.nodes.example`)
+    expect(await admits(await startNode(bench.harness, bench.open), shown, hosts)).toEqual([hosts[0]])
+  })
+
   it('shares the queue of errors with node:crypto, and neither finds what the other has left', async () => {
     const [a, b] = await linkedPair(bench.harness, bench.open)
     const [here, there] = await openLane(bench.harness, a, b)

@@ -69,7 +69,8 @@ export class Authority {
     const altNames = leaf.hosts.map((host) =>
       isIP(host) === 0 ? { type: SUBJECT_DNS, value: host } : { type: SUBJECT_IP, ip: host },
     )
-    certificate.setExtensions([{ name: 'subjectAltName', altNames }])
+    // An empty list of names is malformed.
+    if (altNames.length > 0) certificate.setExtensions([{ name: 'subjectAltName', altNames }])
     certificate.sign(this.keys.privateKey, forge.md.sha256.create())
     return {
       cert: forge.pki.certificateToPem(certificate),
