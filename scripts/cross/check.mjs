@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { inspectHeaders, inspectImports, must, NotRun } from './inspect.mjs'
-import { contractSuite, install, threeNodes, unitTests } from './run.mjs'
+import { contractSuite, install, loads, threeNodes, unitTests } from './run.mjs'
 import { buildShim, systemsOf } from './systems.mjs'
 import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
 
@@ -35,14 +35,17 @@ async function checkTarget(target) {
   if (isBuilt === undefined) return
   await check(`${name}: imports`, () => inspectImports(target))
   const systems = systemsOf(target)
+  // There a mutex has 40 bytes in musl and 48 in glibc: the addon and a Node.js for glibc would not agree on the layout of a loop.
+  const onlyLoads = name === 'linuxmusl-arm64'
   for (const each of systems) {
-    await check(`${name}: three nodes on ${each.title}`, () => {
+    await check(`${name}: ${onlyLoads ? 'loads' : 'three nodes'} on ${each.title}`, () => {
       if (system === 'musl') buildShim(target)
-      return threeNodes(target, each)
+      return (onlyLoads ? loads : threeNodes)(target, each)
     })
   }
   if (system === 'macos') notRun.push(`${name}: at all; that takes a Mac`)
   if (system === 'musl') notRun.push(`${name}: in a Node.js that was built for musl`)
+  if (onlyLoads) notRun.push(`${name}: three nodes`)
   if (name !== 'linux-arm64') return
   notRun.push('arm64: on a real CPU, whose memory order is weaker than that of qemu on x64')
   if (values.quick) return void notRun.push(`${name}: unit tests and contract suite (--quick)`)

@@ -57,6 +57,19 @@ export function install() {
   return `${mib(size)}, unpacked ${mib(unpackedSize)}`
 }
 
+/** Through the loader of the package. */
+export function loads(target, { command }) {
+  expectPrograms(command)
+  const loader = JSON.stringify(join(INSTALLED, 'dist/transport/native/load.js'))
+  const printed = finish([
+    ...command,
+    '--print',
+    `require(${loader}).loadAddon(); Object.keys(require.cache)`,
+  ])
+  must(printed.includes(`prebuilds/${target.name}/skein.node`), `has loaded ${printed}`)
+  return 'it is chosen, and all its symbols are found'
+}
+
 export async function threeNodes(target, { command }) {
   expectPrograms(command)
   const members = []

@@ -15,7 +15,7 @@ export function systemsOf(target) {
     command: [...launcher, nodeProgram(`linux-${arch}`, major)],
   })
   if (system === 'macos') return []
-  if (system === 'musl') return [on('musl', onMusl(target), arch === 'x64' ? 22 : 24)]
+  if (system === 'musl') return [on('musl', onMusl(target), 22)]
   const oldest = `glibc ${GLIBC_OLDEST}`
   if (name === 'linux-arm64') return [on(oldest, onOldestGlibc(arch), 20)]
   return [on(oldest, onOldestGlibc(arch), 20), on('Debian 11', onDebian11(), 22), on('this machine', [], 24)]
