@@ -9,7 +9,8 @@ import { contractSuite, install, loads, threeNodes, unitTests } from './run.mjs'
 import { buildShim, systemsOf } from './systems.mjs'
 import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
 
-const CONTRACT = ['native', 'native-tls', 'unix'].map((name) => `test/contract/${name}.test.ts`)
+/** A minute of processor time in qemu; with TLS and on Unix sockets the suite takes more than five. */
+const CONTRACT = ['test/contract/native.test.ts']
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true })
 const counts = { passed: 0, failed: 0 }
@@ -49,6 +50,7 @@ async function checkTarget(target) {
   if (name !== 'linux-arm64') return
   notRun.push('arm64: on a real CPU, whose memory order is weaker than that of qemu on x64')
   if (values.quick) return void notRun.push(`${name}: unit tests and contract suite (--quick)`)
+  notRun.push(`${name}: the contract suite with TLS, and on Unix sockets`)
   await check(`${name}: unit tests`, () => unitTests(target))
   await check(`${name}: contract suite on ${systems[0].title}`, () =>
     contractSuite(target, systems[0], CONTRACT),
