@@ -135,24 +135,27 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     ['a certificate that has expired', expired],
     ['a certificate for another host', elsewhere],
     ['a certificate that is not valid yet', early],
-  ])('as the acceptor, with %s: is refused, and told so by an alert where the dialler has one', async (_, shown) => {
-    const b = await secured(shown)
-    const a = await secured(good)
-    a.transport.connect(b.address, b.uid)
-    await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
-    expect(eventsOf(a, 'gated')[0]).toMatchObject({ address: b.address, reason: 'handshake' })
-    expect(eventsOf(a, 'badInput')[0]).toEqual({
-      type: 'badInput',
-      remote: `${b.address.host}:${b.address.port}`,
-      reason: 'unauthenticated',
-    })
-    expect(counter(a, 'framesOut')).toBe(0)
-    // `node:tls` judges a certificate after the handshake, and hangs up without an alert.
-    if (second === 'native')
-      await harness.waitFor(() => counter(b, 'badInput.unauthenticated') > 0, 'the acceptor to hear why')
-    expect(badInputs(b).filter((reason) => reason !== 'unauthenticated')).toEqual([])
-    expect(eventsOf(b, 'linkUp')).toEqual([])
-  })
+  ])(
+    'as the acceptor, with %s: is refused, and told so by an alert where the dialler has one',
+    async (_, shown) => {
+      const b = await secured(shown)
+      const a = await secured(good)
+      a.transport.connect(b.address, b.uid)
+      await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
+      expect(eventsOf(a, 'gated')[0]).toMatchObject({ address: b.address, reason: 'handshake' })
+      expect(eventsOf(a, 'badInput')[0]).toEqual({
+        type: 'badInput',
+        remote: `${b.address.host}:${b.address.port}`,
+        reason: 'unauthenticated',
+      })
+      expect(counter(a, 'framesOut')).toBe(0)
+      // `node:tls` judges a certificate after the handshake, and hangs up without an alert.
+      if (second === 'native')
+        await harness.waitFor(() => counter(b, 'badInput.unauthenticated') > 0, 'the acceptor to hear why')
+      expect(badInputs(b).filter((reason) => reason !== 'unauthenticated')).toEqual([])
+      expect(eventsOf(b, 'linkUp')).toEqual([])
+    },
+  )
 
   it('as the acceptor, though the environment says that anybody will do', async () => {
     const was = process.env['NODE_TLS_REJECT_UNAUTHORIZED']
