@@ -8,6 +8,7 @@ import './node-version.js'
 export type { TransportFactory } from './options/types.js'
 export type {
   BadInputReason,
+  CertificateFault,
   DataLane,
   DialOptions,
   HeartbeatOptions,

@@ -82,6 +82,7 @@ void ControlPlane::BadInput(Connection& connection, BadInputReason reason, uint6
   if (over) return;
   counters_->Add(reason);
   Event event{.type = EventType::kBadInput, .reason = static_cast<uint8_t>(reason)};
+  event.connection = connection.id;
   event.text = connection.remote;
   event.secrets = secrets;
   event.peer = stranger;

@@ -105,7 +105,7 @@ struct Event {
   uint32_t attempts = 0;
   double phi = 0;
   double ms = 0;                // silentMs, loopAgeMs, retryInMs, gapMs
-  ConnectionId connection = 0;  // of linkUp; the name under which a laneOpened is handed over
+  ConnectionId connection = 0;  // of linkUp and badInput; the name under which a laneOpened is handed over
   Lane lane = Lane::kControl;   // of laneFailed
   Uid dialler = 0;              // of laneOpened
   const Endpoint* address = nullptr;

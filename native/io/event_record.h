@@ -30,7 +30,7 @@ struct EventRecord {
   uint8_t lane;
   uint64_t uid;  // of laneOpened: the dialler
   uint32_t session;
-  uint32_t attempts;
+  uint32_t attempts;  // of badInput: what the peer's certificate is refused for
   double phi;
   double ms;  // of laneOpened: under which number the socket is handed over
   uint64_t peer_uid;

@@ -365,7 +365,7 @@ bool NodeHost::KeepHandOver(core::ConnectionId id, HandedOver handed) {
 }
 
 bool NodeHost::MayBeCalled(core::ConnectionId id, const std::string& host) const {
-  const Socket* socket = FindSocket(id);
+  Socket* socket = FindSocket(id);
   return socket != nullptr && socket->MayBeCalled(host);
 }
 
@@ -378,9 +378,17 @@ bool NodeHost::Emit(const core::Event& event) {
   }
   Touch();
   wake_wanted_ = true;
-  if (ring_.Put(event)) return true;
+  if (event.type == core::EventType::kBadInput ? ring_.Put(WithFault(event)) : ring_.Put(event)) return true;
   if (event.type != core::EventType::kMessage) counters_.Add(core::Counter::kEventsDropped);
   return false;
+}
+
+core::Event NodeHost::WithFault(core::Event bad_input) const {
+  const Socket* socket = FindSocket(bad_input.connection);
+  if (socket != nullptr && bad_input.reason == static_cast<uint8_t>(core::BadInputReason::kUnauthenticated)) {
+    bad_input.attempts = static_cast<uint32_t>(socket->Fault());
+  }
+  return bad_input;
 }
 
 void NodeHost::OpenGate(const core::Event& link_up) {

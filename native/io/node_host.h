@@ -154,6 +154,7 @@ class NodeHost final : public core::Effects,
   int CloseNext(uint64_t now_us);
   void CloseListener();
   bool KeepHandOver(core::ConnectionId id, HandedOver handed);
+  core::Event WithFault(core::Event bad_input) const;
   void OpenGate(const core::Event& link_up);
   void MaybeFinish();
   // With TLS where this transport has it. `dialled`: the host that the peer must be called; none for an acceptor.

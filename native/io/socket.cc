@@ -284,8 +284,14 @@ void Socket::Broken() {
 
 // ------------------------------------------------------------------ TLS
 
-bool Socket::MayBeCalled(const std::string& host) const {
-  return tls_ == nullptr || (tls_->Session() != nullptr && tls_->Session()->IsCalled(host));
+bool Socket::MayBeCalled(const std::string& host) {
+  misnamed_ = tls_ != nullptr && (tls_->Session() == nullptr || !tls_->Session()->IsCalled(host));
+  return !misnamed_;
+}
+
+CertificateFault Socket::Fault() const {
+  if (misnamed_) return CertificateFault::kWrongName;
+  return tls_ == nullptr || tls_->Session() == nullptr ? CertificateFault::kNone : tls_->Session()->Fault();
 }
 
 void Socket::OnSealed(core::Bytes sealed) {

@@ -56,7 +56,9 @@ class Socket {
   // Before it is connected or opened: it speaks TLS.
   void Secure(std::unique_ptr<TlsChannel> tls) { tls_ = std::move(tls); }
   // False when it speaks TLS, and the peer has shown no certificate for this host.
-  bool MayBeCalled(const std::string& host) const;
+  bool MayBeCalled(const std::string& host);
+  // What the peer's certificate was refused for, by TLS or by MayBeCalled.
+  CertificateFault Fault() const;
 
   void Connect(const core::Endpoint& to);
   void Connect(const SocketAddress& to);
@@ -108,6 +110,7 @@ class Socket {
   std::unique_ptr<Connector> connector_;  // while it connects
   std::unique_ptr<TlsChannel> tls_;
   bool dialled_ = false;
+  bool misnamed_ = false;
   bool deaf_ = false;  // TLS is over: what comes is dropped
   bool open_ = false;  // connected, and not found broken
   bool writing_ = false;

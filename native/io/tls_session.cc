@@ -27,6 +27,31 @@ bool TakeErrorsOfCertificates() {
   return found;
 }
 
+// As `certificateFault` of the same file.
+CertificateFault FaultOf(int error) {
+  switch (error) {
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+      return CertificateFault::kExpired;
+    case X509_V_ERR_CERT_NOT_YET_VALID:
+      return CertificateFault::kNotYetValid;
+    case X509_V_ERR_CERT_REVOKED:
+      return CertificateFault::kRevoked;
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+      return CertificateFault::kUnknownAuthority;
+    case X509_V_ERR_INVALID_PURPOSE:
+      return CertificateFault::kWrongUsage;
+    case X509_V_ERR_CRL_HAS_EXPIRED:
+      return CertificateFault::kCrlExpired;
+    default:
+      return CertificateFault::kInvalid;
+  }
+}
+
 }  // namespace
 
 // What OpenSSL may read and where it writes, for as long as one of our calls lasts.
@@ -94,13 +119,15 @@ int TlsSession::OnWrite(BIO* bio, const char* from, int count) {
 int TlsSession::OnVerify(int good, X509_STORE_CTX* store) {
   auto* ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
   auto* self = static_cast<TlsSession*>(BIO_get_data(SSL_get_rbio(ssl)));
-  if (good != 1) self->distrusted_ = true;
-  if (!self->distrusted_ && X509_STORE_CTX_get_error_depth(store) == 0) {
+  if (good != 1 && !self->Distrusts()) self->fault_ = FaultOf(X509_STORE_CTX_get_error(store));
+  if (!self->Distrusts() && X509_STORE_CTX_get_error_depth(store) == 0) {
     self->hosts_ = CertifiedHosts(X509_STORE_CTX_get0_cert(store));
-    self->distrusted_ = self->dialled_.has_value() && !self->IsCalled(*self->dialled_);
-    if (self->distrusted_) X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
+    if (self->dialled_.has_value() && !self->IsCalled(*self->dialled_)) {
+      self->fault_ = CertificateFault::kWrongName;
+      X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
+    }
   }
-  return self->distrusted_ && self->dialled_.has_value() ? 0 : 1;
+  return self->Distrusts() && self->dialled_.has_value() ? 0 : 1;
 }
 
 void TlsSession::OnMessage(int written, int, int type, const void* body, size_t length, SSL*, void* session) {
@@ -143,8 +170,8 @@ size_t TlsSession::Shake(core::Bytes sealed, std::vector<uint8_t>* wire) {
 void TlsSession::OnShaken() {
   ERR_clear_error();
   can_seal_ = true;
-  const bool shown = SSL_get0_peer_certificate(ssl_) != nullptr;
-  const bool trusted = shown && !distrusted_ && SSL_get_verify_result(ssl_) == X509_V_OK;
+  if (SSL_get0_peer_certificate(ssl_) == nullptr) fault_ = CertificateFault::kMissing;
+  const bool trusted = !Distrusts() && SSL_get_verify_result(ssl_) == X509_V_OK;
   state_ = trusted ? TlsState::kOpen : TlsState::kUnauthenticated;
 }
 
@@ -152,7 +179,7 @@ void TlsSession::OnShaken() {
 // empty that before each call would cost every message.
 void TlsSession::OnStopped() {
   if (starved_ && !flooded_) return;
-  const bool of_certificates = TakeErrorsOfCertificates() || distrusted_;
+  const bool of_certificates = TakeErrorsOfCertificates() || Distrusts();
   if (notified_ && !flooded_) {
     state_ = TlsState::kEnded;
     return;

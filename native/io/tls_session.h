@@ -28,6 +28,20 @@ enum class TlsState : uint8_t {
   kNotTls,           // anything else that is not TLS as it is spoken here
 };
 
+// The order is the code that crosses to `src/transport/native/event-codes.ts`.
+enum class CertificateFault : uint8_t {
+  kNone,
+  kMissing,
+  kExpired,
+  kNotYetValid,
+  kRevoked,
+  kUnknownAuthority,
+  kWrongName,
+  kWrongUsage,
+  kCrlExpired,
+  kInvalid,
+};
+
 class TlsSession {
  public:
   // `dialled`: the host that the peer must be called; none for an acceptor. Costs nothing before the first Shake.
@@ -37,6 +51,8 @@ class TlsSession {
   TlsSession& operator=(const TlsSession&) = delete;
 
   TlsState State() const { return state_; }
+  // The first thing that was found wrong with the peer's certificate.
+  CertificateFault Fault() const { return fault_; }
   // Shake was called before.
   bool HasBegun() const { return ssl_ != nullptr; }
   // Also of an acceptor whose peer has no good certificate: it can be told so.
@@ -64,6 +80,7 @@ class TlsSession {
   static int OnVerify(int good, X509_STORE_CTX* store);
   static void OnMessage(int written, int version, int type, const void* body, size_t length, SSL* ssl, void* self);
 
+  bool Distrusts() const { return fault_ != CertificateFault::kNone; }
   bool Begin();
   void OnShaken();
   // A call of OpenSSL has come to nothing: for want of bytes, or for good.
@@ -75,7 +92,7 @@ class TlsSession {
   CertifiedHosts hosts_;
   TlsState state_ = TlsState::kShaking;
   bool can_seal_ = false;
-  bool distrusted_ = false;
+  CertificateFault fault_ = CertificateFault::kNone;
   bool notified_ = false;  // of the peer's end
   bool flooded_ = false;
   uint32_t asides_left_ = tls_limits::kAsidesMax;

@@ -3,8 +3,7 @@
  * file hears nothing, and times of change may stay as they were.
  */
 import { X509Certificate } from 'node:crypto'
-import { isForHost } from '../transport/certificate-hosts.js'
-import { pemBlocks } from '../transport/pem.js'
+import { faultsOfOwn, type OwnFault } from '../transport/own-certificate.js'
 import { subjectOf } from '../transport/tls-options.js'
 import type { TlsOptions } from '../transport/transport.js'
 import type { Line } from './agent-lines.js'
@@ -113,17 +112,18 @@ export class CertificateRenewal {
   /** Why others would refuse a certificate that can be read, by kind. */
   #flawsOf(tls: TlsOptions): ReadonlyMap<string, string> {
     const { of, host, nowMs } = this.#parts
-    const chain = certificatesIn(tls.cert)
-    const own = chain[0]!
-    const [fromMs, untilMs] = [Date.parse(own.validFrom), Date.parse(own.validTo)]
-    const flaws = new Map<string, string>()
-    if (nowMs() > untilMs) flaws.set('expired', `has expired at ${dateText(untilMs)}`)
-    if (nowMs() < fromMs) flaws.set('early', `is not valid before ${dateText(fromMs)}`)
-    if (host !== undefined && !isForHost(own, host))
-      flaws.set('host', `does not name ${host}, which this node advertises`)
-    if (of === 'node' && !isSigned(chain, certificatesIn(tls.ca)))
-      flaws.set('authority', 'is signed by none of the authorities that this node trusts')
-    return flaws
+    const own = new X509Certificate(tls.cert)
+    const texts: Record<OwnFault, string> = {
+      expired: `has expired at ${dateText(Date.parse(own.validTo))}`,
+      notYetValid: `is not valid before ${dateText(Date.parse(own.validFrom))}`,
+      wrongName: `does not name ${host}, which this node advertises`,
+      unknownAuthority: 'is signed by none of the authorities that this node trusts',
+    }
+    // Clients of the management server have authorities of their own.
+    const faults = faultsOfOwn(tls, host, nowMs()).filter(
+      (one) => of === 'node' || one !== 'unknownAuthority',
+    )
+    return new Map(faults.map((fault) => [fault, texts[fault]]))
   }
 
   #warn(message: string): void {
@@ -132,15 +132,3 @@ export class CertificateRenewal {
 }
 
 const dateText = (atMs: number) => new Date(atMs).toISOString().replace('.000', '')
-
-const certificatesIn = (pem: string) => pemBlocks(pem)!.map(({ text }) => new X509Certificate(text))
-
-function isSigned(
-  [own, ...others]: readonly X509Certificate[],
-  trusted: readonly X509Certificate[],
-): boolean {
-  const signs = (issuer: X509Certificate) => own!.issuer === issuer.subject && own!.verify(issuer.publicKey)
-  if (trusted.some(signs)) return true
-  const next = others.find(signs)
-  return next !== undefined && isSigned([next, ...others.filter((other) => other !== next)], trusted)
-}

@@ -6,6 +6,7 @@ import { type Address, formatAddress, type UniqueAddress } from '../core/address
 import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../core/model.js'
 import type { DeadLetter } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'
+import { certificateText } from './certificate-text.js'
 import { targetsText, wayOutText } from './detection/infeasible.js'
 import type { EventOf, ShellEvent } from './events.js'
 import { CERTIFICATE_RULES, NOT_ADMITTED, secretsText } from './secret-text.js'
@@ -155,9 +156,10 @@ function shortageText(event: EventOf<'shortage' | 'shortageOver'>): EventText {
   )
 }
 
-function refusedText({ address, reason, isUnproven }: EventOf<'refused'>): string {
+function refusedText(event: EventOf<'refused'>): string {
+  const { address, reason, isUnproven } = event
   const text = `${formatAddress(address)} refused the connection: ${reason}`
-  if (reason === 'unauthenticated') return `${text}; ${NOT_ADMITTED}`
+  if (reason === 'unauthenticated') return `${text}; ${certificateText(event) ?? NOT_ADMITTED}`
   return isUnproven
     ? `${text}; it does not prove to know the secret, so nothing is concluded from that`
     : text
@@ -170,7 +172,10 @@ const REJECTION_HINTS: Partial<Record<EventOf<'connectionRejected'>['reason'], s
   unauthenticated: `. With \`tls\`, ${CERTIFICATE_RULES}`,
 }
 
-function rejectedText({ remote, reason, node, secrets }: EventOf<'connectionRejected'>): string {
+function rejectedText(event: EventOf<'connectionRejected'>): string {
+  const { remote, reason, node, secrets } = event
+  const fault = certificateText(event)
+  if (fault !== undefined) return `a connection with ${remote} was closed: ${fault}`
   if (reason === 'tooManyConnections')
     return `a connection from ${remote} was closed: ${reason}; this process is out of file descriptors, or too many connect at once`
   if (node === undefined || secrets === undefined)

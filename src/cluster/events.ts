@@ -5,6 +5,7 @@ import type { DetectionTargets } from '../detectors/quality/configurator.js'
 import type { MessagingEvent } from '../messaging/endpoint.js'
 import type {
   BadInputReason,
+  CertificateFault,
   RefusalReason,
   SecretMismatch,
   TransportEvent,
@@ -70,6 +71,8 @@ export type ShellEvent =
       readonly by: Uid
       readonly reason: RefusalReason
       readonly isUnproven?: true
+      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      readonly ownCertificate?: CertificateFault
     }
   /**
    * A connection was closed because of what it sent; nothing else changed. Where two nodes share no secret both are told: `node` is the other one,
@@ -81,6 +84,10 @@ export type ShellEvent =
       readonly reason: BadInputReason
       readonly node?: UniqueAddress
       readonly secrets?: SecretMismatch
+      /** Of `unauthenticated`: what the peer's certificate is refused for. */
+      readonly certificate?: CertificateFault
+      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      readonly ownCertificate?: CertificateFault
     }
   /** Messages that were not delivered, handlers that threw, lanes that were closed. */
   | MessagingEvent

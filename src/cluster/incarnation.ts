@@ -462,8 +462,8 @@ function destroyLanes(events: readonly TransportEvent[]): void {
 function shellEventOf(event: TransportEvent): ShellEvent | undefined {
   if (event.type === 'gated' || event.type === 'refused') return event
   if (event.type !== 'badInput') return undefined
-  const { remote, reason, peer, secrets } = event
-  if (peer === undefined || secrets === undefined) return { type: 'connectionRejected', remote, reason }
+  const { peer, secrets, ...rest } = event
+  if (peer === undefined || secrets === undefined) return { ...rest, type: 'connectionRejected' }
   const { uid, nodeId, address } = peer
-  return { type: 'connectionRejected', remote, reason, node: { uid, nodeId, address }, secrets }
+  return { ...rest, type: 'connectionRejected', node: { uid, nodeId, address }, secrets }
 }

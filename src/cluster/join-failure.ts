@@ -3,6 +3,7 @@ import { type Address, formatAddress, sameAddress, type Uid } from '../core/addr
 import type { Blocker, JoinRefusal, TerminationReason } from '../core/model.js'
 import { SkeinError } from '../errors.js'
 import type { TransportEvent } from '../transport/transport.js'
+import { certificateText } from './certificate-text.js'
 import { blockersText, formingText, isJoinRefusal, joinRefusalText } from './event-text.js'
 import type { EventOf } from './events.js'
 import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from './secret-text.js'
@@ -18,11 +19,18 @@ export function attemptText(error: unknown): string {
 
 type SeedState = 'answers' | 'refuses' | 'hangsUp' | 'gone' | 'silent' | 'undialled'
 
+interface Word {
+  readonly state: SeedState
+  readonly text: string
+  /** For a secret or a certificate. */
+  readonly locksOut?: boolean
+}
+
 /** What became of the dials to each seed, for the message of a join that failed. */
 export class JoinDiary {
   readonly #seeds: readonly Address[]
   readonly #isSeed: boolean
-  readonly #last = new Map<string, { readonly state: SeedState; readonly text: string }>()
+  readonly #last = new Map<string, Word>()
 
   /** `own`: where this node is itself. */
   constructor(seeds: readonly Address[], own?: Address) {
@@ -38,12 +46,14 @@ export class JoinDiary {
       if (event.reason === 'handshake' && this.#stateOf(formatAddress(event.address)) === 'refuses') return
       this.#note(event.address, STATES[event.reason] ?? 'silent', `${GATES[event.reason]} (${tries})`)
     } else if (event.type === 'refused') {
-      this.#note(event.address, 'refuses', REFUSALS[event.reason] ?? event.reason)
+      const text = certificateText(event) ?? REFUSALS[event.reason] ?? event.reason
+      this.#note(event.address, 'refuses', text, event.reason === 'unauthenticated')
     } else if (event.type === 'badInput' && event.reason === 'unauthenticated') {
-      const text = event.secrets === undefined ? NOT_TRUSTED : secretsText(event.secrets)
+      const text =
+        event.secrets === undefined ? (certificateText(event) ?? NOT_TRUSTED) : secretsText(event.secrets)
       // Strangers who dial this node have their own addresses, without number.
       if (this.#seeds.some((seed) => formatAddress(seed) === event.remote))
-        this.#last.set(event.remote, { state: 'refuses', text })
+        this.#last.set(event.remote, { state: 'refuses', text, locksOut: true })
     } else if (event.type === 'linkUp') {
       this.#note(event.peer.address, 'answers', 'connected, and did not let this node in')
     }
@@ -52,7 +62,7 @@ export class JoinDiary {
   /** Every seed that has answered wants another secret: there is nothing to be looked for elsewhere. */
   get isLockedOut(): boolean {
     const words = this.#seeds.flatMap((seed) => this.#last.get(formatAddress(seed)) ?? [])
-    return words.length > 0 && words.every((word) => LOCKED_OUT.has(word.text))
+    return words.length > 0 && words.every((word) => word.locksOut === true)
   }
 
   /** What an operator can do, by what became of the seeds. */
@@ -87,10 +97,10 @@ export class JoinDiary {
     return this.#last.get(seed)?.state ?? 'silent'
   }
 
-  #note(address: Address, state: SeedState, text: string): void {
+  #note(address: Address, state: SeedState, text: string, locksOut = false): void {
     // A seed may be written otherwise than it is advertised.
     const seed = this.#seeds.find((one) => sameAddress(one, address)) ?? address
-    this.#last.set(formatAddress(seed), { state, text })
+    this.#last.set(formatAddress(seed), { state, text, locksOut })
   }
 
   toString(): string {
@@ -100,12 +110,6 @@ export class JoinDiary {
       .join('; ')
   }
 }
-
-const LOCKED_OUT: ReadonlySet<string> = new Set([
-  NOT_ADMITTED,
-  NOT_TRUSTED,
-  ...(['onlyHere', 'onlyThere', 'differ'] as const).map(secretsText),
-])
 
 type GatedReason = Extract<TransportEvent, { type: 'gated' }>['reason']
 

@@ -17,7 +17,7 @@ export function secretsText(secrets: SecretMismatch): string {
 export const NOT_ADMITTED =
   'it lets in only who knows the secret of its cluster, or shows a certificate that it trusts; set `secret`, or check `tls`, of this node'
 
-/** What a certificate is refused for; TLS does not tell the engine which of them it was. */
+/** What a certificate is refused for, where it is not known which of them it was. */
 export const CERTIFICATE_RULES =
   'a certificate must be valid now, not revoked, signed by an authority in `tls.ca`, and name the host that is dialled and advertised'
 

@@ -53,6 +53,18 @@ export type BadInputReason =
  */
 export type SecretMismatch = 'onlyHere' | 'onlyThere' | 'differ'
 
+/** What a certificate is refused for. `crlExpired`: the list of revocations is out of date. `invalid`: anything else. */
+export type CertificateFault =
+  | 'missing'
+  | 'expired'
+  | 'notYetValid'
+  | 'revoked'
+  | 'unknownAuthority'
+  | 'wrongName'
+  | 'wrongUsage'
+  | 'crlExpired'
+  | 'invalid'
+
 /** Lanes of user messages. Each is a socket of its own, beside the control link. */
 export type DataLane = 'ordinary' | 'large'
 
@@ -243,6 +255,8 @@ export type TransportEvent =
       readonly by: Uid
       readonly reason: RefusalReason
       readonly isUnproven?: true
+      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      readonly ownCertificate?: CertificateFault
     }
   /** Verdict about a watched peer. `gone`: the process is no longer there (refused twice, or another uid answered). */
   | {
@@ -309,6 +323,10 @@ export type TransportEvent =
       readonly type: 'badInput'
       readonly remote: string
       readonly reason: BadInputReason
+      /** Of `unauthenticated`: what the peer's certificate is refused for. */
+      readonly certificate?: CertificateFault
+      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      readonly ownCertificate?: CertificateFault
     } & Partial<Stranger>)
 
 /** Somebody who shares no secret with this node, as he names himself: nothing of it is proven. */

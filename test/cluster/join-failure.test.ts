@@ -61,6 +61,17 @@ it('a seed whose certificate is refused is not called silent', () => {
   ])
 })
 
+it('it is said whose certificate is refused, and for what', () => {
+  const diary = new JoinDiary([a.address, b.address])
+  const reason = 'unauthenticated'
+  diary.note({ type: 'badInput', remote: '127.0.0.1:7002', reason, certificate: 'wrongName' })
+  diary.note({ type: 'refused', address: b.address, by: b.uid, reason, ownCertificate: 'expired' })
+  expect(String(diary)).toMatch(
+    /7002: its certificate does not name .*: the certificate of this node has expired/,
+  )
+  expect(diary.isLockedOut).toBe(true)
+})
+
 it('there is no other advice while all that answer want another secret', () => {
   const diary = new JoinDiary([a.address, b.address])
   const advised = [locked, gated('refused', 1, b)].map((event) => {

@@ -62,13 +62,15 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
     const refusal = decodeFrame(new Uint8Array(received.subarray(4)))
     expect(refusal.kind).toBe(FrameKind.refusal)
     expect(decodeRefusal(refusal.body)!.reason).toBe(RefusalReason.unauthenticated)
-    expect(badInputs(a)).toEqual(['unauthenticated'])
+    await harness.waitFor(() => badInputs(a).length > 0, 'the news')
+    expect(eventsOf(a, 'badInput')).toMatchObject([{ reason: 'unauthenticated', certificate: 'missing' }])
     await expectUndisturbed(harness, a, b)
   })
 
   it('without a certificate is not let near the parser', async () => {
     const a = await secured(good)
     await strangeClient(a.address, {}, Buffer.alloc(10_000, 0xff))
+    await harness.waitFor(() => badInputs(a).length > 0, 'the news')
     expect(badInputs(a)).toEqual(['unauthenticated'])
     expect([counter(a, 'framesIn'), counter(a, 'badInput.frameTooLarge')]).toEqual([0, 0])
   })
@@ -92,6 +94,7 @@ describe.each(KINDS)('TLS with somebody who does not speak it, on %s', (kind) =>
     }
     const { session } = await visit(shown)
     expect((await visit({ session })).isResumed).toBe(false)
+    await harness.waitFor(() => badInputs(a).length === 2, 'the news of both')
     expect(badInputs(a)[1]).toBe('unauthenticated')
   })
 

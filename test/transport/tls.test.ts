@@ -25,6 +25,13 @@ import {
 const early = ours.issue({ hosts: [LOCAL], fromDays: 1, days: 2 })
 const revoked = ours.issue({ hosts: [LOCAL] })
 
+const FLAWED = [
+  ['another authority', showing(stranger), 'unknownAuthority'],
+  ['a certificate that has expired', expired, 'expired'],
+  ['a certificate for another host', elsewhere, 'wrongName'],
+  ['a certificate that is not valid yet', early, 'notYetValid'],
+] as const
+
 /** A good peer, which is to notice nothing. */
 async function witnessOf(node: Node): Promise<Node> {
   const witness = await secured(good)
@@ -104,12 +111,7 @@ describe.each(PAIRS)('TLS between nodes, %s and %s', (first, second) => {
 describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (first, second) => {
   takeTurns(first, second)
 
-  it.each([
-    ['another authority', showing(stranger)],
-    ['a certificate that has expired', expired],
-    ['a certificate for another host', elsewhere],
-    ['a certificate that is not valid yet', early],
-  ])('as the dialler, with %s: is refused, and both sides say why', async (_, shown) => {
+  it.each(FLAWED)('as the dialler, with %s: is refused, and both sides say why', async (_, shown, fault) => {
     const b = await secured(good)
     const a = await secured(shown)
     const witness = await witnessOf(b)
@@ -120,9 +122,10 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
       address: b.address,
       by: b.uid,
       reason: 'unauthenticated',
+      ownCertificate: fault,
     })
     expect(eventsOf(a, 'gated')[0]).toMatchObject({ reason: 'handshake' })
-    expect(badInputs(b)[0]).toBe('unauthenticated')
+    expect(eventsOf(b, 'badInput')[0]).toMatchObject({ reason: 'unauthenticated', certificate: fault })
     expect(eventsOf(b, 'badInput')[0]!.remote).toMatch(/^127\.0\.0\.1:\d+$/)
     expect(counter(b, 'badInput.unauthenticated')).toBeGreaterThan(0)
     await harness.waitFor(() => eventsOf(a, 'refused').length > 1, 'another try')
@@ -130,14 +133,9 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     await expectUndisturbed(harness, b, witness)
   })
 
-  it.each([
-    ['another authority', showing(stranger)],
-    ['a certificate that has expired', expired],
-    ['a certificate for another host', elsewhere],
-    ['a certificate that is not valid yet', early],
-  ])(
+  it.each(FLAWED)(
     'as the acceptor, with %s: is refused, and told so by an alert where the dialler has one',
-    async (_, shown) => {
+    async (_, shown, fault) => {
       const b = await secured(shown)
       const a = await secured(good)
       a.transport.connect(b.address, b.uid)
@@ -147,11 +145,15 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
         type: 'badInput',
         remote: `${b.address.host}:${b.address.port}`,
         reason: 'unauthenticated',
+        certificate: fault,
       })
       expect(counter(a, 'framesOut')).toBe(0)
       // `node:tls` judges a certificate after the handshake, and hangs up without an alert.
-      if (second === 'native')
-        await harness.waitFor(() => counter(b, 'badInput.unauthenticated') > 0, 'the acceptor to hear why')
+      if (second === 'native') {
+        await harness.waitFor(() => badInputs(b).length > 0, 'the acceptor to hear why')
+        expect(eventsOf(b, 'badInput')[0]).toMatchObject({ ownCertificate: fault })
+        expect(counter(b, 'badInput.unauthenticated')).toBeGreaterThan(0)
+      }
       expect(badInputs(b).filter((reason) => reason !== 'unauthenticated')).toEqual([])
       expect(eventsOf(b, 'linkUp')).toEqual([])
     },
@@ -178,7 +180,7 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     const a = await secured(good)
     a.transport.connect({ host: LOCAL, port: b.address.port })
     await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
-    expect(badInputs(a)[0]).toBe('unauthenticated')
+    expect(eventsOf(a, 'badInput')[0]).toMatchObject({ reason: 'unauthenticated', certificate: 'wrongName' })
     expect(eventsOf(a, 'gated')[0]!.reason).toBe('handshake')
     expect([...eventsOf(a, 'linkUp'), ...eventsOf(b, 'linkUp')]).toEqual([])
   })
@@ -209,6 +211,8 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
     a.transport.connect(b.address, b.uid)
     await harness.waitFor(() => eventsOf(a, 'gated').length > 0, 'the failure')
     expect(new Set(badInputs(a))).toEqual(new Set(['unauthenticated']))
+    expect(eventsOf(a, 'badInput')[0]).toMatchObject({ certificate: 'revoked' })
+    expect(eventsOf(b, 'refused')[0]).not.toHaveProperty('ownCertificate')
     expect(eventsOf(b, 'linkUp')).toEqual([])
     await expectUndisturbed(harness, a, c)
   })

@@ -77,7 +77,7 @@ export class Handshake {
     if (frame.kind !== FrameKind.hello) return this.closeForBadInput(connection, 'unexpectedFrame')
     const hello = decodeHello(frame.body)
     if (hello === undefined) {
-      this.context.countBadInput(connection.remote, 'badHello')
+      this.context.countBadInput(connection, 'badHello')
       return this.refuse(connection, 'malformed')
     }
     const asked = { hello, body: frame.body }
@@ -86,7 +86,7 @@ export class Handshake {
     if (fault !== undefined) {
       const isStranger = fault === 'unauthenticated' && !canProve
       this.context.countBadInput(
-        connection.remote,
+        connection,
         fault,
         isStranger ? { peer: identityOf(hello), secrets: 'onlyHere' } : undefined,
       )
@@ -192,7 +192,7 @@ export class Handshake {
     const { transcript } = connection
     connection.transcript = undefined
     if (admission !== undefined && !admission.admits(transcript!, frame.body)) {
-      this.context.countBadInput(connection.remote, 'unauthenticated')
+      this.context.countBadInput(connection, 'unauthenticated')
       return this.refuse(connection, 'unauthenticated')
     }
     if (connection.lane === undefined) this.links.complete(connection)
@@ -236,7 +236,7 @@ export class Handshake {
       const { target } = connection
       // It hears of its quarantine when it dials us. A probe tells it, too: it may know nobody here, and never dial.
       if (connection.lane === undefined && target.probes.size > 0) this.tellQuarantined(connection, hello.uid)
-      this.context.countBadInput(connection.remote, fault)
+      this.context.countBadInput(connection, fault)
       this.context.closeGracefully(connection, 'closing')
       this.dialler.onAnswer(target, hello.uid)
       return this.dialler.onFinalRefusal(connection, hello.uid)

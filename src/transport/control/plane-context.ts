@@ -10,6 +10,7 @@ import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, TRANSPORT_LIMITS } from '..
 import { checkSecrets } from '../option-checks.js'
 import type {
   BadInputReason,
+  CertificateFault,
   DetectionPart,
   HeartbeatOptions,
   Stranger,
@@ -32,6 +33,8 @@ export interface ControlPlaneOptions extends TransportOptions {
   readonly auth?: EngineAuth
   /** Asked for every hello and hello ack that is otherwise in order; false is `unauthenticated`. */
   readonly authorize?: (connection: ConnectionId, hello: Hello) => boolean
+  /** Asked where a connection ends as `unauthenticated`. */
+  readonly certificateFaultOf?: (connection: ConnectionId) => CertificateFault | undefined
 }
 
 const NO_ADDRESS: Address = { host: '', port: 0 }
@@ -122,9 +125,14 @@ export class PlaneContext {
     this.effects.push({ type: 'closeGracefully', connection: connection.id })
   }
 
-  countBadInput(remote: string, reason: BadInputReason, stranger?: Stranger): void {
+  countBadInput(
+    { id, remote }: Pick<Connection, 'id' | 'remote'>,
+    reason: BadInputReason,
+    stranger?: Stranger,
+  ): void {
     this.counters[`badInput.${reason}`] += 1
-    this.emit({ type: 'badInput', remote, reason, ...stranger })
+    const certificate = reason === 'unauthenticated' ? this.options.certificateFaultOf?.(id) : undefined
+    this.emit({ type: 'badInput', remote, reason, ...stranger, ...(certificate && { certificate }) })
   }
 
   /** Our hello for a dial, or our ack to one, as far as the connection's dial number and lane are known. */

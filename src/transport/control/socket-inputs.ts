@@ -47,7 +47,7 @@ export class SocketInputs {
     context.counters.accepts += 1
     // Handshakes in drain count as well: a flood of refused ones is a flood.
     if (context.closing || this.connections.countPendingInbound() >= TRANSPORT_LIMITS.pendingHandshakesMax) {
-      if (!context.closing) context.countBadInput(remote, 'tooManyConnections')
+      if (!context.closing) context.countBadInput({ id, remote }, 'tooManyConnections')
       context.push({ type: 'destroy', connection: id })
       return
     }
@@ -113,7 +113,7 @@ export class SocketInputs {
     connection.buffer.clear()
     // What a connection in drain sends changes nothing, and its end is under way.
     if (phase === 'closing') return
-    this.context.countBadInput(connection.remote, reason, stranger)
+    this.context.countBadInput(connection, reason, stranger)
     this.context.closeGracefully(connection, 'closing')
     if (phase === 'linked') this.links.down(connection, 'badInput', false)
     if (phase === 'helloSent' || phase === 'connecting') this.dialFailed(connection, 'handshake')
@@ -124,7 +124,7 @@ export class SocketInputs {
       return this.closeForBadInput(connection, reason)
     // It has not said who it is, but it can be told what it lacks.
     connection.unreadable = true
-    this.context.countBadInput(connection.remote, reason)
+    this.context.countBadInput(connection, reason)
     this.handshake.refuse(connection, reason)
   }
 
@@ -187,7 +187,7 @@ export class SocketInputs {
     const { phase } = connection
     if (phase === 'closing' || phase === 'superseded' || phase === 'connecting') return
     const isTruncated = connection.buffer.byteLength > 0
-    if (isTruncated) this.context.countBadInput(connection.remote, 'truncatedFrame')
+    if (isTruncated) this.context.countBadInput(connection, 'truncatedFrame')
     if (phase === 'linked' && !isTruncated) return this.links.onEnded(connection)
     this.context.closeGracefully(connection, 'closing')
     // At once, unlike after other bad input: a process that is killed ends in the middle of a frame, too.

@@ -1,6 +1,7 @@
 /** Codes that cross from the addon, in the order of the enums in `native/core/events.h` and of the wire. */
 import { BAD_INPUT_REASONS } from '../control/counters.js'
 import type {
+  CertificateFault,
   DataLane,
   LinkDownReason,
   QuarantineReason,
@@ -60,6 +61,20 @@ export const REFUSAL_REASONS: readonly (RefusalReason | undefined)[] = [
   'busy',
   'shuttingDown',
   'unauthenticated',
+]
+
+/** In the order of native/io/tls_session.h; 0 is none. */
+export const CERTIFICATE_FAULTS: readonly (CertificateFault | undefined)[] = [
+  undefined,
+  'missing',
+  'expired',
+  'notYetValid',
+  'revoked',
+  'unknownAuthority',
+  'wrongName',
+  'wrongUsage',
+  'crlExpired',
+  'invalid',
 ]
 
 /** 0 is none: the secrets have nothing to do with it. */

@@ -4,9 +4,10 @@
  */
 import type { Address, Uid } from '../../core/address.js'
 import { uidText } from '../../wire/uid-text.js'
-import type { DataLane, PeerHello, Stranger, TransportEvent } from '../transport.js'
+import type { CertificateFault, DataLane, PeerHello, Stranger, TransportEvent } from '../transport.js'
 import {
   BAD_INPUT_REASONS,
+  CERTIFICATE_FAULTS,
   DATA_LANES,
   EventCode,
   GATED_REASONS,
@@ -186,6 +187,7 @@ export class EventDecoder {
           remote: this.textAt(at),
           reason: named(BAD_INPUT_REASONS, reason),
           ...this.strangerAt(at),
+          ...this.certificateAt(at),
         }
       case EventCode.started:
         return { type: 'started', address }
@@ -242,6 +244,12 @@ export class EventDecoder {
   private strangerAt(at: number): Stranger | undefined {
     const secrets = SECRET_MISMATCHES[this.view.getUint8(at + 6)]
     return secrets === undefined ? undefined : { peer: this.peerAt(at), secrets }
+  }
+
+  /** Of badInput. */
+  private certificateAt(at: number): { certificate: CertificateFault } | undefined {
+    const certificate = CERTIFICATE_FAULTS[this.attemptsAt(at)]
+    return certificate && { certificate }
   }
 
   private textAt(at: number): string {

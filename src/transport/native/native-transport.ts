@@ -10,6 +10,7 @@ import { cannotListen } from '../cannot-listen.js'
 import { checkMessage } from '../control/engine.js'
 import { NATIVE_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import { requireTls } from '../option-checks.js'
+import { OwnCertificate } from '../own-certificate.js'
 import { checkTls } from '../tls-options.js'
 import type {
   DataLane,
@@ -44,6 +45,7 @@ class NativeTransport implements Transport {
   readonly reportsStalls = true
   private readonly native: NativeHandle
   private readonly lanes: LaneSockets
+  private readonly own = new OwnCertificate()
   private readonly mover: LaneMover
   private decoder: EventDecoder | undefined
   /** Ring position up to which events were decoded. */
@@ -71,16 +73,18 @@ class NativeTransport implements Transport {
 
   setTls(tls: TlsOptions): void {
     requireTls(this.options.tls)
-    const reason = this.native.setTls(checkTls(tls))
+    const checked = checkTls(tls)
+    const reason = this.native.setTls(checked)
     if (reason !== undefined)
       throw new BadTlsOption('', `refused by OpenSSL (${reason})`, 'certificates and a key for TLS 1.3')
+    this.own.use(checked)
   }
 
   start(sink: Sink): Promise<Address> {
     if (this.closing !== undefined) {
       return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; make a new one'))
     }
-    this.starting ??= this.listen(this.mover.before(sink))
+    this.starting ??= this.listen(this.mover.before(this.own.before(sink)))
     return this.starting
   }
 
@@ -170,7 +174,10 @@ class NativeTransport implements Transport {
     return new Promise((resolve, reject) => {
       this.onStarted = (event) => {
         this.onStarted = undefined
-        if (event.type === 'started') return resolve(event.address)
+        if (event.type === 'started') {
+          this.own.advertise(event.address.host)
+          return resolve(event.address)
+        }
         this.native.dispose()
         const why = event.type === 'startFailed' ? event.message : 'closed meanwhile'
         reject(cannotListen(this.options.listen, why))

@@ -7,9 +7,10 @@ import { TLSSocket } from 'node:tls'
 import { type Address, formatAddress } from '../../core/address.js'
 import type { DialFailure } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
+import type { CertificateFault } from '../transport.js'
 import { Connector } from './connector.js'
 import { NetLaneSocket } from './net-lane-socket.js'
-import { dialFailure, isReset, type TlsFault, tlsFault } from './socket-errors.js'
+import { certificateFault, dialFailure, isReset, type TlsFault, tlsFault } from './socket-errors.js'
 import { namesHost, type TlsEnds } from './tls-ends.js'
 
 export interface SocketEvents {
@@ -36,6 +37,8 @@ type State =
   | 'open'
 
 export class NetSocket {
+  /** What the peer's certificate was refused for. */
+  certificateFault: CertificateFault | undefined
   private queue: Uint8Array[] = []
   private queuedBytes = 0
   private flushPosted = false
@@ -83,7 +86,11 @@ export class NetSocket {
         this.socket = socket
         this.state = 'open'
         this.listen()
-        if (!socket.authorized) this.events.onRejected('unauthenticated')
+        if (socket.authorized) return
+        // Node blames the issuer of a certificate that was never shown.
+        const isShown = socket.getPeerX509Certificate() !== undefined
+        this.certificateFault = isShown ? certificateFault(socket) : 'missing'
+        this.events.onRejected('unauthenticated')
       },
       onFault: (fault) => {
         this.fault = fault
@@ -93,7 +100,9 @@ export class NetSocket {
 
   /** Whether the peer has shown a certificate for this host. */
   isCalled(host: string): boolean {
-    return this.socket instanceof TLSSocket && namesHost(this.socket, host)
+    if (this.socket instanceof TLSSocket && namesHost(this.socket, host)) return true
+    this.certificateFault ??= 'wrongName'
+    return false
   }
 
   /** Takes the bytes over. */
@@ -218,6 +227,7 @@ export class NetSocket {
   private readonly onClose = (): void => {
     const { dialled, events, failure, state } = this
     if (state === 'securing') {
+      if (this.socket instanceof TLSSocket) this.certificateFault = certificateFault(this.socket)
       const fault = this.fault ?? this.diallerFault()
       if (fault !== undefined) events.onRejected(fault)
       else if (dialled) return events.onFailed('handshake')

@@ -12,6 +12,8 @@ import { advertisedAddress, EngineTransport } from '../control/engine-transport.
 import type { ConnectionId } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { requireTls } from '../option-checks.js'
+import { OwnCertificate } from '../own-certificate.js'
+import { checkTls } from '../tls-options.js'
 import type {
   QuarantineReason,
   TlsOptions,
@@ -40,6 +42,7 @@ class NetTransport extends EngineTransport {
   private readonly sockets = new Map<ConnectionId, NetSocket>()
   private readonly timer: LoopTimer
   private readonly tls: TlsEnds | undefined
+  private readonly own = new OwnCertificate()
   private readonly mover: LaneMover
   private server: Server | undefined
   private starting: Promise<Address> | undefined
@@ -50,8 +53,10 @@ class NetTransport extends EngineTransport {
   ) {
     super()
     this.timer = new LoopTimer(() => this.driver.onDeadline())
-    const tls = options.tls === undefined ? undefined : new TlsEnds(options.tls)
-    this.tls = tls
+    const tls = options.tls === undefined ? undefined : checkTls(options.tls)
+    this.tls = tls === undefined ? undefined : new TlsEnds(tls)
+    if (tls !== undefined) this.own.use(tls)
+    const certificateFaultOf = (connection: ConnectionId) => this.sockets.get(connection)?.certificateFault
     const authorize = (connection: ConnectionId, { advertised }: Hello) =>
       this.sockets.get(connection)?.isCalled(advertised.host) === true
     this.mover = new LaneMover(options, {
@@ -62,7 +67,7 @@ class NetTransport extends EngineTransport {
       random,
       auth: nodeAuth,
       hostTag: this.mover.hostTag,
-      ...(tls === undefined ? {} : { authorize }),
+      ...(tls === undefined ? {} : { authorize, certificateFaultOf }),
     })
     this.driver = new ControlDriver(options.identity.uid, engine, {
       nowMs: () => performance.now(),
@@ -75,7 +80,9 @@ class NetTransport extends EngineTransport {
 
   setTls(tls: TlsOptions): void {
     requireTls(this.tls)
-    this.tls.replace(tls)
+    const checked = checkTls(tls)
+    this.tls.replace(checked)
+    this.own.use(checked)
   }
 
   override quarantine(uid: Uid, reason: QuarantineReason): void {
@@ -91,7 +98,7 @@ class NetTransport extends EngineTransport {
     if (this.closing !== undefined) {
       return Promise.reject(new SkeinError('ERR_SKEIN_CLOSED', 'this transport is closed; make a new one'))
     }
-    this.starting ??= this.listen(this.mover.before(sink))
+    this.starting ??= this.listen(this.mover.before(this.own.before(sink)))
     return this.starting
   }
 
@@ -105,6 +112,7 @@ class NetTransport extends EngineTransport {
     const bind = await bindServer(server, listen)
     this.server = server
     const advertised = advertisedAddress(bind, advertise)
+    this.own.advertise(advertised.host)
     this.driver.start(sink, bind, advertised)
     return advertised
   }

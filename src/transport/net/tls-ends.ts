@@ -17,7 +17,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import type { Address } from '../../core/address.js'
-import { checkTls, secureContextOptions } from '../tls-options.js'
+import { secureContextOptions } from '../tls-options.js'
 import type { TlsOptions } from '../transport.js'
 import { type TlsFault, tlsFault } from './socket-errors.js'
 
@@ -35,7 +35,7 @@ export class TlsEnds {
   private readonly server: Server
   private readonly handshakes = new Map<string, TlsHandshake>()
 
-  /** Throws `ERR_SKEIN_INVALID_OPTION`. */
+  /** For options that `checkTls` has returned. */
   constructor(tls: TlsOptions) {
     const options = contextOptionsOf(tls)
     this.context = createSecureContext(options)
@@ -54,7 +54,7 @@ export class TlsEnds {
     })
   }
 
-  /** For connections from now on. Throws `ERR_SKEIN_INVALID_OPTION`, and then nothing has changed. */
+  /** For connections from now on. */
   replace(tls: TlsOptions): void {
     const options = contextOptionsOf(tls)
     this.context = createSecureContext(options)
@@ -104,7 +104,7 @@ export class TlsEnds {
  * Node calls it `authorized` even if it never had one.
  */
 function contextOptionsOf(tls: TlsOptions): SecureContextOptions {
-  return { ...secureContextOptions(checkTls(tls)), secureOptions: constants.SSL_OP_NO_TICKET }
+  return { ...secureContextOptions(tls), secureOptions: constants.SSL_OP_NO_TICKET }
 }
 
 /** Whether the peer's certificate is one for this host: a name by its DNS names, a literal address by its addresses. */

@@ -1,0 +1,70 @@
+/** What others refuse this node's certificate for. They do not say it: the node finds it by the same checks. */
+import { X509Certificate } from 'node:crypto'
+import { isForHost } from './certificate-hosts.js'
+import type { EventSink } from './control/driver.js'
+import { pemBlocks } from './pem.js'
+import type { CertificateFault, TlsOptions, TransportEvent } from './transport.js'
+
+export type OwnFault = Extract<CertificateFault, 'expired' | 'notYetValid' | 'wrongName' | 'unknownAuthority'>
+
+/** `host`: what the node advertises, where that is known. */
+export function faultsOfOwn(tls: TlsOptions, host: string | undefined, nowMs: number): readonly OwnFault[] {
+  const chain = certificatesIn(tls.cert)
+  const own = chain[0]!
+  const faults: OwnFault[] = []
+  if (nowMs > Date.parse(own.validTo)) faults.push('expired')
+  if (nowMs < Date.parse(own.validFrom)) faults.push('notYetValid')
+  if (host !== undefined && !isForHost(own, host)) faults.push('wrongName')
+  if (!isSigned(chain, certificatesIn(tls.ca))) faults.push('unknownAuthority')
+  return faults
+}
+
+/** Strangers can bring refusals about, and the checks take milliseconds of the event loop. */
+const JUDGEMENT_HOLDS_MS = 1000
+
+export class OwnCertificate {
+  private tls: TlsOptions | undefined
+  private host: string | undefined
+  private judged: { readonly atMs: number; readonly fault: OwnFault | undefined } | undefined
+
+  /** Checked options. */
+  use(tls: TlsOptions): void {
+    this.tls = tls
+    this.judged = undefined
+  }
+
+  advertise(host: string): void {
+    this.host = host
+  }
+
+  /** Adds `ownCertificate` to the events that it explains. */
+  before(sink: EventSink): EventSink {
+    return this.tls === undefined ? sink : (batch) => sink(batch.map((event) => this.explained(event)))
+  }
+
+  private explained(event: TransportEvent): TransportEvent {
+    if ((event.type !== 'refused' && event.type !== 'badInput') || event.reason !== 'unauthenticated')
+      return event
+    if (event.type === 'badInput' && (event.certificate ?? event.secrets) !== undefined) return event
+    const ownCertificate = this.fault(Date.now())
+    return ownCertificate === undefined ? event : { ...event, ownCertificate }
+  }
+
+  private fault(nowMs: number): OwnFault | undefined {
+    if (this.judged === undefined || Math.abs(nowMs - this.judged.atMs) >= JUDGEMENT_HOLDS_MS)
+      this.judged = { atMs: nowMs, fault: faultsOfOwn(this.tls!, this.host, nowMs)[0] }
+    return this.judged.fault
+  }
+}
+
+const certificatesIn = (pem: string) => (pemBlocks(pem) ?? []).map(({ text }) => new X509Certificate(text))
+
+function isSigned(
+  [own, ...others]: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+): boolean {
+  const signs = (issuer: X509Certificate) => own!.issuer === issuer.subject && own!.verify(issuer.publicKey)
+  if (trusted.some(signs)) return true
+  const next = others.find(signs)
+  return next !== undefined && isSigned([next, ...others.filter((other) => other !== next)], trusted)
+}
