@@ -66,6 +66,7 @@ describe('options', () => {
   it('have careful defaults', () => {
     expect(resolveBootstrapOptions(given)).toEqual({
       ...given,
+      allowPlainHttp: false,
       contactAllPoints: true,
       newClusterEnabled: true,
       stableMarginMs: 5000,
