@@ -70,6 +70,17 @@ describe('a proof', () => {
     ])
   })
 
+  it('binds a nodeId where it was shown as soon as its node is up, before that says a word; not for who never comes up', () => {
+    const { rules, comeUp, cluster, keys } = staged()
+    comeUp()
+    const [owner, rival] = [memberOf(2), { ...memberOf(3), nodeId: 'n2' }]
+    const proofs = [proofOf(SECRET, 'c', owner), proofOf(Buffer.from('another'), 'c', rival)]
+    const verdicts = () => [owner, rival].map((node, i) => rules.identify?.(node, proofs[i]))
+    expect([verdicts(), keys()]).toEqual([['owner', 'owner'], []])
+    cluster.emit('memberUp', { member: owner })
+    expect([verdicts(), keys()]).toEqual([['owner', 'impostor'], ['key/n2']])
+  })
+
   it('is not judged by who has yet to hear the others, and asks them', () => {
     const { rules, clock, cluster } = staged()
     expect(rules.identify?.(self, proof)).toBe('unknown')

@@ -23,6 +23,8 @@ export const DIRECTORY_LIMITS = {
    * minutes; a day also covers a machine that is repaired.
    */
   removedKeepMs: 24 * 3_600_000,
+  /** Newcomers with a `nodeSecret` whose keys a member holds until they are up. Beyond it the oldest binds its nodeId alone. */
+  claimsMax: 4096,
   /** Impostors that one node tells the others of within this time; all are in its own log. */
   impostorsMax: 10,
   impostorsWithinMs: 10_000,

@@ -3,7 +3,7 @@
  * members then let nobody else in under it, whether its owner lives or not.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { formatAddress, type UniqueAddress } from '../../core/address.js'
+import { formatAddress, type Uid, type UniqueAddress } from '../../core/address.js'
 import type { IdentityProof, Member } from '../../core/model.js'
 import type { IdentityRules, IdentityVerdict } from '../../core/settings.js'
 import type { JsonValue } from './directory.js'
@@ -29,7 +29,7 @@ export interface RegistrySettings {
   readonly isDurable: boolean
 }
 
-const { impostorsMax, impostorsWithinMs } = DIRECTORY_LIMITS
+const { claimsMax, impostorsMax, impostorsWithinMs } = DIRECTORY_LIMITS
 
 export class Registry {
   readonly #runtime: ServiceRuntime
@@ -38,6 +38,8 @@ export class Registry {
   #proof: IdentityProof | undefined
   /** What this node has written of itself. */
   #noted: { readonly key: string; readonly note: NodeNote } | undefined
+  /** Keys of those that were let in here under a nodeId that is nobody's, until they are up. */
+  readonly #claims = new Map<Uid, { readonly nodeId: string; readonly key: string }>()
   /** When impostors were reported from here. */
   #reportedMs: readonly number[] = []
 
@@ -48,8 +50,10 @@ export class Registry {
     const { cluster } = runtime
     cluster.on('memberUp', ({ member }) => {
       if (member.uid === cluster.self.uid) this.#enter(member)
+      else this.#witness(member)
     })
     cluster.on('memberRemoved', ({ member }) => {
+      this.#claims.delete(member.uid)
       if (cluster.state.leader?.uid === cluster.self.uid) this.#noteEnd(member)
     })
     cluster.on('joinRejected', ({ node, reason }) => {
@@ -102,9 +106,20 @@ export class Registry {
     const key = this.#keyOf(peer.nodeId)
     if (proof !== undefined && !isProven(proof, this.#settings.cluster, peer)) return 'impostor'
     if (key !== undefined) return proof !== undefined && key === textOf(proof) ? 'owner' : 'impostor'
-    if (this.#directory.isWhole) return 'owner'
-    this.#directory.ask()
-    return 'unknown'
+    if (!this.#directory.isWhole) {
+      this.#directory.ask()
+      return 'unknown'
+    }
+    if (proof !== undefined) this.#claims.set(peer.uid, { nodeId: peer.nodeId, key: textOf(proof) })
+    if (this.#claims.size > claimsMax) this.#claims.delete(this.#claims.keys().next().value!)
+    return 'owner'
+  }
+
+  /** The owner's own word takes a lane, which is not open yet: until then the nodeId would be anybody's, and for good if the owner dies first. */
+  #witness({ nodeId, uid }: Member): void {
+    const claim = this.#claims.get(uid)
+    this.#claims.delete(uid)
+    if (claim?.nodeId === nodeId && this.#keyOf(nodeId) === undefined) this.#put(KEY + nodeId, claim.key)
   }
 
   #keyOf(nodeId: string): string | undefined {
