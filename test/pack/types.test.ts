@@ -49,25 +49,37 @@ beforeAll(() => {
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
-/** Compiles the consumer by the TypeScript below `folder`. */
+/** Compiles the consumer by the TypeScript in `folder`. Its own library is not what is tested here. */
 function compile(folder: string, ...flags: string[]): string {
-  const strict = ['--noEmit', '--strict', '--skipLibCheck', 'false', '--target', 'es2022']
+  const strict = [
+    '--noEmit',
+    '--strict',
+    '--skipLibCheck',
+    'false',
+    '--skipDefaultLibCheck',
+    '--target',
+    'es2022',
+  ]
   const types = ['--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')]
   const files = ['consumer.ts', 'consumer.mts', 'consumer.cts']
-  const tsc = join(folder, 'node_modules/typescript/bin/tsc')
+  const tsc = join(folder, 'bin/tsc')
   return run('node', [tsc, ...strict, ...types, ...flags, ...files], project)
 }
 
 test.each([['node16'], ['nodenext'], ['esnext', '--moduleResolution', 'bundler']])(
-  'they hold for a strict consumer with --module %s',
+  'they hold for a strict consumer of TypeScript 7 with --module %s',
   (...flags) => {
-    expect(compile(ROOT, '--module', ...flags)).toBe('')
+    expect(compile(join(ROOT, 'node_modules/typescript-7'), '--module', ...flags)).toBe('')
   },
 )
 
+test('they hold with TypeScript 6', () => {
+  expect(compile(join(ROOT, 'node_modules/typescript'), '--module', 'nodenext')).toBe('')
+})
+
 test('they hold with --module commonjs, and the resolution that TypeScript 5 has there', ({ skip }) => {
   skip(tools.missing !== undefined, tools.missing)
-  expect(compile(tools.folder, '--module', 'commonjs')).toBe('')
+  expect(compile(join(tools.folder, 'node_modules/typescript'), '--module', 'commonjs')).toBe('')
 })
 
 describe.each(['mts', 'cts'])('an editor, in a file .%s', (ending) => {
