@@ -32,10 +32,8 @@ export async function buildEntries(dist, sources) {
     const { exports } = output.find(({ fileName }) => fileName === `${name}.js`)
     writeFileSync(join(dist, ENTRIES_FOLDER, `${name}.cjs`), handOn(`./${name}.js`, exports))
     const types = `./${module.split('/').at(-1)}.js`
-    writeFileSync(
-      join(dist, `${module}.d.cts`),
-      `import type * as entry from '${types}' with { 'resolution-mode': 'import' }\nexport = entry\n`,
-    )
+    // Under `node16` TypeScript objects to this line, and follows it all the same. Through `import type`, version 7 hands on no values.
+    writeFileSync(join(dist, `${module}.d.cts`), `// @ts-ignore\nexport * from '${types}'\n`)
   }
   for (const name of readdirSync(join(dist, ENTRIES_FOLDER))) {
     if (!files.has(name)) rmSync(join(dist, ENTRIES_FOLDER, name))
