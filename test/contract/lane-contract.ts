@@ -108,7 +108,8 @@ export function laneContract(context: ContractContext): void {
 
     it('may be many at once, of both kinds, each with its own bytes', async () => {
       const { harness, open } = context
-      const [a, b] = await linkedPair(harness, open)
+      // On `net` both ends of all handshakes share one event loop, and no dial is repeated here.
+      const [a, b] = await linkedPair(harness, open, { dial: { connectTimeoutMs: 10_000 } })
       const count = 16
       for (let dial = 1; dial <= count; dial += 1)
         for (const lane of LANES) a.transport.openLane(b.uid, lane, dial)

@@ -88,6 +88,8 @@ export function realHarness(
   const raw: { destroy(): void }[] = []
   // Once: to read keys takes longer than to shake hands with them.
   const secureContext = secured === undefined ? undefined : tls.createSecureContext(secured)
+  // While its handshakes are behind, the addon lets timeouts wait: for 30 s at most.
+  const waitMs = WAIT_MS_MAX + (secured === undefined ? 0 : 30_000)
   const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
   const dial = (address: Address, context: tls.SecureContext | undefined): SocketStream => {
     const stream = new SocketStream(dialSocket(address, context))
@@ -121,9 +123,9 @@ export function realHarness(
       await sleep(ms)
     },
     waitFor: async (condition, what) => {
-      const untilMs = performance.now() + WAIT_MS_MAX
+      const untilMs = performance.now() + waitMs
       while (!condition()) {
-        if (performance.now() > untilMs) throw new Error(`waited ${WAIT_MS_MAX} ms for ${what}`)
+        if (performance.now() > untilMs) throw new Error(`waited ${waitMs} ms for ${what}`)
         await sleep(POLL_MS)
       }
     },
