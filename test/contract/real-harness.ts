@@ -7,6 +7,9 @@ import type { TlsOptions, Transport, TransportOptions } from '../../src/transpor
 import { type Harness, type RawListener, type RawStream, WAIT_MS_MAX } from './harness.js'
 
 const POLL_MS = 5
+/** A played peer is silent to further connections. Thousands of handshakes would keep it from accepting, and the kernel resets what waits too long. */
+const HANDSHAKES_MAX = 64
+const BACKLOG = 8192
 
 class SocketStream implements RawStream {
   private chunks: Buffer[] = []
@@ -62,13 +65,20 @@ function dialSocket(address: Address, secureContext: tls.SecureContext | undefin
 
 function serveSockets(secured: TlsOptions | undefined, onSocket: (socket: Socket) => void): Server {
   if (secured === undefined) return createServer({ allowHalfOpen: true }, onSocket)
-  return tls.createServer({ ...secured, requestCert: true, allowHalfOpen: true }, onSocket)
+  const shaking = tls.createServer({ ...secured, requestCert: true, allowHalfOpen: true }, onSocket)
+  let accepted = 0
+  return createServer({ allowHalfOpen: true }, (socket) => {
+    accepted += 1
+    if (accepted <= HANDSHAKES_MAX) return void shaking.emit('connection', socket)
+    const end = () => socket.destroy()
+    socket.on('error', end).on('end', end).resume()
+  })
 }
 
 async function listenRaw(secured: TlsOptions | undefined): Promise<RawListener> {
   const streams: SocketStream[] = []
   const server = serveSockets(secured, (socket) => streams.push(new SocketStream(socket)))
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', secured && BACKLOG, resolve))
   const bound = server.address() as { address: string; port: number }
   return {
     address: { host: bound.address, port: bound.port },
