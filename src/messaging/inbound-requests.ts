@@ -40,7 +40,7 @@ export class InboundRequests {
     const { endpoint } = link
     endpoint.counters.requestsIn += 1
     // No answer could be told from that of the first.
-    if (this.busy.has(correlation)) return this.noteRepeated()
+    if (this.handling > 0 && this.busy.has(correlation)) return this.noteRepeated()
     const handler =
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.handlerOf(named, to - from))
     if (handler === undefined) return link.fail(correlation, FailureCode.noHandler, '')

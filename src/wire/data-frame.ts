@@ -139,5 +139,6 @@ export function encodePatience(timeoutMs: number): number {
 }
 
 export function decodePatience(code: number): number {
-  return code === 0 ? Number.POSITIVE_INFINITY : (8 + (code & 7)) * 2 ** (code >> 3)
+  // Not `2 **`: that call was a fifth of all that a receiver spent on a request.
+  return code === 0 ? Number.POSITIVE_INFINITY : (8 + (code & 7)) * ((1 << (code >> 3)) >>> 0)
 }

@@ -160,7 +160,7 @@ export class Outbox {
   reserve(kind: number, flags: number, topic: number, correlation: number, bodyBytes: number): number {
     const size = DATA_OVERHEAD_BYTES + bodyBytes
     let segment = this.current
-    if (segment === undefined || segment.end + size > segment.bytes.length) segment = this.grow(size)
+    if (segment === undefined || segment.end + size > segment.capacity) segment = this.grow(size)
     const at = segment.end
     const { view } = segment
     this.frames += 1

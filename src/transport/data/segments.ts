@@ -10,12 +10,15 @@ export class Segment {
   /** Bytes used. */
   end = 0
   readonly view: DataView
+  /** The length of `bytes`, which costs a call to ask for. */
+  readonly capacity: number = 0
 
   constructor(
     readonly bytes: Uint8Array,
     readonly size: number,
   ) {
     this.view = new DataView(bytes.buffer)
+    this.capacity = bytes.length
   }
 }
 
