@@ -108,7 +108,7 @@ function keyOf(key: string | Buffer, passphrase: string | undefined): KeyObject 
     typeof key === 'string'
       ? [{ format: 'pem' } as const]
       : (['pkcs8', 'pkcs1', 'sec1'] as const).map((type) => ({ format: 'der', type }) as const)
-  const failures: NodeJS.ErrnoException[] = []
+  const failures: Error[] = []
   for (const form of forms) {
     try {
       return createPrivateKey({ key, ...form, passphrase })
@@ -117,13 +117,20 @@ function keyOf(key: string | Buffer, passphrase: string | undefined): KeyObject 
     }
   }
   const [cause] = failures
-  const isEncrypted =
-    typeof key === 'string'
-      ? key.includes('ENCRYPTED')
-      : /MISSING_PASSPHRASE|BAD_DECRYPT/.test(cause!.code ?? '')
-  if (!isEncrypted) throw new BadTlsOption('key', 'damaged', 'a private key as PEM or DER', cause)
+  if (!isEncrypted(key)) throw new BadTlsOption('key', 'damaged', 'a private key as PEM or DER', cause)
   const found = passphrase === undefined ? 'missing' : 'wrong'
   throw new BadTlsOption('passphrase', found, 'the passphrase with which the key is encrypted', cause)
+}
+
+/** Asked without a passphrase: one wrong passphrase in 256 leaves a padding that looks right, and OpenSSL then blames the key. */
+function isEncrypted(key: string | Buffer): boolean {
+  if (typeof key === 'string') return key.includes('ENCRYPTED')
+  try {
+    createPrivateKey({ key, format: 'der', type: 'pkcs8' })
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ERR_MISSING_PASSPHRASE'
+  }
 }
 
 function ownOfPfx(given: CertificateOptions): Own {

@@ -77,6 +77,18 @@ it.each<[string, object]>([
   expect(inspect(error)).not.toMatch(/MII|hunter2/)
 })
 
+it('says that a passphrase is wrong also where it happens to leave a padding that looks right', () => {
+  const isLucky = (passphrase: string) => {
+    const error = thrownBy(() =>
+      createPrivateKey({ key: lockedDer, format: 'der', type: 'pkcs8', passphrase }),
+    )
+    return !/BAD_DECRYPT/.test((error as NodeJS.ErrnoException).code ?? '')
+  }
+  const passphrase = Array.from({ length: 10_000 }, (_, index) => `no-${index}`).find(isLucky)
+  expect(passphrase).toBeDefined()
+  expect(() => checkTls({ ...good, key: lockedDer, passphrase })).toThrow('tls.passphrase is wrong')
+})
+
 it('quotes no key that has the wrong name', () => {
   const error = thrownBy(() => plainTls({ ...good, keys: good.key } as CertificateOptions))
   expect(inspect(error)).toContain('expected tls.key')
