@@ -38,6 +38,8 @@ export class Pruning {
     if (this.nextLookMs === undefined || env.nowMs < this.nextLookMs) return
     this.nextLookMs = env.nowMs + this.lookEveryMs()
     if (!this.epochs.isLeader || !this.epochs.isKnownToAll()) return
+    // These still count against this side, however old they are: to forget them would make a quorum of what is none.
+    if (env.agreement.recentlyRemoved().length > 0) return
     const floor = this.floor()
     if (floor === undefined) return
     env.state.raiseFloor(floor)

@@ -215,4 +215,12 @@ export const RELAPSES: readonly Bug[] = [
     'target.probes.size > 0',
     'false',
   ),
+  relapse(
+    'forgetting-makes-a-quorum',
+    'forgetsTheKnown',
+    1,
+    'core/pruning.ts',
+    'env.agreement.recentlyRemoved().length > 0',
+    'false',
+  ),
 ]
