@@ -123,6 +123,9 @@ export default defineConfig({
           include: PATIENT,
           exclude: [...configDefaults.exclude, ...leftOut, ...ALONE, ...IDLE, ...COMPILES],
           maxWorkers: WAITING_WORKERS,
+          // Against hanging only. Compilers and package managers among these take 40 s where they get a third of a core.
+          testTimeout: 180_000,
+          hookTimeout: 180_000,
           sequence: { groupOrder: 1 },
         },
       },
