@@ -188,6 +188,13 @@ export class OutboundRequests {
     else pending.resolve(this.link.endpoint.slab.copy(bytes, from, to))
   }
 
+  /** An answer that came in parts lies in memory of its own already. */
+  onWholeResponse(correlation: number, bytes: Uint8Array): void {
+    const pending = this.table.take(correlation)
+    if (pending === undefined) this.link.endpoint.counters.answersLate += 1
+    else pending.resolve(bytes)
+  }
+
   onFailure(correlation: number, bytes: Uint8Array, from: number, to: number): void {
     const pending = this.table.take(correlation)
     if (pending === undefined) {

@@ -8,7 +8,7 @@ import type { AssociationClient } from '../transport/data/data-plane.js'
 import type { Lane, LaneFault } from '../transport/data/lane.js'
 import type { UnackedFrame } from '../transport/data/outbox.js'
 import type { DataLane } from '../transport/transport.js'
-import { DATA_OVERHEAD_BYTES, DataKind, FailureCode } from '../wire/data-frame.js'
+import { DataKind, FailureCode } from '../wire/data-frame.js'
 import { bytesFor, isThenable, type Payload } from './bytes.js'
 import { DeadLetterBox } from './dead-letters.js'
 import type { MessagingEndpoint } from './endpoint.js'
@@ -107,6 +107,14 @@ export class PeerLink implements AssociationClient<Topic> {
   // ---- out
 
   send(topic: string, bytes: Payload, options?: SendOptions): boolean {
+    const { endpoint } = this
+    const isPlain = options === undefined && !endpoint.topics.interceptors.isOn && !endpoint.plane.isClosing
+    if (!isPlain || !this.postAgain(MESSAGE, topic, 0, bytes, 0)) return this.sendAny(topic, bytes, options)
+    endpoint.counters.messagesOut += 1
+    return !this.writableNeedDrain
+  }
+
+  private sendAny(topic: string, bytes: Payload, options: SendOptions | undefined): boolean {
     if (this.isIntercepted(topic)) return interceptSend(this, topic, bytes, options)
     return this.sendNow(topic, bytes, options)
   }
@@ -185,6 +193,46 @@ export class PeerLink implements AssociationClient<Topic> {
     given: SendOptions | undefined,
     patience = 0,
   ): DataLane {
+    if (given === undefined && this.postAgain(kind, topic, correlation, payload, patience)) return 'ordinary'
+    return this.postAny(kind, topic, correlation, payload, given, patience)
+  }
+
+  /**
+   * The usual case, short enough for V8 to compile it into its callers: bytes that fit, to a topic that the ordinary lane has carried before.
+   * False: nothing was queued, and `postAny` has to see why.
+   */
+  private postAgain(
+    kind: number,
+    topic: string,
+    correlation: number,
+    bytes: Payload,
+    patience: number,
+  ): boolean {
+    const { association, endpoint } = this
+    const lane = association.ordinary
+    if (lane === undefined || association.ended !== undefined || !(bytes instanceof Uint8Array)) return false
+    const number = lane.knownTopic(topic)
+    const { length } = bytes
+    if (number === undefined || length > endpoint.options.largeMessageBytes || this.isFull(lane, length))
+      return false
+    lane.outbox.appendWhole(kind, patience, number, correlation, bytes, length)
+    endpoint.plane.queued(association, lane)
+    return true
+  }
+
+  private isFull({ outbox }: Lane<Topic>, bytes: number): boolean {
+    const { options } = this.endpoint
+    return !outbox.hasRoom(bytes, options.outboxBytesMax, options.outboxMessagesMax)
+  }
+
+  private postAny(
+    kind: number,
+    topic: string,
+    correlation: number,
+    payload: Payload,
+    given: SendOptions | undefined,
+    patience: number,
+  ): DataLane {
     this.refuseIfEnded('send')
     const bytes = bytesFor(topic, payload)
     const headers = encodeHeaders(given?.headers)
@@ -194,14 +242,10 @@ export class PeerLink implements AssociationClient<Topic> {
       return 'large'
     }
     const lane = this.association.ordinary ?? this.lane('ordinary')
-    const { outbox } = lane
-    const full =
-      outbox.unackedBytes + bytes.length + DATA_OVERHEAD_BYTES > options.outboxBytesMax ||
-      outbox.unackedFrames >= options.outboxMessagesMax
-    if (full) throw this.outboxFull(lane)
+    if (this.isFull(lane, bytes.length)) throw this.outboxFull(lane)
     const number = this.numberOf(lane, topic)
     if (headers !== undefined) this.announce(lane, headers)
-    outbox.append(kind, patience, number, correlation, bytes, 0, bytes.length)
+    lane.outbox.appendWhole(kind, patience, number, correlation, bytes, bytes.length)
     this.endpoint.plane.queued(this.association, lane)
     return 'ordinary'
   }
@@ -414,7 +458,7 @@ export class PeerLink implements AssociationClient<Topic> {
         false,
         whole.headers,
       )
-    else if (whole.kind === RESPONSE) this.requests.onResponse(whole.correlation, whole.bytes, 0, length)
+    else if (whole.kind === RESPONSE) this.requests.onWholeResponse(whole.correlation, whole.bytes)
   }
 
   /** What came in parts and is not taken: whoever waits for it is told, and of a message this side. */

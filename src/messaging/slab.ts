@@ -13,7 +13,8 @@ export class Slab {
   /** `bytes[from..to)` as bytes that stay; they may share an ArrayBuffer with others. */
   copy(bytes: Uint8Array, from: number, to: number): Uint8Array {
     const length = to - from
-    if (length > SHARED_BYTES_MAX) return bytes.slice(from, to)
+    // Not `slice`, which fills its memory with zeros first.
+    if (length > SHARED_BYTES_MAX) return new Uint8Array(bytes.subarray(from, to))
     if (this.at + length > SLAB_BYTES) {
       this.buffer = new ArrayBuffer(SLAB_BYTES)
       this.whole = new Uint8Array(this.buffer)

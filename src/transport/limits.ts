@@ -115,7 +115,7 @@ export const DATA_LIMITS = {
   ackEveryBytes: 256 * 1024,
   ackDelayMs: 50,
   /** What one turn has queued is written before the turn ends when it comes to this. */
-  flushBytes: 64 * 1024,
+  flushBytes: 256 * 1024,
   /** A lane that holds something unacknowledged, and heard of no progress for one to two times this, gets another socket. */
   ackTimeoutMs: 15_000,
   /** Memory of an outbox grows by pieces of these sizes; a piece that is acknowledged is used again. */

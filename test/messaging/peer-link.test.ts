@@ -6,7 +6,7 @@ import { peerText } from '../../src/messaging/failures.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { Messenger } from '../../src/messaging/messenger.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
-import { DataKind, FailureCode } from '../../src/wire/data-frame.js'
+import { DATA_OVERHEAD_BYTES, DataKind, FailureCode } from '../../src/wire/data-frame.js'
 import { LaneWorld, turn } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode } from './endpoint-world.js'
 import { failure, handle } from './stream-support.js'
@@ -302,5 +302,63 @@ describe('a peer under a name', () => {
     expect(peer.writableNeedDrain).toBe(false)
     for (const asked of [peer.request('t', BODY), named.request(b, 't', BODY)].map(failure))
       expect((await asked).code).toBe('ERR_SKEIN_QUARANTINED')
+  })
+})
+
+describe('a message to a topic that was used before', () => {
+  const used = (options: Partial<ResolvedMessagingOptions> = {}) => {
+    setUp(options)
+    const link = a.to(b)
+    link.send('t', BODY)
+    return link
+  }
+  const refusedAs = (code: string) => expect.objectContaining({ code })
+
+  it('is counted, and arrives as it was: bytes, a text, nothing, and more than the ordinary lane takes', async () => {
+    const link = used({ largeMessageBytes: 10 })
+    const taken: string[] = []
+    b.endpoint.topics.handle('t', (bytes, { lane }) => void taken.push(`${lane} ${bytes.join('')}`))
+    b.endpoint.topics.handle('behind', () => {})
+    for (const payload of [BODY.subarray(1), 'A', new Uint8Array(0), new Uint8Array(10), new Uint8Array(11)])
+      link.send('t', payload)
+    await world.settle(link.request('behind', BODY, LARGE))
+    expect(taken.filter((each) => each.startsWith('ordinary')).map((each) => each.slice(9))).toEqual([
+      '123',
+      '23',
+      '65',
+      '',
+      '0'.repeat(10),
+    ])
+    expect(taken).toContain(`large ${'0'.repeat(11)}`)
+    expect(a.endpoint.counters.messagesOut).toBe(6)
+  })
+
+  it('is refused where the outbox has no room for it', () => {
+    const link = used({ outboxBytesMax: 1000 })
+    const room = 1000 - a.endpoint.queuedBytes().ordinary - DATA_OVERHEAD_BYTES
+    expect(() => link.send('t', new Uint8Array(room + 1))).toThrow(refusedAs('ERR_SKEIN_OUTBOX_FULL'))
+    link.send('t', new Uint8Array(room))
+    expect(a.endpoint.queuedBytes().ordinary).toBe(1000)
+  })
+
+  it('is refused while this node closes', () => {
+    const link = used()
+    a.endpoint.plane.close(() => {})
+    expect(() => link.send('t', BODY)).toThrow(refusedAs('ERR_SKEIN_CLOSED'))
+  })
+
+  it('is refused while the losses of its peer are told', () => {
+    const link = used()
+    link.send('other', BODY)
+    const codes: unknown[] = []
+    a.onTold = () => {
+      try {
+        link.send('t', BODY)
+      } catch (error) {
+        codes.push((error as { code: string }).code)
+      }
+    }
+    a.endpoint.plane.endPeer(b.node.uid, 'quarantined')
+    expect(codes).toEqual(['ERR_SKEIN_QUARANTINED', 'ERR_SKEIN_QUARANTINED'])
   })
 })

@@ -106,6 +106,12 @@ export class Outbox {
     return this.aside !== undefined || this.sent < this.end
   }
 
+  /** One more frame with such a body stays within these bounds. */
+  hasRoom(bodyBytes: number, bytesMax: number, framesMax: number): boolean {
+    const bytes = this.end - this.acked + bodyBytes + DATA_OVERHEAD_BYTES
+    return bytes <= bytesMax && this.frames - this.ackedFrames < framesMax
+  }
+
   /** Appends a frame. The caller has checked the bounds; a body is at most `frameBodyBytesMax` long. */
   append(
     kind: number,
@@ -125,6 +131,19 @@ export class Outbox {
     } else {
       bytes.set(new Uint8Array(body.buffer, body.byteOffset + from, to - from), at)
     }
+  }
+
+  /** The same for all of `body`, whose length the caller has at hand. */
+  appendWhole(
+    kind: number,
+    flags: number,
+    topic: number,
+    correlation: number,
+    body: Uint8Array,
+    length: number,
+  ): void {
+    const at = this.reserve(kind, flags, topic, correlation, length)
+    if (length > 0) this.current!.bytes.set(body, at)
   }
 
   /**
