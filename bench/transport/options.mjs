@@ -11,6 +11,7 @@ export const PROGRAMS = [
   'heartbeat-saturation',
   'tls-blocked',
   'tls-crowd',
+  'stream-chunks',
   'idle-memory',
   'dead-peers',
   'soak',
