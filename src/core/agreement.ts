@@ -131,7 +131,7 @@ export class Agreement {
     const isBack = ({ address }: MemberEntry) => this.counted().some((m) => sameAddress(m.address, address))
     return state
       .tombstones()
-      .filter((m) => m.downReason === 'strategy' && !buried.has(m.uid))
+      .filter((m) => m.cause === 'downed' && m.downReason === 'strategy' && !buried.has(m.uid))
       .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 

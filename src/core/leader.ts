@@ -114,10 +114,15 @@ function mayPromote(env: Env, candidates: readonly MemberEntry[]): boolean {
   return shutdownPhase(env) === 'none' && (env.formed || (env.isEnough(candidates) && !silentMayFound(env)))
 }
 
-/** Exiting and confirmed, or unreachable, has left. */
+/** Exiting and confirmed, or unreachable, has left. The latter may not know it, and work on: a reason tells all members of that. */
 function removeExiting(env: Env, { uid }: MemberEntry): void {
   const confirmed = env.state.presences.get(uid)?.exitConfirmed ?? false
-  if (confirmed || env.isUnreachable(uid)) env.state.changeMember(uid, { status: 'removed', cause: 'left' })
+  if (!confirmed && !env.isUnreachable(uid)) return
+  env.state.changeMember(uid, {
+    status: 'removed',
+    cause: 'left',
+    downReason: confirmed ? 'none' : 'strategy',
+  })
 }
 
 /** Moves these newcomers up, in this order. */

@@ -31,6 +31,7 @@ export interface MemberEntry extends UniqueAddress {
   /** Order of becoming up, from 1; 0 before. */
   readonly upNumber: number
   readonly cause: RemovalCause
+  /** Of one that has left: `strategy` where it was let go without its last word. */
   readonly downReason: DownReason
   readonly origin: Uid
   readonly seq: number
@@ -378,7 +379,7 @@ export type ClusterEvent =
       readonly cause: RemovalCause
       /** Only where it was downed: by whom. */
       readonly reason?: DownReason
-      /** Only where it was downed: how long to wait before replacing what ran there, for it may not know yet. */
+      /** Only where it was downed, or fell silent while it left: how long to wait before replacing what ran there, for it may not know yet. */
       readonly downRemovalMarginMs?: number
     }
   /** Reachability, never membership. All that changed at once is one event. */

@@ -351,8 +351,14 @@ export class View {
     for (const { before, after } of changes) {
       if (before === undefined || after !== undefined) continue
       const { cause, downReason: reason } = env.state.members.get(before.uid) ?? FORGOTTEN
-      const downed = cause === 'downed' ? { reason, downRemovalMarginMs: removalMarginMs(env) } : {}
-      env.publish({ type: 'memberRemoved', member: { ...before, status: 'removed' }, cause, ...downed })
+      const mayRunOn = cause === 'downed' || reason !== 'none'
+      env.publish({
+        type: 'memberRemoved',
+        member: { ...before, status: 'removed' },
+        cause,
+        ...(cause === 'downed' && { reason }),
+        ...(mayRunOn && { downRemovalMarginMs: removalMarginMs(env) }),
+      })
     }
     for (const { before, after: member } of changes) {
       if (member === undefined) continue

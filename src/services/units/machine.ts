@@ -138,8 +138,9 @@ export class WorkMachine {
     for (const [gone, { untilMs }] of this.#mourning)
       if (nowMs > untilMs + marginMs) this.#mourning.delete(gone)
     const units = this.#keeper.unitsOf(uid)
-    // Whoever leaves lets go of everything before; unless that took too long.
-    if (event.cause !== 'downed' && (units === undefined || units.size === 0)) return
+    const mayRunOn = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
+    // Whoever leaves, and says that it is done, has let go of everything; unless that took too long.
+    if (!mayRunOn && (units === undefined || units.size === 0)) return
     this.#mourning.set(uid, { nodeId, host: address.host, untilMs: nowMs + marginMs, units })
   }
 

@@ -223,4 +223,20 @@ export const RELAPSES: readonly Bug[] = [
     'env.agreement.recentlyRemoved().length > 0',
     'false',
   ),
+  relapse(
+    'cut-loses-the-word-to-exit',
+    'oneOwner',
+    1,
+    'core/minority.ts',
+    'this.mayHaveBeenLetGo()',
+    'false',
+  ),
+  relapse(
+    'new-keeper-never-heard-who-left',
+    'oneOwner',
+    1,
+    'core/leader.ts',
+    "confirmed ? 'none' : 'strategy'",
+    "'none'",
+  ),
 ]
