@@ -273,7 +273,10 @@ export class ReplicatedState {
       if (uid > floor) break
       if (vector.has(uid) || status === 'removed') continue
       if ((vector.get(origin) ?? (origin > floor ? 0 : seq)) < seq) continue
-      this.changeMember(uid, { status: 'removed', cause: 'downed' })
+      // A newcomer keeps no removal below the floor, however fresh: this one may have left a moment ago.
+      if (status === 'exiting')
+        this.changeMember(uid, { status: 'removed', cause: 'left', downReason: 'strategy' })
+      else this.changeMember(uid, { status: 'removed', cause: 'downed' })
     }
   }
 

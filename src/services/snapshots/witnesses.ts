@@ -72,8 +72,8 @@ export class Witnesses {
     })
     for (const type of ['memberJoined', 'memberUp'] as const)
       runtime.cluster.on(type, ({ member }) => this.#noteComing(member.nodeId))
-    // Those who know may be too few among the members from now on.
-    for (const type of ['memberUp', 'memberExited', 'memberRemoved'] as const)
+    // Those who know may be too few among the members from now on. One that is marked as down while it exits counts again.
+    for (const type of ['memberUp', 'memberExited', 'memberDowned', 'memberRemoved'] as const)
       runtime.cluster.on(type, () => this.#known.clear())
     runtime.cluster.on('closed', () => {
       this.#isClosed = true

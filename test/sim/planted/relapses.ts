@@ -239,4 +239,20 @@ export const RELAPSES: readonly Bug[] = [
     "confirmed ? 'none' : 'strategy'",
     "'none'",
   ),
+  relapse(
+    'newcomer-never-knew-who-left',
+    'leavingIsNoFault',
+    1,
+    'core/state.ts',
+    "status === 'exiting'",
+    'false',
+  ),
+  relapse(
+    'exiting-witness-counts-again',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    "'memberDowned', ",
+    '',
+  ),
 ]
