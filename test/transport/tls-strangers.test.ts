@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type Socket } from 'node:net'
 import * as tls from 'node:tls'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
 import { TlsEnds } from '../../src/transport/net/tls-ends.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
@@ -145,6 +145,9 @@ describe.each(KINDS)('TLS that does not come to an end, on %s', (kind) => {
 
   it('counts against the pending handshakes, and costs none once there are too many', async () => {
     const [a, b] = await linked()
+    // On a busy machine net takes longer to begin so many handshakes than the first of them may last: its time stands still.
+    const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
+    played.push({ destroy: () => now.mockRestore() })
     const pending = Array.from({ length: TRANSPORT_LIMITS.pendingHandshakesMax }, () => plainTo(a.address))
     for (const socket of pending) socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1]))
     await harness.waitFor(() => counter(a, 'accepts') >= pending.length, 'all of them')
