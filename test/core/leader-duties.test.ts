@@ -99,6 +99,8 @@ it('removes who has ended or cannot be reached, and who is down after ten second
   act(100)
   act(10_099)
   expect(causes()).toEqual(['downed', 'downed', 'none', 'left', 'left', 'none'])
+  // Of those that have left, the one that has not said so may work on.
+  expect([7, 8].map((n) => s.state.members.get(uid(n))?.downReason)).toEqual(['none', 'strategy'])
   expect([leader.nextDeadline(), act(10_100).status(6)]).toEqual([10_100, 'removed'])
 })
 

@@ -35,10 +35,15 @@ function machineOf(self: string, offers = [JOB]) {
     )
   const report = (mourned: Mourned[] = []) =>
     hear({ type: 'report', term, number: 1, order: 0, offers: [], holds: [], mourned }, 'c')
-  const remove = (nodeId: string, cause: 'downed' | 'left' = 'downed') =>
+  const remove = (nodeId: string, cause: 'downed' | 'left' = 'downed', mayRunOn = cause === 'downed') =>
     tell({
       type: 'event',
-      event: { type: 'memberRemoved', member: member(nodeId), cause, downRemovalMarginMs: 1000 },
+      event: {
+        type: 'memberRemoved',
+        member: member(nodeId),
+        cause,
+        ...(mayRunOn && { downRemovalMarginMs: 1000 }),
+      },
     })
   const told = () => (ask()[0] as { message: Message<'report'> }).message
   tell(...offers.map((offer) => ({ type: 'offer', offer }) as const))
@@ -193,6 +198,12 @@ describe('a term', () => {
 })
 
 describe('mourning', () => {
+  test('is also for whoever fell silent while it left', () => {
+    const { remove, told } = machineOf('b')
+    remove('e', 'left', true)
+    expect(told().mourned).toMatchObject([{ nodeId: 'e', forMs: 11_000 }])
+  })
+
   test('is for the downed, counts only time that was lived through, and leaves no deadline', () => {
     const { remove, pass, told, order, machine } = machineOf('b')
     remove('e', 'left')
@@ -217,7 +228,7 @@ describe('mourning', () => {
     }
     expect(reminded()).toMatchObject([{ nodeId: 'f', host: 'h', forMs: 100 }])
     pass(100)
-    pass(11_000)
+    pass(10_000)
     expect(reminded()).toEqual([])
     pass(1)
     expect(reminded()).toHaveLength(1)

@@ -185,10 +185,18 @@ export class DowningDriver {
     const { lease } = this
     const uids = decided.down.map((m) => m.uid)
     if (decided.lease === undefined || uids.length === 0) return this.act(decided)
-    if (lease.token === undefined) return this.ask(decided, decided.lease)
+    if (lease.token === undefined) return this.ask(decided, this.termsFor(uids, decided.lease))
     const verdict = withToken(decided, lease.token)
     if (lease.notes(uids)) this.act(verdict)
     else this.unwritten = verdict
+  }
+
+  /** A mark may be older than the quiet time before those are missed who were cut off with it: then this side is not known to be the larger one. */
+  private termsFor(down: readonly Uid[], terms: LeaseTerms): LeaseTerms {
+    const { state, settings } = this.env
+    if (down.some((uid) => state.living(uid)?.status !== 'down') || this.isKnownToAll(down)) return terms
+    const { acquireDelayMs = terms.acquireDelayMs } = settings.downing as Partial<LeaseTerms>
+    return { ...terms, acquireDelayMs }
   }
 
   /** A lease that forgets may have been used against a node that stood still, and be free again: it must not be asked for. */
@@ -202,7 +210,8 @@ export class DowningDriver {
 
   /**
    * Under a lease a member that was marked by order, and cannot hear of it, is only removed with the lease. That need not wait for the quiet
-   * time. It is asked for once; after the quiet time the strategy decides on them as on everybody who is missing.
+   * time. It is asked for once, and only when all others know of the order: else this may be the smaller side of a cut, and take the lease from the
+   * larger one. After the quiet time the strategy decides on them as on everybody who is missing.
    */
   private serveOrders(): void {
     const { env, lease } = this
@@ -210,14 +219,23 @@ export class DowningDriver {
     if (downing.decidesByLease !== true || !this.leads || env.count('down') === 0) return
     const isOrdered = (m: MemberEntry) => m.status === 'down' && env.isUnreachable(m.uid)
     const uids = env.agreement.counted().flatMap((m) => (isOrdered(m) ? [m.uid] : []))
-    if (uids.length === 0) this.served.clear()
-    else if (lease.token !== undefined) {
+    if (uids.length === 0) return this.served.clear()
+    if (!this.isKnownToAll(uids)) return
+    if (lease.token !== undefined) {
       if (lease.notes(uids)) this.ruleOut(uids)
     } else if (!uids.every((uid) => this.served.has(uid))) {
       for (const uid of uids) this.served.add(uid)
       const { releaseAfterMs = 0 } = downing as Partial<LeaseTerms>
       lease.request({ acquireDelayMs: 0, releaseAfterMs }, 'order')
     }
+  }
+
+  private isKnownToAll(marked: readonly Uid[]): boolean {
+    const { env, epochs } = this
+    return (
+      marked.every((uid) => epochs.covers(env.state.living(uid) as MemberEntry)) &&
+      env.living().every((member) => !epochs.isAwaited(member) || epochs.hasReported(member.uid))
+    )
   }
 
   /** The end of a request to the lease, or of the lease. */

@@ -16,7 +16,8 @@ const REFUSED = { outcome: 'refused', holder: undefined, detail: 'taken' } as co
 
 function setUp(setup: Setup = {}, isFenced = false) {
   const s = new Scene(5, setup)
-  const driver = new DowningDriver(s.env, new Epochs(s.env, new Reports(s.env, () => [])), () => isFenced)
+  const epochs = new Epochs(s.env, new Reports(s.env, () => []))
+  const driver = new DowningDriver(s.env, epochs, () => isFenced)
   const step = s.stepper(() => {
     for (const _ of [1, 2]) {
       driver.observe()
@@ -28,8 +29,14 @@ function setUp(setup: Setup = {}, isFenced = false) {
     return step()
   }
   const down = () => range(1, 9).filter((n) => s.status(n) === 'down')
+  /** Marks the last member as down, and these hear of it. */
+  const order = (knowing = [2, 3, 4]) => {
+    s.move(5, 'down', { downReason: 'operator' })
+    epochs.cutIfNeeded()
+    s.report(...knowing)
+  }
   step()
-  return { s, driver, step, miss, down }
+  return { s, driver, step, miss, down, order }
 }
 
 it('tells of a decision to do nothing once for each cut', () => {
@@ -224,8 +231,8 @@ it('drops a verdict whose lease is lost before it is noted', () => {
 })
 
 it('asks for the lease once each time that somebody marked by order is out of reach', () => {
-  const { s, driver, step, miss } = setUp({ downing: LEASE })
-  s.move(5, 'down', { downReason: 'operator' })
+  const { s, driver, step, miss, order } = setUp({ downing: LEASE })
+  order()
   expect(miss(4).did()).toEqual([])
   expect(miss(5).did()).toEqual(['acquireLease'])
   driver.leaseAnswered(REFUSED)
@@ -236,6 +243,14 @@ it('asks for the lease once each time that somebody marked by order is out of re
   expect([step().did(), s.status(5)]).toEqual([['noteLease'], 'down'])
   driver.leaseAnswered({ outcome: 'noted', removed: [uid(5)] })
   expect([step().status(5), driver.nextDeadline()]).toEqual(['removed', 40_000])
+})
+
+it('takes no lease for an order of which somebody has not heard', () => {
+  const { s, step, miss, order } = setUp({ downing: LEASE })
+  order([2, 3])
+  expect(miss(5).did()).toEqual([])
+  s.report(4)
+  expect(step().did()).toEqual(['acquireLease'])
 })
 
 it.each<Setup>([{}, { downing: LEASE, self: peer(2) }])(
@@ -328,16 +343,16 @@ it('waits a whole quiet time for a holder on its own side', () => {
 })
 
 it('removes whom an order has marked at once under a lease without a note', () => {
-  const { s, driver, step, miss } = setUp({ downing: LEASE })
-  s.move(5, 'down', { downReason: 'operator' })
+  const { driver, step, miss, order } = setUp({ downing: LEASE })
+  order()
   miss(5)
   driver.leaseAnswered({ outcome: 'granted', token: 1 })
   expect(step().status(5)).toBe('removed')
 })
 
 it('ends when the lease is refused for a verdict, after it was refused for an order', () => {
-  const { s, driver, step, miss } = setUp({ downing: LEASE })
-  s.move(5, 'down', { downReason: 'operator' })
+  const { s, driver, step, miss, order } = setUp({ downing: LEASE })
+  order()
   miss(5)
   driver.leaseAnswered(REFUSED)
   step(5001)

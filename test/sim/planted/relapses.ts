@@ -232,14 +232,6 @@ export const RELAPSES: readonly Bug[] = [
     'false',
   ),
   relapse(
-    'new-keeper-never-heard-who-left',
-    'oneOwner',
-    1,
-    'core/leader.ts',
-    "confirmed ? 'none' : 'strategy'",
-    "'none'",
-  ),
-  relapse(
     'newcomer-never-knew-who-left',
     'leavingIsNoFault',
     1,
@@ -254,5 +246,21 @@ export const RELAPSES: readonly Bug[] = [
     'services/snapshots/witnesses.ts',
     "'memberDowned', ",
     '',
+  ),
+  relapse(
+    'order-takes-the-lease-for-the-smaller-side',
+    'oneClusterAgain',
+    1,
+    'core/downing/driver.ts',
+    '!this.isKnownToAll(uids)',
+    'false',
+  ),
+  relapse(
+    'mark-is-older-than-the-quiet-time',
+    'oneClusterAgain',
+    1,
+    'core/downing/driver.ts',
+    'this.termsFor(uids, decided.lease)',
+    'decided.lease',
   ),
 ]
