@@ -5,11 +5,11 @@
 import { SkeinError } from '../errors.js'
 import type { Association, AssociationEnd } from '../transport/data/association.js'
 import type { AssociationClient } from '../transport/data/data-plane.js'
+import type { UnackedFrame } from '../transport/data/kept-frames.js'
 import type { Lane, LaneFault } from '../transport/data/lane.js'
-import type { UnackedFrame } from '../transport/data/outbox.js'
 import type { DataLane } from '../transport/transport.js'
 import { DataKind, FailureCode } from '../wire/data-frame.js'
-import { bytesFor, isThenable, type Payload } from './bytes.js'
+import { bytesFor, type Payload } from './bytes.js'
 import { DeadLetterBox } from './dead-letters.js'
 import type { MessagingEndpoint } from './endpoint.js'
 import {
@@ -24,20 +24,13 @@ import {
   unsentAtEnd,
 } from './failures.js'
 import { decodeHeaders, encodeHeaders, type MessageHeaders } from './headers.js'
-import { InboundRequests, POISON } from './inbound-requests.js'
+import { InboundMessages } from './inbound-messages.js'
+import { InboundRequests } from './inbound-requests.js'
 import { interceptRequest, interceptSend, interceptStream } from './intercepted.js'
-import { InboundContext } from './message-context.js'
-import type {
-  BorrowedBytes,
-  MessageStream,
-  RequestOptions,
-  Sender,
-  SendOptions,
-  StreamOptions,
-} from './messaging.js'
+import type { MessageStream, RequestOptions, Sender, SendOptions, StreamOptions } from './messaging.js'
 import { OutboundRequests } from './outbound-requests.js'
 import { StreamTable } from './streams.js'
-import { checkTopic, isOfUsers, RESERVED_TOPICS, type Topic } from './topics.js'
+import { checkTopic, isOfUsers, type Topic } from './topics.js'
 import { type Refusal, Transfers } from './transfers.js'
 
 const {
@@ -54,13 +47,12 @@ export class PeerLink implements AssociationClient<Topic> {
   readonly requests: OutboundRequests
   /** It answers other members and not this node, and there is no way around. */
   isCutOff = false
+  private readonly messages = new InboundMessages(this)
   private inboundMade: InboundRequests | undefined
   private transfersMade: Transfers | undefined
   private streamsMade: StreamTable | undefined
   private drainWaiters: (() => void)[] = []
   private letters: DeadLetterBox | undefined
-  private lastContext: InboundContext | undefined
-  private lastContextOf: Topic | undefined
   /** What handlers are told of the peer. */
   private known: Sender | undefined
   /** Of the frame that comes next on each lane; undefined until a peer has sent any. */
@@ -315,7 +307,7 @@ export class PeerLink implements AssociationClient<Topic> {
     const headers = this.announced === undefined ? undefined : this.takeAnnounced(lane.name)
     switch (kind) {
       case MESSAGE:
-        return this.onMessage(lane.name, topic, bytes, from, to, true, headers)
+        return this.messages.onMessage(lane.name, topic, bytes, from, to, true, headers)
       case REQUEST:
         return this.inbound.onRequest(lane.name, topic, correlation, flags, bytes, from, to, true, headers)
       case RESPONSE:
@@ -362,50 +354,9 @@ export class PeerLink implements AssociationClient<Topic> {
     return headers
   }
 
-  /** `lent`: the bytes lie in a receive buffer, and go back to it when the handler returns. */
-  private onMessage(
-    lane: DataLane,
-    named: Topic | undefined,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
-    lent: boolean,
-    headers: MessageHeaders | undefined,
-  ): void {
-    const { endpoint } = this
-    endpoint.counters.messagesIn += 1
-    const handler =
-      named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
-    if (handler === undefined)
-      return endpoint.notTaken('noHandler', this.sender, named?.name ?? '', to - from)
-    if (endpoint.backlog.isOpen && !named!.name.startsWith(RESERVED_TOPICS)) this.inboundMade?.beginWaiting()
-    const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
-    const context =
-      headers === undefined
-        ? this.contextOf(named!, lane)
-        : new InboundContext(this.sender, named!.name, lane, false, headers)
-    try {
-      const result = handler(view, context)
-      if (result !== undefined && isThenable(result)) this.hearOut(result, context, to - from)
-    } catch (error) {
-      endpoint.handlerFailed(error, context)
-    }
-    if (lent && endpoint.options.debugPoison) view.fill(POISON)
-  }
-
-  /** Apart from the above, where a closure would cost every message something. */
-  private hearOut(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
-    Promise.resolve(result).catch((error) => this.endpoint.messageFailed(error, context, bytes))
-  }
-
-  /** Of messages there is nothing to tell apart but where they came by: those of one topic share it. */
-  private contextOf(topic: Topic, lane: DataLane): InboundContext {
-    const last = this.lastContext
-    if (last !== undefined && this.lastContextOf === topic && last.lane === lane) return last
-    const context = new InboundContext(this.sender, topic.name, lane, false)
-    this.lastContext = context
-    this.lastContextOf = topic
-    return context
+  /** Requests that wait for a less busy loop go before a message that has come behind them. */
+  beginWaiting(): void {
+    this.inboundMade?.beginWaiting()
   }
 
   answer(correlation: number, topic: string, bytes: Payload): void {
@@ -445,7 +396,7 @@ export class PeerLink implements AssociationClient<Topic> {
     if (whole === undefined) return
     const { length } = whole.bytes
     if (whole.kind === MESSAGE)
-      this.onMessage(lane.name, whole.topic, whole.bytes, 0, length, false, whole.headers)
+      this.messages.onMessage(lane.name, whole.topic, whole.bytes, 0, length, false, whole.headers)
     else if (whole.kind === REQUEST)
       this.inbound.onRequest(
         lane.name,

@@ -1,8 +1,8 @@
 /** What a data plane is given, and what it tells the layer above. */
 import type { Transport } from '../transport.js'
 import type { Association, AssociationEnd } from './association.js'
+import type { UnackedFrame } from './kept-frames.js'
 import type { FrameReceiver, Lane, LaneFault } from './lane.js'
-import type { UnackedFrame } from './outbox.js'
 
 export interface DataPlaneOptions {
   /** How long something waits for a peer that cannot be reached. */

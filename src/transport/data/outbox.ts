@@ -8,9 +8,7 @@ import {
   BODY_AT,
   CORRELATION_AT,
   DATA_HEADER_BYTES,
-  DATA_LENGTH_BYTES,
   DATA_OVERHEAD_BYTES,
-  FLAGS_AT,
   KIND_AT,
   type Lane,
   SEQUENCE_AT,
@@ -18,25 +16,12 @@ import {
 } from '../../wire/data-frame.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { DATA_LIMITS } from '../limits.js'
+import { eachFrame, frameEnd, type UnackedFrame } from './kept-frames.js'
 import type { Segment, SegmentPool } from './segments.js'
 
 const SIZES_LAST = DATA_LIMITS.segmentBytes.length - 1
 /** Below this a loop is quicker than `TypedArray.set`. */
 const LOOP_BYTES_MAX = 16
-
-/** A frame that is still in the outbox when the lane is given up. */
-export interface UnackedFrame {
-  readonly kind: number
-  readonly flags: number
-  readonly topic: number
-  readonly correlation: number
-  /** Where its body lies. */
-  readonly bytes: Uint8Array
-  readonly from: number
-  readonly to: number
-  /** True when at least a part of it was handed to a socket. */
-  readonly sent: boolean
-}
 
 export class Outbox {
   /** Frames of this epoch, ever. */
@@ -288,23 +273,7 @@ export class Outbox {
 
   /** The frames from a position on that is not acknowledged, oldest first. */
   eachFrom(position: number, each: (frame: UnackedFrame) => void): void {
-    for (const segment of this.segments) {
-      const { view, bytes, end } = segment
-      for (let at = Math.max(0, position - segment.base); at + DATA_OVERHEAD_BYTES <= end; ) {
-        const to = Math.min(end, frameEnd(view, at))
-        each({
-          kind: view.getUint8(at + KIND_AT),
-          flags: view.getUint8(at + FLAGS_AT),
-          topic: view.getUint32(at + TOPIC_AT, true),
-          correlation: view.getUint32(at + CORRELATION_AT, true),
-          bytes,
-          from: at + BODY_AT,
-          to,
-          sent: segment.base + at < this.sentMost,
-        })
-        at = to
-      }
-    }
+    eachFrame(this.segments, position, this.sentMost, each)
   }
 
   /** Hides the frames from a position on from `abandon`, which must follow. */
@@ -408,12 +377,4 @@ export class Outbox {
     this.sendIndex = 0
     this.nextSize = Math.max(0, this.nextSize - 1)
   }
-}
-
-/**
- * Where the frame at `at` ends. Whoever walks on from what a peer has acknowledged must not trust the result: one that
- * acknowledges half a frame makes it begin in the midst of one.
- */
-function frameEnd(view: DataView, at: number): number {
-  return at + DATA_LENGTH_BYTES + Math.max(DATA_HEADER_BYTES, view.getUint32(at, true))
 }
