@@ -416,7 +416,7 @@ function healthText(event: HealthEvent): EventText {
     case 'selfFenced':
       return warn(
         event.cause === 'tooFew'
-          ? `this node has reached too few members ${event.gapMs > 0 ? `for ${Math.round(event.gapMs)} ms` : 'as it leaves'}, and the others may have removed it: it holds its work until it reaches enough, or its strategy decides. Look for a cut, and for members that come and go`
+          ? `this node has reached too few members for ${Math.round(event.gapMs)} ms, and the others may have removed it: it holds its work until it reaches enough, or its strategy decides. Look for a cut, and for members that come and go`
           : `after a pause of ${Math.round(event.gapMs)} ms this node holds its handlers until others confirm that it is still a member`,
       )
     case 'selfConfirmed':

@@ -6,11 +6,12 @@
  * Where a machine has too much to do all its nodes stand still, again and again. So a question is a few bytes, and nobody else hears of it. But after a standstill
  * as long as the quiet time, or the margin, the neighbour may have been removed with this node: then enough members have to answer a roll call.
  *
- * Work waits, too, where those in reach have been too few for too long (`minority.ts`).
+ * Work waits, too, where those in reach have been too few for too long (`minority.ts`), and where a node is cut off while it leaves (`left-behind.ts`).
  */
 import { sameAddress, type Uid } from './address.js'
 import { type Env, earliest } from './env.js'
 import type { MemberMessage } from './input-kinds.js'
+import { LeftBehind } from './left-behind.js'
 import type { Links } from './links.js'
 import { Minority } from './minority.js'
 
@@ -36,6 +37,7 @@ export class Fence {
   /** The standstill was long enough for a removal; and the roll call that was opened since. */
   private longGap: { rollCall?: number } | undefined
   private readonly minority: Minority
+  private readonly leftBehind: LeftBehind
   private wasTooFew = false
   /** Why work waits, as users were told. */
   private cause: Cause | undefined
@@ -44,6 +46,7 @@ export class Fence {
     this.env = env
     this.links = links
     this.minority = new Minority(env)
+    this.leftBehind = new LeftBehind(env)
   }
 
   get holdsWork(): boolean {
@@ -101,7 +104,8 @@ export class Fence {
   settle(): void {
     this.isNew = false
     if (this.isUp) this.confirm()
-    const overdueMs = this.minority.overdueMs()
+    const leftBehindMs = this.leftBehind.overdueMs()
+    const overdueMs = this.minority.overdueMs() ?? leftBehindMs
     // What makes others seem reachable again may have been said before the cut, by processes that have ended.
     if (this.wasTooFew && overdueMs === undefined && this.hasOthers()) {
       this.longGap = {}
@@ -160,7 +164,11 @@ export class Fence {
   nextDeadline(): number | undefined {
     const { looksUntilMs } = this
     const isAhead = looksUntilMs !== undefined && looksUntilMs > this.env.nowMs
-    return earliest(isAhead ? looksUntilMs : undefined, this.minority.nextDeadline())
+    return earliest(
+      isAhead ? looksUntilMs : undefined,
+      this.minority.nextDeadline(),
+      this.leftBehind.nextDeadline(),
+    )
   }
 
   /** Whoever was asked before it came up has said nothing that counts. */

@@ -21,8 +21,6 @@ export class Minority {
   private version = -1
   /** So far that others may have gone on before it misses them: only those count that have answered the roll call. */
   private isFarBehind = false
-  /** No quiet time stands between this node and its removal. */
-  private isUrgent = false
 
   constructor(private readonly env: Env) {}
 
@@ -37,14 +35,13 @@ export class Minority {
       this.status = verdicts.status
       this.version = agreement.version
       this.isFarBehind = this.behindMs() >= this.limitMs()
-      this.isUrgent = this.mayHaveBeenLetGo()
-      this.sinceMs = this.isUrgent || this.isTooFew() ? (this.sinceMs ?? nowMs - this.behindMs()) : undefined
+      this.sinceMs = this.isTooFew() ? (this.sinceMs ?? nowMs - this.behindMs()) : undefined
     }
     return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
   }
 
   nextDeadline(): number | undefined {
-    if (this.sinceMs === undefined || this.isUrgent) return undefined
+    if (this.sinceMs === undefined) return undefined
     const atMs = this.sinceMs + this.limitMs()
     return atMs > this.env.nowMs ? atMs : undefined
   }
@@ -64,21 +61,6 @@ export class Minority {
   private behindMs(nowMs = this.env.nowMs): number {
     const { forMs, atMs } = this.behind
     return Math.max(0, Math.min(forMs, BEHIND_MS_MAX) - Math.max(0, nowMs - atMs))
-  }
-
-  /**
-   * A cut may have lost the word that this node, which leaves, is to exit. The others then remove it as soon as they miss it, if they are enough, and
-   * if nobody who stays is missing with it.
-   */
-  private mayHaveBeenLetGo(): boolean {
-    const { env } = this
-    if (env.verdicts.status.size === 0 || env.selfEntry?.status !== 'leaving') return false
-    const others = env.living().filter(({ status }) => status === 'up' || status === 'leaving')
-    const reached = others.filter(({ uid }) => uid === env.self || !env.isUnreachable(uid))
-    if (reached.length === others.length || reached.some(({ status }) => status === 'up')) return false
-    const { isEnough, decidesByLease } = env.settings.downing
-    if (decidesByLease === true) return false
-    return isEnough === undefined || !env.agreement.isEnough((uid) => !env.isUnreachable(uid))
   }
 
   private isTooFew(): boolean {

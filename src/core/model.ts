@@ -439,7 +439,7 @@ export type ClusterEvent =
   | { readonly type: 'joinRejected'; readonly node: UniqueAddress; readonly reason: JoinRefusal }
   /** This process was not scheduled for `gapMs`; nobody was charged for it. */
   | { readonly type: 'selfPaused'; readonly gapMs: number }
-  /** This node stood still for `gapMs`, or has reached too few members for so long: it holds its work until it is known to be a member still. */
+  /** This node stood still for `gapMs`, or has reached too few members for so long, which is soon while it leaves: it holds its work until it is known to be a member still. */
   | { readonly type: 'selfFenced'; readonly gapMs: number; readonly cause?: 'stoodStill' | 'tooFew' }
   | { readonly type: 'selfConfirmed' }
   /** This node was let in although it is set up differently: `key=value`, here and there. */

@@ -274,8 +274,8 @@ export class ReplicatedState {
       if (vector.has(uid) || status === 'removed') continue
       if ((vector.get(origin) ?? (origin > floor ? 0 : seq)) < seq) continue
       // A newcomer keeps no removal below the floor, however fresh: this one may have left a moment ago.
-      if (status === 'exiting')
-        this.changeMember(uid, { status: 'removed', cause: 'left', downReason: 'strategy' })
+      const downReason = this.presences.get(uid)?.exitConfirmed === true ? 'none' : 'strategy'
+      if (status === 'exiting') this.changeMember(uid, { status: 'removed', cause: 'left', downReason })
       else this.changeMember(uid, { status: 'removed', cause: 'downed' })
     }
   }

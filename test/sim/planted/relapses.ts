@@ -223,14 +223,7 @@ export const RELAPSES: readonly Bug[] = [
     'env.agreement.recentlyRemoved().length > 0',
     'false',
   ),
-  relapse(
-    'cut-loses-the-word-to-exit',
-    'oneOwner',
-    1,
-    'core/minority.ts',
-    'this.mayHaveBeenLetGo()',
-    'false',
-  ),
+  relapse('cut-loses-the-word-to-exit', 'oneOwner', 1, 'core/left-behind.ts', 'this.isCutOff()', 'false'),
   relapse(
     'newcomer-never-knew-who-left',
     'leavingIsNoFault',
