@@ -29,7 +29,7 @@ export class Restarts {
   private readonly newcomers: () => readonly UniqueAddress[]
   /** Members that are silent, and since when this node knows. */
   private readonly silentSinceMs = new Map<Uid, number>()
-  /** After a standstill of this process: whoever is not missed until then has been heard since. */
+  /** After a standstill of this process, or a long silence of theirs: whoever is not missed until then has been heard since. */
   private readonly doubtedUntilMs = new Map<Uid, number>()
   private readonly proven = new Set<Uid>()
   /** Replaced members whose address is being called, to see who answers there; and whether it has refused since. */
@@ -43,9 +43,21 @@ export class Restarts {
   }
 
   suspicion(uid: Uid, suspected: boolean): void {
-    if (!suspected) this.silentSinceMs.delete(uid)
-    else if (!this.silentSinceMs.has(uid)) this.silentSinceMs.set(uid, this.heardMs(uid))
-    this.doubtedUntilMs.delete(uid)
+    if (suspected) {
+      if (!this.silentSinceMs.has(uid)) this.silentSinceMs.set(uid, this.heardMs(uid))
+      this.doubtedUntilMs.delete(uid)
+      return
+    }
+    // What ends a long silence may have been said before it, by a process that has removed this node and died since.
+    if (this.isLongSilent(uid)) this.doubt(uid)
+    this.silentSinceMs.delete(uid)
+  }
+
+  private doubt(uid: Uid): void {
+    const { nowMs } = this.env
+    for (const [known, untilMs] of this.doubtedUntilMs)
+      if (untilMs <= nowMs) this.doubtedUntilMs.delete(known)
+    this.doubtedUntilMs.set(uid, Math.max(nowMs + DOUBT_MS, this.doubtedUntilMs.get(uid) ?? 0))
   }
 
   /** Somebody else answers where `expected` was. */
@@ -86,9 +98,13 @@ export class Restarts {
   }
 
   private wasHeard(uid: Uid): boolean {
+    return this.isWatched(uid) && !this.isLongSilent(uid)
+  }
+
+  private isLongSilent(uid: Uid): boolean {
     const { nowMs, settings } = this.env
     const silentMs = nowMs - (this.silentSinceMs.get(uid) ?? this.heardMs(uid))
-    return this.isWatched(uid) && silentMs < HEARD_WITHIN * settings.downing.stableAfterMs
+    return silentMs >= HEARD_WITHIN * settings.downing.stableAfterMs
   }
 
   /** The younger one may have called here first: then nobody has asked who is at its address. */

@@ -256,4 +256,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.termsFor(uids, decided.lease)',
     'decided.lease',
   ),
+  relapse(
+    'old-beats-vouch-for-a-restart',
+    'oneSideSurvives',
+    1,
+    'core/restarts.ts',
+    'this.doubt(uid)',
+    'this.doubtedUntilMs.delete(uid)',
+  ),
 ]
