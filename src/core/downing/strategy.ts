@@ -60,7 +60,7 @@ export interface DowningStrategy {
    * node to node allow no decision. Default 0: never.
    */
   readonly downAllWhenUnstableMs?: number
-  /** How long to wait after a removal by down, or of a member that fell silent while it left before starting replacements; told by `memberRemoved`. Default `stableAfterMs`. */
+  /** How long to wait before replacing what ran on a member that was downed, or fell silent while it left; told by `memberRemoved`. Default `stableAfterMs`. */
   readonly downRemovalMarginMs?: number
   /** Judges each member once it has been unreachable for `stableAfterMs`, however much else changes: unsafe. Default false. */
   readonly perMember?: boolean
