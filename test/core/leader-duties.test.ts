@@ -218,6 +218,17 @@ it('raises the floor up to the first tombstone that has to stay, when all know',
   expect(prune(21_000).state.floor).toBe(uid(3))
 })
 
+it('forgets nobody who was removed by a strategy, and still counts in a quorum', () => {
+  const { s, agree, prune } = setUp(3, { self: peer(2), tombstoneKeepMs: 8000 })
+  s.env.agreement.noteConverged()
+  s.move(1, 'removed', { cause: 'downed', downReason: 'strategy' })
+  prune()
+  agree(3)
+  expect(prune(20_000).state.floor).toBe(NO_UID)
+  s.env.agreement.noteConverged()
+  expect(prune(21_000).state.floor).toBe(uid(1))
+})
+
 it('forgets below the floor of another what is half as old, and what lies at it', () => {
   const { s, prune } = setUp(5, { tombstoneKeepMs: 8000 })
   s.remove(2)

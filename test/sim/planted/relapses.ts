@@ -215,14 +215,6 @@ export const RELAPSES: readonly Bug[] = [
     'target.probes.size > 0',
     'false',
   ),
-  relapse(
-    'forgetting-makes-a-quorum',
-    'forgetsTheKnown',
-    1,
-    'core/pruning.ts',
-    'env.agreement.recentlyRemoved().length > 0',
-    'false',
-  ),
   relapse('cut-loses-the-word-to-exit', 'oneOwner', 1, 'core/left-behind.ts', 'this.isCutOff()', 'false'),
   relapse(
     'newcomer-never-knew-who-left',
