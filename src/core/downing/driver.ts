@@ -220,7 +220,8 @@ export class DowningDriver {
     const isOrdered = (m: MemberEntry) => m.status === 'down' && env.isUnreachable(m.uid)
     const uids = env.agreement.counted().flatMap((m) => (isOrdered(m) ? [m.uid] : []))
     if (uids.length === 0) return this.served.clear()
-    if (!this.isKnownToAll(uids)) return
+    // A holder that leads no more gets no reports, and nobody else can have the lease meanwhile.
+    if (this.epochs.isLeader && !this.isKnownToAll(uids)) return
     if (lease.token !== undefined) {
       if (lease.notes(uids)) this.ruleOut(uids)
     } else if (!uids.every((uid) => this.served.has(uid))) {

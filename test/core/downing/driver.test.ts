@@ -245,6 +245,16 @@ it('asks for the lease once each time that somebody marked by order is out of re
   expect([step().status(5), driver.nextDeadline()]).toEqual(['removed', 40_000])
 })
 
+it('serves an order with a lease that it still has, though another one leads', () => {
+  const { s, driver, step, miss, order } = setUp({ downing: LEASE, self: peer(2) })
+  s.misses([5], [1])
+  order([1, 3, 4])
+  expect(step().did()).toEqual(['acquireLease'])
+  driver.leaseAnswered({ outcome: 'granted', token: 1 })
+  s.move(4, 'down', { downReason: 'operator' })
+  expect(miss(4, 5).status(4)).toBe('removed')
+})
+
 it('takes no lease for an order of which somebody has not heard', () => {
   const { s, step, miss, order } = setUp({ downing: LEASE })
   order([2, 3])
