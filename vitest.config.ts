@@ -47,6 +47,7 @@ const PATIENT = [
     'tools',
     'transport',
     'work',
+    'zones',
     'accuracy/protocols',
     'bench',
     'bootstrap',

@@ -1,7 +1,9 @@
 /** `joinAsMember`: options in, a member out, on which nothing stands yet. */
+
 import type { Address, Uid } from '../core/address.js'
 import { Machine } from '../core/machine.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../core/settings.js'
+import { siteOf } from '../core/site.js'
 import { admissionOf } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { type ShellClock, systemClock } from '../time/clock.js'
@@ -145,6 +147,7 @@ function machineSettings(
     self,
     roles: options.roles,
     appVersion: options.appVersion,
+    site: siteOf(options),
     metadata: options.metadata,
     configuration: configurationOf(options),
     enforceConfiguration: options.compatibilityCheck === 'enforce',

@@ -29,6 +29,10 @@ export interface MemberOptions {
   readonly seeds?: readonly AddressOption[] | undefined
   /** At most 32 roles of 1 to 64 bytes. Default none. */
   readonly roles?: readonly string[] | undefined
+  /** The rack, room or availability zone of this node, 1 to 63 bytes; known to all members. Default none. */
+  readonly zone?: string | undefined
+  /** The name of its machine, 1 to 63 bytes: no address, and nothing is bound to it. Default: nodes at one advertised host share a machine. */
+  readonly host?: string | undefined
   /** The application's own version, at most 64 bytes; known to all members. A promise is awaited before joining. */
   readonly appVersion?: string | PromiseLike<string> | undefined
   /** What this node tells of itself, live: at most 32 pairs, 1 KiB in all. `setMetadata` changes it. */
@@ -136,6 +140,8 @@ interface ConvertedOptions {
   readonly nodeId: string | undefined
   /** Undefined: this node's own address, known once it is bound. */
   readonly seeds: readonly Address[] | undefined
+  readonly zone: string | undefined
+  readonly host: string | undefined
   readonly metadata: Metadata
   readonly heartbeat: HeartbeatOptions
   /** Undefined: heartbeats are set by hand. */

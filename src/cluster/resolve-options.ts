@@ -2,6 +2,7 @@
  * Options in, every value with its origin out. Nothing is started here, so whatever is wrong is told before
  * anything happens. Defaults that depend on other options follow them, so that no default breaks a rule.
  */
+
 import { type Address, addressKey } from '../core/address.js'
 import { manual } from '../core/downing/manual.js'
 import { CORE_LIMITS } from '../core/limits.js'
@@ -38,6 +39,7 @@ import { deriveHeartbeat, readTargets, resolveDetection } from './detection/targ
 import type { AroundMember, MemberOptions, ResolvedOptions } from './member-options.js'
 import { appVersion, compatibility, metadata, role, roleCounts } from './option-checks.js'
 import { checkRules } from './option-rules.js'
+import { readSite } from './site-options.js'
 
 /** Whether `auto` would run on the native transport here. */
 export type NativeProbe = () => boolean
@@ -58,6 +60,8 @@ const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
   nodeId: true,
   seeds: true,
   roles: true,
+  zone: true,
+  host: true,
   appVersion: true,
   metadata: true,
   minMembers: true,
@@ -126,6 +130,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     ...place,
     seeds,
     roles,
+    ...readSite(reader, roles),
     appVersion: reader.optional('appVersion', appVersion, MACHINE_DEFAULTS.appVersion),
     metadata: reader.optional('metadata', metadata, MACHINE_DEFAULTS.metadata),
     minMembers: reader.optional(

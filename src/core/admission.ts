@@ -372,6 +372,7 @@ export class Admission {
       address: peer.address,
       roles: request.roles,
       appVersion: request.appVersion,
+      site: request.site,
       status: 'joining',
       upNumber: 0,
       cause: 'none',

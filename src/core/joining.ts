@@ -328,9 +328,9 @@ export class Joining {
   }
 
   private request(): JoinRequest {
-    const { roles, appVersion, configuration, proof } = this.env.settings
+    const { roles, appVersion, site, configuration, proof } = this.env.settings
     const digest = this.checked ? digestOf(configuration) : undefined
-    return { roles, appVersion, configuration: digest, proof, redraws: true }
+    return { roles, appVersion, configuration: digest, proof, redraws: true, ...(site && { site }) }
   }
 
   private ask(): void {
@@ -365,7 +365,7 @@ export class Joining {
    * the first ones are to come up together.
    */
   private found(why: string): void {
-    const { self, roles, appVersion } = this.env.settings
+    const { self, roles, appVersion, site } = this.env.settings
     const alone = this.env.isEnough([{ uid: self.uid, status: 'up', roles }])
     this.env.state.lineage = { generation: 0, founder: self.uid, peak: 0 }
     this.env.state.addMember({
@@ -374,6 +374,7 @@ export class Joining {
       address: self.address,
       roles,
       appVersion,
+      site,
       status: alone ? 'up' : 'joining',
       upNumber: alone ? 1 : 0,
       cause: 'none',

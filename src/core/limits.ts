@@ -7,6 +7,8 @@ export const CORE_LIMITS = {
   roleBytesMax: 64,
   nodeIdBytesMax: 255,
   appVersionBytesMax: 64,
+  /** Of a zone, a data centre and a machine: as long as a label of Kubernetes. */
+  siteNameBytesMax: 63,
   hostBytesMax: 255,
   /** Rows one observer may hold: everybody else. */
   rowsPerObserverMax: 12_288,

@@ -5,6 +5,7 @@
  * delivery order, loss and duplication cannot make two nodes disagree for good.
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
+import type { Site } from './site.js'
 
 /** A member's life, in lattice order: a status only ever moves to the right. */
 export const MEMBER_STATUSES = ['joining', 'weaklyUp', 'up', 'leaving', 'exiting', 'down', 'removed'] as const
@@ -27,6 +28,7 @@ export interface MemberEntry extends UniqueAddress {
   readonly roles: readonly string[]
   /** The application's own version, as its node was told; `''` when it was not. */
   readonly appVersion: string
+  readonly site?: Site | undefined
   readonly status: MemberStatus
   /** Order of becoming up, from 1; 0 before. */
   readonly upNumber: number
@@ -171,6 +173,7 @@ export type Notice = (typeof NOTICES)[number]
 export interface JoinRequest {
   readonly roles: readonly string[]
   readonly appVersion: string
+  readonly site?: Site | undefined
   /** Digest of the newcomer's `configuration`; undefined where it wants to be let in whatever the difference. */
   readonly configuration: Digest | undefined
   /** Undefined without a key. */
@@ -273,7 +276,7 @@ export interface ClusterCard {
 }
 
 /** A member as users see it. */
-export interface Member extends UniqueAddress {
+export interface Member extends UniqueAddress, Site {
   readonly roles: readonly string[]
   readonly appVersion: string
   readonly status: MemberStatus

@@ -1,7 +1,9 @@
 /** What a machine is told once, at its start. The shell validates and fills it; the simulator writes it by hand. */
+
 import type { Address, UniqueAddress } from './address.js'
 import type { DowningStrategy } from './downing/strategy.js'
 import type { IdentityProof, Metadata } from './model.js'
+import type { Site } from './site.js'
 
 /** How observers' rows become one verdict. `quorum`: more than half of those whose word counts; `any`: one suffices. */
 export type AggregationPolicy = 'quorum' | 'any'
@@ -34,6 +36,7 @@ export interface MachineSettings extends IdentityRules {
   readonly self: UniqueAddress
   readonly roles: readonly string[]
   readonly appVersion: string
+  readonly site?: Site | undefined
   readonly metadata: Metadata
   /** `key=value` of all that members must share, in order. */
   readonly configuration: readonly string[]

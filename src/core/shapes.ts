@@ -6,7 +6,9 @@ import type { Uid } from './address.js'
 import type { Delta, MemberEntry } from './model.js'
 
 export function stamped(entry: Omit<MemberEntry, 'origin' | 'seq'>, origin: Uid, seq: number): MemberEntry {
-  const { uid, nodeId, address, roles, appVersion, status, upNumber, cause, downReason } = entry
+  const { uid, nodeId, address, roles, appVersion, site, status, upNumber, cause, downReason } = entry
+  if (site !== undefined)
+    return { uid, nodeId, address, roles, appVersion, status, upNumber, cause, downReason, origin, seq, site }
   return { uid, nodeId, address, roles, appVersion, status, upNumber, cause, downReason, origin, seq }
 }
 

@@ -65,6 +65,7 @@ function viewOf(entry: MemberEntry, { state, told }: Env): Member {
     metadata: words === undefined ? NO_METADATA : Object.fromEntries(words.metadata),
     metadataVersion: words?.seq ?? 0,
     reachability: told.get(entry.uid) ?? 'reachable',
+    ...entry.site,
   }
 }
 
@@ -318,7 +319,7 @@ export class View {
 
   /** This node when it is not, or no longer, a member. */
   private outsider(): Member {
-    const { self, roles, appVersion, metadata } = this.env.settings
+    const { self, roles, appVersion, site, metadata } = this.env.settings
     const entry = this.env.selfEntry
     return {
       roles,
@@ -329,6 +330,7 @@ export class View {
       metadata: Object.fromEntries(metadata),
       metadataVersion: 0,
       reachability: 'reachable',
+      ...site,
     }
   }
 

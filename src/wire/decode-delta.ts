@@ -2,6 +2,7 @@
  * The lists of a verified delta as core entries. Lists are read front to back with one reused accessor each; a member
  * that is named twice in one list is malformed, since the core folds entries by uid.
  */
+
 import { CORE_LIMITS } from '../core/limits.js'
 import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model.js'
 import { deltaOf } from '../core/shapes.js'
@@ -21,6 +22,7 @@ import { RowStatus } from './generated/row-status.js'
 import { RowsRecord } from './generated/rows-record.js'
 import { VectorRecord } from './generated/vector-record.js'
 import { sharedMember, sharedPresence, sharedRows } from './known-entries.js'
+import { withoutLabels } from './site-labels.js'
 
 export function readDelta(root: Message, tables: DecodeTables): Delta {
   const entries = {
@@ -62,11 +64,12 @@ function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
     const status = nameOf(MemberStatus, record.status(), 'members.status')
     const cause = nameOf(RemovalCause, record.cause(), 'members.cause')
     if ((status === 'removed') !== (cause !== 'none')) malformed(`members.cause: ${cause} of ${status}`)
-    const entry: MemberEntry = {
+    const { roles, site } = withoutLabels(tables.roles(record.roles(), 'members.roles'))
+    const entry: { -readonly [Key in keyof MemberEntry]: MemberEntry[Key] } = {
       uid,
       nodeId: tables.string(record.nodeId(), CORE_LIMITS.nodeIdBytesMax, 'members.nodeId'),
       address: { host: tables.string(record.host(), CORE_LIMITS.hostBytesMax, 'members.host'), port },
-      roles: tables.roles(record.roles(), 'members.roles'),
+      roles,
       appVersion: tables.stringOrNone(
         record.appVersion(),
         CORE_LIMITS.appVersionBytesMax,
@@ -79,6 +82,7 @@ function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
       origin: tables.uid(record.origin(), 'members.origin'),
       seq: sequence(record.seq(), 'members.seq'),
     }
+    if (site !== undefined) entry.site = site
     members.push(sharedMember(entry))
   }
   return members

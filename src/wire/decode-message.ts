@@ -3,6 +3,7 @@
  * The shape is verified before any accessor runs; then values, references, duplicates and counts are checked here, so
  * that the core may rely on them.
  */
+
 import { ByteBuffer } from 'flatbuffers'
 import { CORE_LIMITS } from '../core/limits.js'
 import type { ClusterCard, IdentityProof, JoinRequest, Message } from '../core/model.js'
@@ -18,6 +19,7 @@ import { Notice } from './generated/notice.js'
 import { PendingReason } from './generated/pending-reason.js'
 import { keepMessage, knownMessage } from './known-messages.js'
 import { MESSAGE_IDENTIFIER, MESSAGE_SHAPE } from './message-shape.js'
+import { withoutLabels } from './site-labels.js'
 import { verifyBuffer } from './verify.js'
 
 export type Decoded =
@@ -152,7 +154,7 @@ function optional<K extends string, V>(key: K, value: V | undefined): { readonly
 function readJoin(root: Root, tables: DecodeTables): JoinRequest {
   const digest = root.digest()
   return {
-    roles: tables.roles(root.joinRoles(), 'joinRoles'),
+    ...withoutLabels(tables.roles(root.joinRoles(), 'joinRoles')),
     appVersion: tables.stringOrNone(root.joinVersion(), CORE_LIMITS.appVersionBytesMax, 'joinVersion'),
     configuration: digest === null ? undefined : { high: digest.high(), low: digest.low() },
     proof: readProof(root),

@@ -3,6 +3,7 @@
  * kept. What a peer would refuse is refused here first, so that an honest node never closes its own links; only
  * duplicates are not looked for: the core keeps entries by uid.
  */
+
 import { Builder, type Offset } from 'flatbuffers'
 import { NO_UID, type Uid } from '../core/address.js'
 import { CORE_LIMITS } from '../core/limits.js'
@@ -39,6 +40,7 @@ import { VectorRecord } from './generated/vector-record.js'
 import { WIRE_LIMITS } from './limits.js'
 import { pooledCopy } from './pool.js'
 import { isSameMessage } from './same-message.js'
+import { withLabels } from './site-labels.js'
 
 type Vector = readonly (readonly [origin: Uid, seq: number])[]
 
@@ -182,7 +184,7 @@ function encodeCard(
 }
 
 function encodeJoin(builder: Builder, tables: EncodeTables, request: JoinRequest): Uint8Array {
-  const roles = tables.roles(request.roles)
+  const roles = tables.roles(withLabels(request))
   const version = appVersion(tables, request.appVersion)
   const { publicKey, signature } = checkedProof(request)
   const publicKeyAt = publicKey === undefined ? 0 : Root.createPublicKeyVector(builder, publicKey)
@@ -285,7 +287,7 @@ function writeMembers(builder: Builder, tables: EncodeTables, members: readonly 
       uid(tables, entry.uid, 'member'),
       tables.string(host, CORE_LIMITS.hostBytesMax),
       tables.string(entry.nodeId, CORE_LIMITS.nodeIdBytesMax),
-      tables.roles(entry.roles),
+      tables.roles(withLabels(entry)),
       uid(tables, entry.origin, 'origin'),
       port,
       MemberStatus[entry.status],

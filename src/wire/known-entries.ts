@@ -2,8 +2,10 @@
  * Entries that were read before. Each comes over several links, and to every node of a process: one object for all of them takes a thousandth of
  * the memory where a thousand nodes share a process, stays in the processor's cache, and is told from another one by its address.
  */
+
 import type { Uid } from '../core/address.js'
 import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model.js'
+import { sameSite } from '../core/site.js'
 
 /** Of so many members, and as many before them, entries are kept. */
 const MEMBERS_MAX = 4096
@@ -51,6 +53,7 @@ const members = new KnownEntries<MemberEntry>(
     a.address.port === b.address.port &&
     a.address.host === b.address.host &&
     a.appVersion === b.appVersion &&
+    sameSite(a.site, b.site) &&
     a.roles.length === b.roles.length &&
     a.roles.every((role, i) => role === b.roles[i]),
 )
