@@ -92,6 +92,13 @@ export {
   withCodec,
 } from './messaging/codec-messaging.js'
 export type { MessagingEvent } from './messaging/endpoint.js'
+export type {
+  Answer,
+  Answers,
+  RequestAllOptions,
+  Silence,
+  SilenceReason,
+} from './messaging/everybody/answers.js'
 export type { MessageHeaders } from './messaging/headers.js'
 export type { Call, Interceptor } from './messaging/interceptors.js'
 export { InvalidMessageError, type MessageIssue } from './messaging/invalid-message.js'

@@ -5,9 +5,12 @@ import { isSkeinError, type SkeinError } from '../errors.js'
 import type { Payload } from '../messaging/bytes.js'
 import { Detours } from '../messaging/detours/detours.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'
+import { Everybody } from '../messaging/everybody/everybody.js'
 import { encodeHeaders } from '../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import type { DeadLetterReason, SendOptions } from '../messaging/messaging.js'
+import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peer-link.js'
 import type { Distance, Reach } from '../messaging/reach.js'
 import { createRouter, type Router, type RouterPorts } from '../messaging/routing/router.js'
@@ -21,6 +24,7 @@ import type { SendToAllOptions } from './membership.js'
 export class MemberMessaging implements Reach {
   version = 0
   #detours: Detours
+  #everybody: Everybody
   readonly #logger: Logger
   #endpoint: MessagingEndpoint
   #self: Uid
@@ -43,6 +47,7 @@ export class MemberMessaging implements Reach {
     this.#random = random
     this.#logger = logger
     this.#detours = this.#makeDetours()
+    this.#everybody = new Everybody({ endpoint, state }, true)
   }
 
   get isClear(): boolean {
@@ -60,6 +65,8 @@ export class MemberMessaging implements Reach {
     this.#named.clear()
     this.#detours.close()
     this.#detours = this.#makeDetours()
+    this.#everybody.close()
+    this.#everybody = new Everybody({ endpoint, state: this.#state }, true)
     this.version += 1
   }
 
@@ -94,6 +101,10 @@ export class MemberMessaging implements Reach {
     return count
   }
 
+  requestAll(topic: AnyTopic, value: unknown, options: RequestAllOptions): Answers<unknown> {
+    return this.#everybody.ask(topic, value, options)
+  }
+
   router(role: string, options: RouterOptions): Router {
     const messaging: RouterPorts['messaging'] = {
       send: (to, topic, bytes, options) => this.linkTo(to).send(topic, bytes, options),
@@ -111,7 +122,8 @@ export class MemberMessaging implements Reach {
 
   /** A membership that ends takes with it what was exchanged with it. */
   onClusterEvent(event: ClusterEvent): void {
-    if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')
+    if (event.type === 'unreachable') this.#everybody.onUnreachable(event.members)
+    else if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')
     else if (event.type === 'memberRemoved')
       this.#end(event.member.uid, event.cause === 'left' ? 'left' : 'quarantined')
   }
@@ -129,6 +141,7 @@ export class MemberMessaging implements Reach {
 
   #end(uid: Uid, reason: 'left' | 'quarantined'): void {
     this.#detours.forget(uid)
+    this.#everybody.forget(uid)
     const { plane } = this.#endpoint
     // The last answers of one that has left, or its word that it takes no more, may be behind the word of its removal.
     if (reason === 'left' && plane.get(uid)?.client.isWaiting === true)

@@ -10,6 +10,7 @@ import type { IdentityRules } from '../core/settings.js'
 import type { Troubles } from '../core/troubles.js'
 import { SkeinError } from '../errors.js'
 import type { Payload } from '../messaging/bytes.js'
+import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'
 import { typeOf } from '../messaging/message-type.js'
 import type { AnyTopic } from '../messaging/messenger.js'
 import type { PeerLink } from '../messaging/peer-link.js'
@@ -265,6 +266,11 @@ export class MemberNode extends NodeEvents implements Membership {
     if (typeof topic === 'string') return this.#members.sendToAll(topic, value as Payload, options)
     const type = typeOf(topic)
     return this.#members.sendToAll(type.topic, type.input.encode(value), options)
+  }
+
+  requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
+    this.#refuseOutside()
+    return this.#members.requestAll(topic, value, options) as Answers<Out>
   }
 
   router(role: string, options: RouterOptions = {}): Router {

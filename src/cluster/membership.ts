@@ -3,6 +3,7 @@ import type { WhatIf } from '../core/downing/decide-all.js'
 import type { ClusterState, Member } from '../core/model.js'
 import type { Troubles } from '../core/troubles.js'
 import type { Payload } from '../messaging/bytes.js'
+import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'
 import type { MessageHeaders } from '../messaging/headers.js'
 import type { Interceptor } from '../messaging/interceptors.js'
 import type { Fixed, Sendable } from '../messaging/message-type.js'
@@ -200,6 +201,23 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
    * tells. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_FRAME_TOO_LARGE`, `ERR_SKEIN_CLOSED`; then nothing was sent.
    */
   sendToAll(topic: string, bytes: Payload, options?: SendToAllOptions): number
+  /** Asks every member with a value of a `message()` type; the answers are values. Else as for bytes. */
+  requestAll<Given, Out>(
+    type: Sendable<Given, Out>,
+    value: Fixed<Given>,
+    options?: RequestAllOptions,
+  ): Answers<Out>
+  /**
+   * Asks every member that is up or weakly up, this one too, and gives the answers as they come; in the end `silent` says who gave none, and why. Throws
+   * `ERR_SKEIN_INVALID_OPTION`, `_FRAME_TOO_LARGE`, `_NOT_MEMBER`, `_CLOSED`; then nobody was asked.
+   *
+   * ```ts
+   * const answers = cluster.requestAll('load', '', { role: 'worker', timeoutMs: 1000 })
+   * for await (const { member, value } of answers) console.log(member.nodeId, text(value))
+   * for (const { member, reason } of answers.silent) console.log(member.nodeId, reason)
+   * ```
+   */
+  requestAll(topic: string, bytes: Payload, options?: RequestAllOptions): Answers
   /** Sends and asks whoever of a role can be reached. Throws `ERR_SKEIN_INVALID_OPTION`. */
   router(role: string, options?: RouterOptions): Router
   /** New certificates for connections from now on; with `tls` only, else throws `ERR_SKEIN_INVALID_OPTION`. */

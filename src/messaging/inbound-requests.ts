@@ -9,7 +9,7 @@ import { MESSAGING_LIMITS } from './limits.js'
 import { InboundContext } from './message-context.js'
 import type { BorrowedBytes, Handler } from './messaging.js'
 import type { PeerLink } from './peer-link.js'
-import { RESERVED_TOPICS, type Topic, UNIT_TOPIC } from './topics.js'
+import { ASK_TOPIC, RESERVED_TOPICS, type Topic, UNIT_TOPIC } from './topics.js'
 
 export const POISON = 0xdb
 const NO_BYTES = new Uint8Array(0)
@@ -128,7 +128,7 @@ export class InboundRequests {
   *owed(): Generator<string> {
     for (const { context } of this.waiting.values()) yield context.topic
     for (const { topic } of this.busy.values())
-      if (!topic.startsWith(RESERVED_TOPICS) || topic === UNIT_TOPIC) yield topic
+      if (!topic.startsWith(RESERVED_TOPICS) || topic === UNIT_TOPIC || topic === ASK_TOPIC) yield topic
   }
 
   private answerLater(

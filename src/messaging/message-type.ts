@@ -75,8 +75,13 @@ export async function askTyped(
   value: unknown,
   ask: (topic: string, bytes: Uint8Array) => Promise<Uint8Array>,
 ): Promise<unknown> {
-  const { topic, input, output } = typeOf(given)
-  return output.read(await ask(topic, input.encode(value)), (issues, cause) => {
+  const type = typeOf(given)
+  return readAnswer(type, await ask(type.topic, type.input.encode(value)))
+}
+
+/** The value in an answer. Throws, or rejects with, `ERR_SKEIN_INVALID_MESSAGE`. */
+export function readAnswer({ topic, output }: MessageType, bytes: Uint8Array): unknown {
+  return output.read(bytes, (issues, cause) => {
     const what = `the answer to ${JSON.stringify(topic)} is invalid`
     const error = new InvalidMessageError(what, issues, 'The request was handled', cause)
     return Object.assign(error, { topic, maybeHandled: true })

@@ -13,6 +13,8 @@ export const RESERVED_TOPICS = 'skein:'
 export const PUBLISHED_TOPIC = 'skein:topic'
 /** Members look for ways around a cut link on this one, and carry lanes. */
 export const RELAY_TOPIC = 'skein:relay'
+/** Members ask many by way of each other on this one: users' code answers. */
+export const ASK_TOPIC = 'skein:ask'
 /** What units are asked on: users' code answers. */
 export const UNIT_TOPIC = 'skein:unit'
 

@@ -1,0 +1,133 @@
+/** One `requestAll`: every member that is meant ends as an answer or as a silence, once. */
+import type { Uid } from '../../core/address.js'
+import type { Member } from '../../core/model.js'
+import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
+import { forgetAbort, whenAborted } from '../../options/signals.js'
+import { abortedError, about, peerText, UnsentError, unreachableError } from '../failures.js'
+import type { Answer, Answers, Silence, SilenceReason } from './answers.js'
+
+const REASONS: Partial<Record<SkeinErrorCode, SilenceReason>> = {
+  ERR_SKEIN_UNREACHABLE: 'unreachable',
+  ERR_SKEIN_QUARANTINED: 'unreachable',
+  ERR_SKEIN_BUSY: 'busy',
+  ERR_SKEIN_OUTBOX_FULL: 'busy',
+  ERR_SKEIN_NO_HANDLER: 'noHandler',
+  ERR_SKEIN_TIMEOUT: 'timedOut',
+}
+
+export interface GatheringPorts {
+  readonly topic: string
+  readonly signal: AbortSignal | undefined
+  isStalled(uid: Uid): boolean
+  /** Called once: nothing is waited for any more. */
+  ended(): void
+}
+
+export class Gathering<T> implements Answers<T> {
+  readonly members: readonly Member[]
+  readonly silent: Silence[] = []
+  readonly #ports: GatheringPorts
+  readonly #awaited = new Map<Uid, Member>()
+  #unread: Answer<T>[] = []
+  #end: { readonly error?: unknown } | undefined
+  #wake: (() => void) | undefined
+  #loop: AsyncGenerator<Answer<T>, readonly Silence[]> | undefined
+  readonly #onAbort = () => this.#finish({ error: abortedError(this.#ports.topic) })
+
+  constructor(members: readonly Member[], ports: GatheringPorts) {
+    this.members = members
+    this.#ports = ports
+  }
+
+  /** `ask` is called for each member that can be reached. */
+  begin(ask: (member: Member) => Promise<T>): void {
+    const { signal, topic } = this.#ports
+    if (signal?.aborted === true) return this.#onAbort()
+    if (this.members.length === 0) return this.#finish({})
+    whenAborted(signal, this.#onAbort)
+    for (const member of this.members) this.#awaited.set(member.uid, member)
+    for (const member of this.members) {
+      if (member.reachability !== 'unreachable')
+        ask(member).then(
+          (value) => this.#answered(member, value),
+          (error) => this.#failed(member, error),
+        )
+      else this.#lose(member, new UnsentError(member, lostText(topic, member)), false)
+    }
+  }
+
+  /** The cluster has found it unreachable: nobody waits for a timeout to say the same. */
+  giveUp(uid: Uid): void {
+    const member = this.#awaited.get(uid)
+    if (member !== undefined)
+      this.#lose(member, unreachableError(member, lostText(this.#ports.topic, member)), true)
+  }
+
+  [Symbol.asyncIterator](): AsyncGenerator<Answer<T>, readonly Silence[]> {
+    this.#loop ??= this.#read()
+    return this.#loop
+  }
+
+  async collect(): Promise<{ answers: Answer<T>[]; silent: readonly Silence[] }> {
+    const answers: Answer<T>[] = []
+    for await (const answer of this) answers.push(answer)
+    return { answers, silent: this.silent }
+  }
+
+  async *#read(): AsyncGenerator<Answer<T>, readonly Silence[]> {
+    try {
+      while (this.#unread.length > 0 || this.#end === undefined) {
+        const batch = this.#unread
+        this.#unread = []
+        if (batch.length > 0) yield* batch
+        else
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve
+          })
+      }
+      if ('error' in this.#end) throw this.#end.error
+      return this.silent
+    } finally {
+      this.#finish({})
+    }
+  }
+
+  #lose(member: Member, error: unknown, maybeHandled: boolean): void {
+    const { uid, nodeId, address } = member
+    this.#failed(member, about(error, { uid, nodeId, address }, this.#ports.topic, maybeHandled))
+  }
+
+  #answered(member: Member, value: T): void {
+    if (!this.#awaited.delete(member.uid)) return
+    this.#unread.push({ member, value })
+    this.#goOn()
+  }
+
+  #failed(member: Member, error: unknown): void {
+    if (!this.#awaited.delete(member.uid)) return
+    const known = isSkeinError(error) ? error : undefined
+    if (known?.code === 'ERR_SKEIN_CLOSED') return this.#finish({ error })
+    const told = (known && REASONS[known.code]) ?? 'failed'
+    const reason = told === 'timedOut' && this.#ports.isStalled(member.uid) ? 'busy' : told
+    this.silent.push({ member, reason, maybeHandled: known?.maybeHandled ?? true, error })
+    this.#goOn()
+  }
+
+  #goOn(): void {
+    if (this.#awaited.size === 0) this.#finish({})
+    else this.#wake?.()
+  }
+
+  #finish(end: { readonly error?: unknown }): void {
+    if (this.#end !== undefined) return
+    this.#end = end
+    this.#awaited.clear()
+    forgetAbort(this.#ports.signal, this.#onAbort)
+    this.#ports.ended()
+    this.#wake?.()
+  }
+}
+
+function lostText(topic: string, member: Member): string {
+  return `request ${JSON.stringify(topic)}: the cluster does not reach ${peerText(member)}`
+}

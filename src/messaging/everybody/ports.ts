@@ -1,0 +1,22 @@
+/** The world as those need it who ask everybody, pass a question on, or answer it. */
+import type { Uid } from '../../core/address.js'
+import type { ClusterState, Member } from '../../core/model.js'
+import type { MessagingEndpoint } from '../endpoint.js'
+import type { PeerLink } from '../peer-link.js'
+
+export interface AskingPorts {
+  readonly endpoint: MessagingEndpoint
+  state(): Pick<ClusterState, 'members' | 'quarantined'>
+}
+
+/** Throws where nothing can be sent to it. */
+export function linkTo({ endpoint }: AskingPorts, { uid, address, nodeId }: Member): PeerLink {
+  return endpoint.plane.ensure(uid, address, nodeId).client
+}
+
+/** Undefined for a stranger, and for one with which nothing is exchanged any more. */
+export function memberOf(ports: AskingPorts, uid: Uid): Member | undefined {
+  const { members, quarantined } = ports.state()
+  if (quarantined.some((node) => node.uid === uid)) return undefined
+  return members.find((member) => member.uid === uid && member.status !== 'down')
+}

@@ -1,0 +1,121 @@
+/** What members say to each other to ask many: a head of JSON behind its length, then bytes. */
+import { isUid, type Uid } from '../../core/address.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+import { ASKING_LIMITS } from './limits.js'
+
+/** What all questions of one `requestAll` share. Its asker numbers each question, and waits for none below `floor` any more. */
+interface Terms {
+  readonly topic: string
+  readonly timeoutMs: number
+  readonly floor: number
+}
+
+/** To a delegate: ask these members. Each has the number of its question, and the place of its headers in `headers`. */
+export interface Pass extends Terms {
+  readonly kind: 'pass'
+  readonly id: number
+  readonly to: readonly (readonly [uid: Uid, number: number, headers: number])[]
+  readonly headers: readonly string[]
+}
+
+/** To the member that is to answer, from a delegate or from the asker itself. */
+export interface Question extends Terms {
+  readonly kind: 'question'
+  readonly asker: Uid
+  readonly number: number
+  /** As JSON. */
+  readonly headers: string
+}
+
+export type Head =
+  | Pass
+  | Question
+  /** To a delegate: the next replies; nobody waits for them any more. */
+  | { readonly kind: 'more' | 'end'; readonly id: number }
+  /** Nobody waits for the answer to this question any more. */
+  | { readonly kind: 'cancel'; readonly asker: Uid; readonly number: number }
+
+/** The first byte of a member's reply. Behind `failed` stands the body of a failure. `askYourself`: the delegate has no reply of it. */
+export const REPLY = { answered: 0, failed: 1, askYourself: 2 } as const
+
+export const NO_BYTES = new Uint8Array(0)
+
+export function reply(kind: number, bytes: Uint8Array = NO_BYTES): Uint8Array {
+  const whole = new Uint8Array(1 + bytes.length)
+  whole[0] = kind
+  whole.set(bytes, 1)
+  return whole
+}
+
+export function pack(head: Head, bytes: Uint8Array = NO_BYTES): Uint8Array {
+  const json = JSON.stringify(head)
+  const length = Buffer.byteLength(json)
+  const whole = Buffer.allocUnsafe(4 + length + bytes.length)
+  whole.writeUInt32LE(length)
+  whole.write(json, 4)
+  whole.set(bytes, 4 + length)
+  return whole
+}
+
+/** Throws for what no node would have sent. `bytes` is a view of `whole`. */
+export function unpack(whole: Uint8Array): { readonly head: Head; readonly bytes: Uint8Array } {
+  const buffer = Buffer.from(whole.buffer, whole.byteOffset, whole.length)
+  const end = 4 + buffer.readUInt32LE()
+  const head = end <= whole.length ? (JSON.parse(buffer.toString('utf8', 4, end)) as Head | null) : null
+  if (head === null || !isSound(head)) throw new Error('a question to many members is malformed')
+  return { head, bytes: whole.subarray(end) }
+}
+
+const isNumber = (value: number) => Number.isSafeInteger(value) && value >= 0
+const isText = (value: string) => typeof value === 'string'
+const isNode = (value: Uid) => isText(value) && isUid(value)
+
+function hasTerms({ topic, timeoutMs, floor }: Terms): boolean {
+  return (
+    isText(topic) && isNumber(floor) && isNumber(timeoutMs - 1) && timeoutMs <= MESSAGING_LIMITS.timeoutMsMax
+  )
+}
+
+function isSound(head: Head): boolean {
+  switch (head.kind) {
+    case 'pass': {
+      const { to, headers } = head
+      if (!hasTerms(head) || !isNumber(head.id) || !Array.isArray(to) || !Array.isArray(headers)) return false
+      const isEntry = ([uid, number, at]: Pass['to'][number]) =>
+        isNode(uid) && isNumber(number) && isText(headers[at])
+      return to.length <= ASKING_LIMITS.groupMax && to.every(isEntry)
+    }
+    case 'question':
+      return hasTerms(head) && isNode(head.asker) && isNumber(head.number) && isText(head.headers)
+    case 'cancel':
+      return isNode(head.asker) && isNumber(head.number)
+    default:
+      return (head.kind === 'more' || head.kind === 'end') && isNumber(head.id)
+  }
+}
+
+/** A member's reply, with its place in the `to` of the delegate. */
+export type PlacedReply = readonly [place: number, reply: Uint8Array]
+
+/** For each: u16 place, u32 length, the reply. */
+export function packReplies(replies: readonly PlacedReply[]): Uint8Array {
+  const whole = Buffer.allocUnsafe(replies.reduce((sum, [, { length }]) => sum + 6 + length, 0))
+  let at = 0
+  for (const [place, bytes] of replies) {
+    at = whole.writeUInt32LE(bytes.length, whole.writeUInt16LE(place, at))
+    whole.set(bytes, at)
+    at += bytes.length
+  }
+  return whole
+}
+
+/** Throws where they are cut short. */
+export function* unpackReplies(whole: Uint8Array): Generator<PlacedReply> {
+  const view = new DataView(whole.buffer, whole.byteOffset, whole.length)
+  for (let at = 0; at < whole.length; ) {
+    const end = at + 6 + view.getUint32(at + 2, true)
+    if (end > whole.length) throw new Error('the replies of a delegate are cut short')
+    yield [view.getUint16(at, true), whole.subarray(at + 6, end)]
+    at = end
+  }
+}
