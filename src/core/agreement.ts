@@ -29,7 +29,8 @@ export class Agreement {
   private viewed: { readonly version: number; readonly digest: Digest } | undefined
   /** Members whose process was replaced by its restart, as this node has found out for itself (`restarts.ts`). */
   private readonly restarted = new Set<Uid>()
-  private restarts = 0
+  /** Counts what only this node knows: restarts, and removals that all have heard of. */
+  private findings = 0
   private count: { readonly version: number; readonly count: Count } | undefined
   /** Members whose removal all that count know of; undefined until this node is one. */
   private buried: ReadonlySet<Uid> | undefined
@@ -43,7 +44,7 @@ export class Agreement {
   /** Rises with whatever changes who counts. */
   get version(): number {
     const { membersVersion, lastWordsVersion, floorVersion, settled } = this.state
-    return membersVersion + lastWordsVersion + floorVersion + settled.version + this.restarts
+    return membersVersion + lastWordsVersion + floorVersion + settled.version + this.findings
   }
 
   /** Digest of this node's view; the same object until the view changes. */
@@ -68,11 +69,15 @@ export class Agreement {
     for (const known of this.restarted)
       if (this.state.living(known) === undefined) this.restarted.delete(known)
     this.restarted.add(uid)
-    this.restarts++
+    this.findings++
+  }
+
+  isRestarted(uid: Uid): boolean {
+    return this.restarted.size > 0 && this.restarted.has(uid)
   }
 
   hasEnded(member: MemberEntry): boolean {
-    return this.isOver(member) || this.restarted.has(member.uid)
+    return this.isOver(member) || this.isRestarted(member.uid)
   }
 
   /** Until it is removed, whatever is said against it. */
@@ -85,8 +90,7 @@ export class Agreement {
   private mayCount(member: MemberEntry): boolean {
     const { uid, status, upNumber } = member
     if (upNumber === 0 && !this.state.settled.has(uid)) return false
-    const isRestarted = this.restarted.size > 0 && this.restarted.has(uid)
-    if (status === 'removed' || isRestarted || this.isRuledOut(member)) return false
+    if (status === 'removed' || this.isRestarted(uid) || this.isRuledOut(member)) return false
     return status === 'down' || !this.isOver(member)
   }
 
@@ -121,14 +125,19 @@ export class Agreement {
     if (state.membersVersion === this.buriedVersion) return
     this.buriedVersion = state.membersVersion
     this.buried = new Set(state.tombstones().map(({ uid }) => uid))
+    if (this.count?.count.keepsEnded === true) this.findings++
   }
 
   /** By a strategy, and perhaps still members to somebody who has ended since. */
   recentlyRemoved(): readonly MemberEntry[] {
+    return this.removedBeside(this.counted())
+  }
+
+  private removedBeside(members: readonly MemberEntry[]): readonly MemberEntry[] {
     const { buried, strategy, state } = this
     if (buried === undefined || strategy.decidesByLease === true) return []
     // Whoever is back at its address has one vote in a founding, not two.
-    const isBack = ({ address }: MemberEntry) => this.counted().some((m) => sameAddress(m.address, address))
+    const isBack = ({ address }: MemberEntry) => members.some((m) => sameAddress(m.address, address))
     return state
       .tombstones()
       .filter((m) => m.cause === 'downed' && m.downReason === 'strategy' && !buried.has(m.uid))
@@ -183,23 +192,15 @@ export class Agreement {
   }
 
   /**
-   * Whether those that are out, and were not sent off, are a majority, which founds a cluster when its processes are back. Nobody then goes on without them:
-   * it would be a second one.
+   * Whether those that are out are a majority, which founds a cluster when its processes are back. Nobody then goes on without them: it would be a
+   * second one. Whom a strategy has marked or has just removed votes there like the others; only an operator answers for whom he sends off.
    */
   private couldFound(members: readonly MemberEntry[], isOut: (member: MemberEntry) => boolean): boolean {
-    const out = new Set<Uid>()
-    for (const member of members) if (!this.isSentOff(member) && isOut(member)) out.add(member.uid)
-    if (out.size * 2 <= members.length) return false
-    const others = new Set(members.flatMap(({ uid }) => (out.has(uid) ? [] : uid)))
-    return !this.isQuorum(members, others)
-  }
-
-  /** Marked by somebody else, who meant to go on without it. Whoever has not heard of a strategy's mark votes in the next founding like the others. */
-  private isSentOff(member: MemberEntry): boolean {
-    const { uid, origin, downReason } = member
-    if (downReason === 'operator') return true
-    if (!this.isOver(member)) return false
-    return downReason === 'strategy' && origin !== uid && this.state.living(origin)?.status !== 'down'
+    const voters = [...members, ...this.removedBeside(members)]
+    const others = new Set<Uid>()
+    for (const member of members)
+      if (member.downReason === 'operator' || !isOut(member)) others.add(member.uid)
+    return others.size * 2 < voters.length && !this.isQuorum(voters, others)
   }
 
   private digest(): Digest {
