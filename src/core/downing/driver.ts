@@ -218,7 +218,7 @@ export class DowningDriver {
     const { downing } = env.settings
     if (downing.decidesByLease !== true || !this.leads || env.count('down') === 0) return
     const isOrdered = (m: MemberEntry) => m.status === 'down' && env.isUnreachable(m.uid)
-    const uids = env.agreement.counted().flatMap((m) => (isOrdered(m) ? [m.uid] : []))
+    const uids = env.living().flatMap((m) => (isOrdered(m) && this.mayHoldUp(m) ? [m.uid] : []))
     if (uids.length === 0) return this.served.clear()
     // A holder that leads no more gets no reports, and nobody else can have the lease meanwhile.
     if (this.epochs.isLeader && !this.isKnownToAll(uids)) return
@@ -229,6 +229,12 @@ export class DowningDriver {
       const { releaseAfterMs = 0 } = downing as Partial<LeaseTerms>
       lease.request({ acquireDelayMs: 0, releaseAfterMs }, 'order')
     }
+  }
+
+  /** Of a restart only this node knows: to the leader the old process still counts. */
+  private mayHoldUp(member: MemberEntry): boolean {
+    const { agreement } = this.env
+    return agreement.counts(member) || (!this.epochs.isLeader && agreement.isRestarted(member.uid))
   }
 
   private isKnownToAll(marked: readonly Uid[]): boolean {
