@@ -61,8 +61,6 @@ export const ANSWERS_WITHIN_MS = 500
 const DOUBT_MS = 2000
 const DOUBT_MS_MAX = 60_000
 
-const NOBODY: ReadonlySet<Uid> = new Set()
-
 export class RollCall {
   private readonly env: Env
   private readonly ports: RollCallPorts
@@ -175,15 +173,12 @@ export class RollCall {
 
   /**
    * Whoever has answered the newest call is alive, and an accusation of it is about a link. But the calls of both sides of a cut have the same
-   * numbers, so that an answer may be older than the accusation. Where few watch each member that would hide a silent one for good. Under `any`
-   * an answer clears nobody.
+   * numbers, so that an answer may be older than the accusation. Where few watch each member that would hide a silent one for good.
    */
   private doubtAnswers(): void {
     const { env } = this
-    const own = env.settings.aggregation === 'any' ? NOBODY : this.accusations().own
-    const subjects = [...own].filter(
-      (uid) => !env.verdicts.status.has(uid) && env.state.living(uid) !== undefined,
-    )
+    const { own } = this.accusations()
+    const subjects = [...own].filter((uid) => env.state.living(uid) !== undefined && this.passesForAlive(uid))
     if (subjects.length === 0 || !this.mayHideOthers(own.size)) {
       this.doubt = undefined
       return
@@ -197,6 +192,13 @@ export class RollCall {
     this.doubt.waitMs = Math.min(DOUBT_MS_MAX, 2 * this.doubt.waitMs)
     this.doubt.dueMs = env.nowMs + this.doubt.waitMs
     this.callAgain()
+  }
+
+  /** Under `any` an answer clears nobody, but whoever accuses two that have answered passes for deaf: also where they died after the last call. */
+  private passesForAlive(uid: Uid): boolean {
+    const { settings, verdicts } = this.env
+    if (settings.aggregation !== 'any') return !verdicts.status.has(uid)
+    return !this.debts.has(uid) && verdicts.culprits.has(this.env.self)
   }
 
   /**
