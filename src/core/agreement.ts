@@ -128,7 +128,7 @@ export class Agreement {
     if (this.count?.count.keepsEnded === true) this.findings++
   }
 
-  /** By a strategy, and perhaps still members to somebody who has ended since. */
+  /** By a strategy or for their restart, and perhaps still members to somebody who has ended since. */
   recentlyRemoved(): readonly MemberEntry[] {
     return this.removedBeside(this.counted())
   }
@@ -140,7 +140,8 @@ export class Agreement {
     const isBack = ({ address }: MemberEntry) => members.some((m) => sameAddress(m.address, address))
     return state
       .tombstones()
-      .filter((m) => m.cause === 'downed' && m.downReason === 'strategy' && !buried.has(m.uid))
+      .filter((m) => m.cause === 'downed' && !buried.has(m.uid))
+      .filter(({ downReason }) => downReason === 'strategy' || downReason === 'replaced')
       .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 

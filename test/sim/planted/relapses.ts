@@ -288,4 +288,12 @@ export const RELAPSES: readonly Bug[] = [
     'verdicts.culprits.has(this.env.self)',
     'false',
   ),
+  relapse(
+    'restart-is-removed-and-votes',
+    'oneCluster',
+    1,
+    'core/agreement.ts',
+    "downReason === 'replaced'",
+    'false',
+  ),
 ]
