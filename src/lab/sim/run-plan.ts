@@ -176,7 +176,9 @@ export class Run {
     this.injector.healAll()
     const withinMs = restWithinMs(plan.settings)
     if (plan.settings.strategy === 'manual') new Operator(sim).start()
-    if (!(await sim.pace.runUntil(() => this.isAtRest(), withinMs)))
+    // What a cut has held back has yet to arrive: until then nothing is at rest.
+    await sim.pace.runFor(TICK_MS)
+    if (!(await sim.pace.runUntil(() => this.isAtRest(), withinMs - TICK_MS)))
       throw new Violation(
         'comesToRest',
         `not within ${withinMs} ms after the last fault\n${sim.describe()}`,

@@ -2,6 +2,7 @@
 
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
+import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
@@ -57,6 +58,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       const plan = withBusyLoop(drawSwarm(options))
       return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS } }
     },
+  },
+  ambush: {
+    description: 'one fault, and up to three more in the instants in which the cluster acts on it',
+    draw: drawAmbush,
   },
   quiet: scenario('a cluster forms, and nothing happens', () => []),
   partition: scenario('every 90 s a part is cut off for 20 to 45 s', (random, nodes, faultsMs) =>

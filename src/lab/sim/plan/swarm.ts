@@ -68,7 +68,7 @@ function drawStrategy(random: Random): PlanSettings['strategy'] {
   )
 }
 
-function drawSettings(random: Random, nodes: number): PlanSettings {
+export function drawSettings(random: Random, nodes: number): PlanSettings {
   return {
     engine: 'typescript',
     strategy: drawStrategy(random),

@@ -1,0 +1,55 @@
+/**
+ * The scenario `ambush`: one fault, and a few more that lie in wait for what the cluster does about it. Each strikes in the instant of an event, and
+ * most last until the end. A swarm seldom hits such an instant, and heals before it shows what was lost in it.
+ */
+import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
+import type { Fault, FaultKind, Plan, TriggerEvent } from './plan.js'
+import { drawSettings, type PlanOptions } from './swarm.js'
+
+/** So that what a plan draws is not what its run draws. */
+const SALT = 0xa3b5
+const AMBUSHES_MAX = 3
+
+const OF_WAYS: readonly FaultKind[] = ['cut', 'cut', 'deaf', 'deaf', 'deaf']
+const OF_NODES: readonly FaultKind[] = ['crash', 'crash', 'pause', 'block', 'leave', 'join']
+const KINDS = [...OF_WAYS, ...OF_NODES]
+
+const LOSS: readonly TriggerEvent[] = ['unreachable', 'memberDowned', 'memberRemoved', 'leaderChanged']
+const RETURN: readonly TriggerEvent[] = ['memberJoined', 'memberUp']
+
+/** What a cluster publishes after a fault of this kind. */
+function eventsAfter(kind: FaultKind): readonly TriggerEvent[] {
+  if (kind === 'leave') return ['memberLeft', 'memberExited', 'memberRemoved']
+  return kind === 'join' ? RETURN : [...LOSS, ...LOSS, ...RETURN, 'reachable']
+}
+
+export function drawAmbush({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): Plan {
+  const random = createRandom(seed ^ SALT)
+  const nodes = randomInteger(random, nodesMin, nodesMax)
+  const settings = drawSettings(random, nodes)
+  const faults: Fault[] = []
+  let known = nodes
+  let atMs = randomInteger(random, 0, 10_000)
+  for (let left = randomInteger(random, 1, AMBUSHES_MAX); left >= 0 && atMs < faultsMs; left--) {
+    const kind = pick(random, KINDS)
+    if (kind === 'join') known += 1
+    const fault = drawFault(random, kind, known, atMs, faultsMs)
+    const before = faults.length === 0 ? undefined : pick(random, faults)
+    faults.push(before === undefined ? fault : { ...fault, on: pick(random, eventsAfter(before.kind)) })
+    if (random() < 0.3) atMs += randomInteger(random, 0, 2 * settings.stableAfterMs)
+  }
+  return { seed, nodes, settings, faults, faultsMs }
+}
+
+function drawFault(random: Random, kind: FaultKind, known: number, atMs: number, faultsMs: number): Fault {
+  if (kind === 'join') return { kind, atMs, forMs: 0, nodes: [known], others: [] }
+  const numbers = Array.from({ length: known }, (_, i) => i + 1)
+  const one = pick(random, numbers)
+  const isOfWays = OF_WAYS.includes(kind)
+  const lasts = random() < (isOfWays ? 0.7 : 0.2)
+  const forMs = lasts ? faultsMs - atMs : randomInteger(random, 200, pick(random, [3000, 25_000]))
+  if (!isOfWays) return { kind, atMs, forMs, nodes: [one], others: [] }
+  const nodes = numbers.filter((n) => n === one || random() < 0.25)
+  const others = random() < 0.6 ? [] : numbers.filter((n) => !nodes.includes(n) && random() < 0.5)
+  return { kind, atMs, forMs, nodes, others }
+}
