@@ -76,6 +76,7 @@ export type {
   TerminationReason,
 } from './core/model.js'
 export type { AggregationPolicy } from './core/settings.js'
+export { type Zone, zonesOf } from './core/zones/zones.js'
 export { describeOptions } from './describe-join-options.js'
 export type { DetectionSetting, DetectionTargets } from './detectors/quality/configurator.js'
 export { isSkeinError, SkeinError, type SkeinErrorCode } from './errors.js'

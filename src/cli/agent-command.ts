@@ -23,6 +23,8 @@ export interface AgentFlags extends DowningFlags, ManagementFlags, TlsFlags {
   readonly seeds?: readonly string[]
   readonly nodeId?: string
   readonly roles?: readonly string[]
+  readonly zone?: string
+  readonly host?: string
   readonly metadata?: Readonly<Record<string, string>>
   readonly minMembers?: number
   readonly secretFile?: readonly string[]
@@ -54,6 +56,11 @@ export function agentCommand(): Command {
     )
     .option('--node-id <name>', 'durable name of this node (default: the advertised address)')
     .option('--roles <list>', 'roles, comma-separated', list)
+    .option('--zone <name>', 'its rack, room or availability zone')
+    .option(
+      '--host <name>',
+      'the name of its machine; no address (default: nodes at one advertised host share one)',
+    )
     .option('--metadata <key=value>', 'what this node tells of itself; may be repeated', pair)
     .option('--min-members <n>', 'the first members come up together, once they are so many', whole)
     .option(
@@ -133,6 +140,8 @@ export function joinOptions(flags: AgentFlags): JoinOptions {
     seeds: flags.seeds,
     nodeId: flags.nodeId,
     roles: flags.roles,
+    zone: flags.zone,
+    host: flags.host,
     metadata: flags.metadata,
     minMembers: flags.minMembers,
     secret: flags.secretFile,

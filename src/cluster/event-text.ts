@@ -2,14 +2,17 @@
  * One sentence for each event, with the level it is logged at. The same words serve the logger and the CLI, and
  * say what an operator can do where there is something to do.
  */
+
 import { type Address, formatAddress, type UniqueAddress } from '../core/address.js'
 import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../core/model.js'
+import type { ZoneEvent } from '../core/zones/zones.js'
 import type { DeadLetter } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'
 import { certificateText } from './certificate-text.js'
 import { targetsText, wayOutText } from './detection/infeasible.js'
 import type { EventOf, ShellEvent } from './events.js'
 import { CERTIFICATE_RULES, NOT_ADMITTED, secretsText } from './secret-text.js'
+import { zoneEventText } from './zone-text.js'
 
 export interface EventText {
   readonly level: keyof Logger
@@ -137,6 +140,11 @@ export function eventText(event: ShellEvent): EventText {
       return info(`this node is a member again, as ${nodeText(event.self)}, uid ${event.self.uid}`)
     case 'closed':
       return info(`closed: ${event.reason}${event.detail === '' ? '' : `, ${event.detail}`}`)
+    case 'zoneUnreachable':
+    case 'zoneReachable':
+    case 'zoneLinkDegraded':
+    case 'zoneLinkRestored':
+      return zoneEventText(event)
     default:
       return clusterEventText(event)
   }
@@ -238,7 +246,7 @@ function deadLetterText(letter: DeadLetter): string {
   return `${what} to ${to} was not delivered: ${reason}${maybe}`
 }
 
-function clusterEventText(event: ClusterEvent): EventText {
+function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent>): EventText {
   switch (event.type) {
     case 'memberJoined':
       return info(`${nodeText(event.member)} is joining`)

@@ -1,4 +1,5 @@
 /** What `cluster.explain()` returns: the facts of the core, each with its sentence. */
+
 import type {
   AdmissionFacts,
   BadLinkFacts,
@@ -14,6 +15,7 @@ import type { OtherCluster } from '../core/model.js'
 import type { DetectionReport } from './detection/report.js'
 import { ExplainText } from './explain-text.js'
 import type { LaneFacts } from './lane-facts.js'
+import { type ZoneFacts, zoneFacts } from './zone-text.js'
 
 /** A fact and what it means, in one sentence. */
 export type Explained<T> = T & { readonly why: string }
@@ -55,6 +57,8 @@ export interface ClusterExplanation {
   readonly detection: DetectionReport
   /** Ordered by address: status, reachability, who watches it and who accuses it. */
   readonly members: readonly Explained<MemberFacts>[]
+  /** Ordered by name; left out where no member has a zone. */
+  readonly zones?: readonly ZoneFacts[]
   /** Links that are bad though both ends are reachable. */
   readonly badLinks: readonly Explained<BadLinkFacts>[]
   /** What carries the messages of this node; left out while no data lane is open. */
@@ -74,6 +78,7 @@ export interface ClusterExplanation {
 export function explanationOf(facts: ClusterFacts): Omit<ClusterExplanation, 'detection'> {
   const text = new ExplainText(facts)
   const { cluster, self, phase, convergence, leadership, downing } = facts
+  const zones = zoneFacts(facts.members, self, facts.zonesApart ?? [])
   return {
     cluster,
     self,
@@ -82,6 +87,7 @@ export function explanationOf(facts: ClusterFacts): Omit<ClusterExplanation, 'de
     leadership: { ...leadership, why: text.leadership(leadership) },
     downing: { ...downing, why: text.downing(downing) },
     members: facts.members.map((member) => ({ ...member, why: text.member(member) })),
+    ...(zones.length > 0 && { zones }),
     badLinks: facts.badLinks.map((link) => ({ ...link, why: text.badLink(link) })),
     admissions: facts.admissions.map((newcomer) => ({ ...newcomer, why: text.admission(newcomer) })),
     quarantined: facts.quarantined.map((node) => ({ ...node, why: text.quarantined(node) })),

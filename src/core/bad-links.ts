@@ -25,6 +25,7 @@ export class BadLinks {
   private seenVerdicts: Verdicts | undefined
   /** Something has changed since the last look. */
   private isStale = false
+  private toldList: readonly BadLink[] | undefined
 
   constructor(env: Env) {
     this.env = env
@@ -42,6 +43,12 @@ export class BadLinks {
       link.told = true
       this.tell('linkDegraded', link, viewOf)
     }
+  }
+
+  /** Those that were told of; the same list until it changes. */
+  told(): readonly Pick<BadLink, 'observer' | 'subject'>[] {
+    this.toldList ??= [...this.links.values()].filter(({ told }) => told)
+    return this.toldList
   }
 
   /** Those that are bad now, also those not bad for long enough to be told of. */
@@ -81,6 +88,7 @@ export class BadLinks {
     link: BadLink,
     viewOf: (uid: Uid) => Member | undefined,
   ): void {
+    this.toldList = undefined
     const [observer, subject] = [viewOf(link.observer), viewOf(link.subject)]
     if (observer !== undefined && subject !== undefined) this.env.publish({ type, observer, subject })
   }

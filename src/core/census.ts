@@ -8,6 +8,9 @@ export interface Census {
   readonly counts: ReadonlyMap<MemberStatus, number>
   /** All roles that anybody has, in order. */
   readonly roles: readonly string[]
+  /** How many have a zone, and how many zones there are. */
+  readonly zoned: number
+  readonly zones: number
   /** Ordered. */
   readonly uids: readonly Uid[]
   /** The lowest address of those that are up, or were and are leaving. */
@@ -44,6 +47,8 @@ function areSame(a: readonly MemberEntry[], b: readonly MemberEntry[]): boolean 
 function censusOf(living: readonly MemberEntry[]): Census {
   const counts = new Map<MemberStatus, number>()
   const roles = new Set<string>()
+  const zones = new Set<string>()
+  let zoned = 0
   let up = 0
   let lowestUp: MemberEntry | undefined
   let noted: readonly string[] | undefined
@@ -53,10 +58,15 @@ function censusOf(living: readonly MemberEntry[]): Census {
     else counts.set(member.status, (counts.get(member.status) ?? 0) + 1)
     if (member.roles !== noted) for (const role of member.roles) roles.add(role)
     noted = member.roles
+    if (member.site?.zone !== undefined) {
+      zones.add(member.site.zone)
+      zoned++
+    }
     const standing = standingOf(member)
     if (standing !== 'up' && standing !== 'leaving') continue
     if (lowestUp === undefined || compareAddress(member.address, lowestUp.address) < 0) lowestUp = member
   }
   counts.set('up', up)
-  return { counts, roles: [...roles].sort(), uids: living.map(({ uid }) => uid), lowestUp }
+  const uids = living.map(({ uid }) => uid)
+  return { counts, roles: [...roles].sort(), zoned, zones: zones.size, uids, lowestUp }
 }

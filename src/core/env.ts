@@ -2,6 +2,7 @@
  * What the parts of one machine share during a step: the state, the verdicts on reachability, the time of the
  * step and the list of effects. Parts talk through it and through explicit calls of the machine, never to each other's insides.
  */
+
 import type { Address, Uid } from './address.js'
 import { Agreement } from './agreement.js'
 import { Calls } from './calls.js'
@@ -22,6 +23,7 @@ import { LARGE_FROM_MEMBERS } from './pace.js'
 import type { Verdicts } from './reachability.js'
 import type { MachineSettings } from './settings.js'
 import { ReplicatedState } from './state.js'
+import { type ZoneObservers, zoneObserversOf } from './zones/zone-observers.js'
 
 const ENTERING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 
@@ -131,6 +133,14 @@ export class Env {
   census(): Census {
     this.living()
     return this.counted.census
+  }
+
+  /** Undefined unless all members have a zone, and not all the same. */
+  zoneObservers(): ZoneObservers | undefined {
+    const { zoned, zones, uids } = this.census()
+    if (zones < 2 || zoned < uids.length) return undefined
+    this.overlay.update(uids)
+    return zoneObserversOf(this.living(), this.overlay.topology)
   }
 
   /** How many living members are so. */

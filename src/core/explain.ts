@@ -2,6 +2,7 @@
  * Why the cluster is as it is, as one node sees it: a pure reading of the machine's parts. Facts only; the sentences are
  * the shell's.
  */
+
 import { compareAddress, type Uid, type UniqueAddress } from './address.js'
 import type { Admission } from './admission.js'
 import type { DowningDriver } from './downing/driver.js'
@@ -18,6 +19,7 @@ import type {
 import type { Observation, Sight } from './observation.js'
 import type { RollCall } from './roll-call.js'
 import type { View } from './view.js'
+import type { ZonePair } from './zones/zones.js'
 
 /** What a member that is on its way in or out waits for. */
 export type Awaited =
@@ -135,6 +137,8 @@ export interface ClusterFacts {
   readonly admissions: readonly AdmissionFacts[]
   readonly quarantined: readonly QuarantineFacts[]
   readonly otherClusters: ClusterState['otherClusters']
+  /** Pairs of zones that do not hear each other. */
+  readonly zonesApart?: readonly ZonePair[]
 }
 
 /** What the facts are read from. */
@@ -185,6 +189,7 @@ export function explain(parts: ExplainedParts, nowMs: number): ClusterFacts {
     }),
     quarantined: quarantineFacts(state),
     otherClusters: state.otherClusters,
+    zonesApart: view.zoneCuts.pairsApart,
   }
 }
 
@@ -238,7 +243,9 @@ function memberFacts(
       ...member,
       statusForMs: age(since.statusSinceMs),
       reachabilityForMs: age(since.reachabilitySinceMs),
-      observers: env.overlay.observersOf(uid),
+      observers: [
+        ...new Set([...env.overlay.observersOf(uid), ...(env.zoneObservers()?.observersOf(uid) ?? [])]),
+      ],
       accusers: accusations.get(uid) ?? [],
       rollCall: (presence?.rollCall ?? 0) >= newest ? 'answered' : unheard.has(uid) ? 'unheard' : 'awaited',
       confirmed: env.verdicts.confirmed.has(uid),

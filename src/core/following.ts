@@ -71,8 +71,18 @@ export class Following {
     this.isOpen = false
     this.basis = basis
     this.chosenMs = nowMs
-    this.chosen = neighboursOf(this.places, this.wellAmong(links))
+    const well = this.wellAmong(links)
+    this.chosen = this.withOwnZone(neighboursOf(this.places, well), well)
     return this.chosen
+  }
+
+  /** Each zone has circles of its own, too: its news reaches its members without a way through others. */
+  private withOwnZone(chosen: ReadonlySet<Uid>, well: readonly Followable[]): ReadonlySet<Uid> {
+    const { settings, state } = this.env
+    const zone = settings.site?.zone
+    if (zone === undefined) return chosen
+    const near = well.filter(({ uid }) => state.living(uid)?.site?.zone === zone)
+    return new Set([...chosen, ...neighboursOf(this.places, near)])
   }
 
   nextDeadline(): number | undefined {

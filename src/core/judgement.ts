@@ -51,6 +51,7 @@ export class Judgement {
       // Whoever was silent before the call is not alive by it.
       isAnswering: (uid) => !before.has(uid) && this.rollCall.isAnswering(uid),
       isFresh,
+      zones: env.zoneObservers(),
     })
     this.againMs = earliest(isOpen ? env.nowMs + ANSWERS_WITHIN_MS : undefined, this.former?.untilMs)
     // Most rules look at the status alone, and know by the map that nothing has changed.

@@ -4,8 +4,10 @@
  * Every entry is stamped `(origin, seq)` by whoever changed it and merges as a join-semilattice (`state.ts`), so
  * delivery order, loss and duplication cannot make two nodes disagree for good.
  */
+
 import type { Address, Uid, UniqueAddress } from './address.js'
 import type { Site } from './site.js'
+import type { ZoneEvent } from './zones/zones.js'
 
 /** A member's life, in lattice order: a status only ever moves to the right. */
 export const MEMBER_STATUSES = ['joining', 'weaklyUp', 'up', 'leaving', 'exiting', 'down', 'removed'] as const
@@ -392,6 +394,7 @@ export type ClusterEvent =
     }
   /** A link is bad though both its ends are reachable through others. */
   | { readonly type: 'linkDegraded' | 'linkRestored'; readonly observer: Member; readonly subject: Member }
+  | ZoneEvent
   | { readonly type: 'leaderChanged'; readonly leader: Member | undefined }
   | { readonly type: 'roleLeaderChanged'; readonly role: string; readonly leader: Member | undefined }
   | { readonly type: 'metadataChanged'; readonly member: Member }

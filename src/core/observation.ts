@@ -142,7 +142,8 @@ export class Observation {
     const areFew = status.size <= 2 * env.settings.observersMax
     const isPassed = (uid: Uid): boolean => (areFew ? status.has(uid) : env.isUnreachable(uid))
     const subjects = env.isMember ? env.overlay.watchedBy(env.self, isPassed) : []
-    this.wanted = new Set(subjects.filter((uid) => !quarantine.has(uid)))
+    const ofZones = env.zoneObservers()?.subjectsOf(env.self) ?? []
+    this.wanted = new Set([...subjects, ...ofZones].filter((uid) => !quarantine.has(uid)))
     this.wantedFor = basis
     return this.wanted
   }

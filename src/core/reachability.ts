@@ -8,12 +8,14 @@
  * With "at least half" one deaf node of three would convict both healthy ones. Only the two ends of a bad link are set aside, not everybody
  * who is accused: else a single deaf node would silence all others and decide alone. The price is one more verdict, milliseconds after a kill.
  */
+
 import type { Uid } from './address.js'
 import { type BadStatus, Evidence, type IsFresh, type Word } from './evidence.js'
 import type { MemberEntry, RowStatus } from './model.js'
 import type { Overlay } from './overlay.js'
 import type { AggregationPolicy } from './settings.js'
 import type { ReplicatedState } from './state.js'
+import type { ZoneObservers } from './zones/zone-observers.js'
 
 export interface Verdicts {
   /** Members known to be alive by fresh evidence. */
@@ -44,6 +46,7 @@ export interface ReachabilityInputs {
   /** Members that have answered all calls but the newest, for which there was hardly time yet. */
   readonly isAnswering?: (uid: Uid) => boolean
   readonly isFresh?: IsFresh | undefined
+  readonly zones?: ZoneObservers | undefined
 }
 
 export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
@@ -64,7 +67,10 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
   }
   for (const place of new Set([...evidence.suspects(), ...culprits])) {
     const verdict = place === self ? 'reachable' : verdictOn(place, evidence, culprits, policy, mayAnswer)
-    if (verdict !== 'reachable') status.set(nameOf(place), verdict)
+    const mates = policy === 'quorum' && place !== self ? inputs.zones?.matesOf(nameOf(place)) : undefined
+    if (mates !== undefined && isMissedAtHome(place, mates, evidence, mayAnswer))
+      status.set(nameOf(place), 'unreachable')
+    else if (verdict !== 'reachable') status.set(nameOf(place), verdict)
   }
   const names = culprits.size === 0 ? NOBODY : new Set([...culprits].map(nameOf))
   return { confirmed, status, culprits: names, isOpen }
@@ -182,6 +188,21 @@ function verdictOfQuorum(
   // A stall is what the process itself says of its loop: who hears that needs nobody to agree, and may hear of nobody through it.
   if (evidence.wordOf(evidence.self, subject) === 'stalled') return 'stalled'
   return stalled > 0 && (unreachable + stalled) * 2 > voices ? 'stalled' : 'reachable'
+}
+
+/** All that watch it from its own zone agree, and are more than one: nobody waits for words from far away. */
+function isMissedAtHome(
+  subject: number,
+  mates: readonly Uid[],
+  evidence: Evidence,
+  mayAnswer: (place: number) => boolean,
+): boolean {
+  const { confirmed, topology } = evidence
+  const there = mates.map((uid) => topology.placeOf(uid) as number).filter((mate) => confirmed.hasPlace(mate))
+  return (
+    there.length > 1 &&
+    there.every((mate) => evidence.accuses(mate, subject) && isVoice(mate, subject, evidence, mayAnswer))
+  )
 }
 
 class Count {

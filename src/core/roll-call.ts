@@ -113,6 +113,8 @@ export class RollCall {
     const members = this.env.living().length
     if (members <= observersMax + 1) return true
     if (this.isNew()) return false
+    // Members of one zone go together, however small a share they are.
+    if (this.env.census().zones > 1 && Math.max(accused, this.accusations().silent.size) > 1) return true
     // Of a few peers three may die by chance; half of them do so where this node is on the smaller side.
     const own = accused / observersMax
     const share = Math.max(own < 0.5 ? 0 : own, this.accusations().silent.size / members)

@@ -2,6 +2,7 @@
  * The cluster as users see it: an immutable snapshot, and the events that lead from one snapshot to the next,
  * in a fixed order: removals, other membership, reachability, leader, links, convergence.
  */
+
 import { compareAddress, type Uid } from './address.js'
 import { BadLinks } from './bad-links.js'
 import { type Env, earliest } from './env.js'
@@ -21,6 +22,7 @@ import { PACE } from './pace.js'
 import { PlaceMap } from './place-map.js'
 import type { Quarantine } from './quarantine.js'
 import { shutdownPhase } from './shutdown.js'
+import { ZoneCuts } from './zones/zone-cuts.js'
 
 /** How long convergence is missing before it is worth an event, and how far apart two such events are. */
 const CONVERGENCE_BLOCKED_AFTER_MS = 1000
@@ -121,6 +123,7 @@ export class View {
   private readonly fence: Fence
   private readonly meeting: Meeting
   private readonly links: BadLinks
+  readonly zoneCuts: ZoneCuts
   private readonly byUid: PlaceMap<Member>
   private facts = NO_FACTS
   private ordered: readonly Member[] | undefined
@@ -142,6 +145,10 @@ export class View {
     this.meeting = meeting
     this.byUid = new PlaceMap(env.state.seats)
     this.links = new BadLinks(env)
+    this.zoneCuts = new ZoneCuts(env, {
+      members: () => this.state().members,
+      badLinks: () => this.links.told(),
+    })
   }
 
   /** The same object until something changes. */
@@ -190,6 +197,7 @@ export class View {
     this.builtVerdicts = verdicts
     this.builtTold = told
     this.links.refresh((uid) => this.byUid.get(uid))
+    this.zoneCuts.settle()
     this.publishConvergence(before)
   }
 
@@ -199,7 +207,11 @@ export class View {
       this.blockedSinceMs === undefined
         ? undefined
         : Math.max(this.blockedSinceMs, this.blockedToldMs) + this.blockedAfterMs()
-    return earliest(this.links.nextDeadline(), blocked !== undefined && blocked > nowMs ? blocked : undefined)
+    return earliest(
+      this.links.nextDeadline(),
+      this.zoneCuts.nextDeadline(),
+      blocked !== undefined && blocked > nowMs ? blocked : undefined,
+    )
   }
 
   /** The more there are, the longer all of them take as a rule; and hundreds on a busy machine longer still. */

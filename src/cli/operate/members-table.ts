@@ -24,6 +24,8 @@ interface Column {
 const COLUMNS: readonly Column[] = [
   { heading: 'node', text: (row) => row.nodeId, goes: 0 },
   { heading: 'address', text: (row) => (row.address === row.nodeId ? '' : row.address), goes: 2 },
+  { heading: 'zone', text: (row) => row.zone ?? '', goes: 1 },
+  { heading: 'host', text: (row) => row.host ?? '', goes: 6 },
   { heading: 'status', text: (row) => row.status, goes: 0 },
   { heading: 'reachability', text: (row) => row.reachability, goes: 0 },
   { heading: 'up no.', text: (row) => (row.upNumber === 0 ? '' : String(row.upNumber)), goes: 4 },

@@ -1,9 +1,11 @@
 /** The members as one agent sees them, for programs and for the table. */
+
 import { formatAddress, startOf } from '../../core/address.js'
 import type { ClusterState, Member } from '../../core/model.js'
+import { type Site, siteOf } from '../../core/site.js'
 
 /** One member, as `skein members --json` tells it. */
-export interface MemberRow {
+export interface MemberRow extends Site {
   readonly nodeId: string
   readonly address: string
   readonly uid: string
@@ -65,6 +67,7 @@ export function membersView({
       reachability: m.reachability,
       roles: m.roles,
       appVersion: m.appVersion,
+      ...siteOf(m),
       metadata: m.metadata,
       upNumber: m.upNumber,
       startedAtMs: startOf(m.uid),

@@ -15,6 +15,9 @@ export const ROUTING_LIMITS = {
   /** Default and ceiling of `setAsideMs`: how long a member that could not be sent to is passed over where others can be. */
   setAsideMs: 500,
   setAsideCeilingMs: 60_000,
+  /** Default and ceiling of `zoneInFlightMax`: unanswered requests with which a member of the own zone has no room. */
+  zoneInFlightMax: 16,
+  zoneInFlightCeiling: 1_000_000,
   /** Members that an error names. */
   namedMembersMax: 10,
 } as const

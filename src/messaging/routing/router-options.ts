@@ -26,6 +26,13 @@ export interface RouterOptions {
    * `rendezvous`. 0 to 60_000. Default 500.
    */
   readonly setAsideMs?: number | undefined
+  /**
+   * Where this node has a zone, members of that zone are chosen while one of them has room. Not with `rendezvous`: a key means the same member in all
+   * zones. Default true.
+   */
+  readonly preferZone?: boolean | undefined
+  /** With so many unanswered requests of this router a member has no room. 1 to 1_000_000. Default 16. */
+  readonly zoneInFlightMax?: number | undefined
 }
 
 export type ResolvedRouterOptions = Resolved<RouterOptions> & { readonly role: string }
@@ -52,6 +59,8 @@ const KNOWN = namesOf<RouterOptions>({
   retryRatio: true,
   retryPerSecondMin: true,
   setAsideMs: true,
+  preferZone: true,
+  zoneInFlightMax: true,
 })
 
 export const checkRouterSend = callCheck(spellingOf<RouterSendOptions>({ ...SEND_NAMES, key: true }))
@@ -76,6 +85,12 @@ export function resolveRouterOptions(roleName: string, options: RouterOptions): 
       LIMITS.retryPerSecondMin,
     ),
     setAsideMs: reader.optional('setAsideMs', integer(0, LIMITS.setAsideCeilingMs), LIMITS.setAsideMs),
+    preferZone: reader.optional('preferZone', flag, true),
+    zoneInFlightMax: reader.optional(
+      'zoneInFlightMax',
+      integer(1, LIMITS.zoneInFlightCeiling),
+      LIMITS.zoneInFlightMax,
+    ),
   }
 }
 

@@ -4,6 +4,7 @@
  *
  * It reads the cluster's state at each choice and owns no timer: attempts are bounded by the timeouts they are given.
  */
+
 import type { ClusterState, Member } from '../../core/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -14,6 +15,7 @@ import type { ByteMessaging, RequestOptions, SendOptions } from '../messaging.js
 import type { AnyTopic } from '../messenger.js'
 import type { Reach } from '../reach.js'
 import { type Attempt, requestFailed } from './attempts.js'
+import { OwnZoneFirst } from './own-zone.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
 import type { Routee, RoutingStrategy } from './routee.js'
@@ -86,6 +88,13 @@ export function createRouter(options: ResolvedRouterOptions, ports: RouterPorts)
   return new RoleRouter(options, ports)
 }
 
+function strategyOf(options: ResolvedRouterOptions, ports: RouterPorts): RoutingStrategy {
+  const make = () => routingStrategy(options.strategy, () => ports.random())
+  const plain = make()
+  const zone = options.preferZone && !plain.keyed ? ports.state().self.zone : undefined
+  return zone === undefined ? plain : new OwnZoneFirst(make, zone, options.zoneInFlightMax)
+}
+
 class RoleRouter implements Router {
   readonly role: string
   readonly #options: ResolvedRouterOptions
@@ -101,7 +110,7 @@ class RoleRouter implements Router {
     this.role = options.role
     this.#options = options
     this.#ports = ports
-    this.#strategy = routingStrategy(options.strategy, () => ports.random())
+    this.#strategy = strategyOf(options, ports)
     this.#routees = new Routees(options.role, options.includeSelf, ports.reach)
     this.#budget = new RetryBudget(options)
   }

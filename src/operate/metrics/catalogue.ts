@@ -2,6 +2,7 @@
 
 import { EVENT_TYPES } from '../../cluster/event-types.js'
 import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model.js'
+import { type Zone, zonesOf } from '../../core/zones/zones.js'
 import { BAD_INPUT_REASONS } from '../../transport/control/counters.js'
 import { WHY_NOT_UNIX } from '../../transport/transport.js'
 import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-values.js'
@@ -10,6 +11,10 @@ import type { Counters, Live } from './reading.js'
 
 /** Tombstones are no members. */
 const LIVING = MEMBER_STATUSES.filter((status) => status !== 'removed')
+
+function byZone({ members }: Live['state'], figure: (zone: Zone) => number): Values {
+  return Object.fromEntries(zonesOf(members).map((zone) => [zone.name, figure(zone)]))
+}
 
 const MEMBERSHIP: readonly Metric[] = [
   metric(
@@ -47,6 +52,17 @@ const MEMBERSHIP: readonly Metric[] = [
     'stalled_duration',
     { unit: 's', help: 'For how long the member that is stalled for longest has been so; 0: none is' },
     ({ troubles }) => troubles.stalledForMs / 1000,
+  ),
+  gauge('zone_members', { label: 'zone', help: 'Members of each zone; absent without zones' }, ({ state }) =>
+    byZone(state, ({ members }) => members.length),
+  ),
+  gauge(
+    'zone_unreachable',
+    {
+      label: 'zone',
+      help: '1 while no member of that zone can be reached from this node; absent without zones',
+    },
+    ({ state }) => byZone(state, ({ reachability }) => Number(reachability === 'unreachable')),
   ),
   gauge('converged', { help: '1 while all members are known to agree' }, ({ state }) =>
     Number(state.converged),

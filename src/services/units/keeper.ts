@@ -3,13 +3,15 @@
  * holds, and has promised to take no orders of an earlier keeper any more. A member that cannot be reached keeps what it holds; one that was downed does so
  * until the removal margin is over, for it may not know yet.
  */
+
 import type { Uid } from '../../core/address.js'
 import type { ClusterState, Member, MemberStatus } from '../../core/model.js'
+import { type Site, siteOf } from '../../core/site.js'
 import { GIFTS_MAX, type TermStart } from './fence.js'
 import { KnownMember } from './known-member.js'
 import { WORK_LIMITS } from './limits.js'
 import { type Offer, unitsOf } from './offer.js'
-import { type Candidate, placeOf, successorOf } from './placement.js'
+import { type Candidate, placeOf, type Sited, successorOf } from './placement.js'
 import { Shares } from './shares.js'
 import { isSameTerm, type Term, type WorkEffect, type WorkMessage } from './work-io.js'
 
@@ -21,6 +23,8 @@ export interface Mourning {
   readonly nodeId: string
   /** Its host; undefined where a member of an older release has told of it. */
   readonly host: string | undefined
+  /** Undefined also where another member has told of it. */
+  readonly site?: Site | undefined
   readonly untilMs: number
   /** Undefined: that is not known. */
   readonly units: ReadonlySet<string> | undefined
@@ -37,6 +41,8 @@ export class Keeper {
   #changedMs = Number.NEGATIVE_INFINITY
   /** Since when each unit has been free. */
   readonly #freeSince = new Map<string, number>()
+  /** Where each unit with a home was seen last in this term. */
+  readonly #lastSeen = new Map<string, Sited>()
   /** How often each unit was given to somebody in this term. */
   readonly #gifts = new Map<string, number>()
   /** Who was asked last to let go of a shard for the sake of even shares, and until when others wait for it. */
@@ -74,6 +80,7 @@ export class Keeper {
     this.#peers = new Map()
     this.#askedMs = Number.NEGATIVE_INFINITY
     this.#freeSince.clear()
+    this.#lastSeen.clear()
     this.#gifts.clear()
     this.#isSpent = false
   }
@@ -156,10 +163,23 @@ export class Keeper {
           continue
         }
         this.#freeSince.delete(unit)
+        if (offer.placement === 'home') this.#see(unit, living.get((held[0] as KnownMember).uid) as Member)
         if (moving < movingMax && this.#move(unit, held, candidates, steady, living)) moving += 1
       }
       if (shares !== undefined) this.#evenOut(units, shares, movingMax - moving, nowMs)
     }
+  }
+
+  #see(unit: string, holder: Member): void {
+    this.#lastSeen.set(unit, { host: holder.address.host, site: siteOf(holder) })
+  }
+
+  /** A keeper that was lost with the unit has not told its successor where that was: it may have been with any of those that were downed. */
+  #lostWith(unit: string): readonly Sited[] {
+    const seen = this.#lastSeen.get(unit)
+    if (seen !== undefined) return [seen]
+    const downed = [...this.#mourning.values()].filter(({ units }) => units?.has(unit) !== false)
+    return downed.map(({ host = '', site }) => ({ host, site }))
   }
 
   /** While members are replaced by those of another version, shards go with their nodes alone: so they move once. */
@@ -205,10 +225,12 @@ export class Keeper {
     const able = [...living.values()]
       .filter(({ status, reachability }) => status === 'up' && reachability === 'reachable')
       .sort((a, b) => a.upNumber - b.upNumber)
-    for (const { uid, nodeId, address, appVersion, upNumber } of able) {
+    for (const member of able) {
+      const { uid, nodeId, address, appVersion, upNumber } = member
+      const site = siteOf(member)
       const refused: string[] = []
       for (const [group, offer] of this.#peers.get(uid)?.offers ?? []) {
-        const candidate = { uid, nodeId, host: address.host, appVersion, upNumber, offer }
+        const candidate = { uid, nodeId, host: address.host, site, appVersion, upNumber, offer }
         const known = groups.get(group)
         if (known === undefined) groups.set(group, [candidate])
         else if (isAlike((known[0] as Candidate).offer, offer)) known.push(candidate)
@@ -225,7 +247,8 @@ export class Keeper {
     const free = candidates.filter(
       (candidate) => this.#hasRoom(candidate) && !this.#isMourned(unit, candidate, nowMs),
     )
-    const place = shares === undefined ? placeOf(free, nowMs - sinceMs) : shares.give(unit, free)
+    const place =
+      shares === undefined ? placeOf(free, nowMs - sinceMs, this.#lostWith(unit)) : shares.give(unit, free)
     if (place !== undefined) this.#giveTo(place.uid, unit)
     else for (const { offer } of free) this.#wakeAt(sinceMs + (offer.standBy?.afterMs ?? 0))
   }

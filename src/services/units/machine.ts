@@ -2,8 +2,10 @@
  * Who runs what. Of each unit there is at most one at any time, as long as the downing strategy keeps its promise: the two sides of a cut do not both go on, and
  * whoever is downed ends within the removal margin. Pure, as the machine of membership is: inputs in, effects out, one deadline.
  */
+
 import type { Uid } from '../../core/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model.js'
+import { siteOf } from '../../core/site.js'
 import { termAt } from './fence.js'
 import { Keeper, type Mourning } from './keeper.js'
 import { LatestDate } from './latest-date.js'
@@ -141,7 +143,13 @@ export class WorkMachine {
     const mayRunOn = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
     // Whoever leaves, and says that it is done, has let go of everything; unless that took too long.
     if (!mayRunOn && (units === undefined || units.size === 0)) return
-    this.#mourning.set(uid, { nodeId, host: address.host, untilMs: nowMs + marginMs, units })
+    this.#mourning.set(uid, {
+      nodeId,
+      host: address.host,
+      site: siteOf(event.member),
+      untilMs: nowMs + marginMs,
+      units,
+    })
   }
 
   #hear(from: Uid, message: WorkMessage, nowMs: number): void {

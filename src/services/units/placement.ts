@@ -1,24 +1,45 @@
 /** Who should have a unit that is no shard, by what the members offer. */
+
 import type { Uid } from '../../core/address.js'
+import type { Site } from '../../core/site.js'
 import type { Offer } from './offer.js'
 
 export interface Candidate {
   readonly uid: Uid
   readonly nodeId: string
   readonly host: string
+  /** Undefined where it has named neither machine nor zone. */
+  readonly site?: Site | undefined
   readonly appVersion: string
   /** Order of becoming up: the lowest is the oldest. */
   readonly upNumber: number
   readonly offer: Offer
 }
 
-/** Who has the unit if it is free. */
-export function placeOf(candidates: readonly Candidate[], freeForMs: number): Candidate | undefined {
+/** Where a member is, or was. */
+export type Sited = Pick<Candidate, 'host' | 'site'>
+
+/** Who has the unit if it is free. `lost`: where it may have run last. */
+export function placeOf(
+  candidates: readonly Candidate[],
+  freeForMs: number,
+  lost: readonly Sited[] = [],
+): Candidate | undefined {
   const ready = candidates.filter(
     ({ offer: { standBy } }) => standBy === undefined || freeForMs >= standBy.afterMs,
   )
   const owners = ready.filter(({ offer }) => offer.standBy === undefined)
-  return oldest(owners.length > 0 ? owners : ready)
+  return oldest(owners.length > 0 ? owners : farthest(ready, lost))
+}
+
+/** What has ended one process may end its neighbours next: stand-bys on other machines come first, and of those the ones in other zones. */
+function farthest(standBys: readonly Candidate[], lost: readonly Sited[]): readonly Candidate[] {
+  const named = lost.filter(({ site }) => site !== undefined)
+  const nearness = ({ host, site }: Sited): number =>
+    2 * Number(named.some((one) => (one.site?.host ?? one.host) === (site?.host ?? host))) +
+    Number(site?.zone !== undefined && named.some((one) => one.site?.zone === site.zone))
+  const least = Math.min(...standBys.map(nearness))
+  return standBys.filter((one) => nearness(one) === least)
 }
 
 /** Whom the unit is to go to from a holder that could keep it; undefined when nobody has a better right. */

@@ -64,6 +64,8 @@ function factsOf(desk: Desk, member: Member, nowMs: number): Fact[] {
     ['Address', formatAddress(address)],
     ['Started', `${durationText(Math.max(0, nowMs - startOf(uid)))} ago`],
     ['Incarnation', element('code', {}, uid)],
+    ['Zone', member.zone ?? ''],
+    ['Host', member.host ?? ''],
     ['Roles', roles.join(', ')],
     ['Version', appVersion],
     ['Up number', upNumber === 0 ? '' : String(upNumber)],

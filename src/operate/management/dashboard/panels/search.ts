@@ -7,7 +7,9 @@ import { type Desk, place } from './panel.js'
 export function matches(member: Member, words: readonly string[]): boolean {
   const { nodeId, uid, address, status, reachability, roles, appVersion, metadata } = member
   const about = [nodeId, uid, formatAddress(address), status, reachability, ...roles, appVersion]
-  const text = [...about, ...Object.entries(metadata).flat()].join('\n').toLowerCase()
+  const text = [...about, member.zone, member.host, ...Object.entries(metadata).flat()]
+    .join('\n')
+    .toLowerCase()
   return words.every((word) => text.includes(word))
 }
 

@@ -23,6 +23,7 @@ export function findings(view: ClusterView): readonly Finding[] {
   const { explanation } = view
   if (explanation === undefined) return []
   return [
+    ...ofZones(explanation),
     ...ofCluster(explanation),
     ...ofNode(explanation),
     ...ofMembers(view),
@@ -51,6 +52,16 @@ function ofCluster(explanation: ClusterExplanation): Finding[] {
   if (leadership.leader === undefined)
     found.push({ gravity: 'warning', about: 'Leader', why: leadership.why })
   return found
+}
+
+function ofZones({ zones = [] }: ClusterExplanation): Finding[] {
+  return zones
+    .filter(({ reachability, apartFrom }) => reachability === 'unreachable' || apartFrom.length > 0)
+    .map(({ name, reachability, why }) => ({
+      gravity: reachability === 'unreachable' ? 'alarm' : 'warning',
+      about: `Zone ${name}`,
+      why,
+    }))
 }
 
 /** Of the node that serves the page: the others tell on their own pages. */

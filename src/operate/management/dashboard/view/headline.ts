@@ -1,6 +1,9 @@
 /** What an operator reads first: one sentence about the whole cluster, its gravest trouble before all else. */
+
 import { durationText } from '../../../../cluster/duration-text.js'
+import { zonesText } from '../../../../cluster/zone-text.js'
 import type { Member } from '../../../../core/model.js'
+import { zonesOf } from '../../../../core/zones/zones.js'
 import type { ClusterView } from './cluster-view.js'
 
 /** `calm`: nothing to do. `change`: somebody comes or goes. `warning`: not as it should be. `alarm`: somebody is cut off. */
@@ -60,11 +63,22 @@ function cutOff(view: ClusterView, nowMs: number): Headline | undefined {
   if (away.length === 0) return undefined
   const sinceMs = Math.min(...away.map((m) => view.since(m.uid)?.reachabilityMs ?? nowMs))
   const what = `${away.length} of ${figure(view.members.length)} unreachable`
+  const who = awayText(away, view.members)
   return {
     gravity: 'alarm',
-    text: `${what} for ${seconds(nowMs - sinceMs)}: ${names(away)}${decisionText(view, nowMs)}`,
-    spoken: `${what}: ${names(away)}`,
+    text: `${what} for ${seconds(nowMs - sinceMs)}: ${who}${decisionText(view, nowMs)}`,
+    spoken: `${what}: ${who}`,
   }
+}
+
+/** Zones that are missed as a whole are named in place of their members. */
+function awayText(away: readonly Member[], members: readonly Member[]): string {
+  const lost = zonesOf(members).flatMap(({ name, reachability }) =>
+    reachability === 'unreachable' ? name : [],
+  )
+  if (lost.length === 0) return names(away)
+  const rest = away.filter(({ zone }) => zone === undefined || !lost.includes(zone))
+  return rest.length === 0 ? zonesText(lost) : `${zonesText(lost)}, ${names(rest)}`
 }
 
 function decisionText({ explanation, explainedAtMs }: ClusterView, nowMs: number): string {
