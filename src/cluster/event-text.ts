@@ -12,7 +12,7 @@ import { certificateText } from './certificate-text.js'
 import { targetsText, wayOutText } from './detection/infeasible.js'
 import type { EventOf, ShellEvent } from './events.js'
 import { CERTIFICATE_RULES, NOT_ADMITTED, secretsText } from './secret-text.js'
-import { zoneEventText } from './zone-text.js'
+import { isOfZones, zoneEventText } from './zone-text.js'
 
 export interface EventText {
   readonly level: keyof Logger
@@ -140,13 +140,8 @@ export function eventText(event: ShellEvent): EventText {
       return info(`this node is a member again, as ${nodeText(event.self)}, uid ${event.self.uid}`)
     case 'closed':
       return info(`closed: ${event.reason}${event.detail === '' ? '' : `, ${event.detail}`}`)
-    case 'zoneUnreachable':
-    case 'zoneReachable':
-    case 'zoneLinkDegraded':
-    case 'zoneLinkRestored':
-      return zoneEventText(event)
     default:
-      return clusterEventText(event)
+      return isOfZones(event) ? zoneEventText(event) : clusterEventText(event)
   }
 }
 

@@ -24,6 +24,10 @@ export function zonesText(names: readonly string[]): string {
   return `zones ${named.join(', ')} and ${last}`
 }
 
+export function isOfZones(event: { readonly type: string }): event is ZoneEvent {
+  return event.type.startsWith('zone')
+}
+
 export function zoneEventText(event: ZoneEvent): { readonly level: 'info' | 'warn'; readonly text: string } {
   const zones = zonesText(event.zones)
   const from = 'from' in event && event.from !== undefined ? ` from zone ${event.from}` : ''

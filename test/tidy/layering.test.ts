@@ -24,7 +24,7 @@ const CLOCK = /^src\/time\//
 const SIM = /^src\/lab\/sim\//
 /** Who runs what: as pure as the core. */
 const WORK_MACHINE =
-  /^src\/services\/units\/(machine|keeper|shares|runner|known-member|refused-members|latest-date|placement|offer|fence|work-io|limits)\.ts$/
+  /^src\/services\/units\/(machine|keeper|shares|zone-quotas|runner|known-member|refused-members|latest-date|placement|offer|fence|work-io|limits)\.ts$/
 const OPTIONS = /^src\/options\//
 const MESSAGING = /^src\/messaging\//
 const CLUSTER = /^src\/cluster\//
@@ -163,8 +163,8 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       PAGE,
       REPORT_WORDS,
       ADDRESS,
-      /^src\/core\/(model|explain|downing\/decide-all)\.ts$/,
-      /^src\/cluster\/(duration-text|event-text|events|explanation)\.ts$/,
+      /^src\/core\/(model|explain|downing\/decide-all|zones\/zones)\.ts$/,
+      /^src\/cluster\/(duration-text|event-text|events|explanation|zone-text)\.ts$/,
       /^src\/(transport\/transport|options\/types)\.ts$/,
     ],
   },
@@ -202,7 +202,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     files: /^src\/services\/snapshots\//,
     may: [
       ADDRESS,
-      /^src\/core\/(model|downing\/strategy)\.ts$/,
+      /^src\/core\/(model|site|downing\/strategy)\.ts$/,
       /^src\/messaging\/routing\/hash\.ts$/,
       CLUSTER,
       OPTIONS,
@@ -231,7 +231,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       ERRORS,
     ],
   },
-  workMachine: { files: WORK_MACHINE, may: [/^src\/core\/(address|model|hash)\.ts$/] },
+  workMachine: { files: WORK_MACHINE, may: [/^src\/core\/(address|model|hash|site)\.ts$/] },
   sessions: {
     files: /^src\/services\/sessions\//,
     may: [
