@@ -6,6 +6,7 @@
 import type { Address, Uid, UniqueAddress } from './address.js'
 import { Admission } from './admission.js'
 import { Broadcasts } from './broadcasts.js'
+import { Commands } from './commands.js'
 import { Cuts } from './cuts.js'
 import { DeathWatch } from './death-watch.js'
 import { Departure } from './departure.js'
@@ -17,8 +18,7 @@ import { Epochs } from './epochs.js'
 import { type ClusterFacts, explain } from './explain.js'
 import { Fence } from './fence.js'
 import { Formation } from './formation.js'
-import { goOnWithout, whatItTakes } from './going-on.js'
-import { type Command, isPatient, type MemberMessage } from './input-kinds.js'
+import { isPatient, type MemberMessage } from './input-kinds.js'
 import { checkInvariants, InvariantViolation } from './invariants.js'
 import { Joining } from './joining.js'
 import { Judgement } from './judgement.js'
@@ -49,7 +49,7 @@ import { Returns } from './returns.js'
 import { RollCall } from './roll-call.js'
 import { Seeking } from './seeking.js'
 import type { MachineSettings } from './settings.js'
-import { attendShutdown, prepareShutdown } from './shutdown.js'
+import { attendShutdown } from './shutdown.js'
 import { SystemMessages } from './system-messages.js'
 import { type Troubles, troublesOf } from './troubles.js'
 import { View } from './view.js'
@@ -88,6 +88,7 @@ export class Machine {
   private readonly restarts: Restarts
   private readonly formation: Formation
   private readonly view: View
+  private readonly commands: Commands
   private accusedVersion = -1
   private overlaid: readonly MemberEntry[] = []
   private wasMember = false
@@ -160,6 +161,15 @@ export class Machine {
     )
     this.formation = parts.add(new Formation(env, this.epochs))
     this.view = parts.add(new View(env, this.epochs, this.quarantine, this.fence, this.meeting))
+    this.commands = new Commands(
+      env,
+      this.broadcasts,
+      this.deathWatch,
+      this.quarantine,
+      this.joining,
+      this.departure,
+      this.system,
+    )
   }
 
   /** Applies a batch of inputs as one step; effects are to be applied in order. `nowMs` is monotonic. */
@@ -315,54 +325,8 @@ export class Machine {
       case 'deadline':
         return
       default:
-        return this.obey(input)
+        return this.commands.obey(input)
     }
-  }
-
-  /** Words of this node's own user or operator. */
-  private obey(input: Command): void {
-    switch (input.type) {
-      case 'down':
-        return this.command(input.uid, 'down')
-      case 'leave':
-        return this.command(input.uid, 'leave')
-      case 'setMetadata':
-        if (this.env.isMember) this.env.state.putMetadata(input.metadata)
-        return
-      case 'broadcast':
-        return this.broadcasts.send(input.name, input.bytes)
-      case 'watchDeath':
-        return this.deathWatch.watch(input.uid, input.failAfterMs)
-      case 'unwatchDeath':
-        return this.deathWatch.unwatch(input.uid)
-      case 'quarantine': {
-        const entry = this.env.state.living(input.uid)
-        if (entry !== undefined) this.quarantine.add(entry, 'operator')
-        return
-      }
-      case 'prepareShutdown':
-        return prepareShutdown(this.env)
-      case 'found':
-        return this.joining.order()
-      case 'goOnWithout':
-        return goOnWithout(this.env)
-      case 'exitReady':
-        return this.departure.finish()
-    }
-  }
-
-  /** The word spreads by gossip; the one concerned is told directly too, wherever it is. */
-  private command(uid: Uid, command: 'down' | 'leave'): void {
-    const entry = this.env.state.living(uid)
-    if (entry === undefined) return
-    this.env.state.changeMember(
-      uid,
-      command === 'down' ? { status: 'down', downReason: 'operator' } : { status: 'leaving' },
-    )
-    if (uid !== this.env.self) this.system.send(entry, command)
-    const warning = command === 'down' ? whatItTakes(this.env, entry.nodeId) : undefined
-    const strategy = this.env.settings.downing.name
-    if (warning !== undefined) this.env.publish({ type: 'downingWarning', strategy, warning })
   }
 
   /** A system message of a member, once. */

@@ -1,0 +1,69 @@
+/** Words of this node's own user or operator. */
+import type { Uid } from './address.js'
+import type { Broadcasts } from './broadcasts.js'
+import type { DeathWatch } from './death-watch.js'
+import type { Departure } from './departure.js'
+import type { Env } from './env.js'
+import { goOnWithout, whatItTakes } from './going-on.js'
+import type { Command } from './input-kinds.js'
+import type { Joining } from './joining.js'
+import type { Quarantine } from './quarantine.js'
+import { prepareShutdown } from './shutdown.js'
+import type { SystemMessages } from './system-messages.js'
+
+export class Commands {
+  constructor(
+    private readonly env: Env,
+    private readonly broadcasts: Broadcasts,
+    private readonly deathWatch: DeathWatch,
+    private readonly quarantine: Quarantine,
+    private readonly joining: Joining,
+    private readonly departure: Departure,
+    private readonly system: SystemMessages,
+  ) {}
+
+  obey(input: Command): void {
+    switch (input.type) {
+      case 'down':
+        return this.command(input.uid, 'down')
+      case 'leave':
+        return this.command(input.uid, 'leave')
+      case 'setMetadata':
+        if (this.env.isMember) this.env.state.putMetadata(input.metadata)
+        return
+      case 'broadcast':
+        return this.broadcasts.send(input.name, input.bytes)
+      case 'watchDeath':
+        return this.deathWatch.watch(input.uid, input.failAfterMs)
+      case 'unwatchDeath':
+        return this.deathWatch.unwatch(input.uid)
+      case 'quarantine': {
+        const entry = this.env.state.living(input.uid)
+        if (entry !== undefined) this.quarantine.add(entry, 'operator')
+        return
+      }
+      case 'prepareShutdown':
+        return prepareShutdown(this.env)
+      case 'found':
+        return this.joining.order()
+      case 'goOnWithout':
+        return goOnWithout(this.env)
+      case 'exitReady':
+        return this.departure.finish()
+    }
+  }
+
+  /** The word spreads by gossip; the one concerned is told directly too, wherever it is. */
+  private command(uid: Uid, command: 'down' | 'leave'): void {
+    const entry = this.env.state.living(uid)
+    if (entry === undefined) return
+    this.env.state.changeMember(
+      uid,
+      command === 'down' ? { status: 'down', downReason: 'operator' } : { status: 'leaving' },
+    )
+    if (uid !== this.env.self) this.system.send(entry, command)
+    const warning = command === 'down' ? whatItTakes(this.env, entry.nodeId) : undefined
+    const strategy = this.env.settings.downing.name
+    if (warning !== undefined) this.env.publish({ type: 'downingWarning', strategy, warning })
+  }
+}
