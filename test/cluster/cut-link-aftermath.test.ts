@@ -129,3 +129,15 @@ it('shutdown() waits for no word of a member that there is no way to', async () 
   await test.advanceUntil(a.shutdown())
   expect(test.nowMs - beganMs).toBeLessThan(2500)
 })
+
+it('does not search for a way to those that it asks for one, where all are slow', async () => {
+  const { a, b } = await start(12)
+  await test.advance(70_000)
+  const asked = () => test.nodes.reduce((sum, node) => sum + node.counters()['requestsOut']!, 0)
+  const before = asked()
+  test.network.setLatency('any', 'any', { minMs: 200, maxMs: 200 })
+  expect(await outcomeOf(a.request(b.self, 'who', ''))).toBe(b.self.nodeId)
+  await test.advance(5000)
+  // The request, and two searches at most: three questions each, which are passed on.
+  expect(asked() - before).toBeLessThanOrEqual(13)
+})

@@ -236,7 +236,10 @@ export class Detours implements WayKeeper<PeerLink> {
   /** By chance, so that one member does not carry all. Whoever carries it now has just failed. */
   private draw(way: Way): Member[] {
     const { vias } = way
-    const rest = this.candidates(way.link.association.uid).filter(({ uid }) => !vias.includes(uid))
+    const all = this.candidates(way.link.association.uid).filter(({ uid }) => !vias.includes(uid))
+    // Where there are enough, those that cost no new connection.
+    const open = all.filter(({ uid }) => this.endpoint.plane.get(uid)?.hasSocket === true)
+    const rest = way.misses === 0 && open.length >= 2 * LIMITS.askedMax ? open : all
     const drawn: Member[] = []
     while (drawn.length < LIMITS.askedMax && rest.length > 0)
       drawn.push(...rest.splice(Math.floor(this.ports.random() * rest.length), 1))

@@ -2,6 +2,7 @@
 import { isUid, type Uid } from '../../core/address.js'
 import type { Member } from '../../core/model.js'
 import { isSkeinError } from '../../errors.js'
+import { Deadline } from '../../time/deadlines.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -13,6 +14,9 @@ import { TunnelSocket } from './tunnel-socket.js'
 
 /** A request holds the uid of whoever is to be reached; a stream names its two ends in headers. */
 const TOPIC = RELAY_TOPIC
+
+/** A question ends with its association. A `cancel` would look like a message that somebody wants delivered. */
+const UNTIL_ITS_END = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
 
 /** `reaches`: it answers there, and one of the two carries no lanes. */
 export const WORD = { no: 0, reaches: 1, carries: 2 } as const
@@ -58,8 +62,16 @@ export class Relay {
 
   /** Whether `via` reaches `to` now. Members of releases that know no such question say no. */
   async ask(via: Member, to: Uid): Promise<Word> {
+    const { plane } = this.endpoint
     try {
-      const [word] = await this.linkTo(via).request(TOPIC, to, { timeoutMs: DETOUR_LIMITS.askTimeoutMs })
+      const link = this.linkTo(via)
+      // As a probe: where all are slow, each question would else begin a search of its own, with three more questions.
+      const asked = link.lane('ordinary').asProbe(() => link.request(TOPIC, to, UNTIL_ITS_END))
+      const [word] = await new Promise<Uint8Array>((resolve, reject) => {
+        const late = new Deadline(reject as () => void)
+        plane.set(late, plane.nowMs() + DETOUR_LIMITS.askTimeoutMs)
+        void asked.then(resolve, reject).finally(() => plane.clear(late))
+      })
       if (word === WORD.carries && this.endpoint.options.relay) return word
       return word === WORD.carries || word === WORD.reaches ? WORD.reaches : WORD.no
     } catch {
@@ -101,11 +113,9 @@ export class Relay {
     const link = this.linkTo(member)
     const known = this.calls.get(link)
     if (known !== undefined) return known
-    // It ends with the association. A `cancel` would look like a message that somebody wants delivered.
-    const options = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
     const call = link
       .lane('ordinary')
-      .asProbe(() => link.request(TOPIC, member.uid, options))
+      .asProbe(() => link.request(TOPIC, member.uid, UNTIL_ITS_END))
       .then(
         ([word]) => (word === WORD.carries ? word : WORD.reaches),
         (error) => (error?.code === 'ERR_SKEIN_NO_HANDLER' ? WORD.reaches : WORD.no),

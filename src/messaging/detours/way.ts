@@ -41,8 +41,10 @@ export class Way {
   private ackedAtSwitch = 0
   private directIn: number = LIMITS.directLooks
   private directEvery: number = LIMITS.directLooks
+  private readonly wasLinked: boolean
 
   constructor(readonly link: PeerLink) {
+    this.wasLinked = link.association.linked
     for (const lane of this.lanes) this.arrivals[indexOf(lane)] = lane.arrivals
   }
 
@@ -79,9 +81,15 @@ export class Way {
   /** Whether a search is to begin. `patience`: after how many looks of silence. */
   isDue(patience: number): boolean {
     if (this.isSearching || this.finding !== undefined || this.rest > 0) return false
-    if (!this.isWanted) return this.quiet - this.searchedAt >= this.probePatience
+    if (!this.isWanted || this.isOpening) return this.quiet - this.searchedAt >= this.probePatience
     if (this.isKnownCut) return true
     return this.quiet >= Math.min(LIMITS.switchLooksMax, patience * 2 ** this.switches)
+  }
+
+  /** Its handshake has just come through, so the link is whole. A first lane takes several turns of both loops, which is long where they are busy. */
+  private get isOpening(): boolean {
+    const { linked, hasSocket, failures } = this.link.association
+    return !this.wasLinked && linked && !hasSocket && failures === 0 && !this.isAround
   }
 
   /** A first search has to come before the association is given up. */
