@@ -66,6 +66,7 @@ interface Mandate {
   /** Replies that it owes. */
   owed: number
   quietLooks: number
+  isHeard: boolean
   isReplaced: boolean
 }
 
@@ -78,7 +79,10 @@ export class Delegation {
   private readonly mandates: Mandate[] = []
   private unsent: Errand[] = []
   private readonly groups: number
-  private readonly silentLooks: number
+  /** A third of the time, and longer than a delegate holds a request. */
+  private readonly thirdLooks: number
+  /** The longest that a delegate has taken to reply. */
+  private slowestLooks = 0
   private readonly looking = new Deadline(() => this.look())
 
   /** `count`: how many will be asked. */
@@ -90,7 +94,7 @@ export class Delegation {
   ) {
     // A power of two, so that groups stay while members come and go.
     this.groups = 2 ** Math.round(Math.log2(count) / 2)
-    this.silentLooks = Math.min(LIMITS.silentLooks, Math.ceil(this.leftMs / 3 / LIMITS.lookMs))
+    this.thirdLooks = Math.max(this.leftMs / 3, LIMITS.holdMs + LIMITS.lookMs) / LIMITS.lookMs
     const first = ledger.next()
     ledger.open.add(first)
     asked.signal.addEventListener('abort', () => {
@@ -137,7 +141,7 @@ export class Delegation {
 
   private assign(group: readonly Errand[], tried: readonly Uid[]): void {
     const errands = group.filter((errand) => this.isDelegated(errand))
-    const via = tried.length < LIMITS.delegatesMax ? this.choose(group, tried) : undefined
+    const via = this.choose(group, tried)
     const link = via && this.ports.endpoint.plane.ensureIfRoom(via.uid, via.address, via.nodeId)?.client
     if (link === undefined || errands.length < 2) {
       for (const errand of errands) void this.askDirectly(errand)
@@ -150,6 +154,7 @@ export class Delegation {
       tried: [...tried, link.sender.uid],
       owed: errands.length,
       quietLooks: 0,
+      isHeard: false,
       isReplaced: false,
     }
     this.mandates.push(mandate)
@@ -158,17 +163,24 @@ export class Delegation {
 
   /** Each asker has an order of its own, so that no member is the delegate of all. */
   private choose(group: readonly Errand[], tried: readonly Uid[]): Member | undefined {
+    if (tried.length >= LIMITS.delegatesMax) return undefined
     const seed = hashText(this.ports.endpoint.self!.nodeId, 4)
-    return group
+    const ranked = group
       .map(({ member }) => ({ member, rank: hashText(member.nodeId, seed) }))
       .sort((a, b) => a.rank - b.rank)
-      .find(({ member: { uid } }) => !tried.includes(uid) && this.isFit(uid))?.member
+      .map(({ member }) => member)
+    const isLeft = ({ uid }: Member) => !tried.includes(uid) && !this.isGone(uid)
+    const isQuick = (member: Member) =>
+      isLeft(member) && memberOf(this.ports, member.uid)?.reachability === 'reachable'
+    // Where all are stalled, to ask each directly would be no faster.
+    return ranked.find(isQuick) ?? ranked.find(isLeft)
   }
 
-  private isFit(uid: Uid): boolean {
+  /** A refused connection tells it before the cluster does. */
+  private isGone(uid: Uid): boolean {
     const association = this.ports.endpoint.plane.get(uid)
-    if (association?.gatedUntilMs !== undefined && !association.hasSocket) return false
-    return memberOf(this.ports, uid)?.reachability === 'reachable'
+    if (association?.gatedUntilMs !== undefined && !association.hasSocket) return true
+    return (memberOf(this.ports, uid)?.reachability ?? 'unreachable') === 'unreachable'
   }
 
   private async follow(mandate: Mandate): Promise<void> {
@@ -176,7 +188,9 @@ export class Delegation {
     let word = pack(this.passOf(mandate), this.asked.bytes)
     while (errands.some((errand) => this.isDelegated(errand))) {
       const replies = await link.request(ASK_TOPIC, word, this.requestOptions)
+      this.slowestLooks = Math.max(this.slowestLooks, mandate.quietLooks)
       mandate.quietLooks = 0
+      mandate.isHeard = true
       for (const [place, bytes] of unpackReplies(replies)) {
         mandate.owed -= 1
         this.take(errands[place]!, bytes)
@@ -275,13 +289,25 @@ export class Delegation {
 
   private look(): void {
     if (this.expire()) return
+    const patience = this.patience()
     for (const mandate of [...this.mandates]) {
       if (mandate.isReplaced || mandate.owed === 0) continue
       mandate.quietLooks += 1
-      const isSilent = mandate.quietLooks > Math.max(this.silentLooks, LIMITS.holdMs / LIMITS.lookMs + 1)
-      if (isSilent || !this.isFit(mandate.link.sender.uid)) this.replace(mandate)
+      if (this.isGone(mandate.link.sender.uid)) this.replace(mandate)
+      else if (
+        mandate.quietLooks > patience * mandate.tried.length &&
+        this.choose(mandate.errands, mandate.tried)
+      )
+        this.replace(mandate)
     }
     this.lookLater()
+  }
+
+  /** In looks. Where all are late, more requests would make them later: a delegate is held against what the others have needed. */
+  private patience(): number {
+    const heard = this.mandates.filter(({ isHeard }) => isHeard).length
+    if (2 * heard < this.mandates.length) return this.thirdLooks
+    return Math.min(this.thirdLooks, Math.max(LIMITS.silentLooks, 2 * this.slowestLooks))
   }
 
   private end(): void {

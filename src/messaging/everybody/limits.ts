@@ -4,7 +4,7 @@ export const ASKING_LIMITS = {
   directMax: 64,
   /** Delegates are looked at so often. Silence is counted in looks, so that a pause of this process is charged to nobody. */
   lookMs: 50,
-  /** After so many looks without a word another member is asked beside a delegate; sooner where a third of the time is over by then. */
+  /** After so many looks without a word another member is asked beside a delegate; later where all are slow, and after a third of the time at the latest. */
   silentLooks: 16,
   /** Delegates of one group, one after the other. Then its members are asked directly. */
   delegatesMax: 3,
