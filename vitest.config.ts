@@ -54,7 +54,7 @@ const PATIENT = [
     'management',
     'metrics',
   ],
-  ...['otel', 'pack', 'tidy'],
+  ...['frameworks', 'otel', 'pack', 'tidy'],
 ].map((folder) => `test/${folder}/**/*.test.ts`)
 
 /** Real nodes that mostly wait for each other's timers: three of these files share two cores without being late. */

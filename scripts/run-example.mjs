@@ -21,7 +21,11 @@ const folder = join(root, 'dist', 'examples', dirname(main))
 mkdirSync(folder, { recursive: true })
 for (const file of files) {
   const { outputText } = ts.transpileModule(readFileSync(join(source, file), 'utf8'), {
-    compilerOptions: { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext },
+    compilerOptions: {
+      target: ts.ScriptTarget.ES2023,
+      module: ts.ModuleKind.ESNext,
+      experimentalDecorators: true,
+    },
   })
   writeFileSync(join(folder, file.replace(/\.ts$/, '.js')), outputText)
 }

@@ -32,9 +32,13 @@ function projectOf(example: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'skein-example-'))
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules', 'skein'))
-  for (const name of ['ws', 'zod'])
+  for (const name of ['ws', 'zod', 'socket.io', '@nestjs', 'rxjs', 'moleculer'])
     symlinkSync(join(ROOT, 'node_modules', name), join(folder, 'node_modules', name))
-  const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext }
+  const compilerOptions = {
+    target: ts.ScriptTarget.ES2023,
+    module: ts.ModuleKind.ESNext,
+    experimentalDecorators: true,
+  }
   writeFileSync(join(folder, 'main.mjs'), ts.transpile(sourceOf(example), compilerOptions))
   return folder
 }

@@ -44,6 +44,15 @@ const NODE = /^node:/
 const FRAMES =
   /^src\/wire\/(frame|data-frame|hello|lane-move|crc32c|pool|uid-text|generated\/(frame-.*|hello|heartbeat|watch|refusal.*|quarantine.*|goodbye.*|lane))\.ts$/
 
+/** What the adapters for frameworks share, and what they stand on: a node as its users know it. */
+const FRAMEWORKS = /^src\/frameworks\/[^/]+$/
+const UNDER_FRAMEWORKS = [
+  /^src\/(skein-node|core\/(address|model)|cluster\/events|services\/topics\/registry)\.ts$/,
+  /^src\/messaging\/(headers|limits|messaging|routing\/router)\.ts$/,
+  OPTIONS,
+  ERRORS,
+]
+
 const LAYERS: Readonly<Record<string, Layer>> = {
   errors: { files: ERRORS, may: [] },
   package: { files: PACKAGE, may: [NODE] },
@@ -288,6 +297,19 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       /^@opentelemetry\/api$/,
       NODE,
     ],
+  },
+  frameworks: { files: FRAMEWORKS, may: UNDER_FRAMEWORKS },
+  socketIo: {
+    files: /^src\/frameworks\/socket-io\//,
+    may: [FRAMEWORKS, ...UNDER_FRAMEWORKS, /^socket\.io-adapter$/],
+  },
+  nestjs: {
+    files: /^src\/frameworks\/nestjs\//,
+    may: [FRAMEWORKS, ...UNDER_FRAMEWORKS, /^@nestjs\/(common|microservices)$/],
+  },
+  moleculer: {
+    files: /^src\/frameworks\/moleculer\//,
+    may: [FRAMEWORKS, ...UNDER_FRAMEWORKS, /^src\/(join-cluster|describe-join-options)\.ts$/, /^moleculer$/],
   },
   index: {
     files: /^src\/(index|operator|transport|moved-types)\.ts$/,

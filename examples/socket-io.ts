@@ -1,0 +1,27 @@
+// A chat on Socket.IO: rooms reach over all processes, with no Redis between them.
+import { createServer } from 'node:http'
+import { joinCluster, keepMajority } from 'skein'
+import { createAdapter } from 'skein/socket.io'
+import { Server } from 'socket.io'
+
+const { LISTEN: listen = '127.0.0.1:7355', SEEDS = listen, PORT = '8080' } = process.env
+const cluster = await joinCluster({ name: 'chat', listen, seeds: SEEDS.split(','), downing: keepMajority() })
+const http = createServer()
+const io = new Server(http, { adapter: createAdapter(cluster) })
+
+io.on('connection', (socket) => {
+  const room = `room:${socket.handshake.query['room'] ?? 'lobby'}`
+  socket.data.name = `${socket.handshake.query['name'] ?? 'somebody'}`
+  socket.join(room)
+  socket.on('say', (line) => io.to(room).emit('said', socket.data.name, line))
+  socket.on('who', async () => {
+    // The sockets of every process that lives. One that has died is not waited for.
+    const sockets = await io.in(room).fetchSockets().catch(console.warn)
+    if (sockets) socket.emit('present', sockets.map(({ data }) => data.name).sort())
+  })
+})
+http.listen(Number(PORT), '127.0.0.1', () => console.log('serving %j', http.address()))
+
+cluster.beforeExit(() => io.close())
+for (const name of ['SIGTERM', 'SIGINT']) process.on(name, () => cluster.shutdown())
+cluster.closed.then(({ reason }) => process.exit(reason === 'left' ? 0 : 1))

@@ -1,0 +1,213 @@
+/** Carries the packets of one broker. */
+import { Transporters } from 'moleculer'
+import type { Uid } from '../../core/address.js'
+import { describeOptions } from '../../describe-join-options.js'
+import { SkeinError } from '../../errors.js'
+import { type JoinOptions, joinCluster } from '../../join-cluster.js'
+import { text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import type { Cluster } from '../../skein-node.js'
+import { type ClusterSource, isClusterSource } from '../cluster-option.js'
+import { receiveInOrder, sendInOrder } from '../in-order.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { KnownBrokers } from './brokers.js'
+import { decodeBrokerFrame, encodeBrokerFrame } from './frame.js'
+
+type Base = InstanceType<typeof Transporters.Base>
+
+/** What the discoverer shares with the transporter of its broker. */
+export const BROKERS_OF = new WeakMap<object, KnownBrokers>()
+
+/** A broker is known by its packets too, so more than the members with an offer matter. */
+const CHANGES = [
+  'unreachable',
+  'reachable',
+  'memberDowned',
+  'memberRemoved',
+  'rejoining',
+  'rejoined',
+] as const
+
+/**
+ * The `transporter` of a broker. With the options of `joinCluster` it has a node of its own, which joins when the broker starts, joins again
+ * when it was downed, and leaves when the broker stops. A node that it is given stays. Throws `ERR_SKEIN_INVALID_OPTION`.
+ *
+ * ```js
+ * transporter: new SkeinTransporter({ name: 'shop', listen: '10.0.0.1:7355', seeds, downing: keepMajority() })
+ * ```
+ */
+export class SkeinTransporter extends Transporters.Base {
+  // Not in `opts`: the action `$node.options` shows those to whoever asks, and these have the secret.
+  readonly #source: JoinOptions | ClusterSource
+  readonly #brokers = new KnownBrokers()
+  #topic = ''
+  #nodeID = Buffer.alloc(0)
+  #cluster: Cluster | undefined
+  #joining: { readonly stop: AbortController; readonly node: PromiseLike<Cluster> } | undefined
+  #ends: (() => void)[] = []
+
+  constructor(cluster: JoinOptions | ClusterSource) {
+    super({})
+    if (!isClusterSource(cluster)) describeOptions(cluster)
+    this.#source = cluster
+    BROKERS_OF.set(this, this.#brokers)
+  }
+
+  /** The node, while the broker is connected. */
+  get cluster(): Cluster | undefined {
+    return this.#cluster
+  }
+
+  override init(...given: Parameters<Base['init']>): void {
+    super.init(...given)
+    const { namespace } = this.broker
+    this.#topic = `moleculer/${namespace ? text(LIMITS.nameBytesMax)(namespace, 'namespace') : ''}`
+    this.#nodeID = Buffer.from(text(LIMITS.nodeIdBytesMax)(this.nodeID, 'nodeID'))
+  }
+
+  /** Where this rejects, moleculer logs why, and calls it again after 5 s. */
+  async connect(): Promise<void> {
+    const stop = new AbortController()
+    this.#joining ??= { stop, node: this.#join(stop.signal) }
+    const joining = this.#joining
+    try {
+      const cluster = await joining.node
+      if (joining.stop.signal.aborted) return
+      this.#attach(cluster)
+    } catch (error) {
+      if (joining.stop.signal.aborted) return
+      await this.disconnect()
+      throw error
+    }
+    await this.onConnected()
+  }
+
+  async disconnect(): Promise<void> {
+    const joining = this.#joining
+    this.#joining = undefined
+    joining?.stop.abort()
+    // Services that have stopped are not told that the others are lost.
+    this.#brokers.listener = undefined
+    this.#detach()
+    if (joining === undefined || isClusterSource(this.#source)) return
+    // Of a join that has failed `connect` has told.
+    await joining.node.then(
+      (cluster) => cluster.shutdown(),
+      () => {},
+    )
+  }
+
+  /** One topic has all packets of the namespace, and only those for this broker are sent here. */
+  subscribe(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  /** Never called: moleculer balances by itself. */
+  subscribeBalancedRequest(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  /** Never called: moleculer balances by itself. */
+  subscribeBalancedEvent(): Promise<void> {
+    return Promise.resolve()
+  }
+
+  /** Resolves when the outbox has room for more: so streams go as fast as their reader's node takes them. */
+  async send(_topic: string, data: Buffer, meta: Record<string, unknown>): Promise<void> {
+    const { type, target } = meta['packet'] as { type: string; target?: string | null }
+    const cluster = this.#cluster
+    if (cluster === undefined)
+      throw new SkeinError('ERR_SKEIN_CLOSED', `the broker is not connected; a packet ${type} was not sent`)
+    const cpu = this.broker.registry.nodes.localNode?.cpu ?? 0
+    const frame = encodeBrokerFrame(type, cpu, this.#nodeID, data)
+    if (!target) return this.#sendToAll(cluster, frame)
+    const uid = target === this.nodeID ? cluster.self.uid : this.#brokers.all.get(target)?.uid
+    if (uid === undefined) {
+      const why = `no member runs the broker ${JSON.stringify(target)}; a packet ${type} was not sent`
+      throw new SkeinError('ERR_SKEIN_NOT_MEMBER', why, { retryable: true })
+    }
+    if (!this.#sendTo(cluster, uid, frame)) await cluster.peer(uid).drain()
+  }
+
+  #join(stop: AbortSignal): PromiseLike<Cluster> {
+    const source = this.#source
+    if (isClusterSource(source)) return Promise.resolve(source)
+    const signal = source.signal === undefined ? stop : AbortSignal.any([stop, source.signal])
+    return joinCluster({ ...source, rejoin: source.rejoin ?? true, signal })
+  }
+
+  #attach(cluster: Cluster): void {
+    const { registry } = cluster
+    const topic = this.#topic
+    if (registry.find(topic).some(({ member }) => member.uid === cluster.self.uid))
+      throw new InvalidOptionError(
+        'namespace',
+        this.broker.namespace,
+        'one that no other broker of this node has',
+      )
+    const update = () => this.#brokers.update(cluster.state, registry.find(topic))
+    this.#ends = [
+      registry.register(topic, { metadata: { nodeID: this.nodeID, instanceID: this.broker.instanceID } }),
+      receiveInOrder(cluster, topic, {
+        deliver: (bytes, from) => this.#take(cluster, bytes, from.uid),
+        onError: (error) => this.logger.warn('Invalid incoming packet.', error),
+      }),
+      registry.subscribe(topic, update),
+      ...CHANGES.map((type) => cluster.on(type, update, {})),
+      cluster.on('deadLetter', ({ peer }) => this.#noteLoss(peer.uid), {}),
+      cluster.on('closed', ({ reason }) => this.#onClosed(reason), {}),
+    ]
+    this.#cluster = cluster
+    update()
+  }
+
+  #detach(): void {
+    this.connected = false
+    this.#cluster = undefined
+    for (const end of this.#ends.splice(0)) end()
+    this.#brokers.reset()
+  }
+
+  #onClosed(reason: string): void {
+    this.logger.error(
+      `The skein node has ended (${reason}): this broker reaches no other until it is restarted.`,
+    )
+    this.#detach()
+    this.broker.broadcastLocal('$transporter.disconnected', { graceFul: false })
+  }
+
+  #take(cluster: Cluster, bytes: Uint8Array, from: Uid): void {
+    const { command, cpu, nodeID, data } = decodeBrokerFrame(bytes)
+    if (command === 'DISCONNECT') this.#brokers.forget(nodeID, from)
+    else if (from !== cluster.self.uid) this.#brokers.note(nodeID, from, cluster.state).isHeard = true
+    const node = this.broker.registry.nodes.get(nodeID)
+    if (node !== undefined && !node.local) node.cpu = cpu
+    this.receive(command, data)
+  }
+
+  /** Also to those that cannot be reached: the packet waits for them for a while. */
+  #sendToAll(cluster: Cluster, frame: Uint8Array): void {
+    const errors: unknown[] = []
+    for (const { uid } of this.#brokers.all.values()) {
+      try {
+        this.#sendTo(cluster, uid, frame)
+      } catch (error) {
+        errors.push(error)
+      }
+    }
+    if (errors.length > 0) throw errors[0]
+  }
+
+  #sendTo(cluster: Cluster, uid: Uid, frame: Uint8Array): boolean {
+    try {
+      return sendInOrder(cluster, uid, this.#topic, frame)
+    } catch (error) {
+      this.#noteLoss(uid)
+      throw error
+    }
+  }
+
+  #noteLoss(uid: Uid): void {
+    for (const broker of this.#brokers.all.values()) if (broker.uid === uid) broker.isBehind = true
+  }
+}

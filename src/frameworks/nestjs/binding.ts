@@ -1,0 +1,86 @@
+/** What a server or a client has registered at its node, from when it opens until it closes; it may open again. */
+import type { EventOf, ShellEventType } from '../../cluster/events.js'
+import { SkeinError } from '../../errors.js'
+import type { Cluster } from '../../skein-node.js'
+import type { ClusterSource } from '../cluster-option.js'
+
+/** `reconnecting`: the node was downed, and joins again. */
+export type TransportStatus = 'connected' | 'reconnecting' | 'disconnected'
+
+export type ClusterEvents = { [T in ShellEventType]: (event: EventOf<T>) => void }
+
+type Listening = readonly [ShellEventType, (event: never) => void]
+
+export class NodeBinding {
+  readonly #source: ClusterSource
+  readonly #onStatus: (status: TransportStatus) => void
+  readonly #listeners: Listening[]
+  #cluster: Cluster | undefined
+  #opening: Promise<Cluster> | undefined
+  /** Undefined unless it is open. */
+  #ends: (() => void)[] | undefined
+
+  constructor(source: ClusterSource, onStatus: (status: TransportStatus) => void) {
+    this.#source = source
+    this.#onStatus = onStatus
+    this.#listeners = [
+      ['rejoining', () => onStatus('reconnecting')],
+      ['rejoined', () => onStatus('connected')],
+      ['closed', () => onStatus('disconnected')],
+    ]
+  }
+
+  get cluster(): Cluster {
+    if (this.#cluster !== undefined) return this.#cluster
+    throw new SkeinError(
+      'ERR_SKEIN_CLOSED',
+      'the transport has no node yet: await listen() or connect() first',
+    )
+  }
+
+  /** `register` is called once the node is there, unless this is open already. It returns what takes its registrations back. */
+  open(register: (cluster: Cluster) => (() => void)[]): Promise<Cluster> {
+    if (this.#opening !== undefined) return this.#opening
+    const opening: Promise<Cluster> = Promise.resolve(this.#source).then((cluster) => {
+      if (this.#opening !== opening)
+        throw new SkeinError('ERR_SKEIN_CLOSED', 'the transport was closed before its node had joined')
+      this.#cluster = cluster
+      this.#ends = [...register(cluster), ...this.#listeners.map((listening) => this.#listen(listening))]
+      this.#onStatus('connected')
+      return cluster
+    })
+    this.#opening = opening
+    opening.catch(() => {
+      if (this.#opening === opening) this.#opening = undefined
+    })
+    return opening
+  }
+
+  on(...listening: Listening): void {
+    this.#listeners.push(listening)
+    this.#ends?.push(this.#listen(listening))
+  }
+
+  close(): void {
+    const ends = this.#ends
+    this.#opening = undefined
+    this.#ends = undefined
+    if (ends === undefined) return
+    for (const end of ends) end()
+    this.#onStatus('disconnected')
+  }
+
+  #listen([type, listener]: Listening): () => void {
+    return this.cluster.on(type, listener as () => void, {})
+  }
+}
+
+/** Resolves when `work` has settled, or the time is over. */
+export async function withinGrace(work: PromiseLike<unknown>, graceMs: number): Promise<void> {
+  let timer: NodeJS.Timeout | undefined
+  const over = new Promise((resolve) => {
+    timer = setTimeout(resolve, graceMs)
+  })
+  await Promise.race([Promise.allSettled([work]), over])
+  clearTimeout(timer)
+}

@@ -1,0 +1,101 @@
+/** The client's end of a call, and the one handler by which the values of all calls reach a node. */
+import { SkeinError } from '../../errors.js'
+import type { Cluster } from '../../skein-node.js'
+import { receiveInOrder } from '../in-order.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { decodeFrame, type EndFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'
+
+export interface CallListener {
+  onPacket(packet: unknown, isLast: boolean): void
+  onError(error: unknown): void
+}
+
+/** Of the process, by number. */
+const OPEN_CALLS = new Map<number, OpenCall>()
+let lastCall = 0
+
+const INBOXES = new WeakMap<Cluster, { clients: number; readonly end: () => void }>()
+
+/** Returns what takes it back; the handler goes with the last client of the node. */
+export function receiveValues(cluster: Cluster, onError: (error: unknown) => void): () => void {
+  const deliver = (bytes: Uint8Array) => {
+    const [call, index, packet] = decodeFrame<ValueFrame>(bytes)
+    OPEN_CALLS.get(call)?.takeValue(index, packet)
+  }
+  const inbox = INBOXES.get(cluster) ?? {
+    clients: 0,
+    end: receiveInOrder(cluster, VALUES_TOPIC, { deliver, onError }),
+  }
+  INBOXES.set(cluster, inbox)
+  inbox.clients += 1
+  return () => {
+    inbox.clients -= 1
+    if (inbox.clients > 0) return
+    INBOXES.delete(cluster)
+    inbox.end()
+  }
+}
+
+export class OpenCall {
+  readonly number = ++lastCall
+  readonly #listener: CallListener
+  readonly #abort = new AbortController()
+  #received = 0
+  /** An answer that has overtaken values, and the time that they are given. */
+  #early: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
+
+  constructor(listener: CallListener) {
+    this.#listener = listener
+    OPEN_CALLS.set(this.number, this)
+  }
+
+  get signal(): AbortSignal {
+    return this.#abort.signal
+  }
+
+  get isOpen(): boolean {
+    return OPEN_CALLS.has(this.number)
+  }
+
+  takeValue(index: number, packet: unknown): void {
+    if (index !== this.#received) return this.fail(this.#gap())
+    this.#received += 1
+    this.#early?.timer.refresh()
+    this.#listener.onPacket(packet, false)
+    if (this.#early !== undefined) this.takeEnd(this.#early.end)
+  }
+
+  takeEnd(end: EndFrame): void {
+    if (!this.isOpen) return
+    const [count, packet] = end
+    if (count > this.#received) {
+      this.#early ??= { end, timer: setTimeout(() => this.fail(this.#gap()), LIMITS.lateValueMs) }
+      return
+    }
+    this.#forget()
+    this.#listener.onPacket(packet, true)
+  }
+
+  fail(error: unknown): void {
+    if (!this.isOpen) return
+    this.cancel()
+    this.#listener.onError(error)
+  }
+
+  /** The server unsubscribes from its handler. */
+  cancel(): void {
+    if (this.#forget()) this.#abort.abort()
+  }
+
+  #forget(): boolean {
+    clearTimeout(this.#early?.timer)
+    return OPEN_CALLS.delete(this.number)
+  }
+
+  #gap(): SkeinError {
+    return new SkeinError(
+      'ERR_SKEIN_STREAM_RESET',
+      `a stream is whole up to its first ${this.#received} values; the next was lost on the way, so it was ended. Call again`,
+    )
+  }
+}

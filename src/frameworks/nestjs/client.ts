@@ -1,0 +1,126 @@
+/** Calls a service, whichever instances it has. */
+import { Logger } from '@nestjs/common'
+import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices'
+import type { EventOf, ShellEventType } from '../../cluster/events.js'
+import { SkeinError } from '../../errors.js'
+import type { Cluster } from '../../skein-node.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { type ClusterEvents, NodeBinding, withinGrace } from './binding.js'
+import { OpenCall } from './calls.js'
+import { ServiceConnection } from './connection.js'
+import { type NestClientOptions, readClientOptions } from './options.js'
+import { type CallFrame, encodeFrame } from './protocol.js'
+
+/**
+ * A `ClientProxy`, and a `customClass` for `ClientsModule`. Throws `ERR_SKEIN_INVALID_OPTION`.
+ *
+ * ```ts
+ * ClientsModule.register([{ name: 'MATH', customClass: SkeinClient, options: { cluster, service: 'math' } }])
+ * ```
+ */
+export class SkeinClient extends ClientProxy<ClusterEvents> {
+  readonly #logger = new Logger('SkeinClient')
+  readonly #settings: ReturnType<typeof readClientOptions>
+  readonly #binding: NodeBinding
+  readonly #calls = new Set<OpenCall>()
+  readonly #events = new Set<Promise<unknown>>()
+  #connection: ServiceConnection | undefined
+  #loggedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: NestClientOptions) {
+    super()
+    this.#settings = readClientOptions(options)
+    this.#binding = new NodeBinding(this.#settings.cluster, (status) => this._status$.next(status))
+    this.initializeSerializer(this.#settings.coding)
+    this.initializeDeserializer(this.#settings.coding)
+  }
+
+  /** Resolves when the node has joined, whether the service has an instance or not. `send` and `emit` call it. */
+  connect(): Promise<Cluster> {
+    return this.#binding.open((cluster) => {
+      const connection = new ServiceConnection(cluster, this.#settings, (error) => this.#logger.error(error))
+      this.#connection = connection
+      return [() => connection.close()]
+    })
+  }
+
+  /** Waits for the events that were emitted, for 10 s at most, and fails the calls that are open. The node stays. */
+  async close(): Promise<void> {
+    // An event of this very turn is still on its way through `connect`.
+    await new Promise(setImmediate)
+    await withinGrace(Promise.allSettled(this.#events), LIMITS.gracePeriodMs)
+    for (const call of [...this.#calls]) call.fail(this.#closed())
+    this.#connection = undefined
+    this.#binding.close()
+  }
+
+  /** Listens to an event of the node, while this client is connected. */
+  override on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): void
+  override on(type: ShellEventType, listener: (event: never) => void): void {
+    this.#binding.on(type, listener)
+  }
+
+  /** The `Cluster`. */
+  unwrap<T = Cluster>(): T {
+    return this.#binding.cluster as T
+  }
+
+  protected publish(packet: ReadPacket, callback: (packet: WritePacket) => void): () => void {
+    // A deserializer may take its time, and packets keep their order all the same.
+    let told: Promise<unknown> = Promise.resolve()
+    const tell = (read: () => WritePacket | Promise<WritePacket>) => {
+      told = told.then(read).then(callback, (err) => callback({ err }))
+    }
+    const call = new OpenCall({
+      onPacket: (given, isLast) =>
+        tell(async () => {
+          const { err, response } = await this.deserializer.deserialize(given)
+          return { err, response, isDisposed: isLast }
+        }),
+      onError: (err) => tell(() => ({ err })),
+    })
+    this.#calls.add(call)
+    try {
+      const serialized = this.serializer.serialize({ ...packet, id: String(call.number) })
+      this.#connected().call(call, encodeFrame([call.number, serialized] satisfies CallFrame))
+    } catch (error) {
+      call.fail(error)
+    }
+    return () => {
+      this.#calls.delete(call)
+      call.cancel()
+    }
+  }
+
+  protected async dispatchEvent<T>(packet: ReadPacket): Promise<T> {
+    const pattern = this.normalizePattern(packet.pattern)
+    let arrived: Promise<void> | undefined
+    try {
+      arrived = this.#connected().emit(encodeFrame(this.serializer.serialize({ ...packet, pattern })))
+      this.#events.add(arrived)
+      return (await arrived) as T
+    } catch (error) {
+      this.#logLoss(pattern, error)
+      throw error
+    } finally {
+      if (arrived !== undefined) this.#events.delete(arrived)
+    }
+  }
+
+  /** Few subscribe to what `emit` returns. */
+  #logLoss(pattern: string, error: unknown): void {
+    if (performance.now() - this.#loggedAtMs < LIMITS.warningMs) return
+    this.#loggedAtMs = performance.now()
+    this.#logger.error(`The event ${pattern} is not known to have arrived (one a second is logged): ${error}`)
+  }
+
+  #connected(): ServiceConnection {
+    if (this.#connection === undefined) throw this.#closed()
+    return this.#connection
+  }
+
+  #closed(): SkeinError {
+    const why = `the client of ${JSON.stringify(this.#settings.service)} was closed; what it had sent may have been handled`
+    return new SkeinError('ERR_SKEIN_CLOSED', why)
+  }
+}

@@ -1,0 +1,139 @@
+/** The instances of one service, as a client that is connected uses them. */
+import type { Uid } from '../../core/address.js'
+import { isSkeinError } from '../../errors.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import type { Router } from '../../messaging/routing/router.js'
+import type { Cluster } from '../../skein-node.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { canAnswer } from '../presence.js'
+import { type OpenCall, receiveValues } from './calls.js'
+import type { readClientOptions } from './options.js'
+import {
+  callsTopic,
+  decodeFrame,
+  type EndFrame,
+  encodeFrame,
+  eventsTopic,
+  failuresTopic,
+} from './protocol.js'
+import { SendQueue } from './send-queue.js'
+
+type Settings = ReturnType<typeof readClientOptions>
+
+/** NestJS sets no time for a call, and a stream may last. An instance that is gone fails what it had all the same. */
+const WITHOUT_END = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
+
+export class ServiceConnection {
+  readonly #cluster: Cluster
+  readonly #toAll: boolean
+  readonly #callsTopic: string
+  readonly #eventsTopic: string
+  readonly #failuresTopic: string
+  readonly #failed = new Map<Uid, number[]>()
+  readonly #onError: (error: unknown) => void
+  readonly #router: Router
+  readonly #queue: SendQueue
+  readonly #ends: readonly (() => void)[]
+  #eventsInFlight = 0
+  #bytesInFlight = 0
+
+  constructor(cluster: Cluster, settings: Settings, onError: (error: unknown) => void) {
+    const { service, strategy, emitTo, waitMs } = settings
+    const { registry } = cluster
+    this.#cluster = cluster
+    this.#toAll = emitTo === 'all'
+    this.#callsTopic = callsTopic(service)
+    this.#eventsTopic = eventsTopic(service)
+    this.#failuresTopic = failuresTopic(service)
+    this.#onError = onError
+    // Only what no handler has had is tried again, and an instance that closes refuses all that is on its way to it.
+    this.#router = registry.router(this.#callsTopic, { strategy, includeSelf: true, retryRatio: 1 })
+    this.#queue = new SendQueue(() => this.#router.members().length > 0, waitMs)
+    this.#ends = [
+      receiveValues(cluster, onError),
+      registry.subscribe(this.#callsTopic, () => this.#queue.advance()),
+      cluster.on('closed', () => this.#queue.end(), {}),
+    ]
+  }
+
+  /** Throws `ERR_SKEIN_OUTBOX_FULL`. */
+  call(call: OpenCall, bytes: Uint8Array): void {
+    const go = () => {
+      if (!call.isOpen) return
+      this.#router
+        .request(this.#callsTopic, bytes, { timeoutMs: WITHOUT_END.timeoutMs, signal: call.signal })
+        .then((answer) => call.takeEnd(decodeFrame<EndFrame>(answer)))
+        .catch((error) => {
+          if (call.isOpen) this.#tellFailure(call, error)
+          call.fail(error)
+        })
+    }
+    this.#queue.add({ go, hasRoom: () => true })
+  }
+
+  /** Resolves when it has arrived. */
+  emit(bytes: Uint8Array): Promise<void> {
+    return new Promise((resolve) => {
+      this.#queue.add({
+        go: () => resolve(this.#emitNow(bytes)),
+        hasRoom: () =>
+          this.#eventsInFlight < LIMITS.eventsInFlightMax &&
+          this.#bytesInFlight < LIMITS.eventsInFlightBytesMax,
+      })
+    })
+  }
+
+  close(): void {
+    this.#router.close()
+    this.#queue.end()
+    for (const end of this.#ends) end()
+  }
+
+  /** A server that was only out of reach for a moment would go on with a stream that nobody reads. One message tells it of all. */
+  #tellFailure({ number }: OpenCall, error: unknown): void {
+    if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_UNREACHABLE' || !error.maybeHandled) return
+    if (error.peer === undefined) return
+    const { uid } = error.peer
+    const known = this.#failed.get(uid)
+    if (known !== undefined) return void known.push(number)
+    const numbers = [number]
+    this.#failed.set(uid, numbers)
+    setImmediate(() => {
+      this.#failed.delete(uid)
+      try {
+        this.#cluster.send(uid, this.#failuresTopic, encodeFrame(numbers))
+      } catch (error) {
+        // Where either node is no member any more, the server has ended these calls by itself.
+        if (!isSkeinError(error) || error.code === 'ERR_SKEIN_OUTBOX_FULL') this.#onError(error)
+      }
+    })
+  }
+
+  async #emitNow(bytes: Uint8Array): Promise<void> {
+    this.#eventsInFlight += 1
+    this.#bytesInFlight += bytes.length
+    try {
+      await (this.#toAll
+        ? this.#emitToAll(bytes)
+        : this.#router.request(this.#eventsTopic, bytes, WITHOUT_END))
+    } finally {
+      this.#eventsInFlight -= 1
+      this.#bytesInFlight -= bytes.length
+      // Not from within the turn that has failed at once: many of them would nest.
+      queueMicrotask(() => this.#queue.advance())
+    }
+  }
+
+  #emitToAll(bytes: Uint8Array): Promise<unknown> {
+    // The router says why there is nobody.
+    if (this.#router.members().length === 0) return this.#router.request(this.#eventsTopic, bytes)
+    const offers = this.#cluster.registry.find(this.#callsTopic).filter(({ member }) => canAnswer(member))
+    const asked = offers.map(({ member }) =>
+      this.#cluster.request(member, this.#eventsTopic, bytes, WITHOUT_END).catch((error) => {
+        // One that has just closed is no instance any more.
+        if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') throw error
+      }),
+    )
+    return Promise.all(asked)
+  }
+}

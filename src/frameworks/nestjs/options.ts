@@ -1,0 +1,76 @@
+/** What can be set about the two ends of the transport. */
+import type { Deserializer, Serializer } from '@nestjs/microservices'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import { type Check, integer, oneOf, text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import { namesOf, Reader } from '../../options/reader.js'
+import { type ClusterSource, clusterSource } from '../cluster-option.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+
+interface NestOptions {
+  /** The node, or the promise of it. Servers and clients of a process share one; whoever has started it ends it. */
+  readonly cluster: ClusterSource
+  /** What the instances of one service have in common, and their clients ask for. At most 56 bytes. */
+  readonly service: string
+  /** As for the transports of NestJS. What it returns travels as JSON. */
+  readonly serializer?: Serializer | undefined
+  /** As for the transports of NestJS. */
+  readonly deserializer?: Deserializer | undefined
+}
+
+export interface NestServerOptions extends NestOptions {
+  /** How long `close` waits for the calls that run, before it ends them with an error. Default 10_000. */
+  readonly gracePeriodMs?: number | undefined
+}
+
+export interface NestClientOptions extends NestOptions {
+  /** How an instance is chosen. Default `powerOfTwoChoices`. */
+  readonly strategy?: 'powerOfTwoChoices' | 'leastInFlight' | 'roundRobin' | undefined
+  /** Whether an event goes to one instance or to all. Default `one`. */
+  readonly emitTo?: 'one' | 'all' | undefined
+  /** How long calls and events wait while no instance can take them. Default 10_000. */
+  readonly waitMs?: number | undefined
+}
+
+const SHARED = { cluster: true, service: true, serializer: true, deserializer: true } as const
+const OF_SERVER = namesOf<NestServerOptions>({ ...SHARED, gracePeriodMs: true })
+const OF_CLIENT = namesOf<NestClientOptions>({ ...SHARED, strategy: true, emitTo: true, waitMs: true })
+const duration = integer(0, MESSAGING_LIMITS.timeoutMsMax)
+
+/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+export function readServerOptions(options: NestServerOptions) {
+  const reader = new Reader(options, '', OF_SERVER, new Map())
+  return {
+    ...readShared(reader),
+    gracePeriodMs: reader.optional('gracePeriodMs', duration, LIMITS.gracePeriodMs),
+  }
+}
+
+/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+export function readClientOptions(options: NestClientOptions) {
+  const reader = new Reader(options, '', OF_CLIENT, new Map())
+  const strategies = ['powerOfTwoChoices', 'leastInFlight', 'roundRobin'] as const
+  return {
+    ...readShared(reader),
+    strategy: reader.optional('strategy', oneOf(strategies), strategies[0]),
+    emitTo: reader.optional('emitTo', oneOf(['one', 'all']), 'one'),
+    waitMs: reader.optional('waitMs', duration, LIMITS.instanceWaitMs),
+  }
+}
+
+function readShared(reader: Reader) {
+  const serializer = reader.optional('serializer', having<Serializer>('serialize'), undefined)
+  const deserializer = reader.optional('deserializer', having<Deserializer>('deserialize'), undefined)
+  return {
+    cluster: reader.required('cluster', clusterSource),
+    service: reader.required('service', text(LIMITS.nameBytesMax)),
+    coding: { ...(serializer && { serializer }), ...(deserializer && { deserializer }) },
+  }
+}
+
+function having<T>(method: keyof T & string): Check<T> {
+  return (value, path) => {
+    if (typeof (value as T | null)?.[method] === 'function') return value as T
+    throw new InvalidOptionError(path, value, `an object with the method ${method}`)
+  }
+}

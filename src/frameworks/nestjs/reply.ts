@@ -1,0 +1,180 @@
+/** The way back of one call: the values of its handler, as fast as the client's node takes them, and then the answer. */
+import type { WritePacket } from '@nestjs/microservices'
+import type { Uid } from '../../core/address.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
+import type { MessageContext } from '../../messaging/messaging.js'
+import type { Cluster } from '../../skein-node.js'
+import { sendInOrder } from '../in-order.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { type EndFrame, encodeFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'
+
+/** As much of an Observable as is needed. */
+export interface Values {
+  subscribe(observer: { next(value: unknown): void; error(error: unknown): void; complete(): void }): {
+    unsubscribe(): void
+  }
+}
+
+export interface ReplyPorts {
+  readonly cluster: Cluster
+  readonly call: number
+  readonly message: MessageContext
+  serialize(packet: WritePacket): unknown
+  onError(error: unknown): void
+}
+
+/** What NestJS says of an error that is not meant for clients. */
+export const INTERNAL_ERROR = { status: 'error', message: 'Internal server error' }
+
+export class CallReply {
+  /** Never rejects. */
+  readonly answer: Promise<Uint8Array>
+  readonly #ports: ReplyPorts
+  #resolve!: (bytes: Uint8Array) => void
+  #subscription: { unsubscribe(): void } | undefined
+  /** A first value waits for the end of its turn: most handlers have no other, and then it goes with the answer. */
+  #first: WritePacket | undefined
+  #count = 0
+  #unsent: Uint8Array[] = []
+  #unsentBytes = 0
+  #isSending = false
+  /** The handler has ended so, and values are still to be sent. */
+  #last: WritePacket | undefined
+  #isOver = false
+
+  constructor(ports: ReplyPorts) {
+    this.#ports = ports
+    this.answer = new Promise((resolve) => {
+      this.#resolve = resolve
+    })
+  }
+
+  isFor(client: Uid, calls?: ReadonlySet<number>): boolean {
+    return this.#ports.message.from.uid === client && (calls?.has(this.#ports.call) ?? true)
+  }
+
+  /** Nobody waits for it any more. */
+  giveUp(): void {
+    this.#finish({ err: INTERNAL_ERROR })
+  }
+
+  follow(values: Values): void {
+    if (this.#isOver) return
+    const subscription = values.subscribe({
+      next: (response) => this.#add({ response }),
+      error: (error) => this.end({ err: error || INTERNAL_ERROR }),
+      complete: () => this.end({}),
+    })
+    if (this.#isOver) return subscription.unsubscribe()
+    this.#subscription = subscription
+    // A signal is dear, and a call that is over by then needs none.
+    setImmediate(() => {
+      if (this.#isOver) return
+      const { signal } = this.#ports.message
+      if (signal.aborted) this.giveUp()
+      else signal.addEventListener('abort', () => this.giveUp())
+    })
+  }
+
+  /** Behind the values so far. */
+  end(last: WritePacket): void {
+    if (this.#isOver || this.#last !== undefined) return
+    if (this.#first !== undefined && last.err === undefined) return this.#finish(this.#first)
+    this.#last = last
+    this.#queueFirst()
+    void this.#send()
+  }
+
+  /** At once: what was not sent is given up. */
+  fail(error: unknown): void {
+    if (this.#isOver) return
+    this.#ports.onError(error)
+    const told = isSkeinError(error)
+      ? { status: 'error', code: error.code, message: error.message }
+      : undefined
+    this.#finish({ err: told ?? INTERNAL_ERROR })
+  }
+
+  #add(packet: WritePacket): void {
+    if (this.#isOver) return
+    if (this.#first === undefined && this.#count === 0 && this.#unsent.length === 0) {
+      this.#first = packet
+      return queueMicrotask(() => {
+        this.#queueFirst()
+        void this.#send()
+      })
+    }
+    this.#queueFirst()
+    this.#queue(packet)
+    void this.#send()
+  }
+
+  #queueFirst(): void {
+    const first = this.#first
+    this.#first = undefined
+    if (first !== undefined) this.#queue(first)
+  }
+
+  #queue(packet: WritePacket): void {
+    if (this.#isOver) return
+    const { call, serialize } = this.#ports
+    try {
+      const index = this.#count + this.#unsent.length
+      const bytes = encodeFrame([call, index, serialize(packet)] satisfies ValueFrame)
+      this.#unsent.push(bytes)
+      this.#unsentBytes += bytes.length
+    } catch (error) {
+      return this.fail(error)
+    }
+    if (this.#unsentBytes > LIMITS.unsentValuesBytesMax) this.fail(tooFast())
+  }
+
+  async #send(): Promise<void> {
+    if (this.#isSending) return
+    this.#isSending = true
+    const { cluster, message } = this.#ports
+    try {
+      while (this.#unsent.length > 0 && !this.#sendSome()) await cluster.peer(message.from.uid).drain()
+      if (this.#last !== undefined) this.#finish(this.#last)
+    } catch (error) {
+      this.fail(error)
+    }
+    this.#isSending = false
+  }
+
+  /** False: the outbox asks for a pause. */
+  #sendSome(): boolean {
+    const { cluster, message } = this.#ports
+    if (cluster.peer(message.from.uid).writableNeedDrain) return false
+    const before = this.#count
+    for (const bytes of this.#unsent) {
+      const hasRoom = sendInOrder(cluster, message.from.uid, VALUES_TOPIC, bytes)
+      this.#count += 1
+      this.#unsentBytes -= bytes.length
+      if (!hasRoom) break
+    }
+    this.#unsent = this.#unsent.slice(this.#count - before)
+    return this.#unsent.length === 0
+  }
+
+  #finish(last: WritePacket): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#unsent = []
+    this.#subscription?.unsubscribe()
+    try {
+      const packet = this.#ports.serialize({ ...last, isDisposed: true })
+      this.#resolve(encodeFrame([this.#count, packet] satisfies EndFrame))
+    } catch (error) {
+      this.#ports.onError(error)
+      this.#resolve(encodeFrame([this.#count, { err: INTERNAL_ERROR, isDisposed: true }] satisfies EndFrame))
+    }
+  }
+}
+
+function tooFast(): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_OUTBOX_FULL',
+    `a handler is more than ${LIMITS.unsentValuesBytesMax} bytes ahead of its client; its stream was ended. Give values more slowly, or in several calls`,
+  )
+}

@@ -1,0 +1,157 @@
+/** One instance of a service. */
+import {
+  type CustomTransportStrategy,
+  type IncomingRequest,
+  type ReadPacket,
+  Server,
+} from '@nestjs/microservices'
+import type { EventOf, ShellEventType } from '../../cluster/events.js'
+import type { Uid } from '../../core/address.js'
+import { SkeinError } from '../../errors.js'
+import type { DeadLetter, MessageContext } from '../../messaging/messaging.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import type { Cluster } from '../../skein-node.js'
+import { type ClusterEvents, NodeBinding, type TransportStatus, withinGrace } from './binding.js'
+import { SkeinContext } from './context.js'
+import { type NestServerOptions, readServerOptions } from './options.js'
+import {
+  type CallFrame,
+  callsTopic,
+  decodeFrame,
+  eventsTopic,
+  failuresTopic,
+  VALUES_TOPIC,
+} from './protocol.js'
+import { CallReply } from './reply.js'
+
+/** For handlers of a hybrid application that are for this transport alone: `@MessagePattern('sum', SKEIN_TRANSPORT)`. */
+export const SKEIN_TRANSPORT: symbol = Symbol.for('skein.nestjs')
+
+/** In the words of NestJS: clients compare them. */
+const NO_HANDLER = 'There is no matching message handler defined in the remote service.'
+
+/**
+ * The `strategy` of a microservice. Throws `ERR_SKEIN_INVALID_OPTION`.
+ *
+ * ```ts
+ * await NestFactory.createMicroservice(AppModule, { strategy: new SkeinServer({ cluster, service: 'math' }) })
+ * ```
+ */
+export class SkeinServer extends Server<ClusterEvents, TransportStatus> implements CustomTransportStrategy {
+  override transportId = SKEIN_TRANSPORT
+  readonly #service: string
+  readonly #gracePeriodMs: number
+  readonly #binding: NodeBinding
+  readonly #replies = new Set<CallReply>()
+  readonly #events = new Set<Promise<unknown>>()
+
+  constructor(options: NestServerOptions) {
+    super()
+    const { cluster, service, gracePeriodMs, coding } = readServerOptions(options)
+    this.#service = service
+    this.#gracePeriodMs = gracePeriodMs
+    this.#binding = new NodeBinding(cluster, (status) => this._status$.next(status))
+    this.initializeSerializer(coding)
+    this.initializeDeserializer(coding)
+  }
+
+  listen(callback: (error?: unknown) => void): void {
+    this.#binding.open((cluster) => this.#offer(cluster)).then(() => callback(), callback)
+  }
+
+  /** Takes nothing new, so that clients ask another instance, and finishes what it has taken. The node stays. */
+  async close(): Promise<void> {
+    this.#binding.close()
+    const running = [...this.#events, ...[...this.#replies].map(({ answer }) => answer)]
+    await withinGrace(Promise.all(running), this.#gracePeriodMs)
+    const why = `an instance of ${JSON.stringify(this.#service)} has closed before a call had ended; call again`
+    for (const reply of this.#replies) reply.fail(new SkeinError('ERR_SKEIN_CLOSED', why))
+  }
+
+  /** Listens to an event of the node, while this server listens. */
+  on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): void
+  on(type: ShellEventType, listener: (event: never) => void): void {
+    this.#binding.on(type, listener)
+  }
+
+  /** The `Cluster`. */
+  unwrap<T = Cluster>(): T {
+    return this.#binding.cluster as T
+  }
+
+  #offer(cluster: Cluster): (() => void)[] {
+    const key = callsTopic(this.#service)
+    if (cluster.registry.find(key).some(({ member }) => member.uid === cluster.self.uid))
+      throw new InvalidOptionError('service', this.#service, 'a service that this node does not serve yet')
+    return [
+      cluster.registry.register(key),
+      cluster.handle(key, (bytes, message) => this.#takeCall(cluster, decodeFrame(bytes), message)),
+      cluster.handle(eventsTopic(this.#service), (bytes, message) => {
+        const handling: Promise<unknown> = this.#runEvent(decodeFrame(bytes), message)
+          .catch((error) => this.logger.error(error))
+          .then(() => this.#events.delete(handling))
+        this.#events.add(handling)
+      }),
+      cluster.handle(failuresTopic(this.#service), (bytes, { from }) => {
+        this.#giveUp(from.uid, new Set(decodeFrame<number[]>(bytes)))
+      }),
+      // Else a stream to a client that was killed would run until somebody downs its node.
+      cluster.on('deadLetter', (letter) => isOfLostValues(letter) && this.#giveUp(letter.peer.uid), {}),
+    ]
+  }
+
+  #giveUp(client: Uid, calls?: ReadonlySet<number>): void {
+    for (const reply of this.#replies) if (reply.isFor(client, calls)) reply.giveUp()
+  }
+
+  async #runEvent(given: unknown, message: MessageContext): Promise<void> {
+    const packet = await this.deserializer.deserialize(given)
+    const context = contextOf(packet, message)
+    await this.handleEvent(context.getPattern(), packet, context)
+  }
+
+  async #takeCall(cluster: Cluster, [call, given]: CallFrame, message: MessageContext): Promise<Uint8Array> {
+    const packet = (await this.deserializer.deserialize(given)) as IncomingRequest
+    const reply = new CallReply({
+      cluster,
+      call,
+      message,
+      serialize: (answer) => this.serializer.serialize({ ...answer, id: packet.id }),
+      onError: (error) => this.logger.error(error),
+    })
+    const context = contextOf(packet, message)
+    const handler = this.getHandlerByPattern(context.getPattern())
+    if (!handler) {
+      reply.end({ status: 'error', err: NO_HANDLER })
+      return reply.answer
+    }
+    this.#replies.add(reply)
+    try {
+      this.onProcessingStartHook(this.transportId, context, async () => {
+        try {
+          reply.follow(this.transformToObservable(await handler(packet.data, context)))
+        } catch (error) {
+          reply.fail(error)
+        }
+        await reply.answer
+        this.onProcessingEndHook?.(this.transportId, context)
+      })
+      return await reply.answer
+    } finally {
+      this.#replies.delete(reply)
+    }
+  }
+}
+
+function isOfLostValues({ reason, topic }: DeadLetter): boolean {
+  return reason === 'unreachable' && topic === VALUES_TOPIC
+}
+
+function contextOf(packet: ReadPacket, message: MessageContext): SkeinContext {
+  const { pattern, metadata } = packet
+  return new SkeinContext([
+    message,
+    typeof pattern === 'string' ? pattern : JSON.stringify(pattern),
+    metadata,
+  ])
+}

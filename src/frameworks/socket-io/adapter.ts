@@ -1,0 +1,235 @@
+/**
+ * The adapter of one namespace. Socket.IO's cluster adapter does what other servers ask for. Asking is done here, since that adapter counts
+ * answers, and so waits for a server that has died until its time is over.
+ */
+import {
+  Adapter,
+  type BroadcastOptions,
+  ClusterAdapter,
+  type ClusterMessage,
+  type ClusterResponse,
+  MessageType,
+} from 'socket.io-adapter'
+import type { Uid } from '../../core/address.js'
+import type { AdapterMessage, GroupAdapter, ServerGroup } from './server-group.js'
+
+type Answer = NonNullable<AdapterMessage['data']>
+
+/** A request to all other servers. */
+interface Gathering {
+  /** True when that server has said all. */
+  take(type: MessageType, answer: Answer, from: Uid): boolean
+  /** It has said all, or never will. */
+  onSettled?(server: Uid): void
+  /** Once. */
+  onEnd(error?: unknown): void
+}
+
+interface OpenGathering {
+  readonly gathering: Gathering
+  readonly missing: Set<Uid>
+  readonly timer: NodeJS.Timeout
+}
+
+const ANSWERS = [
+  MessageType.FETCH_SOCKETS_RESPONSE,
+  MessageType.SERVER_SIDE_EMIT_RESPONSE,
+  MessageType.BROADCAST_CLIENT_COUNT,
+  MessageType.BROADCAST_ACK,
+]
+
+/** Of the process: a late answer to a namespace that was closed and made again must match no request. */
+let lastRequestId = 0
+
+export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
+  readonly #group: ServerGroup
+  readonly #timeoutMs: number
+  readonly #open = new Map<string, OpenGathering>()
+
+  constructor(namespace: unknown, group: ServerGroup, timeoutMs: number) {
+    super(namespace)
+    this.#group = group
+    this.#timeoutMs = timeoutMs
+    group.add(this)
+  }
+
+  override close(): void {
+    this.#group.remove(this)
+    this.keepWaitingFor(new Set())
+  }
+
+  override serverCount(): Promise<number> {
+    return Promise.resolve(1 + this.#group.answering.size)
+  }
+
+  // The cluster adapter does these four here only a moment later, so that `socket.emit` would overtake `io.emit`.
+
+  override async broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
+    this.#tell(MessageType.BROADCAST, { packet }, options)
+    Adapter.prototype.broadcast.call(this, packet, options)
+  }
+
+  override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
+    this.#tell(MessageType.SOCKETS_JOIN, { rooms }, options)
+    return super.addSockets(locally(options), rooms)
+  }
+
+  override delSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
+    this.#tell(MessageType.SOCKETS_LEAVE, { rooms }, options)
+    return super.delSockets(locally(options), rooms)
+  }
+
+  override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
+    this.#tell(MessageType.DISCONNECT_SOCKETS, { close }, options)
+    return super.disconnectSockets(locally(options), close)
+  }
+
+  override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
+    const own = super.fetchSockets(locally(options))
+    if (options.flags?.local) return own
+    const lists: unknown[][] = []
+    await new Promise<void>((resolve, reject) => {
+      this.#gather(MessageType.FETCH_SOCKETS, { opts: plain(options) }, options.flags?.timeout, {
+        take: (_, { sockets }) => lists.push(sockets as unknown[]) > 0,
+        onEnd: (error) => (error === undefined ? resolve() : reject(error)),
+      })
+    })
+    return [await own, ...lists].flat()
+  }
+
+  override async serverSideEmit(packet: unknown[]): Promise<void> {
+    const ack = packet.at(-1)
+    if (typeof ack !== 'function') return super.serverSideEmit(packet)
+    const responses: unknown[] = []
+    this.#gather(MessageType.SERVER_SIDE_EMIT, { packet: packet.slice(0, -1) }, undefined, {
+      take: (_, answer) => responses.push(answer['packet']) > 0,
+      onEnd: (error) => ack(error ?? null, responses),
+    })
+  }
+
+  /**
+   * Socket.IO waits for a count from each of `serverCount()` servers, and for as many acknowledgements as they add up to. So it is given
+   * the count of another server only when that has said all or is gone: what has come from it by then.
+   */
+  override broadcastWithAck(
+    packet: unknown,
+    options: BroadcastOptions,
+    onCount: (clientCount: number) => void,
+    ack: (response: unknown) => void,
+  ): void {
+    if (options.flags?.local) for (const _ of this.#group.answering) onCount(0)
+    else this.#gatherAcks(packet, options, onCount, ack)
+    super.broadcastWithAck(packet, locally(options), onCount, ack)
+  }
+
+  receive({ type, data }: AdapterMessage, from: Uid): void {
+    const requestId = data?.requestId
+    if (type === MessageType.ADAPTER_CLOSE) {
+      for (const id of requestId === undefined ? [...this.#open.keys()] : [requestId]) this.#settle(id, from)
+    } else if (ANSWERS.includes(type)) {
+      const open = this.#open.get(requestId!)
+      if (open?.missing.has(from) && open.gathering.take(type, data!, from)) this.#settle(requestId!, from)
+    } else if (type === MessageType.BROADCAST && requestId === undefined) {
+      // Not by `onMessage`: with `connectionStateRecovery` that adds an offset to the event, and there is none.
+      const { rooms, except, flags } = data!['opts'] as Required<ReturnType<typeof plain>>
+      const options = { rooms: new Set(rooms), except: new Set(except), flags: flags ?? {} }
+      Adapter.prototype.broadcast.call(this, data!['packet'], options)
+    } else this.onMessage({ type, data, uid: from, nsp: this.nsp.name } as ClusterMessage)
+  }
+
+  keepWaitingFor(servers: ReadonlySet<Uid>): void {
+    for (const [id, { missing }] of [...this.#open])
+      for (const server of [...missing]) if (!servers.has(server)) this.#settle(id, server)
+  }
+
+  protected override doPublish(message: ClusterMessage): Promise<string> {
+    this.#group.publish(this.nsp.name, message)
+    // No offset: nothing is kept that a client could go on from.
+    return Promise.resolve('')
+  }
+
+  protected override doPublishResponse(to: Uid, response: ClusterResponse): Promise<void> {
+    this.#group.answer(to, this.nsp.name, response)
+    return Promise.resolve()
+  }
+
+  #tell(type: MessageType, data: object, options: BroadcastOptions): void {
+    if (!options.flags?.local)
+      this.#group.publish(this.nsp.name, { type, data: { ...data, opts: plain(options) } })
+  }
+
+  #gatherAcks(
+    packet: unknown,
+    options: BroadcastOptions,
+    onCount: (clientCount: number) => void,
+    ack: (response: unknown) => void,
+  ): void {
+    const { timeout, expectSingleResponse } = options.flags as {
+      timeout?: number
+      expectSingleResponse?: true
+    }
+    const expected = new Map<Uid, number>()
+    const received = new Map<Uid, number>()
+    // Who asks one client must not take silence for its answer: without this count the time runs out.
+    let withheld = expectSingleResponse ? 0 : undefined
+    this.#gather(MessageType.BROADCAST, { packet, opts: plain(options) }, timeout, {
+      take(type, answer, from) {
+        if (type === MessageType.BROADCAST_CLIENT_COUNT) expected.set(from, answer['clientCount'] as number)
+        else {
+          received.set(from, (received.get(from) ?? 0) + 1)
+          ack(answer['packet'])
+        }
+        return expected.get(from) === (received.get(from) ?? 0)
+      },
+      onSettled(server) {
+        if (withheld !== undefined && received.size === 0) {
+          withheld += 1
+          return
+        }
+        onCount(received.get(server) ?? 0)
+        for (; withheld; withheld -= 1) onCount(0)
+      },
+      onEnd() {},
+    })
+  }
+
+  #gather(type: MessageType, data: object, timeoutMs: number | undefined, gathering: Gathering): void {
+    const requestId = String(++lastRequestId)
+    const missing = new Set(this.#group.answering)
+    const onTimeout = () =>
+      this.#end(requestId, new Error(`timeout reached: missing ${missing.size} responses`))
+    const timer = setTimeout(onTimeout, timeoutMs || this.#timeoutMs)
+    this.#open.set(requestId, { gathering, missing, timer })
+    this.#group.publish(this.nsp.name, { type, data: { ...data, requestId } }, (error) => {
+      // Whom it was not for anyway does not fail it; and Socket.IO has no way to fail a broadcast early.
+      const { peer } = error as { peer?: { uid: Uid } }
+      const isOfNoConcern = peer !== undefined && !missing.has(peer.uid)
+      if (isOfNoConcern || type === MessageType.BROADCAST) this.#group.report(error, this.nsp.name)
+      else this.#end(requestId, error)
+    })
+    if (missing.size === 0) this.#end(requestId)
+  }
+
+  #settle(requestId: string, server: Uid): void {
+    const open = this.#open.get(requestId)
+    if (open === undefined || !open.missing.delete(server)) return
+    open.gathering.onSettled?.(server)
+    if (open.missing.size === 0) this.#end(requestId)
+  }
+
+  #end(requestId: string, error?: unknown): void {
+    const open = this.#open.get(requestId)
+    if (open === undefined) return
+    this.#open.delete(requestId)
+    clearTimeout(open.timer)
+    open.gathering.onEnd(error)
+  }
+}
+
+function locally(options: BroadcastOptions): BroadcastOptions {
+  return { ...options, flags: { ...options.flags, local: true } }
+}
+
+function plain({ rooms, except = new Set(), flags }: BroadcastOptions) {
+  return { rooms: [...rooms], except: [...except], flags }
+}

@@ -1,0 +1,42 @@
+import type { Adapter } from 'socket.io-adapter'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import { integer, text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import { namesOf, Reader } from '../../options/reader.js'
+import type { Cluster } from '../../skein-node.js'
+import { isCluster } from '../cluster-option.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { SkeinAdapter } from './adapter.js'
+import { ServerGroup } from './server-group.js'
+
+export interface SocketIoAdapterOptions {
+  /** Servers with the same key share their clients. At most 56 bytes. Default `default`. */
+  readonly key?: string | undefined
+  /** How long `fetchSockets` and `serverSideEmitWithAck` wait for a server that lives and does not answer. Default 5000. */
+  readonly requestTimeoutMs?: number | undefined
+}
+
+const KNOWN = namesOf<SocketIoAdapterOptions>({ key: true, requestTimeoutMs: true })
+
+/**
+ * What one Socket.IO server takes as its `adapter`. Throws `ERR_SKEIN_INVALID_OPTION`.
+ *
+ * ```ts
+ * const io = new Server(3000, { adapter: createAdapter(cluster) })
+ * ```
+ */
+export function createAdapter(
+  cluster: Cluster,
+  options: SocketIoAdapterOptions = {},
+): (namespace: { readonly name: string }) => Adapter {
+  if (!isCluster(cluster))
+    throw new InvalidOptionError('cluster', typeof cluster, 'what joinCluster resolves with: await it')
+  const reader = new Reader(options, '', KNOWN, new Map())
+  const group = new ServerGroup(cluster, reader.optional('key', text(LIMITS.nameBytesMax), 'default'))
+  const timeoutCheck = integer(1, MESSAGING_LIMITS.timeoutMsMax)
+  const timeoutMs = reader.optional('requestTimeoutMs', timeoutCheck, LIMITS.gatherTimeoutMs)
+  // No arrow: Socket.IO calls it with `new`.
+  return function adapterOf(namespace) {
+    return new SkeinAdapter(namespace, group, timeoutMs)
+  }
+}

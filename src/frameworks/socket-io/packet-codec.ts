@@ -1,0 +1,75 @@
+/**
+ * Values as Socket.IO carries them: JSON, with binary data anywhere in it. A value without any is its JSON text. Else a zero and the
+ * length of the text come first, the text says where each binary part belongs, and the parts follow it.
+ */
+
+type Path = readonly (string | number)[]
+type Part = readonly [Path, Uint8Array]
+
+const WITH_PARTS = 0
+const HEAD_BYTES = 5
+
+export function encodePacket(value: readonly unknown[]): Buffer {
+  const parts: Part[] = []
+  const plain = withoutBinary(value, [], parts)
+  if (parts.length === 0) return Buffer.from(JSON.stringify(plain))
+  const text = Buffer.from(JSON.stringify([plain, parts.map(([path, { length }]) => [path, length])]))
+  const head = Buffer.alloc(HEAD_BYTES, WITH_PARTS)
+  head.writeUInt32LE(text.length, 1)
+  return Buffer.concat([head, text, ...parts.map(([, bytes]) => bytes)])
+}
+
+/** Keeps nothing of `bytes`. Throws for what `encodePacket` has not made. */
+export function decodePacket(bytes: Uint8Array): unknown {
+  const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  if (view[0] !== WITH_PARTS) return JSON.parse(view.toString())
+  let at = HEAD_BYTES + view.readUInt32LE(1)
+  const [value, places] = JSON.parse(view.toString('utf8', HEAD_BYTES, at)) as [unknown, [Path, number][]]
+  for (const [path, length] of places) {
+    if (!(length >= 0 && at + length <= view.length)) throw new RangeError('a binary part is cut short')
+    putAt(value, path, Buffer.from(view.subarray(at, at + length)))
+    at += length
+  }
+  return value
+}
+
+/** `value` itself where nothing in it has to change. */
+function withoutBinary(value: unknown, path: (string | number)[], parts: Part[]): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  const bytes = bytesOf(value)
+  if (bytes !== undefined) {
+    parts.push([[...path], bytes])
+    return null
+  }
+  const { toJSON } = value as { toJSON?: unknown }
+  const shown: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value
+  if (typeof shown !== 'object' || shown === null) return shown
+  const source = shown as Record<string | number, unknown>
+  let copy: typeof source | undefined
+  for (const key of Array.isArray(shown) ? shown.keys() : Object.keys(shown)) {
+    const item = source[key]
+    if (typeof item !== 'object' || item === null) continue
+    path.push(key)
+    const plain = withoutBinary(item, path, parts)
+    path.pop()
+    if (plain === item) continue
+    copy ??= (Array.isArray(shown) ? [...shown] : { ...shown }) as typeof source
+    copy[key] = plain
+  }
+  return copy ?? shown
+}
+
+function bytesOf(value: object): Uint8Array | undefined {
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+  return value instanceof ArrayBuffer ? new Uint8Array(value) : undefined
+}
+
+/** Own properties only: a path must not lead to a prototype. */
+function putAt(value: unknown, path: Path, part: Buffer): void {
+  let holder = value as Record<string | number, unknown>
+  for (const [depth, key] of path.entries()) {
+    if (!Object.hasOwn(holder, key)) throw new RangeError('a binary part has no place')
+    if (depth === path.length - 1) holder[key] = part
+    else holder = holder[key] as typeof holder
+  }
+}

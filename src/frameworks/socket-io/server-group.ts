@@ -1,0 +1,163 @@
+/**
+ * The Socket.IO servers with one key, as one of them sees the others. The cluster is told of the server, not of its namespaces: those may
+ * come and go by thousands.
+ */
+import { MessageType } from 'socket.io-adapter'
+import type { Uid } from '../../core/address.js'
+import { isSkeinError } from '../../errors.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import type { Offer } from '../../services/topics/registry.js'
+import type { Cluster } from '../../skein-node.js'
+import { receiveInOrder, sendInOrder } from '../in-order.js'
+import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
+import { canAnswer } from '../presence.js'
+import { decodePacket, encodePacket } from './packet-codec.js'
+
+/** A message of Socket.IO's cluster adapter. `ADAPTER_CLOSE` also answers a request for a namespace that a server does not have. */
+export interface AdapterMessage {
+  readonly type: MessageType
+  readonly data?: { readonly requestId?: string | undefined; readonly [field: string]: unknown } | undefined
+}
+
+/** The adapter of one namespace. */
+export interface GroupAdapter {
+  readonly nsp: { readonly name: string; readonly server: unknown }
+  receive(message: AdapterMessage, from: Uid): void
+  /** Only these servers can answer from now on. */
+  keepWaitingFor(servers: ReadonlySet<Uid>): void
+  listenerCount(event: 'error'): number
+  emit(event: 'error', error: unknown): unknown
+}
+
+interface Others {
+  readonly of: readonly Offer[]
+  /** The unreachable ones too: what is sent waits for them, so that a short cut loses nothing. */
+  readonly all: readonly Uid[]
+  readonly answering: ReadonlySet<Uid>
+}
+
+const REQUESTS = [MessageType.BROADCAST, MessageType.FETCH_SOCKETS, MessageType.SERVER_SIDE_EMIT]
+
+export class ServerGroup {
+  readonly #cluster: Cluster
+  readonly #key: string
+  /** Of the messages, and of the offer. */
+  readonly #topic: string
+  readonly #adapters = new Map<string, GroupAdapter>()
+  #ends: (() => void)[] = []
+  #others: Others | undefined
+  #warnedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(cluster: Cluster, key: string) {
+    this.#cluster = cluster
+    this.#key = key
+    this.#topic = `socket.io/${key}`
+  }
+
+  /** The other servers that an answer can be expected of. */
+  get answering(): ReadonlySet<Uid> {
+    return this.#look().answering
+  }
+
+  add(adapter: GroupAdapter): void {
+    const [first] = this.#adapters.values()
+    if (first === undefined) this.#open()
+    else if (first.nsp.server !== adapter.nsp.server) throw this.#keyTaken()
+    this.#adapters.set(adapter.nsp.name, adapter)
+  }
+
+  remove(adapter: GroupAdapter): void {
+    const { name } = adapter.nsp
+    if (this.#adapters.get(name) !== adapter) return
+    this.#adapters.delete(name)
+    // The others learn of a node that has closed from the cluster.
+    this.publish(name, { type: MessageType.ADAPTER_CLOSE }, (error) => {
+      if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_CLOSED') this.report(error, name)
+    })
+    if (this.#adapters.size === 0) for (const end of this.#ends.splice(0)) end()
+  }
+
+  /** Whatever stands in the way of one server, the others are sent theirs. */
+  publish(
+    namespace: string,
+    { type, data }: AdapterMessage,
+    onError = (error: unknown) => this.report(error, namespace),
+  ): void {
+    const { all } = this.#look()
+    let bytes: Uint8Array
+    try {
+      if (all.length === 0) return
+      bytes = encodePacket([type, namespace, data])
+    } catch (error) {
+      return onError(error)
+    }
+    for (const uid of all) {
+      try {
+        sendInOrder(this.#cluster, uid, this.#topic, bytes)
+      } catch (error) {
+        onError(error)
+      }
+    }
+  }
+
+  answer(to: Uid, namespace: string, { type, data }: AdapterMessage): void {
+    try {
+      sendInOrder(this.#cluster, to, this.#topic, encodePacket([type, namespace, data]))
+    } catch (error) {
+      this.report(error, namespace)
+    }
+  }
+
+  /** To those who listen at the adapter of the namespace, or else at that of the main one. */
+  report(error: unknown, namespace = '/'): void {
+    for (const name of [namespace, '/']) {
+      const adapter = this.#adapters.get(name)
+      if (adapter !== undefined && adapter.listenerCount('error') > 0)
+        return void adapter.emit('error', error)
+    }
+    if (performance.now() - this.#warnedAtMs < LIMITS.warningMs) return
+    this.#warnedAtMs = performance.now()
+    const detail = `Socket.IO namespace ${namespace}. To hear of each error: io.of('/').adapter.on('error', …)`
+    process.emitWarning(String(error), { type: 'SkeinWarning', detail })
+  }
+
+  #open(): void {
+    const { registry, self } = this.#cluster
+    if (registry.find(this.#topic).some(({ member }) => member.uid === self.uid)) throw this.#keyTaken()
+    this.#ends = [
+      registry.register(this.#topic),
+      receiveInOrder(this.#cluster, this.#topic, {
+        deliver: (bytes, from) => this.#receive(bytes, from.uid),
+        onError: (error) => this.report(error),
+      }),
+      registry.subscribe(this.#topic, () => {
+        for (const adapter of this.#adapters.values()) adapter.keepWaitingFor(this.answering)
+      }),
+    ]
+  }
+
+  #keyTaken(): InvalidOptionError {
+    const expected =
+      'a key that no other Socket.IO server of this node has: close that one, or choose another'
+    return new InvalidOptionError('key', this.#key, expected)
+  }
+
+  #receive(bytes: Uint8Array, from: Uid): void {
+    const [type, namespace, data] = decodePacket(bytes) as [MessageType, string, AdapterMessage['data']]
+    const adapter = this.#adapters.get(namespace)
+    const requestId = data?.requestId
+    if (adapter !== undefined) adapter.receive({ type, data }, from)
+    else if (requestId !== undefined && REQUESTS.includes(type))
+      this.answer(from, namespace, { type: MessageType.ADAPTER_CLOSE, data: { requestId } })
+  }
+
+  #look(): Others {
+    const offers = this.#cluster.registry.find(this.#topic)
+    if (this.#others?.of === offers) return this.#others
+    const self = this.#cluster.self.uid
+    const members = offers.map(({ member }) => member).filter((m) => m.uid !== self && m.status !== 'down')
+    const answering = new Set(members.filter(canAnswer).map(({ uid }) => uid))
+    this.#others = { of: offers, all: members.map(({ uid }) => uid), answering }
+    return this.#others
+  }
+}

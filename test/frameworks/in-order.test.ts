@@ -1,0 +1,64 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { receiveInOrder, sendInOrder } from '../../src/frameworks/in-order.js'
+import { FRAMEWORK_LIMITS } from '../../src/frameworks/limits.js'
+import type { TestClusterOptions } from '../../src/testing.js'
+import { nodesOf } from './support.js'
+
+async function pair(options?: TestClusterOptions) {
+  const nodes = await nodesOf(2, options)
+  const [a, b] = nodes.nodes
+  const heard: string[] = []
+  const errors: unknown[] = []
+  const end = receiveInOrder(b, 'line', {
+    deliver(bytes) {
+      if (bytes[0] === 255) throw new Error('no')
+      heard.push(`${bytes.at(-1)}x${bytes.length}`)
+    },
+    onError: (error) => errors.push(error),
+  })
+  const send = (fill: number, length: number) =>
+    sendInOrder(a, b.self.uid, 'line', Buffer.alloc(length, fill))
+  return { nodes, a, b, heard, errors, send, end }
+}
+
+test('messages of all sizes keep their order, and one whose handler throws holds nobody up', async () => {
+  const { nodes, heard, errors, send } = await pair()
+  const lengths = [1, 3_000_000, 5, 65_536, 65_537, 200_000, 70_000, 9]
+  for (const round of [1, 2]) {
+    heard.length = 0
+    for (const [index, length] of lengths.entries()) {
+      send(index, length)
+      if (index === 2) send(255, 1)
+    }
+    await nodes.advanceUntil(() => heard.length === lengths.length)
+    expect(heard).toEqual(lengths.map((length, index) => `${index}x${length}`))
+    expect(errors).toHaveLength(round)
+  }
+})
+
+test('a message that is too large is refused, and the next does not wait for it', async () => {
+  const { nodes, heard, send } = await pair({ messaging: { messageBytesMax: 100_000 } })
+  expect(() => send(1, 200_000)).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_FRAME_TOO_LARGE' }))
+  send(2, 1)
+  await nodes.advance(100)
+  expect(heard).toEqual(['2x1'])
+})
+
+test.each(['its time is over', 'the receiver ends'])(
+  'what waits behind a lost one goes on when %s',
+  async (when) => {
+    const each = (index: number) => (index === 1 ? { messaging: { messageBytesMax: 100_000 } } : undefined)
+    const { nodes, b, heard, send, end } = await pair({ each })
+    const timers = vi.spyOn(globalThis, 'setTimeout')
+    onTestFinished(() => timers.mockRestore())
+    const lost = b.once('deadLetter')
+    send(1, 200_000)
+    send(2, 1)
+    expect(await nodes.advanceUntil(lost)).toMatchObject({ reason: 'refused' })
+    await nodes.advance(100)
+    expect(heard).toEqual([])
+    if (when === 'the receiver ends') end()
+    else timers.mock.calls.find(([, ms]) => ms === FRAMEWORK_LIMITS.reorderMs)![0]()
+    expect(heard).toEqual(['2x1'])
+  },
+)

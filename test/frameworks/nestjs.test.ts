@@ -1,0 +1,294 @@
+/** Real NestJS applications, each on a node of its own. */
+import { Controller, Module, ParseIntPipe, UseGuards } from '@nestjs/common'
+import { NestFactory } from '@nestjs/core'
+import {
+  ClientsModule,
+  Ctx,
+  EventPattern,
+  MessagePattern,
+  Payload,
+  RpcException,
+  Transport,
+} from '@nestjs/microservices'
+import {
+  concat,
+  finalize,
+  firstValueFrom,
+  from,
+  lastValueFrom,
+  map,
+  type Observable,
+  of,
+  range,
+  Subject,
+  throwError,
+  toArray,
+} from 'rxjs'
+import { expect, onTestFinished, test } from 'vitest'
+import {
+  type NestClientOptions,
+  type NestServerOptions,
+  SKEIN_TRANSPORT,
+  SkeinClient,
+  type SkeinContext,
+  SkeinServer,
+} from '../../src/frameworks/nestjs/index.js'
+import { type Cluster, manual } from '../../src/index.js'
+import type { TestClusterOptions } from '../../src/testing.js'
+import { nodesOf, SOON } from './support.js'
+
+async function serve(cluster: Cluster, options: Partial<NestServerOptions> = {}) {
+  const feed = new Subject<unknown>()
+  const seen = { events: [] as unknown[], unsubscribed: 0 }
+  @Controller()
+  class Handlers {
+    @MessagePattern({ cmd: 'sum', v: 1 }) async sum(numbers: number[]) {
+      return numbers.reduce((sum, number) => sum + number, 0)
+    }
+    @MessagePattern('who', SKEIN_TRANSPORT) who() {
+      return cluster.self.nodeId
+    }
+    @MessagePattern('elsewhere', Transport.TCP) elsewhere() {}
+    @MessagePattern('nothing') nothing() {}
+    @MessagePattern('context') context(@Payload(ParseIntPipe) number: number, @Ctx() context: SkeinContext) {
+      return [number, context.getPattern(), context.getSender().nodeId, context.getMetadata()]
+    }
+    @UseGuards({ canActivate: () => false }) @MessagePattern('guarded') guarded() {}
+    @MessagePattern('refuse') refuse() {
+      throw new RpcException({ status: 'refused' })
+    }
+    @MessagePattern('bigint') bigint() {
+      return 1n
+    }
+    @MessagePattern('count') count(count: number) {
+      return range(0, count)
+    }
+    @MessagePattern('texts') texts(lengths: number[]) {
+      return from(lengths).pipe(map((length) => 'x'.repeat(length)))
+    }
+    @MessagePattern('break') break() {
+      return concat(
+        of(1),
+        throwError(() => new RpcException('broken')),
+      )
+    }
+    @MessagePattern('feed') feed() {
+      return feed.pipe(finalize(() => seen.unsubscribed++))
+    }
+    @EventPattern('news') news(value: unknown) {
+      seen.events.push(value)
+    }
+  }
+  @Module({ controllers: [Handlers] })
+  class App {}
+  const strategy = new SkeinServer({ cluster, service: 'math', gracePeriodMs: 0, ...options })
+  const app = await NestFactory.createMicroservice(App, { strategy, logger: false })
+  onTestFinished(() => app.close())
+  await app.listen()
+  return { node: cluster, app, strategy, feed, seen }
+}
+
+function clientOf(cluster: Cluster, options: Partial<NestClientOptions> = {}) {
+  const client = new SkeinClient({ cluster, service: 'math', waitMs: 600_000, ...options })
+  onTestFinished(() => client.close())
+  const ask = (pattern: unknown, data: unknown = 0) =>
+    lastValueFrom(client.send(pattern, data).pipe(toArray()))
+  const askMany = async (count: number) =>
+    new Set((await Promise.all(Array.from({ length: count }, () => ask('who')))).flat())
+  return { client, ask, askMany }
+}
+
+/** A client, and instances on the other nodes. */
+async function service(instances: 1 | 2, options?: TestClusterOptions) {
+  const nodes = await nodesOf(instances + 1, options)
+  const [front, ...others] = nodes.nodes as [Cluster, ...Cluster[]]
+  const servers = await Promise.all(others.map((node) => serve(node)))
+  await nodes.advance(1000)
+  return { nodes, front, a: servers[0]!, b: servers.at(-1)!, ...clientOf(front) }
+}
+
+function watch(values: Observable<unknown>) {
+  const heard: unknown[] = []
+  const subscription = values.subscribe({
+    next: (value) => heard.push(value),
+    error: (error) => heard.push(error.code),
+    complete: () => heard.push('complete'),
+  })
+  return { heard, subscription }
+}
+
+test('requests are answered, through pipes, guards and filters', async () => {
+  const { client, ask } = await service(1)
+  expect(await ask({ v: 1, cmd: 'sum' }, [1, 2])).toEqual([3])
+  expect(await ask({ v: 1, cmd: 'sum' }, [])).toEqual([0])
+  expect(await ask('nothing')).toEqual([])
+  client.setOnDispatchHook((packet) => Object.assign(packet, { metadata: { tenant: 'geese' } }))
+  expect(await ask('context', '7')).toEqual([[7, 'context', 'node-0', { tenant: 'geese' }]])
+  await expect(ask('guarded')).rejects.toMatchObject({ message: 'Forbidden resource' })
+  await expect(ask('refuse')).rejects.toEqual({ status: 'refused' })
+  await expect(ask('bigint')).rejects.toEqual({ status: 'error', message: 'Internal server error' })
+  await expect(ask('who', 1n)).rejects.toThrow('BigInt')
+  for (const pattern of ['unknown', 'elsewhere'])
+    await expect(ask(pattern)).rejects.toMatch('no matching message handler')
+})
+
+test('streams arrive whole and in order, with their error behind their values', async () => {
+  const messaging = { highWaterBytes: 65_536, lowWaterBytes: 1024 }
+  const { nodes, client, ask } = await service(1, { messaging })
+  expect(await nodes.advanceUntil(ask('count', 20_000))).toEqual(Array.from({ length: 20_000 }, (_, n) => n))
+  const lengths = [1, 900_000, 2, 70_000]
+  expect((await ask('texts', lengths)).map(({ length }) => length)).toEqual(lengths)
+  const heard: unknown[] = []
+  await expect(client.send('break', 0).forEach((value) => void heard.push(value))).rejects.toMatchObject({
+    message: 'broken',
+  })
+  expect(heard).toEqual([1])
+})
+
+test('a stream lasts, and ends at its handler when its client unsubscribes or closes', async () => {
+  const { nodes, client, a } = await service(1)
+  for (const [round, how] of ['unsubscribes', 'closes', 'unsubscribes'].entries()) {
+    const { heard, subscription } = watch(client.send('feed', 0))
+    await expect.poll(() => a.feed.observed, SOON).toBe(true)
+    await nodes.advance(15_000)
+    a.feed.next('late')
+    await expect.poll(() => heard, SOON).toEqual(['late'])
+    if (how === 'closes') await client.close()
+    else subscription.unsubscribe()
+    await expect.poll(() => a.seen.unsubscribed, SOON).toBe(round + 1)
+    expect(heard).toEqual(how === 'closes' ? ['late', 'ERR_SKEIN_CLOSED'] : ['late'])
+  }
+})
+
+test('a stream ends at its handler when its client was killed, though nobody downs that', async () => {
+  const { nodes, front, client, a } = await service(1, { downing: manual() })
+  watch(client.send('feed', 0))
+  await expect.poll(() => a.feed.observed, SOON).toBe(true)
+  nodes.crash(front)
+  a.feed.next('unread')
+  await nodes.advanceUntil(() => a.seen.unsubscribed === 1)
+})
+
+test('a stream that a cut has failed at its client ends at its handler too', async () => {
+  const { nodes, client, a } = await service(1, { downing: manual() })
+  const { heard } = watch(client.send('feed', 0))
+  await expect.poll(() => a.feed.observed, SOON).toBe(true)
+  nodes.cut(a.node)
+  await nodes.advanceUntil(() => heard.length > 0)
+  expect(heard).toEqual(['ERR_SKEIN_UNREACHABLE'])
+  await new Promise(setImmediate)
+  nodes.heal()
+  await nodes.advanceUntil(() => a.seen.unsubscribed === 1)
+})
+
+test('instances share calls and events; with emitTo all, each has every event', async () => {
+  const { front, client, a, b, askMany } = await service(2)
+  expect(await askMany(100)).toEqual(new Set(['node-1', 'node-2']))
+  const numbers = Array.from({ length: 5000 }, (_, n) => n)
+  for (const number of numbers) client.emit('news', number)
+  await client.close()
+  const [atA, atB] = [a.seen.events.splice(0) as number[], b.seen.events.splice(0) as number[]]
+  expect(Math.min(atA.length, atB.length)).toBeGreaterThan(1000)
+  expect(atA).toEqual(atA.toSorted((x, y) => x - y))
+  expect([...atA, ...atB].sort((x, y) => x - y)).toEqual(numbers)
+  await lastValueFrom(clientOf(front, { emitTo: 'all' }).client.emit('news', 'all'))
+  expect([a.seen.events, b.seen.events]).toEqual([['all'], ['all']])
+})
+
+test('a blocked instance gets nothing new, keeps what it has, and takes its share again', async () => {
+  const { nodes, front, client, a, b, askMany } = await service(2)
+  const streams = Array.from({ length: 20 }, () => watch(client.send('feed', 0)))
+  await expect.poll(() => a.feed.observed && b.feed.observed, SOON).toBe(true)
+  nodes.network.blockLoop(b.node.self.address)
+  await nodes.advanceUntil(front.once('stalled'))
+  expect(await askMany(50)).toEqual(new Set(['node-1']))
+  await nodes.advance(15_000)
+  nodes.network.unblockLoop(b.node.self.address)
+  await nodes.advanceUntil(front.once('recovered'))
+  for (const { feed } of [a, b]) feed.complete()
+  await expect.poll(() => streams.flatMap(({ heard }) => heard), SOON).toEqual(streams.map(() => 'complete'))
+  expect(await askMany(100)).toEqual(new Set(['node-1', 'node-2']))
+})
+
+test('calls wait for a first instance, and say so where none comes', async () => {
+  const nodes = await nodesOf(2)
+  const [front, back] = nodes.nodes
+  const hasty = clientOf(front, { waitMs: 10 })
+  await expect(hasty.ask('who')).rejects.toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE', maybeHandled: false })
+  await expect(lastValueFrom(hasty.client.emit('news', 1))).rejects.toThrow('nestjs/math')
+  const answer = clientOf(front).ask('who')
+  await serve(back)
+  expect(await answer).toEqual(['node-1'])
+})
+
+test('a killed instance fails what it had, and the other takes the rest', async () => {
+  const { nodes, client, a, b, askMany } = await service(2)
+  const streams = Array.from({ length: 20 }, () => watch(client.send('feed', 0)))
+  await expect.poll(() => a.feed.observed && b.feed.observed, SOON).toBe(true)
+  nodes.crash(b.node)
+  await nodes.advance(1000)
+  a.feed.complete()
+  await expect.poll(() => streams.every(({ heard }) => heard.length === 1), SOON).toBe(true)
+  expect(new Set(streams.flatMap(({ heard }) => heard))).toEqual(
+    new Set(['complete', 'ERR_SKEIN_UNREACHABLE']),
+  )
+  expect(await askMany(50)).toEqual(new Set(['node-1']))
+})
+
+test('an instance that closes finishes its calls, loses no event, and another can follow it', async () => {
+  const { nodes, front, client, a, b, askMany } = await service(2)
+  await b.app.close()
+  const patient = await serve(b.node, { gracePeriodMs: 600_000 })
+  await expect(serve(b.node)).rejects.toThrow('does not serve yet')
+  await nodes.advance(1000)
+  const streams = Array.from({ length: 20 }, () => watch(client.send('feed', 0)))
+  await expect.poll(() => a.feed.observed && patient.feed.observed, SOON).toBe(true)
+  const closed = patient.app.close()
+  const events = Array.from({ length: 100 }, (_, n) => lastValueFrom(client.emit('news', n)))
+  expect(await askMany(100)).toEqual(new Set(['node-1']))
+  await Promise.all(events)
+  expect(a.seen.events).toHaveLength(100)
+  patient.feed.complete()
+  await closed
+  await a.app.close()
+  await expect.poll(() => streams.every(({ heard }) => heard.length === 1), SOON).toBe(true)
+  expect(new Set(streams.flatMap(({ heard }) => heard))).toEqual(new Set(['complete', 'ERR_SKEIN_CLOSED']))
+  await expect.poll(() => front.registry.find('nestjs/math'), SOON).toEqual([])
+})
+
+test('ClientsModule makes a client of the promise of a node; serializers, hooks and status work', async () => {
+  const nodes = await nodesOf(1)
+  const [node] = nodes.nodes
+  const coding = {
+    serializer: { serialize: (packet: unknown) => ({ wrapped: packet }) },
+    deserializer: { deserialize: async ({ wrapped }: { wrapped: unknown }) => wrapped },
+  }
+  const { app, strategy } = await serve(node, coding)
+  const hooks: string[] = []
+  strategy.setOnProcessingStartHook((_id, _context, done) => hooks.push('start') && done())
+  strategy.setOnProcessingEndHook(() => hooks.push('end'))
+  const options = { cluster: Promise.resolve(node), service: 'math', ...coding }
+  @Module({ imports: [ClientsModule.register([{ name: 'MATH', customClass: SkeinClient, options }])] })
+  class Front {}
+  const front = await NestFactory.createApplicationContext(Front, { logger: false })
+  const client = front.get<SkeinClient>('MATH')
+  const status = watch(client.status).heard
+  const joined = new Promise((resolve) => client.on('memberUp', resolve))
+  expect(await lastValueFrom(client.send('count', 3).pipe(toArray()))).toEqual([0, 1, 2])
+  expect(hooks).toEqual(['start', 'end'])
+  expect([client.unwrap(), app.unwrap(), await firstValueFrom(app.status)]).toEqual([node, node, 'connected'])
+  await nodes.add()
+  expect(await joined).toMatchObject({ member: { nodeId: 'node-1' } })
+  await front.close()
+  expect(status).toEqual(['connected', 'disconnected'])
+})
+
+test('wrong options are refused, without showing a secret', () => {
+  const cluster = { secret: 'goose' } as never
+  expect(() => new SkeinServer({ cluster, service: 'math' })).toThrow(/^option cluster is 'object': expected/)
+  const later = new Promise<Cluster>(() => {})
+  expect(() => new SkeinClient({ cluster: later, service: 'x'.repeat(57) })).toThrow('option service')
+  expect(() => new SkeinClient({ cluster: later, service: 'x', emitTo: 'each' as never })).toThrow(
+    'option emitTo',
+  )
+})
