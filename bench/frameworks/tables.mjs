@@ -1,0 +1,29 @@
+import { median } from '../transport/statistics.mjs'
+
+export function printTable(head, rows) {
+  const lines = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`)
+  console.log(`\n${lines.join('\n')}\n`)
+}
+
+const shown = (value) => Number(value.toPrecision(3)).toLocaleString('en')
+
+/** `measures` are functions of a setup, by their title. The setups take turns; the first round warms up. */
+export async function compare(setups, measures, rounds) {
+  const rows = []
+  for (const [title, measure] of Object.entries(measures)) {
+    const samples = setups.map(() => [])
+    for (let round = 0; round <= rounds; round++) {
+      for (const [index, setup] of setups.entries()) {
+        const value = await measure(setup)
+        if (round > 0) samples[index].push(value)
+      }
+    }
+    const cell = (all) => `${shown(median(all))} (${shown(Math.min(...all))} to ${shown(Math.max(...all))})`
+    rows.push([title, ...samples.map(cell)])
+  }
+  printTable([`median of ${rounds} (range)`, ...setups.map(({ kind }) => kind)], rows)
+}
+
+export function outcomeText({ calls, failed, slow, longestMs }) {
+  return `of ${calls}: ${failed} failed, ${slow} above 1 s, longest ${longestMs} ms`
+}
