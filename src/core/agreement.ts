@@ -186,10 +186,12 @@ export class Agreement {
   private settledOf(members: readonly MemberEntry[]): readonly MemberEntry[] {
     const { members: all, settled } = this.state
     let place = 0
-    return members.filter((member) => {
+    const chosen = members.filter((member) => {
       while (all.at(place) !== member) place++
       return settled.hasPlace(place)
     })
+    // As a rule all are, and one list is kept for both.
+    return chosen.length === members.length ? members : chosen
   }
 
   /**

@@ -31,6 +31,15 @@ export class Quorum {
   }
 }
 
-function observed({ uid, nodeId, address, status, roles, upNumber }: MemberEntry): ObservedMember {
-  return { uid, nodeId, address, status, roles, upNumber, reachable: true }
+/** An entry outlives many counts, and the nodes of a simulation share theirs. */
+const shared = new WeakMap<MemberEntry, ObservedMember>()
+
+function observed(entry: MemberEntry): ObservedMember {
+  let member = shared.get(entry)
+  if (member === undefined) {
+    const { uid, nodeId, address, status, roles, upNumber } = entry
+    member = { uid, nodeId, address, status, roles, upNumber, reachable: true }
+    shared.set(entry, member)
+  }
+  return member
 }
