@@ -22,6 +22,8 @@ export interface DetectorSettings {
   readonly windowSize?: number
   /** Whether the interval that ended a suspicion is learnt, by detectors that have the choice; false if left out. */
   readonly learnOutages?: boolean
+  /** Floor of the deviation for `phi-akka`, in milliseconds; Akka's 100 if left out. */
+  readonly minStdDeviationMs?: number
 }
 
 export interface DetectorEntry {
@@ -40,6 +42,8 @@ export interface DetectorEntry {
    * slow.
    */
   thresholds(intervalMs: number): readonly number[]
+  /** Other settings that are worth a sweep, each with its values, the default first. */
+  readonly settings?: Readonly<Record<string, readonly number[]>>
   /** The level from which on a detector with this threshold suspects: the threshold itself, unless the knob is another quantity. */
   suspicionLevel(threshold: number): number
   create(settings: DetectorSettings): FailureDetector
@@ -184,12 +188,19 @@ const PHI_AKKA: DetectorEntry = {
   name: 'phi-akka',
   title: 'Phi as in Akka',
   source: 'Akka and Pekko, after Hayashibara et al. 2004',
-  create: ({ intervalMs, threshold, windowSize = WINDOW_SIZE, learnOutages = false }) =>
+  settings: { minStdDeviationMs: [MIN_STD_DEVIATION_MS, 20, 5] },
+  create: ({
+    intervalMs,
+    threshold,
+    windowSize = WINDOW_SIZE,
+    learnOutages = false,
+    minStdDeviationMs = MIN_STD_DEVIATION_MS,
+  }) =>
     new PhiAkkaDetector({
       phiThreshold: PHI_DEFAULT,
       expectedIntervalMs: intervalMs,
       acceptablePauseMs: threshold,
-      minStdDeviationMs: MIN_STD_DEVIATION_MS,
+      minStdDeviationMs,
       windowSize,
       learnOutages,
     }),

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { constants, gzipSync } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
+import { traceCsv } from '../../src/lab/accuracy/trace/trace-csv.js'
 import { readTraceFile } from '../../src/lab/accuracy/trace/trace-file.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-csv-'))
@@ -84,4 +85,62 @@ test('an error early in a long gzipped file keeps its message', async () => {
 test('a number that the end of a cut gzip has torn is not taken', async () => {
   const cut = gzipSync(`${HEADING}1,0,1000\n2,20000,21`, { finishFlush: constants.Z_SYNC_FLUSH })
   expect(await read(cut, true)).toEqual([1, [0], [1]])
+})
+
+async function linksOf(text: string, oneClock = false) {
+  writeFileSync(path, text)
+  return (await readTraceFile(path, { oneClock })).links
+}
+
+test('links of one file are told apart, share an interval that is nearly the same, and are written as they are read', async () => {
+  const links = await linksOf(
+    'subject,seq,send_us,recv_us\n"a,1",1,0,5\nb,1,3,9\n"a,1",2,100000,\nb,2,101003,101010\n',
+  )
+  expect(links.map(({ subject, intervalMs }) => [subject, intervalMs])).toEqual([
+    ['a,1', 101],
+    ['b', 101],
+  ])
+  expect(await linksOf([...traceCsv(links)].join(''))).toEqual(links)
+})
+
+test('one clock is taken at its word, unless a beat arrives before it is sent', async () => {
+  expect((await linksOf(`${HEADING}1,0,5\n`, true))[0]!.oneClock).toBe(true)
+  await expect(linksOf(`${HEADING}1,0,5\n2,9,8\n`, true)).rejects.toThrow('seq 2 arrives before it is sent')
+})
+
+test('the answers of ping are beats, also where their numbers begin again', async () => {
+  const answer = (time: string, seq: number, rest: string) =>
+    `[${time}] 64 bytes from a (::1): icmp_seq=${seq} ttl=64 time=${rest}`
+  const lines = [
+    'PING a (::1) 56 data bytes',
+    answer('10.001500', 65_535, '1.50 ms'),
+    answer('10.002000', 65_535, '2.00 ms (DUP!)'),
+    '[11.5] no answer yet for icmp_seq=0',
+    answer('12,020000', 1, '20,0 ms'),
+    '3 packets transmitted, 2 received',
+  ]
+  expect(await read(lines.join('\r\n'))).toEqual([
+    65_535,
+    [10_000, 11_000, 12_000],
+    [10_001.5, Number.POSITIVE_INFINITY, 12_020],
+  ])
+  await expect(read('PING a\n64 bytes from a: icmp_seq=1 ttl=64 time=1 ms\n')).rejects.toThrow(
+    'run it with -D',
+  )
+  await expect(read('PING a\n')).rejects.toThrow('no answer or packet is in it')
+})
+
+test('the packets that tshark prints are beats, of a link for each pair of addresses', async () => {
+  const links = await linksOf(
+    'ip.src\tframe.time_epoch\ticmp.seq\na\t1.000000999\t1\nb\t1.5\t8\na\t3.000\t3\n',
+  )
+  expect(links.map(({ subject, arrivedMs }) => [subject, ...arrivedMs])).toEqual([
+    ['a', 1000, Number.POSITIVE_INFINITY, 3000],
+    ['b', 1500],
+  ])
+  await expect(read(Buffer.from('d4c3b2a10200', 'hex'))).rejects.toThrow('it is a capture: make text')
+  expect(await read('frame.time_relative\n0.0\n0.25\n')).toEqual([1, [0, 250], [0, 250]])
+  await expect(read('frame.time_epoch\ticmp.seq\n1.0\t\n')).rejects.toThrow(
+    'line 2: this packet has no sequence number',
+  )
 })

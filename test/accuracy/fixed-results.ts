@@ -16,6 +16,7 @@ export function result(
     threshold: tdMs,
     level: 'link',
     mistakesPerNodeDay: mistakes / NODE_DAYS,
+    mistakesLower95: Math.max(0, mistakes - 3) / NODE_DAYS,
     mistakesUpper95: (mistakes + 3) / NODE_DAYS,
     tdP50Ms: tdMs,
     tdP99Ms: 2 * tdMs,
@@ -45,7 +46,14 @@ export const RESULTS: readonly AccuracyResult[] = [
   ...curve({ parameters: { loss: 0.01 }, scenario: 'S3' }, 1),
   ...curve({ parameters: { loss: 0.1 }, scenario: 'S3' }, 1.5),
   ...Object.entries(PROTOCOLS).flatMap(([detector, mistakes]) => {
-    const own = { engine: 'B', level: 'cluster', detector, threshold: Number.NaN, isDefault: true } as const
+    const own = {
+      engine: 'B',
+      level: 'cluster',
+      detector,
+      threshold: Number.NaN,
+      isDefault: true,
+      isAtBudget: true,
+    } as const
     return [
       result({ ...own, scenario: 'S12', mistakes: 0 }, 40 * mistakes),
       ...[1, 8].flatMap((concurrent) =>

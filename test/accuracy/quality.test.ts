@@ -32,7 +32,7 @@ function qualityOf(
   const beats = acceptedBeats(link)
   const readings = readingsOf(beats, clock)
   const freshMs = readings.map((ms, beat) => ms + toleratedMs(beat))
-  const quality = new Quality()
+  const quality = new Quality(2)
   const all: QualityOptions = { warmUpBeats: 0, blockMs: 1000, crashes: 'afterBeat', ...options }
   addQuality(quality, beats, readings, freshMs, clock, all)
   return quality
@@ -70,7 +70,7 @@ describe('mistakes', () => {
 
   test('are told apart by blocks of time', () => {
     const quality = qualityOf(linkOf([1, 91, 1, 91, 1, 1, 1, 91, 1]), () => 150, undefined, { blockMs: 500 })
-    expect(quality.clusters).toEqual([2, 1])
+    expect(quality.blocks).toEqual([2, 1])
   })
 })
 

@@ -103,6 +103,15 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
     expect(await plotOf()).not.toBe(before)
   })
 
+  it('compares protocols at equal messages only where they were played so', async () => {
+    await open()
+    const rows = (): Promise<string | null> => page.textContent('#protocols .rankings')
+    expect(await rows()).toContain('simulated')
+    expect(await rows()).not.toContain('live')
+    await page.selectOption('#protocols select', { label: 'as they come: unequal numbers of messages' })
+    expect(await rows()).toContain('live')
+  })
+
   it('sorts and filters the table', async () => {
     await open()
     const cells = (column: number): Promise<string[]> =>
@@ -116,8 +125,8 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
     await page.fill('#search', 's0 phi')
     expect(new Set(await cells(3))).toEqual(new Set(['phi-akka']))
     await page.click('text=Mistakes/day')
-    expect(await cells(10)).toEqual(['< 0.3', '1', '10', '100', '1,000'])
+    expect(await cells(11)).toEqual(['< 0.3', '1', '10', '100', '1,000'])
     await page.click('text=Mistakes/day')
-    expect(await cells(10)).toEqual(['1,000', '100', '10', '1', '< 0.3'])
+    expect(await cells(11)).toEqual(['1,000', '100', '10', '1', '< 0.3'])
   })
 })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { resultJson } from '../../src/lab/accuracy/result-json.js'
-import { detectionMsAtRate, rateCompared, settingAtRate } from '../../src/lab/accuracy/summary/curve.js'
+import { rateCompared, settingAtRate, timeAtRate } from '../../src/lab/accuracy/summary/curve.js'
 import { panelsOf } from '../../src/lab/accuracy/summary/panel.js'
 import { atHealthy, pool } from '../../src/lab/accuracy/summary/pool.js'
 import { caseText, mistakesText, shareText, timeText } from '../../src/lab/accuracy/summary/words.js'
@@ -74,13 +74,13 @@ describe('detectors are compared at equal mistakes', () => {
 
   it('on the line between two settings', () => {
     // From 100 a day to 0.1 in 3 s: 1 a day is two thirds of the way.
-    expect(detectionMsAtRate(settings, 1)).toBeCloseTo(3000)
+    expect(timeAtRate(settings, 1).ms).toBeCloseTo(3000)
     expect(settingAtRate(settings, 1)).toBe(settings[1])
   })
 
   it('or not at all, where no setting gets there, or none was watched long enough', () => {
-    expect(detectionMsAtRate(settings.slice(0, 1), 1)).toBeNaN()
-    expect(detectionMsAtRate([result({ mistakes: 0, mistakesUpper95: 3 })], 1)).toBeNaN()
+    expect(timeAtRate(settings.slice(0, 1), 1).ms).toBeNaN()
+    expect(timeAtRate([result({ mistakes: 0, mistakesUpper95: 3 })], 1).ms).toBeNaN()
   })
 
   it('at one a day, or the next power of ten that half of them reach', () => {

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { InOrder } from '../../src/cli/accuracy/in-order.js'
 import { resultLines } from '../../src/cli/accuracy/results-table.js'
 import { RESULTS, result } from '../accuracy/fixed-results.js'
 import { SkeinProcess } from './process.js'
@@ -35,7 +36,7 @@ describe('skein accuracy', () => {
     expect(new Set(results.map(({ scenario }) => scenario))).toEqual(new Set(['S5a']))
     expect(readFileSync(report, 'utf8')).toContain('"scenario":"S5a"')
     const again = await accuracy(...flags)
-    expect(again.lines.sort()).toEqual(first.lines.sort())
+    expect(again.lines).toEqual(first.lines)
   })
 
   it('replays beats that somebody has recorded', async () => {
@@ -45,7 +46,29 @@ describe('skein accuracy', () => {
     const { code, lines } = await accuracy('replay', '--trace', trace, '--detectors', 'fixed')
     expect(code).toBe(0)
     expect(lines[0]).toBe('trace  own trace (replayed, one observer)')
-    expect(lines[2]).toMatch(/^\* +fixed /)
+    expect(lines[2]).toMatch(/^ +fixed /)
+    expect(lines.at(-1)).toMatch(/lack the least delay of the link.*--one-clock/)
+  })
+
+  it("plays a user's detector in a user's scenario, and the same again on the beats that it exports", async () => {
+    const [table, beats] = [join(folder, 'results.csv'), join(folder, 'beats.csv')]
+    const [module, scenario] = ['examples/accuracy/peak.mjs', 'examples/accuracy/office.json']
+    const detectors = ['--detectors', `${module},fixed`, '--json']
+    const played = await accuracy('--scenarios', scenario, ...detectors, '--seed', '7', '--csv', table)
+    expect([played.code, played.stderr]).toEqual([0, `the table is in ${table}`])
+    const results = played.json()
+    expect(results.at(-1)).toMatchObject({
+      detector: 'peak',
+      scenario: 'office',
+      seed: 7,
+      settings: { halfLifeBeats: 1000 },
+    })
+    expect(readFileSync(table, 'utf8').trim().split('\n')).toHaveLength(1 + results.length)
+    expect((await accuracy('export', '--scenario', scenario, '--seed', '7', '--out', beats)).code).toBe(0)
+    const replayed = (await accuracy('replay', '--trace', beats, '--one-clock', ...detectors)).json()
+    expect(replayed[0]).toMatchObject({ trace: beats, timing: 'one clock', version: results[0]!['version'] })
+    expect(replayed.at(-8)!['mistakes']).toBe(results.at(-8)!['mistakes'])
+    expect(Number(replayed[0]!['tdMeanMs'])).toBeCloseTo(Number(results[0]!['tdMeanMs']), 1)
   })
 
   it.each([
@@ -53,6 +76,12 @@ describe('skein accuracy', () => {
     [['--detectors', 'fixd'], /no 'fixd': did you mean fixed\?/],
     [['--engines', 'D'], /no 'D': /],
     [['--engines', 'C', '--scenarios', 'S1'], /none of these engines plays any of these scenarios/],
+    [['--engines', 'A', '--detectors', 'swim'], /only engine B plays these detectors/],
+    [['replay', '--trace', 'a', '--detectors', 'swim'], /swim is a whole protocol/],
+    [['replay', '--trace', 'a.csv', '--csv', 'a.csv'], /another file of this run/],
+    [['--detectors', ''], /expected names/],
+    [['--detectors', './none.mjs'], /ENOENT.*none\.mjs/],
+    [['export', '--scenario', 'S6', '--out', 'a.csv'], /choose a --case of S6: 1 \(subtracted\), 2 /],
     [['--seed', '-1'], /expected a whole number/],
     [['--report', 'no-such-folder/a.html'], /the report cannot be written: ENOENT/],
     [['--fast'], /unknown option '--fast'/],
@@ -81,35 +110,56 @@ describe('skein accuracy', () => {
   })
 })
 
+it('results are told in the order of their jobs, as soon as that allows', () => {
+  const told: number[] = []
+  const inOrder = new InOrder<string, number>(['a', 'b', 'c'], (item) => told.push(item))
+  inOrder.add('b', 2)
+  inOrder.add('c', 3)
+  inOrder.end('b')
+  inOrder.add('a', 1)
+  expect(told).toEqual([1])
+  inOrder.end('a')
+  inOrder.add('c', 4)
+  expect(told).toEqual([1, 2, 3, 4])
+})
+
 describe('the table of results', () => {
   const linesOf = (results: typeof RESULTS, columns = Number.POSITIVE_INFINITY) =>
     resultLines(results, (style, text) => (style === 'green' ? `<${text.trimEnd()}>` : text), columns)
 
-  it('tells few cases in full, the fastest at equal mistakes first of all', () => {
+  it('tells few cases in full, with no star where the intervals meet', () => {
     const lines = linesOf(RESULTS.filter(({ scenario }) => scenario === 'S0'))
     expect(lines.slice(0, 4)).toEqual([
       'S0  quiet network (replayed, one observer)',
-      '   DETECTOR  AT 1/DAY  T_D P50  P99    MISTAKES/DAY  UP TO  T_M     P_A        BYTES/S',
-      '<*>  <fixed>  <4 s>  <4 s>  <8 s>  <1>  <1.3>  <250 ms>  <99.9990 %>  <40>',
-      '   phi-akka  4.8 s     4.8 s    9.6 s  1             1.3    250 ms  99.9990 %  40',
+      '  DETECTOR  AT 1/DAY  WITHIN     T_D P50  P99    MISTAKES/DAY  UP TO  T_M     P_A        BYTES/S',
+      '  fixed     4 s       2–8 s      4 s      8 s    1             1.3    250 ms  99.9990 %  40',
+      '  phi-akka  4.8 s     2.4–9.6 s  4.8 s    9.6 s  1             1.3    250 ms  99.9990 %  40',
     ])
   })
 
   it('tells many cases as one row each, as wide as the terminal', () => {
     const many = ['S0', 'S2', 'S4', 'S6'].flatMap((scenario) =>
-      RESULTS.filter((own) => own.scenario === 'S0').map((own) => ({ ...own, scenario })),
+      RESULTS.filter((own) => own.scenario === 'S0').map((own) => {
+        return { ...own, scenario, tdMeanMs: own.tdMeanMs! * (own.detector === 'fixed' ? 1 : 5) }
+      }),
     )
     expect(linesOf(many).slice(1, 3)).toEqual([
-      '    CASE  AT     FIXED  PHI-AKKA',
-      'S0        1/day  <4 s *>  4.8 s',
+      '    CASE  AT     FIXED    PHI-AKKA',
+      'S0        1/day  <2–8 s *>  12–48 s',
     ])
     expect(linesOf(many, 30)).toContain('no room for phi-akka: widen the terminal, or take --detectors')
   })
 
-  it('marks who makes the fewest mistakes where nothing crashes', () => {
-    const never = { tdMeanMs: Number.NaN, tdP50Ms: Number.NaN, tdP99Ms: Number.NaN }
+  it('marks who surely makes the fewest mistakes where nothing crashes', () => {
+    const never = {
+      engine: 'B',
+      isAtBudget: true,
+      tdMeanMs: Number.NaN,
+      tdP50Ms: Number.NaN,
+      tdP99Ms: Number.NaN,
+    } as const
     const lines = linesOf([
-      result({ ...never, detector: 'a', mistakes: 5 }),
+      result({ ...never, detector: 'a', mistakes: 50 }),
       result({ ...never, detector: 'b', mistakes: 0 }),
     ])
     expect(lines.find((line) => line.includes('*'))).toMatch(/<b>.*<–>.*<< 0.3>/)

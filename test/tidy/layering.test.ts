@@ -312,7 +312,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     may: [FRAMEWORKS, ...UNDER_FRAMEWORKS, /^src\/(join-cluster|describe-join-options)\.ts$/, /^moleculer$/],
   },
   index: {
-    files: /^src\/(index|operator|transport|moved-types)\.ts$/,
+    files: /^src\/(index|detectors|operator|transport|moved-types)\.ts$/,
     may: [
       CORE,
       CLUSTER,

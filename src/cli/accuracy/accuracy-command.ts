@@ -1,60 +1,94 @@
 /** `skein accuracy`: failure detectors against each other. */
 import { Command } from 'commander'
+import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
 import type { EngineName } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
 import { exitHelp } from '../exit.js'
-import { expectFolder } from '../expect-folder.js'
 import { linePrinter } from '../line-printer.js'
 import { tableLines } from '../table.js'
 import { whole } from '../whole.js'
 import { accuracy } from './accuracy.js'
-import { detectorsNamed, listOf, namesIn } from './flags.js'
+import { exportCommand } from './export-command.js'
+import {
+  DETECTORS_HELP,
+  detectorsNamed,
+  expectOutputs,
+  listOf,
+  namesIn,
+  repeats,
+  SCENARIO_IDS,
+  scenariosIn,
+  withOutputs,
+} from './flags.js'
 import { jobsOf } from './jobs.js'
 import { recordCommand } from './record-command.js'
 import { replayCommand } from './replay-command.js'
 
 interface AccuracyFlags {
   readonly quick: boolean
-  readonly scenarios: readonly ScenarioId[]
-  readonly engines: readonly EngineName[]
+  readonly scenarios?: readonly (ScenarioId | OwnScenario)[]
+  readonly engines?: readonly EngineName[]
   readonly detectors?: readonly string[]
   readonly seed: number
+  readonly repeat: number
   readonly json: boolean
+  readonly csv?: string
   readonly report?: string
   readonly list?: boolean
 }
 
-const SCENARIO_IDS = SCENARIOS.map(({ id }) => id)
 const ENGINES: readonly EngineName[] = ['A', 'B', 'C']
 
 export function accuracyCommand(): Command {
-  return new Command('accuracy')
+  const command = new Command('accuracy')
     .description('measure how fast and how often wrong failure detectors are, and compare them')
     .enablePositionalOptions()
     .option('--quick', 'a sample of everything, within a minute', false)
-    .option('--scenarios <ids>', 'only these, as S0,S5a (default: all)', listOf(SCENARIO_IDS))
+    .option(
+      '--scenarios <ids>',
+      'only these, as S0,S5a (default: all), or files of your own, as ./wifi.json',
+      scenariosIn,
+    )
     .option(
       '--engines <names>',
       'only these: A replays beats, B simulates clusters, C runs live processes (default: all)',
       listOf(ENGINES),
     )
-    .option('--detectors <names>', 'only these, as fixed,phi-akka (default: all)', namesIn)
+    .option('--detectors <names>', DETECTORS_HELP, namesIn)
     .option('--seed <number>', 'decides everything that is drawn', whole, 1)
-    .option('--json', 'one JSON object a line: each result', false)
-    .option('--report <file.html>', 'write a page with all curves, which needs no network')
+    .option(
+      '--repeat <times>',
+      'so many times as many recordings and runs, for narrower intervals',
+      repeats,
+      1,
+    )
+  return withOutputs(command)
     .option('--list', 'list the scenarios')
     .addHelpText('after', HELP)
     .addCommand(replayCommand())
     .addCommand(recordCommand())
+    .addCommand(exportCommand())
     .action(async function (this: Command, flags: AccuracyFlags) {
       if (flags.list === true) return printScenarios(flags.json)
-      const { scenarios = SCENARIO_IDS, engines = ENGINES, quick, seed, json, report } = flags
-      if (report !== undefined) expectFolder(this, report, 'report')
-      const detectors = await detectorsNamed(this, flags.detectors)
-      const jobs = jobsOf({ scenarios, engines, quick, seed, detectors })
+      const { scenarios = SCENARIO_IDS, engines = ENGINES, quick, seed, repeat, json, csv, report } = flags
+      expectOutputs(this, flags)
+      const { engines: able, ...chosen } = await detectorsNamed(this, flags.detectors)
+      const all = jobsOf({ scenarios, engines, quick, seed, repeat, ...chosen })
+      if (all.length === 0)
+        this.error('error: none of these engines plays any of these scenarios: see --list')
+      const jobs = all.filter(({ engine }) => able.includes(engine))
       if (jobs.length === 0)
-        this.error(`error: none of these engines plays any of these scenarios: see --list`)
-      process.exitCode = await accuracy(jobs, { json, report, remarks: quick ? [QUICK_REMARK] : [] })
+        this.error(
+          `error: only engine ${able.join(', ')} plays these detectors, and no scenario of it is chosen: see --list`,
+        )
+      const origin = { seed, ...(quick ? { isQuick: true } : {}) }
+      process.exitCode = await accuracy(jobs, {
+        json,
+        csv,
+        report,
+        origin,
+        remarks: quick ? [QUICK_REMARK] : [],
+      })
     })
 }
 

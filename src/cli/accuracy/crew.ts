@@ -5,7 +5,7 @@ import { type Job, needsQuiet } from './jobs.js'
 import type { WorkerMessage } from './worker.js'
 
 export interface CrewListener {
-  result(result: AccuracyResult): void
+  result(job: Job, result: AccuracyResult): void
   progress(job: Job, share: number, doing: string): void
   /** The others go on. */
   failed(job: Job, error: Error): void
@@ -52,7 +52,7 @@ export class BenchmarkCrew {
     const worker = new Worker(new URL('./worker.js', import.meta.url), { workerData: job })
     this.workers.add(worker)
     worker.on('message', (message: WorkerMessage) => {
-      if (message.type === 'result') this.listener.result(message.result)
+      if (message.type === 'result') this.listener.result(job, message.result)
       else this.listener.progress(job, message.share, message.doing)
     })
     worker.on('error', (error) => this.listener.failed(job, error))

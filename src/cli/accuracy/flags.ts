@@ -1,7 +1,27 @@
 /** What `skein accuracy` and its subcommands are told, checked. Wrong words end them before anything runs. */
+import { accessSync, existsSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
+import { ACCURACY_LIMITS } from '../../lab/accuracy/limits.js'
+import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
+import { readScenarioFile } from '../../lab/accuracy/own/scenario-file.js'
+import type { Selection } from '../../lab/accuracy/replay/candidates.js'
+import type { EngineName } from '../../lab/accuracy/result.js'
+import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
 import { nearest } from '../../options/nearest.js'
+import { expectFolder } from '../expect-folder.js'
+import { whole } from '../whole.js'
+import type { AccuracyOutput } from './accuracy.js'
 import { detectorNames } from './play.js'
+
+export const SCENARIO_IDS = SCENARIOS.map(({ id }) => id)
+export const DETECTORS_HELP =
+  'only these, as fixed,phi-akka (default: all); a module, as ./mine.mjs, is added'
+export const TRACE_HELP =
+  'what `skein accuracy record` wrote, CSV with seq,send_us,recv_us, or the text of `ping -D` or `tshark -T fields`; gzip or not'
+
+/** No name of a detector or a scenario has a dot or a slash. */
+const FILE = /[./\\]/
 
 /** Names with commas between them, in any case. */
 export function listOf<T extends string>(known: readonly T[]): (value: string) => T[] {
@@ -9,20 +29,85 @@ export function listOf<T extends string>(known: readonly T[]): (value: string) =
 }
 
 export function namesIn(value: string): string[] {
-  return value.split(',').map((name) => name.trim())
+  const names = value.split(',').map((name) => name.trim())
+  if (names.includes('')) throw new InvalidArgumentError('expected names with commas between them')
+  return names
 }
 
-/** Looked up only when asked for: their list brings the simulator along. */
+/** Ids of the benchmark's scenarios, and the contents of files. */
+export function scenariosIn(value: string): (ScenarioId | OwnScenario)[] {
+  const taken = new Set<string>([...SCENARIO_IDS, 'trace'])
+  return [...new Set(namesIn(value))].map((name) => {
+    if (!FILE.test(name)) return existing(name, SCENARIO_IDS)
+    try {
+      const own = readScenarioFile(name)
+      if (taken.has(own.name)) throw new Error(`${name}: there is a scenario '${own.name}' already`)
+      taken.add(own.name)
+      return own
+    } catch (error) {
+      throw new InvalidArgumentError((error as Error).message)
+    }
+  })
+}
+
+export function repeats(value: string): number {
+  const times = whole(value)
+  if (times >= 1 && times <= ACCURACY_LIMITS.repeatMax) return times
+  throw new InvalidArgumentError(`expected 1 to ${ACCURACY_LIMITS.repeatMax}`)
+}
+
+export interface Chosen extends Selection {
+  /** Those that have any of the chosen to play. */
+  readonly engines: readonly EngineName[]
+}
+
+/** Looked up only when asked for: their list brings the simulator along. Modules are loaded once, to find what is wrong with them. */
 export async function detectorsNamed(
   command: Command,
-  names: readonly string[] | undefined,
-): Promise<readonly string[] | undefined> {
-  if (names === undefined) return undefined
+  words: readonly string[] | undefined,
+): Promise<Chosen> {
+  if (words === undefined) return { engines: ['A', 'B', 'C'] }
   const known = await detectorNames()
   try {
-    return names.map((name) => existing(name, known))
+    const files = words.filter((word) => FILE.test(word))
+    const names = words.filter((word) => !FILE.test(word))
+    const detectors = names.map((name) => existing(name, [...new Set(Object.values(known).flat())]))
+    for (const file of files) accessSync(file)
+    const modules = files.map((file) => resolve(file))
+    const { candidatesOf } = await import('../../lab/accuracy/replay/candidates.js')
+    await candidatesOf({ modules }, known.B)
+    if (names.length === 0) return { modules, engines: ['A'] }
+    const engines = (['A', 'B', 'C'] as const).filter(
+      (engine) =>
+        (engine === 'A' && modules.length > 0) || known[engine].some((name) => detectors.includes(name)),
+    )
+    return { detectors, modules, engines }
   } catch (error) {
     return command.error(`error: option '--detectors <names>': ${(error as Error).message}`)
+  }
+}
+
+/** The flags by which results are asked for. */
+export function withOutputs(command: Command): Command {
+  return command
+    .option('--json', 'one JSON object a line: each result', false)
+    .option('--csv <file.csv>', 'write a table with a row for each result')
+    .option('--report <file.html>', 'write a page with all curves, which needs no network')
+}
+
+/** Before a long run, not after it. `inputs` are files that must not be overwritten. */
+export function expectOutputs(
+  command: Command,
+  { csv, report }: Pick<AccuracyOutput, 'csv' | 'report'>,
+  inputs: readonly string[] = [],
+): void {
+  const taken = inputs.map((file) => resolve(file))
+  for (const [what, file] of Object.entries({ table: csv, report })) {
+    if (file === undefined) continue
+    expectFolder(command, file, what)
+    if (taken.includes(resolve(file)) || (existsSync(file) && statSync(file).isDirectory()))
+      command.error(`error: the ${what} cannot be written: ${file} is a folder, or another file of this run`)
+    taken.push(resolve(file))
   }
 }
 

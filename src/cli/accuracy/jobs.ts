@@ -1,35 +1,42 @@
 /** The benchmark in pieces that can run beside each other. */
+import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
+import type { ReplayTraceOptions } from '../../lab/accuracy/replay/engine.js'
 import type { EngineName, EngineOptions } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
 
 /** One scenario on one engine. */
 export interface ScenarioJob {
-  readonly name: ScenarioId
+  readonly name: string
   readonly engine: EngineName
   readonly options: EngineOptions
 }
 
 /** Beats that a user has recorded. */
-export interface TraceJob {
+export interface TraceJob extends ReplayTraceOptions {
   readonly name: string
   readonly trace: string
-  readonly detectors?: readonly string[] | undefined
-  readonly allowTruncated: boolean
 }
 
 export type Job = ScenarioJob | TraceJob
 
 export interface Wanted extends Omit<EngineOptions, 'scenarios'> {
-  readonly scenarios: readonly ScenarioId[]
+  readonly scenarios: readonly (ScenarioId | OwnScenario)[]
   readonly engines: readonly EngineName[]
 }
 
+/** In the order in which they are run. */
 export function jobsOf({ scenarios, engines, ...options }: Wanted): ScenarioJob[] {
-  return SCENARIOS.filter(({ id }) => scenarios.includes(id)).flatMap(({ id, engines: players }) =>
-    players
-      .filter((engine) => engines.includes(engine))
-      .map((engine) => ({ name: id, engine, options: { ...options, scenarios: [id] } })),
+  const jobs: ScenarioJob[] = SCENARIOS.filter(({ id }) => scenarios.includes(id)).flatMap(
+    ({ id, engines: players }) =>
+      players.map((engine) => ({ name: id, engine, options: { ...options, scenarios: [id] } })),
   )
+  for (const own of scenarios.filter((scenario) => typeof scenario !== 'string')) {
+    if (own.links.length > 0) jobs.push({ name: own.name, engine: 'A', options: { ...options, own } })
+    if (own.clusters.length > 0) jobs.push({ name: own.name, engine: 'B', options: { ...options, own } })
+  }
+  return jobs
+    .filter(({ engine }) => engines.includes(engine))
+    .sort((a, b) => Number(needsQuiet(a)) - Number(needsQuiet(b)))
 }
 
 /** Live processes measure the machine, so that nothing else may run on it. */

@@ -6,6 +6,7 @@ import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
 import { type Failure, tellFailure } from '../failure.js'
 import { BenchmarkCrew } from './crew.js'
+import { InOrder } from './in-order.js'
 import type { Job } from './jobs.js'
 import { AccuracyProgress } from './progress.js'
 
@@ -16,7 +17,7 @@ export interface Measured {
   readonly exit: number
 }
 
-/** `onResult` hears of each at once. The first signal ends the jobs, the second one the process. */
+/** `onResult` hears of each as soon as those before it are known. The first signal ends the jobs, the second one the process. */
 export async function measure(
   jobs: readonly Job[],
   onResult: (result: AccuracyResult) => void,
@@ -26,16 +27,19 @@ export async function measure(
   const progress = new AccuracyProgress(jobs)
   let exit: number = EXIT.done
   const complain = (failure: Failure, plain = failure.message): void => {
+    // A user's detector fails in the same way in every scenario.
+    if (troubles.includes(plain)) return
     troubles.push(plain)
     progress.clear()
     tellFailure(failure, plain)
   }
+  const inOrder = new InOrder<Job, AccuracyResult>(jobs, (result) => {
+    results.push(result)
+    progress.clear()
+    onResult(result)
+  })
   const crew = new BenchmarkCrew({
-    result: (result) => {
-      results.push(result)
-      progress.clear()
-      onResult(result)
-    },
+    result: (job, result) => inOrder.add(job, result),
     progress: (job, share, doing) => progress.at(job, share, doing),
     failed: (job, error) => {
       // Between threads an error keeps its code, and nothing else that makes it one of ours.
@@ -46,7 +50,10 @@ export async function measure(
       if (isCoded) complain({ code, message }, `${code}: ${message}`)
       else complain({ code, message: `${nameOf(job)} broke down: ${message}` })
     },
-    ended: (job) => progress.ended(job),
+    ended: (job) => {
+      progress.ended(job)
+      inOrder.end(job)
+    },
   })
   const onSignal = (signal: NodeJS.Signals): void => {
     exit = EXIT[signal as EndingSignal]
@@ -55,6 +62,7 @@ export async function measure(
   for (const signal of ENDING_SIGNALS) process.once(signal, onSignal)
   const left = await crew.run(jobs, availableParallelism())
   for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+  for (const job of left) inOrder.end(job)
   progress.close()
   if (left.length > 0) {
     // No error: somebody wanted it.

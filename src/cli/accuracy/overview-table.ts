@@ -1,12 +1,9 @@
 /** Many traces at a glance: a row for each, a column for each detector, its detection time at equal mistakes. */
-import { detectionMsAtRate, rateCompared } from '../../lab/accuracy/summary/curve.js'
 import type { Panel } from '../../lab/accuracy/summary/panel.js'
-import { countText, timeText } from '../../lab/accuracy/summary/words.js'
+import { rateOf, standingsOf } from '../../lab/accuracy/summary/standing.js'
+import { countText, withinText } from '../../lab/accuracy/summary/words.js'
 import type { Paint } from '../style.js'
 import { columnWidths, tableLines } from '../table.js'
-
-/** Smaller differences are chance. */
-export const SAME = 1.03
 
 /** `columns`: as wide as the terminal; Infinity if it is none. */
 export function overviewLines(panels: readonly Panel[], paint: Paint, columns: number): string[] {
@@ -21,7 +18,10 @@ export function overviewLines(panels: readonly Panel[], paint: Paint, columns: n
   )
   const hidden = headings.slice(shown).map((name) => name.toLowerCase())
   return [
-    paint('bold', 'Mean detection time at the same number of mistakes a node and day'),
+    paint(
+      'bold',
+      'Where the mean detection time lies at the same number of mistakes a node and day, each at its best settings',
+    ),
     ...lines,
     ...(hidden.length === 0
       ? []
@@ -30,16 +30,14 @@ export function overviewLines(panels: readonly Panel[], paint: Paint, columns: n
   ]
 }
 
-/** The rate at which they are compared, then each detector's time; the shortest have a star. */
-function timesOf({ series }: Panel, detectors: readonly string[]): string[] {
-  const rate = rateCompared(series.map(({ settings }) => settings))
-  const times = new Map(series.map(({ detector, settings }) => [detector, detectionMsAtRate(settings, rate)]))
-  const shortestMs = Math.min(...[...times.values()].filter((ms) => !Number.isNaN(ms)))
+/** The rate at which they are compared, then each detector's interval. */
+function timesOf(panel: Panel, detectors: readonly string[]): string[] {
+  const standings = standingsOf(panel)
   const cells = detectors.map((detector) => {
-    const ms = times.get(detector)
-    return ms === undefined ? '' : `${timeText(ms)}${ms <= shortestMs * SAME ? ' *' : ''}`
+    const own = standings.find(({ series }) => series.detector === detector)
+    return own === undefined ? '' : `${withinText(own.best)}${own.isWinner ? ' *' : ''}`
   })
-  return [`${countText(rate)}/day`, ...cells]
+  return [`${countText(rateOf(panel))}/day`, ...cells]
 }
 
 function columnsWithin(widths: readonly number[], room: number): number {

@@ -17,9 +17,9 @@ export async function play(job: Job, reporter: Reporter): Promise<void> {
   await engine(job.options, reporter)
 }
 
-/** Of all detectors and protocols that can be asked for. */
-export async function detectorNames(): Promise<string[]> {
+/** Of the detectors and protocols that each engine can be asked for. */
+export async function detectorNames(): Promise<Readonly<Record<EngineName, readonly string[]>>> {
   const { DETECTORS } = await import('../../detectors/catalogue.js')
-  const { PROTOCOLS } = await import('../../lab/accuracy/protocols/protocols.js')
-  return [...new Set([...DETECTORS, ...PROTOCOLS].map(({ name }) => name))]
+  const { PROTOCOLS, SKEIN } = await import('../../lab/accuracy/protocols/protocols.js')
+  return { A: DETECTORS.map(({ name }) => name), B: PROTOCOLS.map(({ name }) => name), C: [SKEIN.name] }
 }

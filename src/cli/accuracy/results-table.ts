@@ -1,6 +1,5 @@
-/** What was measured, for people: detectors below each other, the best marked. */
+/** What was measured, for people: detectors below each other, and a star for one that is surely the best. */
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
-import { detectionMs, detectionMsAtRate, rateCompared } from '../../lab/accuracy/summary/curve.js'
 import {
   conditionsText,
   type Panel,
@@ -8,18 +7,33 @@ import {
   type Series,
   widestViews,
 } from '../../lab/accuracy/summary/panel.js'
-import { countText, mistakesText, shareText, timeText, wordsOf } from '../../lab/accuracy/summary/words.js'
+import { rateOf, standingsOf, winnerOf } from '../../lab/accuracy/summary/standing.js'
+import {
+  atRateText,
+  countText,
+  meanDetectionText,
+  mistakesText,
+  settingsText,
+  shareText,
+  timeText,
+  withinText,
+  wordsOf,
+} from '../../lab/accuracy/summary/words.js'
 import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
-import { overviewLines, SAME } from './overview-table.js'
+import { overviewLines } from './overview-table.js'
 
 /** So many are told in full, whatever they are. */
 const FULL_MAX = 3
 
 const EXPLANATION = [
   'T_D: from a crash to its detection. T_M: how long a mistake lasts. P_A: share of time in which a living peer is trusted.',
-  'UP TO: 95 % bound of mistakes a node and day; < where none was seen. * is the fastest at equal mistakes, or else makes the fewest.',
+  'UP TO, and each end of an interval, holds with 95 % confidence. < no mistake was seen. <= or >: the settings played, or the time watched, end there.',
+  '* surely the best: the fastest at equal mistakes; of protocols at equal messages, better in speed or mistakes and worse in neither.',
+  'No star: the first cannot be told apart. --repeat narrows the intervals of scenarios.',
 ]
+
+const FIGURES = ['T_D P50', 'P99', 'MISTAKES/DAY', 'UP TO', 'T_M', 'P_A', 'BYTES/S']
 
 /** `columns`: as wide as the terminal; Infinity if it is none. */
 export function resultLines(results: readonly AccuracyResult[], paint: Paint, columns: number): string[] {
@@ -35,30 +49,18 @@ export function resultLines(results: readonly AccuracyResult[], paint: Paint, co
   ]
 }
 
-interface Row {
-  readonly name: string
-  readonly result: AccuracyResult
-  /** Mean detection time at equal mistakes; NaN where settings are not swept. */
-  readonly atRateMs: number
-  /** Not to be compared: something is switched off. */
-  readonly isCrippled: boolean
+interface Table {
+  readonly headings: readonly string[]
+  readonly rows: readonly { readonly isWinner: boolean; readonly cells: readonly string[] }[]
 }
 
 function panelLines(panel: Panel, paint: Paint): string[] {
   const { scenario, engine, series } = panel
-  const rate = rateCompared(series.map(({ settings }) => settings))
-  const rows = series.flatMap((own) => (engine === 'A' ? sweptRow(own, rate) : rowsOf(own)))
-  const best = bestOf(rows)
-  const atRate = engine === 'A' ? [`AT ${countText(rate)}/DAY`] : []
+  const { headings, rows } = engine === 'A' ? sweptTable(panel) : protocolTable(panel)
   const lines = tableLines(
-    ['', 'DETECTOR', ...atRate, 'T_D P50', 'P99', 'MISTAKES/DAY', 'UP TO', 'T_M', 'P_A', 'BYTES/S'],
-    rows.map((row) => [
-      best.has(row) ? '*' : '',
-      row.name,
-      ...atRate.map(() => timeText(row.atRateMs)),
-      ...figureCells(row.result),
-    ]),
-    (text, row) => (best.has(rows[row]!) ? paint('green', text) : text),
+    ['', 'DETECTOR', ...headings],
+    rows.map(({ isWinner, cells }) => [isWinner ? '*' : '', ...cells]),
+    (text, row) => (rows[row]!.isWinner ? paint('green', text) : text),
   )
   const title = `${paint('bold', `${scenario.id}  ${scenario.title}`)} (${conditionsText(panel)})`
   return [title, ...lines, ...machineLines(series, paint), '']
@@ -70,41 +72,47 @@ function machineLines(series: readonly Series[], paint: Paint): string[] {
   return [...faults].filter((fault) => fault !== undefined).map((fault) => paint('yellow', `! ${fault}`))
 }
 
-/** A detector at its default, and what it would be at equal mistakes. */
-function sweptRow({ detector, settings, standard }: Series, rate: number): Row {
-  return { name: detector, result: standard, atRateMs: detectionMsAtRate(settings, rate), isCrippled: false }
+/** Each detector at equal mistakes and at its default; below it its other settings, where they are faster. */
+function sweptTable(panel: Panel): Table {
+  const rows = standingsOf(panel).flatMap(({ series, usual, best, bestCurve, isWinner }) => {
+    const cells = [series.detector, atRateText(usual), withinText(usual), ...figureCells(series.standard)]
+    if (bestCurve === series.settings) return [{ isWinner, cells }]
+    return [
+      { isWinner: false, cells },
+      {
+        isWinner,
+        cells: [
+          `- ${settingsText(bestCurve[0]!)}`,
+          atRateText(best),
+          withinText(best),
+          ...FIGURES.map(() => ''),
+        ],
+      },
+    ]
+  })
+  return { headings: [`AT ${countText(rateOf(panel))}/DAY`, 'WITHIN', ...FIGURES], rows }
 }
 
-/** A protocol as it comes, at its other paces, and without its parts. */
-function rowsOf({ detector, settings, standard, crippled }: Series): Row[] {
-  const others = settings.filter((setting) => setting !== standard)
-  const row = (name: string, result: AccuracyResult, isCrippled = false): Row => {
-    return { name, result, atRateMs: Number.NaN, isCrippled }
-  }
-  return [
+/** Each protocol as it comes, at its other paces, with other constants, and without its parts. */
+function protocolTable(panel: Panel): Table {
+  const winner = winnerOf(panel)
+  const row = (name: string, result: AccuracyResult) => ({
+    isWinner: result === winner,
+    cells: [
+      name,
+      meanDetectionText(result),
+      ...figureCells(result),
+      countText(result.messagesPerNodeSecond ?? Number.NaN),
+    ],
+  })
+  const rows = panel.series.flatMap(({ detector, settings, variants, standard, crippled }) => [
     row(detector, standard),
-    ...others.map((result) => row(`- every ${timeText(result.threshold)}`, result)),
-    ...crippled.map((result) =>
-      row(`- without ${wordsOf(String(result.parameters?.['without']))}`, result, true),
+    ...[...settings.filter((setting) => setting !== standard), ...variants.flat()].map((result) =>
+      row(`- every ${timeText(result.threshold)}${result.settings === undefined ? '' : ', tuned'}`, result),
     ),
-  ]
-}
-
-/** Several, if they are as good as equal. */
-function bestOf(rows: readonly Row[]): ReadonlySet<Row> {
-  const fastest = least(rows, ({ atRateMs }) => atRateMs)
-  if (fastest.length > 0) return new Set(fastest)
-  const whole = rows.filter(({ isCrippled }) => !isCrippled)
-  // By their bounds: one mistake in a long time is better than none in a moment.
-  const accurate = least(whole, ({ result }) => result.mistakesUpper95)
-  const fast = least(accurate.length > 0 ? accurate : whole, ({ result }) => detectionMs(result))
-  return new Set(fast.length > 0 ? fast : accurate)
-}
-
-/** Those with the lowest rating; nobody if there is none. */
-function least(rows: readonly Row[], rating: (row: Row) => number): Row[] {
-  const lowest = Math.min(...rows.map(rating).filter((value) => !Number.isNaN(value)))
-  return rows.filter((row) => rating(row) <= lowest * SAME)
+    ...crippled.map((result) => row(`- without ${wordsOf(String(result.parameters?.['without']))}`, result)),
+  ])
+  return { headings: ['T_D MEAN', ...FIGURES, 'MESSAGES/S'], rows }
 }
 
 function figureCells(result: AccuracyResult): string[] {

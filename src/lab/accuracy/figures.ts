@@ -1,32 +1,80 @@
 /** What was timed and counted, as the figures of a result. */
-import type { AccuracyResult } from './result.js'
+import { meanInterval, mistakesInterval } from './replay/confidence.js'
+import type { AccuracyResult, Level } from './result.js'
 
 /** Mistakes of one stall come together; they are one event to whoever asks how sure a rate is. */
 const BLOCK_MS = 10_000
+/** Of one member, by default. */
+const OBSERVERS = 10
 
-/** Of the times from crashes to their detection, in milliseconds; `Infinity` for what was not detected. NaN where nothing crashed. */
-export function detectionFigures(
-  timesMs: readonly number[],
-): Pick<AccuracyResult, 'tdP50Ms' | 'tdP99Ms' | 'tdMeanMs' | 'tdQuantilesMs'> {
-  const sorted = [...timesMs].sort((a, b) => a - b)
+type DetectionFigures = Pick<
+  AccuracyResult,
+  | 'tdP50Ms'
+  | 'tdP99Ms'
+  | 'tdMeanMs'
+  | 'tdQuantilesMs'
+  | 'tdMeanLowerMs'
+  | 'tdMeanUpperMs'
+  | 'faults'
+  | 'undetected'
+>
+
+/**
+ * Of the times from faults to their detection in each run, in milliseconds; `Infinity` for what was not detected. NaN where nothing failed.
+ * The faults of one run may share their luck, so the mean is no surer than either the runs or the faults make it.
+ */
+export function detectionFigures(runs: readonly (readonly number[])[]): DetectionFigures {
+  const sorted = runs.flat().sort((a, b) => a - b)
+  const figures = { tdP50Ms: quantile(sorted, 0.5), tdP99Ms: quantile(sorted, 0.99), tdMeanMs: mean(sorted) }
+  if (sorted.length === 0) return figures
+  const undetected = sorted.filter((ms) => !Number.isFinite(ms)).length
+  const means = runs.filter(({ length }) => length > 0).map(mean)
+  const intervals = undetected > 0 ? [] : [sorted, means].flatMap((values) => meanInterval(values) ?? [])
   return {
-    tdP50Ms: quantile(sorted, 0.5),
-    tdP99Ms: quantile(sorted, 0.99),
-    tdMeanMs: sorted.reduce((sum, ms) => sum + ms, 0) / sorted.length,
-    ...(sorted.length === 0
+    ...figures,
+    ...(intervals.length === 0
       ? {}
-      : { tdQuantilesMs: Array.from({ length: 101 }, (_, i) => quantile(sorted, i / 100)) }),
+      : {
+          tdMeanLowerMs: Math.min(...intervals.map(({ lower }) => lower)),
+          tdMeanUpperMs: Math.max(...intervals.map(({ upper }) => upper)),
+        }),
+    faults: sorted.length,
+    undetected,
+    tdQuantilesMs: Array.from({ length: 101 }, (_, i) => quantile(sorted, i / 100)),
   }
 }
 
-/** How many mistakes came together in each block of time that has any, by when they were made. */
-export function clustersOf(atMs: readonly number[]): number[] {
-  const blocks = new Map<number, number>()
-  for (const ms of atMs) {
-    const block = Math.floor(ms / BLOCK_MS)
-    blocks.set(block, (blocks.get(block) ?? 0) + 1)
+/** Of the mistakes in each block of time, as `mistakesInterval` takes them. */
+export function mistakeFigures(blocks: readonly number[], together: number, nodeDays: number) {
+  const mistakes = blocks.reduce((sum, count) => sum + count, 0)
+  const { lower, upper } = mistakesInterval(blocks, together)
+  return {
+    mistakesPerNodeDay: mistakes / nodeDays,
+    mistakesLower95: lower / nodeDays,
+    mistakesUpper95: upper / nodeDays,
+    mistakesPerCause: together,
+    mistakes,
+    nodeDays,
   }
-  return [...blocks.values()]
+}
+
+/** How many mistakes were made in each block of the `forMs` from `fromMs` on, by when they were made. */
+export function blocksOf(atMs: readonly number[], fromMs: number, forMs: number): number[] {
+  const blocks = new Array<number>(Math.max(1, Math.round(forMs / BLOCK_MS))).fill(0)
+  for (const ms of atMs) {
+    const block = Math.floor(((ms - fromMs) / forMs) * blocks.length)
+    blocks[Math.max(0, Math.min(blocks.length - 1, block))]! += 1
+  }
+  return blocks
+}
+
+/** How many mistakes it makes when one of `size` members is wrongly missed: one of each observer, of each view, or of the cluster. */
+export function mistakesOfOneCause(level: Level, size: number): number {
+  return { link: Math.min(OBSERVERS, size - 1), node: size - 1, cluster: 1 }[level]
+}
+
+function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length
 }
 
 /** By the nearest rank: each is a value that was seen. */

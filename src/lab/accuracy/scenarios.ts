@@ -96,8 +96,8 @@ export const SCENARIOS = [
   {
     id: 'S10',
     title: 'flapping links',
-    happens: '1 % of the nodes hear nothing and hear again, by turns of 20 s, 2 s and 0.2 s',
-    truth: 'one decision about each, which stands',
+    happens: 'one node of 50 hears nothing and hears again, by turns of 20 s, 5 s, 2 s and 0.2 s',
+    truth: 'one decision about it, which stands',
     engines: ['B'],
   },
   {

@@ -23,7 +23,8 @@ describe.each(PROTOCOLS)('$name', (protocol) => {
     expect(link!.messagesPerNodeSecond).toBeGreaterThan(11.5)
     expect(link!.messagesPerNodeSecond).toBeLessThan(12.7)
     expect(link!.mistakes).toBe(0)
-    expect(link!.mistakesUpper95).toBeCloseTo(3 / link!.nodeDays!)
+    // Three causes, each seen by ten observers.
+    expect(link!.mistakesUpper95).toBeCloseTo(30 / link!.nodeDays!)
   })
 
   test('notices a member without power within 15 s, everywhere, and repeats itself', () => {
@@ -67,6 +68,7 @@ test('the engine plays what it is asked for, and says how far it is', async () =
   )
   expect(new Set(results.map(({ scenario }) => scenario))).toEqual(new Set(['S9']))
   expect(new Set(results.map(({ detector }) => detector))).toEqual(new Set(['swim', 'rapid']))
+  expect(results.every(({ isAtBudget }) => isAtBudget)).toBe(true)
   expect(shares).toEqual([...shares].sort((a, b) => a - b))
   expect(shares.at(-1)).toBe(1)
 })

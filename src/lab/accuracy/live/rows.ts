@@ -1,7 +1,6 @@
 /** What was measured on live clusters, in the shape that all engines share. */
 import { describeOptions } from '../../../cluster/describe-options.js'
-import { clustersOf, detectionFigures } from '../figures.js'
-import { mistakesUpper95 } from '../replay/confidence.js'
+import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
 import type { LiveSettings } from './host-protocol.js'
 import type { Watched } from './living.js'
@@ -43,7 +42,7 @@ export function detectionRow(
   level: AccuracyResult['level'],
   timesMs: readonly number[],
 ): AccuracyResult {
-  return { ...NOT_MEASURED, ...describe(row, level), ...detectionFigures(timesMs) }
+  return { ...NOT_MEASURED, ...describe(row, level), ...detectionFigures([timesMs]) }
 }
 
 export function mistakesRow(
@@ -54,16 +53,20 @@ export function mistakesRow(
   const mistakes = byLevel[level]
   const nodeDays = (observers * watchedMs) / DAY_MS
   const mistakenMs = mistakes.reduce((sum, { fromMs, untilMs }) => sum + untilMs - fromMs, 0)
+  const atMs = mistakes.map(({ fromMs }) => fromMs)
+  // Where the blocks begin does not matter, as long as they cover all mistakes.
+  const blocks = blocksOf(
+    atMs,
+    atMs.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY),
+    watchedMs,
+  )
   const subjects = level === 'link' ? observers * Math.min(OBSERVED_MAX, observers - 1) : observers
   return {
     ...NOT_MEASURED,
     ...describe(row, level),
-    mistakesPerNodeDay: mistakes.length / nodeDays,
-    mistakesUpper95: mistakesUpper95(clustersOf(mistakes.map(({ fromMs }) => fromMs))) / nodeDays,
+    ...mistakeFigures(blocks, mistakesOfOneCause(level, observers), nodeDays),
     tmMeanMs: mistakenMs / mistakes.length,
     pA: 1 - mistakenMs / (subjects * watchedMs),
     bytesPerNodeSecond,
-    mistakes: mistakes.length,
-    nodeDays,
   }
 }

@@ -119,6 +119,7 @@ export class Meter {
   /** It has crashed, or is to be treated as if it had. Whoever misses it already was right in time. */
   condemn(subject: number): void {
     const nowMs = this.nowMs()
+    if (this.dead[subject] === 1) return
     this.dead[subject] = 1
     this.faults.push({ subject, sinceMs: nowMs })
     for (let observer = 0; observer < this.size; observer++)
@@ -207,11 +208,11 @@ export class Meter {
   /** Whether most of those that are well miss the subject now. */
   private poll(subject: number): void {
     const { cluster, node } = this.opinions
-    const observers = this.well(subject)
-    const missing = observers.filter(
-      (observer) => node.sinceMs[observer * this.size + subject] !== TRUSTS,
-    ).length
-    const on = missing * 2 > observers.length
+    let lead = 0
+    for (let observer = 0; observer < this.size; observer++)
+      if (observer !== subject && !this.isAtFault(observer))
+        lead += node.sinceMs[observer * this.size + subject] === TRUSTS ? -1 : 1
+    const on = lead > 0
     if ((cluster.sinceMs[subject] !== TRUSTS) === on) return
     const nowMs = this.nowMs()
     if (on) return cluster.begin(subject, nowMs, !this.isAtFault(subject), true)

@@ -1,15 +1,13 @@
 /** One thing that is done to clusters of every protocol, and what comes of it. */
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
-import { clustersOf, detectionFigures } from '../figures.js'
-import { mistakesUpper95 } from '../replay/confidence.js'
+import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult, Level } from '../result.js'
-import type { ScenarioId } from '../scenarios.js'
 import type { Arena, Traffic } from './arena.js'
-import type { Protocol } from './protocols.js'
+import type { Aim, Protocol, Tuning } from './protocols.js'
 
 export interface Play {
-  readonly scenario: ScenarioId
+  readonly scenario: string
   /** What was varied. */
   readonly parameters?: NonNullable<AccuracyResult['parameters']>
   readonly size: number
@@ -25,18 +23,24 @@ export interface Play {
   readonly haste?: number
   /** Parts of skein's detection that are there for this: it is played without each of them, too. */
   readonly parts?: readonly DetectionPart[]
-  /** Whether the others are played at the usual pace, at one with as many messages as skein sends, or at each. Default 'each'. */
-  readonly paces?: 'usual' | 'budget' | 'each'
+  /** Which of their tunings protocols are played with, too. Default 'patient': nobody fails. */
+  readonly aim?: Aim
   /** Also with skein sending a beat every 200 ms, in so many runs. */
   readonly fastRuns?: number
   /** Does it, and lets the time pass that counts. */
   happen(arena: Arena, random: Random): void
 }
 
+/** Three runs are the fewest that tell how much runs differ. */
+export function runsOf(quick: boolean): number {
+  return quick ? 1 : 3
+}
+
 /** A protocol at one pace. */
 export interface Setting {
   readonly protocol: Protocol
   readonly intervalMs: number
+  readonly tuning?: Tuning
   /** Of skein, a part that is switched off. */
   readonly without?: DetectionPart
   /** Default: those of the play. */
@@ -49,9 +53,9 @@ const DAY_MS = 86_400_000
 
 /** What was seen at one level, in all runs. */
 class Sums {
-  readonly clusters: number[] = []
-  readonly detectedMs: number[] = []
-  mistakes = 0
+  readonly blocks: number[] = []
+  /** By run. */
+  readonly detectedMs: number[][] = []
   atHealthy = 0
   mistakenMs = 0
 }
@@ -71,7 +75,7 @@ export function playOut(
   for (let run = 0; run < runs; run++) {
     tell(run / runs)
     const options = { size, seed: Math.floor(random() * 2 ** 32), removes }
-    const arena = setting.protocol.create(options, setting.intervalMs)
+    const arena = setting.protocol.create(options, setting.intervalMs, setting.tuning)
     const { clock, meter } = arena
     clock.runFor(SETTLE_MS)
     meter.reset()
@@ -83,7 +87,7 @@ export function playOut(
     messages += after.messages - before.messages
     bytes += after.bytes - before.bytes
     viewChanges += meter.viewChanges() / runs
-    for (const [level, sum] of sums) add(sum, arena, level)
+    for (const [level, sum] of sums) add(sum, arena, level, startMs)
   }
   const sent = { messages, bytes }
   return [...sums].map(([level, sum]) =>
@@ -91,18 +95,17 @@ export function playOut(
   )
 }
 
-function add(sum: Sums, { meter }: Arena, level: Level): void {
+function add(sum: Sums, { meter, clock }: Arena, level: Level, startMs: number): void {
   const { atMs, atHealthy, totalMs } = meter.mistakes(level)
-  sum.mistakes += atMs.length
   sum.atHealthy += atHealthy
   sum.mistakenMs += totalMs
-  sum.clusters.push(...clustersOf(atMs))
-  sum.detectedMs.push(...meter.detectedAfterMs(level))
+  sum.blocks.push(...blocksOf(atMs, startMs, clock.nowMs() - startMs))
+  sum.detectedMs.push(meter.detectedAfterMs(level))
 }
 
 function resultOf(
   play: Play,
-  { protocol, intervalMs, without }: Setting,
+  { protocol, intervalMs, without, tuning }: Setting,
   level: Level,
   sum: Sums,
   run: { readonly watchedMs: number; readonly viewChanges: number; readonly sent: Traffic },
@@ -113,24 +116,25 @@ function resultOf(
   // Each node has an opinion of all others; the cluster has one of each node.
   const opinions = level === 'cluster' ? size : size * (size - 1)
   const parameters = { ...play.parameters, ...(without === undefined ? {} : { without }) }
+  const figures = mistakeFigures(sum.blocks, mistakesOfOneCause(level, size), nodeDays)
   return {
     scenario,
     engine: 'B',
     detector: protocol.name,
     threshold: intervalMs,
     level,
-    mistakesPerNodeDay: sum.mistakes / nodeDays,
-    mistakesUpper95: mistakesUpper95(sum.clusters) / nodeDays,
+    ...figures,
     ...detectionFigures(sum.detectedMs),
-    tmMeanMs: sum.mistakenMs / sum.mistakes,
+    tmMeanMs: sum.mistakenMs / figures.mistakes,
     pA: 1 - sum.mistakenMs / (opinions * haste * run.watchedMs),
     bytesPerNodeSecond: run.sent.bytes / nodeSeconds,
     messagesPerNodeSecond: run.sent.messages / nodeSeconds,
-    mistakes: sum.mistakes,
-    nodeDays,
     mistakesAtHealthy: sum.atHealthy,
     viewChanges: run.viewChanges,
-    isDefault: intervalMs === protocol.intervalMs,
+    replicates: sum.detectedMs.length,
+    isDefault: intervalMs === protocol.intervalMs && tuning === undefined,
+    isAtBudget: intervalMs === protocol.budgetIntervalMs,
+    ...(tuning === undefined ? {} : { settings: tuning }),
     ...(Object.keys(parameters).length === 0 ? {} : { parameters }),
   }
 }

@@ -1,36 +1,39 @@
 /** Engine A: traces through detectors, be they synthetic, the recorded ones of the package, or a user's own. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { mix } from '../../../core/hash.js'
-import { DETECTORS, type DetectorEntry, detectorNamed } from '../../../detectors/catalogue.js'
+import { DETECTORS, detectorNamed } from '../../../detectors/catalogue.js'
 import { SkeinError } from '../../../errors.js'
-import { createRandom } from '../../../time/random.js'
+import { createRandom, forkRandom } from '../../../time/random.js'
+import { ownLinks } from '../own/links.js'
 import type { Engine, EngineOptions, Reporter } from '../result.js'
+import { groupBy } from '../summary/group.js'
 import type { LinkTrace } from '../trace/trace.js'
 import { type ReadTraceOptions, readTraceFile } from '../trace/trace-file.js'
-import { type ObserverClock, pausingClock } from './observer-clock.js'
-import { REPLAY_SCENARIOS } from './scenarios.js'
-import { prepareCourse, sweep } from './sweep.js'
+import { type Candidate, candidatesOf, type Selection } from './candidates.js'
+import { prepareCourse } from './course.js'
+import { subtractedPauses } from './observer-clock.js'
+import { REPLAY_SCENARIOS, type ReplayCase, type ReplayScenario } from './scenarios.js'
+import { sweep } from './sweep.js'
 
 /** Beats and thresholds of a quick run, of those of a whole one. */
 const QUICK_SHARE = 0.05
 const QUICK_THRESHOLDS_EVERY = 3
+/** The beats of a case are those of so many recordings, each with a seed of its own. */
+const REPLICATES = 4
 
 export const replayEngine: Engine = async (options, reporter) => {
-  const { quick, seed } = options
-  const detectors = chosen(DETECTORS, options.detectors)
-  const scenarios = chosen(REPLAY_SCENARIOS, options.scenarios)
-  const cases = scenarios.flatMap((scenario) =>
-    scenario.cases.map((one) => ({ scenario: scenario.name, one })),
+  const detectors = await candidatesOf(options)
+  const cases = scenariosOf(options).flatMap(({ name, cases }) =>
+    cases.map((one) => ({ scenario: name, one })),
   )
   let done = 0
   for (const { scenario, one } of cases) {
-    // The same beats for all cases of a scenario, as far as their models allow, whichever of them are run.
-    const random = createRandom(mix(seed ^ mix(REPLAY_SCENARIOS.findIndex(({ name }) => name === scenario))))
-    const course = prepareCourse(await one.links(random, quick ? QUICK_SHARE : 1), one.clockOf)
+    const links = await linksOf(scenario, one, options)
+    const course = prepareCourse(links, one.clockOf, 'inTurn')
+    const name = { scenario, parameters: one.parameters, replicates: links.length }
     for (const entry of detectors) {
-      reporter.progress(done / (cases.length * detectors.length), `${scenario}: ${entry.title}`)
-      const thresholds = thresholdsOf(entry, course.intervalMs, options)
-      for (const result of sweep({ scenario, parameters: one.parameters }, course, entry, thresholds)) {
+      reporter.progress(done / (cases.length * detectors.length), `${scenario}: ${entry.name}`)
+      for (const result of sweep(name, course, entry, thresholdsOf(entry, course.intervalMs, options))) {
         reporter.result(result)
         await nextTurn()
       }
@@ -40,13 +43,29 @@ export const replayEngine: Engine = async (options, reporter) => {
   reporter.progress(1, 'replay')
 }
 
-export interface ReplayTraceOptions extends ReadTraceOptions {
-  /** By name; all if undefined. */
-  readonly detectors?: readonly string[] | undefined
+export function scenariosOf({ own, scenarios }: EngineOptions): readonly ReplayScenario[] {
+  if (own !== undefined) return [ownLinks(own)]
+  return REPLAY_SCENARIOS.filter(({ name }) => scenarios?.includes(name) ?? true)
 }
 
+/** The same beats for all cases of a scenario, as far as their models allow, whichever of them are run. */
+export async function linksOf(
+  scenario: string,
+  one: ReplayCase,
+  { quick, seed, repeat = 1 }: EngineOptions,
+): Promise<LinkTrace[]> {
+  const random = createRandom(mix(seed ^ mix(REPLAY_SCENARIOS.findIndex(({ name }) => name === scenario))))
+  const replicates = one.isRecorded === true ? 1 : repeat * (quick ? 1 : REPLICATES)
+  const links: LinkTrace[] = []
+  for (let replicate = 0; replicate < replicates; replicate += 1)
+    links.push(...(await one.links(forkRandom(random), quick ? QUICK_SHARE : 1 / REPLICATES)))
+  return links
+}
+
+export interface ReplayTraceOptions extends ReadTraceOptions, Selection {}
+
 /**
- * The trace of a file through detectors and all their thresholds. Links of one interval are summed up; rates are those of one link. Pauses of observers
+ * The trace of a file through detectors and all their settings. Links of one interval are summed up; rates are those of one link. Pauses of observers
  * that were recorded are subtracted. Throws `ERR_SKEIN_TRACE`, and `ERR_SKEIN_INVALID_OPTION` for a detector that does not exist.
  */
 export async function replayTrace(
@@ -54,17 +73,28 @@ export async function replayTrace(
   options: ReplayTraceOptions,
   reporter: Reporter,
 ): Promise<void> {
-  const names = options.detectors ?? DETECTORS.map(({ name }) => name)
-  const detectors = names.map(existing)
-  const { links } = await readTraceFile(path, options)
-  const intervals = [...new Set(links.map(({ intervalMs }) => intervalMs))]
+  options.detectors?.forEach(expectDetector)
+  const detectors = await candidatesOf(options)
+  const trace = await readTraceFile(path, options)
+  const courses = [...groupBy(trace.links, ({ intervalMs }) => intervalMs).values()]
+    .map((links) => ({ links, course: prepareCourse(links, subtractedPauses) }))
+    .filter(({ course }) => course.links.length > 0 && course.intervalMs > 0)
+  if (courses.length === 0)
+    throw new SkeinError(
+      'ERR_SKEIN_TRACE',
+      `${path}: no link has two beats that were sent and arrived at different times.`,
+    )
   let done = 0
-  for (const intervalMs of intervals) {
-    const group = links.filter((link) => link.intervalMs === intervalMs)
-    const course = prepareCourse(group, subtractedPauses)
-    const name = { scenario: 'trace', parameters: { intervalMs, links: group.length } }
+  for (const { links, course } of courses) {
+    const { intervalMs } = course
+    const timing = trace.timing ?? (links.every(({ oneClock }) => oneClock) ? 'one clock' : 'two clocks')
+    const name = {
+      scenario: 'trace',
+      parameters: { intervalMs, links: course.links.length },
+      timing,
+    } as const
     for (const entry of detectors) {
-      reporter.progress(done / (intervals.length * detectors.length), `${path}: ${entry.title}`)
+      reporter.progress(done / (courses.length * detectors.length), `${path}: ${entry.name}`)
       for (const result of sweep(name, course, entry, entry.thresholds(intervalMs))) {
         reporter.result(result)
         await nextTurn()
@@ -75,28 +105,17 @@ export async function replayTrace(
   reporter.progress(1, path)
 }
 
-function subtractedPauses({ pausesMs }: LinkTrace): ObserverClock | undefined {
-  return pausesMs.length === 0 ? undefined : pausingClock(pausesMs, true)
-}
-
-function existing(name: string): DetectorEntry {
-  const entry = detectorNamed(name)
-  if (entry !== undefined) return entry
+function expectDetector(name: string): void {
+  if (detectorNamed(name) !== undefined) return
   const names = DETECTORS.map((other) => other.name).join(', ')
   throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `There is no detector '${name}'. There are: ${names}.`)
 }
 
-function chosen<T extends { readonly name: string }>(
-  all: readonly T[],
-  names: readonly string[] | undefined,
-): readonly T[] {
-  return names === undefined ? all : all.filter(({ name }) => names.includes(name))
-}
-
-function thresholdsOf(entry: DetectorEntry, intervalMs: number, { quick }: EngineOptions): readonly number[] {
+/** A user's own detector has all its thresholds in a quick run, too: they may be few. */
+function thresholdsOf(entry: Candidate, intervalMs: number, { quick }: EngineOptions): readonly number[] {
   const all = entry.thresholds(intervalMs)
   const defaultThreshold = entry.defaultThreshold(intervalMs)
-  return quick
+  return quick && entry.module === undefined
     ? all.filter((value, index) => index % QUICK_THRESHOLDS_EVERY === 0 || value === defaultThreshold)
     : all
 }

@@ -1,4 +1,4 @@
-import type { FailureDetector } from '../../../detectors/detector.js'
+import type { Detector } from '../../../detectors/definition.js'
 import type { Beats } from './beats.js'
 import type { ObserverClock } from './observer-clock.js'
 
@@ -8,7 +8,7 @@ import type { ObserverClock } from './observer-clock.js'
  * too, and may put off the freshness point that is standing.
  */
 export function freshnessPoints(
-  detector: FailureDetector,
+  detector: Detector,
   { turn, stampMs }: Beats,
   readings: Float64Array,
   freshMs: Float64Array,

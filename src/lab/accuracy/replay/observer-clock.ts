@@ -1,5 +1,6 @@
 /** What an observer that does not always run makes of time: what its detectors are told, and when their deadlines are really noticed. */
 import { CONTROL_LINK_LIMITS } from '../../../transport/limits.js'
+import type { LinkTrace } from '../trace/trace.js'
 
 /** A monotonic reading of the observer's time, and the way back. */
 export interface ObserverClock {
@@ -38,6 +39,11 @@ export function pausingClock(pausesMs: Float64Array, isSubtracted: boolean): Obs
       return Math.max(readingMs + offsets[pause + 1]!, pausesMs[2 * pause + 1]!)
     },
   }
+}
+
+/** The clock of an observer that knows its pauses, as a live one does; undefined if it had none. */
+export function subtractedPauses({ pausesMs }: LinkTrace): ObserverClock | undefined {
+  return pausesMs.length === 0 ? undefined : pausingClock(pausesMs, true)
 }
 
 /** A clock that people set: from each of `jumpsMs` on it is `byMs` ahead of what it was. */

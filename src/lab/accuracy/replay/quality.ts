@@ -8,18 +8,24 @@ export interface QualityOptions {
   readonly warmUpBeats: number
   /** When crashes are pretended: right after each beat was sent, which is the worst moment, or evenly spread until the next one. */
   readonly crashes: 'afterBeat' | 'anyTime'
-  /** Blocks of time by which mistakes are told apart for intervals of confidence; longer than the longest burst of them. */
+  /** Blocks of time by which mistakes are counted for intervals of confidence. */
   readonly blockMs: number
+  /** Where the first block begins, on the clock of this link's observer. Default: where the link is first judged. */
+  readonly originMs?: number
 }
 
 /** Sums over any number of links. */
 export class Quality {
   readonly detection = new DurationHistogram()
-  /** Mistakes in each block of time that has any. */
-  readonly clusters: number[] = []
+  /** Mistakes of all links in each block of time; the last one has all that came later. */
+  readonly blocks: number[]
   mistakes = 0
   mistakenMs = 0
   watchedMs = 0
+
+  constructor(blocks = 1) {
+    this.blocks = new Array(blocks).fill(0)
+  }
 
   /** Mean duration of a mistake; NaN without any. */
   get mistakeMeanMs(): number {
@@ -56,18 +62,13 @@ export function addQuality(
   const untilMs = readMs[count - 1]!
   /** Since when it is suspected; Infinity while it is trusted. */
   let suspectedMs = Number.POSITIVE_INFINITY
-  let [block, blockMistakes] = [0, 0]
+  const { blocks } = quality
+  const { originMs = fromMs } = options
   const begin = (ms: number) => {
     suspectedMs = ms
     if (ms < fromMs) return
     quality.mistakes += 1
-    const at = Math.floor((ms - fromMs) / blockMs)
-    if (at !== block && blockMistakes > 0) {
-      quality.clusters.push(blockMistakes)
-      blockMistakes = 0
-    }
-    block = at
-    blockMistakes += 1
+    blocks[Math.min(blocks.length - 1, Math.floor((ms - originMs) / blockMs))]! += 1
   }
   for (let beat = 0; beat < count; beat += 1) {
     if (beat > 0 && suspectedMs === Number.POSITIVE_INFINITY && freshMs[beat - 1]! < readings[beat]!) {
@@ -92,7 +93,6 @@ export function addQuality(
     addCrashes(quality.detection, beats, beat, lastMs, options.crashes)
   }
   if (suspectedMs !== Number.POSITIVE_INFINITY) quality.mistakenMs += untilMs - Math.max(suspectedMs, fromMs)
-  if (blockMistakes > 0) quality.clusters.push(blockMistakes)
   quality.watchedMs += untilMs - fromMs
 }
 

@@ -10,8 +10,9 @@ import { driftingLognormal, lognormal, pareto } from '../trace/distributions.js'
 import { heavyBurstLoss, independentLoss } from '../trace/loss.js'
 import type { StallModel } from '../trace/stalls.js'
 import { type LinkPlan, synthesise } from '../trace/synthesise.js'
+import { type Course, prepareCourse } from './course.js'
 import type { Quality } from './quality.js'
-import { type Course, prepareCourse, qualityOf } from './sweep.js'
+import { qualityOf } from './sweep.js'
 
 const DAY_MS = 86_400_000
 

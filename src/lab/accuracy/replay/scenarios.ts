@@ -28,6 +28,8 @@ import { recordedLinks } from './recorded.js'
 export interface ReplayCase {
   /** What is varied within the scenario. */
   readonly parameters: Readonly<Record<string, number | string>>
+  /** The same beats, whatever the seed. */
+  readonly isRecorded?: boolean
   /** `share` of the beats of a whole run. */
   links(random: Random, share: number): readonly LinkTrace[] | Promise<readonly LinkTrace[]>
   /** What the observer takes for the time; undefined: the time. */
@@ -58,7 +60,7 @@ const QUIET: LinkPlan = {
 const WIDE = wideArea({ baseMs: 64, sigma: 0.1, shiftEveryMs: 900_000, shiftShare: 0.05 })
 
 /** `charged`: the observer takes its own pauses for the peer's silence. */
-function link(
+export function linkCase(
   parameters: ReplayCase['parameters'],
   changes: Partial<LinkPlan>,
   ownPauses: 'subtracted' | 'charged' = 'subtracted',
@@ -73,44 +75,50 @@ function link(
 }
 
 const QUIET_LAN: readonly ReplayCase[] = [
-  link({ intervalMs: 200 }, { intervalMs: 200, beats: BEATS_AT_200_MS, subjectStalls: MINOR_COLLECTIONS }),
-  link({ intervalMs: 1000 }, { subjectStalls: MINOR_COLLECTIONS }),
-  link(
+  linkCase(
+    { intervalMs: 200 },
+    { intervalMs: 200, beats: BEATS_AT_200_MS, subjectStalls: MINOR_COLLECTIONS },
+  ),
+  linkCase({ intervalMs: 1000 }, { subjectStalls: MINOR_COLLECTIONS }),
+  linkCase(
     { intervalMs: 1000, path: 'slow tail' },
     { subjectStalls: MINOR_COLLECTIONS, delay: sameZoneWithTail },
   ),
-  link({ intervalMs: 1000, path: 'across zones' }, { subjectStalls: MINOR_COLLECTIONS, delay: acrossZones }),
+  linkCase(
+    { intervalMs: 1000, path: 'across zones' },
+    { subjectStalls: MINOR_COLLECTIONS, delay: acrossZones },
+  ),
 ]
 
 const RECORDED: readonly ReplayCase[] = [
-  { parameters: { intervalMs: 100 }, links: recordedLinks, clockOf: () => undefined },
+  { parameters: { intervalMs: 100 }, isRecorded: true, links: recordedLinks, clockOf: () => undefined },
 ]
 
 const WIDE_AREA: readonly ReplayCase[] = [
-  link(
+  linkCase(
     { path: 'bursts, datagrams' },
     { intervalMs: 100, delay: WIDE, loss: heavyBurstLoss(3e-4), carrier: 'datagrams' },
   ),
-  link({ path: 'bursts, stream' }, { intervalMs: 100, delay: WIDE, loss: heavyBurstLoss(3e-4) }),
-  link({ path: 'long bursts, stream' }, { intervalMs: 100, delay: WIDE, loss: LONG_BURST_LOSS }),
-  link({ path: 'cloud, stream' }, { delay: WIDE, loss: CLOUD_LOSS }),
-  link({ path: 'mobile, stream' }, { delay: mobile, loss: WIRELESS_LOSS }),
+  linkCase({ path: 'bursts, stream' }, { intervalMs: 100, delay: WIDE, loss: heavyBurstLoss(3e-4) }),
+  linkCase({ path: 'long bursts, stream' }, { intervalMs: 100, delay: WIDE, loss: LONG_BURST_LOSS }),
+  linkCase({ path: 'cloud, stream' }, { delay: WIDE, loss: CLOUD_LOSS }),
+  linkCase({ path: 'mobile, stream' }, { delay: mobile, loss: WIRELESS_LOSS }),
 ]
 
 /** Mistakes are frequent here: a tenth of the beats shows them. */
 const LOSSY: readonly ReplayCase[] = [0.01, 0.05, 0.1, 0.3].flatMap((loss) =>
   (['datagrams', 'stream'] as const).map((carrier) =>
-    link({ loss, carrier }, { beats: BEATS / 10, loss: independentLoss(loss), carrier }),
+    linkCase({ loss, carrier }, { beats: BEATS / 10, loss: independentLoss(loss), carrier }),
   ),
 )
 
 const SHIFT_EVERY_MS = 600_000
 const SHIFTING: readonly ReplayCase[] = [
-  link(
+  linkCase(
     { shift: 'twice the delay' },
     { intervalMs: 100, delay: detoured(WIDE, { everyMs: SHIFT_EVERY_MS, factor: 2, addMs: 0 }) },
   ),
-  link(
+  linkCase(
     { shift: '40 ms longer' },
     { intervalMs: 100, delay: detoured(sameZone, { everyMs: SHIFT_EVERY_MS, factor: 1, addMs: 40 }) },
   ),
@@ -118,10 +126,10 @@ const SHIFTING: readonly ReplayCase[] = [
 
 /** Only the JavaScript loop stalls: its own timers are late, beats of a native thread are not. */
 const STALLED_LOOP: readonly ReplayCase[] = [
-  link({ intervalMs: 200, beats: 'javascript' }, { intervalMs: 200, subjectStalls: APPLICATION_WORK }),
-  link({ intervalMs: 200, beats: 'native' }, { intervalMs: 200, beats: BEATS_AT_200_MS }),
-  link({ intervalMs: 1000, beats: 'javascript' }, { subjectStalls: APPLICATION_WORK }),
-  link({ intervalMs: 1000, beats: 'native' }, {}),
+  linkCase({ intervalMs: 200, beats: 'javascript' }, { intervalMs: 200, subjectStalls: APPLICATION_WORK }),
+  linkCase({ intervalMs: 200, beats: 'native' }, { intervalMs: 200, beats: BEATS_AT_200_MS }),
+  linkCase({ intervalMs: 1000, beats: 'javascript' }, { subjectStalls: APPLICATION_WORK }),
+  linkCase({ intervalMs: 1000, beats: 'native' }, {}),
 ]
 
 /**
@@ -129,27 +137,30 @@ const STALLED_LOOP: readonly ReplayCase[] = [
  * schedule; detectors that expect one need it kept.
  */
 const FROZEN_PROCESS: readonly ReplayCase[] = [
-  link({ stalls: 'application' }, { subjectStalls: APPLICATION_WORK }),
-  link({ stalls: 'application, schedule kept' }, { subjectStalls: APPLICATION_WORK, afterStall: 'catchUp' }),
-  link(
+  linkCase({ stalls: 'application' }, { subjectStalls: APPLICATION_WORK }),
+  linkCase(
+    { stalls: 'application, schedule kept' },
+    { subjectStalls: APPLICATION_WORK, afterStall: 'catchUp' },
+  ),
+  linkCase(
     { stalls: 'collections of V8', intervalMs: 200 },
     { intervalMs: 200, subjectStalls: allOf(MINOR_COLLECTIONS, MAJOR_COLLECTIONS) },
   ),
-  link({ stalls: 'full collections' }, { subjectStalls: FULL_COLLECTIONS }),
-  link({ stalls: 'processor quota' }, { subjectStalls: PROCESSOR_QUOTA }),
+  linkCase({ stalls: 'full collections' }, { subjectStalls: FULL_COLLECTIONS }),
+  linkCase({ stalls: 'processor quota' }, { subjectStalls: PROCESSOR_QUOTA }),
 ]
 
 const STALLED_OBSERVER: readonly ReplayCase[] = (['subtracted', 'charged'] as const).map((ownPauses) =>
-  link({ ownPauses }, { observerStalls: APPLICATION_WORK_TO_10_S }, ownPauses),
+  linkCase({ ownPauses }, { observerStalls: APPLICATION_WORK_TO_10_S }, ownPauses),
 )
 
 const SHARED_HOST: readonly ReplayCase[] = (['subtracted', 'charged'] as const).map((ownPauses) =>
-  link({ ownPauses }, { sharedStalls: STARVATION }, ownPauses),
+  linkCase({ ownPauses }, { sharedStalls: STARVATION }, ownPauses),
 )
 
 /** The subject's clock runs fast by `share`, and so do its beats. */
 function drifting(parameters: ReplayCase['parameters'], share: number): ReplayCase {
-  const { links, clockOf } = link(parameters, {})
+  const { links, clockOf } = linkCase(parameters, {})
   return {
     parameters,
     clockOf,
@@ -165,7 +176,7 @@ function drifting(parameters: ReplayCase['parameters'], share: number): ReplayCa
 /** Detectors on a clock that people set; monotonic ones do not notice. */
 function setForward(parameters: ReplayCase['parameters']): ReplayCase {
   return {
-    ...link(parameters, {}),
+    ...linkCase(parameters, {}),
     clockOf: ({ sentMs }) => {
       const jumps = Math.ceil(sentMs.at(-1)! / (2 * HOUR_MS))
       return jumpingClock(
@@ -179,10 +190,10 @@ function setForward(parameters: ReplayCase['parameters']): ReplayCase {
 const CLOCKS: readonly ReplayCase[] = [
   drifting({ clock: 'monotonic', event: '200 ppm fast' }, 200e-6),
   drifting({ clock: 'monotonic', event: 'slewed by 1 ms/s' }, 1e-3),
-  link({ clock: 'monotonic', event: 'set forward by 1 h' }, {}),
+  linkCase({ clock: 'monotonic', event: 'set forward by 1 h' }, {}),
   setForward({ clock: 'wall', event: 'set forward by 1 h' }),
-  link({ clock: 'monotonic', event: 'asleep for 1 min' }, { observerStalls: SUSPENDS }),
-  link({ clock: 'wall', event: 'asleep for 1 min' }, { observerStalls: SUSPENDS }, 'charged'),
+  linkCase({ clock: 'monotonic', event: 'asleep for 1 min' }, { observerStalls: SUSPENDS }),
+  linkCase({ clock: 'wall', event: 'asleep for 1 min' }, { observerStalls: SUSPENDS }, 'charged'),
 ]
 
 export const REPLAY_SCENARIOS: readonly ReplayScenario[] = [

@@ -2,8 +2,8 @@
 import { renderPage } from '../../report/render-page.js'
 import type { AccuracyResult } from '../result.js'
 import { resultJson } from '../result-json.js'
-import { rateCompared, settingAtRate } from '../summary/curve.js'
 import { panelsOf } from '../summary/panel.js'
+import { settingShown } from '../summary/standing.js'
 import type { ReportData } from './report-data.js'
 
 export function accuracyReport({ results, run }: ReportData): string {
@@ -17,10 +17,7 @@ export function accuracyReport({ results, run }: ReportData): string {
 /** Distributions are drawn of one setting a detector, and would be most of the data. */
 function withoutUnusedQuantiles(results: readonly AccuracyResult[]): AccuracyResult[] {
   const drawn = new Set(
-    panelsOf(results).flatMap(({ series }) => {
-      const rate = rateCompared(series.map(({ settings }) => settings))
-      return series.map(({ settings }) => settingAtRate(settings, rate))
-    }),
+    panelsOf(results).flatMap((panel) => panel.series.map((series) => settingShown(panel, series))),
   )
   return results.map((result) => {
     if (drawn.has(result)) return result

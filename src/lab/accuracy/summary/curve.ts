@@ -39,20 +39,38 @@ export function settingAtRate(settings: Settings, rate: number): AccuracyResult 
     : trusting(settings).find((setting) => rateShown(setting) <= rate)
 }
 
-/**
- * The shortest mean detection time at which a detector makes at most `rate` mistakes; between two settings by the straight line of a
- * logarithmic plot. NaN if no setting gets there.
- */
-export function detectionMsAtRate(settings: Settings, rate: number): number {
+/** The shortest mean detection time at which a detector makes at most so many mistakes. */
+export interface TimeAtRate {
+  /** Between two settings by the straight line of a logarithmic plot. NaN if no setting gets there. */
+  readonly ms: number
+  /** `fastest`: its fastest useful setting gets there already, so it may take less. `slowest`: none does. */
+  readonly edge?: 'fastest' | 'slowest'
+  /** Up to this time its settings surely make more mistakes: 0 if none does, Infinity if all do. */
+  readonly lowerMs: number
+  /** The first setting that surely makes no more; Infinity if there is none. */
+  readonly upperMs: number
+  /** Of all its settings. */
+  readonly slowestMs: number
+}
+
+/** The interval ends at settings that were played: between two of them the curve may be a step, anywhere. */
+export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
   const usable = trusting(settings)
+  const possible = settings.findIndex((one) => usable.includes(one) && (one.mistakesLower95 ?? 0) <= rate)
+  const sure = usable.find(({ mistakesUpper95 }) => mistakesUpper95 <= rate)
+  const interval = {
+    lowerMs:
+      possible < 0 ? Number.POSITIVE_INFINITY : possible === 0 ? 0 : detectionMs(settings[possible - 1]!),
+    upperMs: sure === undefined ? Number.POSITIVE_INFINITY : detectionMs(sure),
+    slowestMs: Math.max(...settings.map(detectionMs)),
+  }
   const reached = usable.findIndex((setting) => rateShown(setting) <= rate)
-  const after = usable[reached]
-  if (after === undefined) return Number.NaN
-  const before = usable[reached - 1]
-  if (before === undefined) return detectionMs(after)
+  const [before, after] = [usable[reached - 1], usable[reached]]
+  if (after === undefined) return { ...interval, ms: Number.NaN, edge: 'slowest' }
+  if (before === undefined) return { ...interval, ms: detectionMs(after), edge: 'fastest' }
   const [high, low] = [Math.log(rateShown(before)), Math.log(rateShown(after))]
   const share = (high - Math.log(rate)) / (high - low)
-  return detectionMs(before) + share * (detectionMs(after) - detectionMs(before))
+  return { ...interval, ms: detectionMs(before) + share * (detectionMs(after) - detectionMs(before)) }
 }
 
 /** Who suspects everybody all the time makes one mistake, and is fast. */

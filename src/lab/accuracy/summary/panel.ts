@@ -8,8 +8,10 @@ import { caseText } from './words.js'
 
 export interface Series {
   readonly detector: string
-  /** One for each threshold, by detection time. */
+  /** One for each threshold, by detection time, with all else as in `standard`. */
   readonly settings: readonly AccuracyResult[]
+  /** The same for each other combination of what can be set beside the threshold. */
+  readonly variants: readonly (readonly AccuracyResult[])[]
   /** The default setting, or the only one. */
   readonly standard: AccuracyResult
   /** The same detector with a part switched off, which `parameters.without` names; one for each part. */
@@ -41,13 +43,22 @@ const OWN_TRACE: Scenario = {
   engines: ['A'],
 }
 
+const OWN_SCENARIO: Omit<Scenario, 'id'> = {
+  title: 'own scenario',
+  happens: 'what its file says',
+  truth: 'all alive but those that it calls faulty',
+  engines: ['A', 'B'],
+}
+
 const ENGINES = { A: 'replayed', B: 'simulated', C: 'live' } as const
 const LEVELS = { link: 'one observer', node: 'one node', cluster: 'whole cluster' } as const
 
 /** In the order of the scenarios. */
 export function panelsOf(results: readonly AccuracyResult[]): Panel[] {
   const byScenario = groupBy(results, ({ scenario }) => scenario)
-  return [...SCENARIOS, OWN_TRACE].flatMap((scenario) => {
+  const known: readonly Scenario[] = [...SCENARIOS, OWN_TRACE]
+  const others = [...byScenario.keys()].filter((id) => !known.some((scenario) => scenario.id === id))
+  return [...known, ...others.map((id) => ({ ...OWN_SCENARIO, id }))].flatMap((scenario) => {
     const byEngine = groupBy(byScenario.get(scenario.id) ?? [], ({ engine }) => engine)
     return [...byEngine]
       .sort(([a], [b]) => a.localeCompare(b))
@@ -90,9 +101,14 @@ function casesIn(results: readonly AccuracyResult[]): (result: AccuracyResult) =
 function seriesOf(results: readonly AccuracyResult[]): Series[] {
   const isWhole = ({ parameters }: AccuracyResult): boolean => parameters?.['without'] === undefined
   return [...groupBy(results, ({ detector }) => detector)].flatMap(([detector, own]) => {
-    const settings = [...groupBy(own.filter(isWhole), ({ threshold }) => threshold).values()]
-      .map(pool)
-      .sort((a, b) => detectionMs(a) - detectionMs(b))
+    const curves = [...groupBy(own.filter(isWhole), ({ settings }) => JSON.stringify(settings)).values()].map(
+      (curve) =>
+        [...groupBy(curve, ({ threshold }) => threshold).values()]
+          .map(pool)
+          .sort((a, b) => detectionMs(a) - detectionMs(b)),
+    )
+    const settings = curves.find((curve) => curve.some(({ isDefault }) => isDefault)) ?? curves[0] ?? []
+    const variants = curves.filter((curve) => curve !== settings)
     const standard = settings.find(({ isDefault }) => isDefault) ?? settings[0]
     if (standard === undefined) return []
     const parts = groupBy(
@@ -100,6 +116,6 @@ function seriesOf(results: readonly AccuracyResult[]): Series[] {
       ({ parameters }) => parameters!['without']!,
     )
     const crippled = [...parts].map(([without, same]) => ({ ...pool(same), parameters: { without } }))
-    return [{ detector, settings, standard, crippled }]
+    return [{ detector, settings, variants, standard, crippled }]
   })
 }

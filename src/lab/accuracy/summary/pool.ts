@@ -1,12 +1,12 @@
 /** Several results of one detector taken together: the cells of a grid, or the cases of a scenario. */
 import type { AccuracyResult } from '../result.js'
 
-/** At 95 %: no mistake in a time allows for this many. */
-const MISTAKES_UNSEEN = 3
+/** At 95 %: no event in a time allows for this many. */
+const EVENTS_UNSEEN = 3
 
 /**
  * Mistakes and time are added up; detection times are those of all crashes, as many from each result; all else is averaged, weighted by
- * time. The upper end of the interval is that of independent parts. `parameters` are gone, since they differ.
+ * time. The interval of the mistakes is that of independent parts. `parameters` are gone, since they differ.
  */
 export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): AccuracyResult {
   const [first] = results
@@ -18,16 +18,20 @@ export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): A
   const spreads = results.map((result, i) =>
     result.mistakesPerNodeDay > 0 ? (result.mistakesUpper95 - result.mistakesPerNodeDay) * days[i]! : 0,
   )
+  const shortfalls = results.map(
+    ({ mistakesPerNodeDay, mistakesLower95 = 0 }, i) => (mistakesPerNodeDay - mistakesLower95) * days[i]!,
+  )
   const mean = (value: (result: AccuracyResult) => number | undefined): number =>
     weightedMean(results.map(value), days)
   const quantiles = mergedQuantiles(results.flatMap(({ tdQuantilesMs }) => tdQuantilesMs ?? []))
-  const { parameters: _, tdQuantilesMs: __, ...same } = first
+  const { parameters: _, tdQuantilesMs: _q, tdMeanLowerMs: _l, tdMeanUpperMs: _u, ...same } = first
   return {
     ...same,
     nodeDays,
     mistakes,
     mistakesPerNodeDay: mistakes / nodeDays,
-    mistakesUpper95: (mistakes > 0 ? mistakes + Math.hypot(...spreads) : MISTAKES_UNSEEN) / nodeDays,
+    mistakesLower95: (mistakes - Math.hypot(...shortfalls)) / nodeDays,
+    mistakesUpper95: Math.max(mistakes + Math.hypot(...spreads), unseen(first)) / nodeDays,
     mistakesAtHealthy: sum(results.map(({ mistakesAtHealthy = Number.NaN }) => mistakesAtHealthy)),
     tdP50Ms: quantiles?.[50] ?? mean(({ tdP50Ms }) => tdP50Ms),
     tdP99Ms: quantiles?.[99] ?? mean(({ tdP99Ms }) => tdP99Ms),
@@ -60,8 +64,13 @@ export function atHealthy(result: AccuracyResult): AccuracyResult {
     ...result,
     mistakes,
     mistakesPerNodeDay,
-    mistakesUpper95: mistakes > 0 ? mistakesPerNodeDay : MISTAKES_UNSEEN / nodeDays,
+    mistakesLower95: mistakesPerNodeDay,
+    mistakesUpper95: mistakes > 0 ? mistakesPerNodeDay : unseen(result) / nodeDays,
   }
+}
+
+function unseen({ mistakesPerCause = 1 }: AccuracyResult): number {
+  return EVENTS_UNSEEN * mistakesPerCause
 }
 
 function sum(values: readonly number[]): number {

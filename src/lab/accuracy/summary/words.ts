@@ -1,6 +1,7 @@
 /** Figures for people, the same on the terminal and on the page. */
 import { countText, digits, MISSING, timeText } from '../../../page/words.js'
 import type { AccuracyResult } from '../result.js'
+import { detectionMs, type TimeAtRate } from './curve.js'
 
 export { countText, timeText }
 
@@ -8,6 +9,44 @@ export { countText, timeText }
 export function mistakesText({ mistakesPerNodeDay, mistakesUpper95 }: AccuracyResult): string {
   if (Number.isNaN(mistakesPerNodeDay)) return MISSING
   return mistakesPerNodeDay > 0 ? digits(mistakesPerNodeDay, 2) : `< ${digits(mistakesUpper95, 2)}`
+}
+
+/** At the edge of a sweep it says so. */
+export function atRateText({ ms, edge, slowestMs }: TimeAtRate): string {
+  if (edge === 'slowest') return slowestMs > 0 ? `> ${timeText(slowestMs)}` : MISSING
+  return `${edge === 'fastest' ? '<= ' : ''}${timeText(ms)}`
+}
+
+/** The interval of a time at equal mistakes, open where the settings or the time watched end. */
+export function withinText({ lowerMs, upperMs, slowestMs }: TimeAtRate): string {
+  if (Number.isFinite(upperMs)) return lowerMs > 0 ? rangeText(lowerMs, upperMs) : `<= ${timeText(upperMs)}`
+  const leastMs = Math.min(lowerMs, slowestMs)
+  return leastMs > 0 ? `> ${timeText(leastMs)}` : MISSING
+}
+
+/** Of a protocol, with its interval where there is one. */
+export function meanDetectionText(result: AccuracyResult): string {
+  const { faults, undetected = 0, tdMeanLowerMs, tdMeanUpperMs } = result
+  if (undetected > 0) return `${undetected} of ${faults} never`
+  const mean = timeText(detectionMs(result))
+  if (tdMeanLowerMs === undefined || tdMeanUpperMs === undefined) return mean
+  return `${mean} ±${digits((100 * (tdMeanUpperMs - detectionMs(result))) / (detectionMs(result) || 1), 2)} %`
+}
+
+/** With one unit where both have the same. */
+function rangeText(fromMs: number, untilMs: number): string {
+  const [from, until] = [timeText(fromMs), timeText(untilMs)]
+  const [number, unit] = from.split(' ')
+  return `${until.endsWith(` ${unit}`) ? number : from}–${until}`
+}
+
+/** What is set beside the threshold; empty if there is nothing. */
+export function settingsText({ settings = {} }: AccuracyResult): string {
+  return Object.entries(settings)
+    .map(([name, value]) =>
+      typeof value === 'number' ? caseText({ [name]: value }) : `${wordsOf(name)} ${value}`,
+    )
+    .join(', ')
 }
 
 /** What is missing to 100 % in two digits: nines say nothing else. */

@@ -5,6 +5,8 @@ import { readIntegers } from './read-integers.js'
 
 const NAMES = ['seq', 'send_us', 'recv_us'] as const
 export const CSV_HEADING = NAMES.join()
+/** Columns that a file of several links has. */
+const LINK_NAMES = ['link', 'observer', 'subject', 'interval_ms'] as const
 /** A blank stands for any run of them. */
 const SEPARATORS = [',', ';', '\t', '|', ' ']
 /** With its blank: `#REF!` is what a spreadsheet has made of a number. */
@@ -16,16 +18,29 @@ const WHOLE = /^([+-]?\d+)(?:[.,](?!000$)0+)?$/
 /** Groups of three that cannot be a fraction: there are two separators, or one that is never a decimal point. */
 const GROUPED = /^[+-]?\d{1,3}(?:([.,])\d{3}(?:\1\d{3})+|(?:[\s'’]\d{3})+)$/
 
+/** What a row says of its link; empty, or 0, where it says nothing. */
+export interface CsvLink {
+  readonly link: string
+  readonly observer: string
+  readonly subject: string
+  readonly intervalMs: number
+}
+
 export class CsvRows {
+  /** Of the row that was read last. */
+  link: CsvLink = { link: '', observer: '', subject: '', intervalMs: 0 }
   readonly #separator: string
   /** Where each of `NAMES` is among the cells. */
   readonly #places: readonly number[]
+  readonly #linkPlaces: readonly number[]
   readonly #width: number
   readonly #isPlain: boolean
   /** The lines so far of a row that has a line end between quotes. */
   #begun = ''
 
-  private constructor(separator: string, places: readonly number[], width: number) {
+  private constructor(separator: string, places: readonly number[], names: readonly string[]) {
+    const width = names.length
+    this.#linkPlaces = LINK_NAMES.map((name) => names.indexOf(bare(name)))
     this.#separator = separator
     this.#places = places
     this.#width = width
@@ -40,7 +55,7 @@ export class CsvRows {
       if (places.includes(-1)) continue
       const double = NAMES.find((name, i) => names.lastIndexOf(bare(name)) !== places[i])
       if (double !== undefined) throw new BadText(`two columns are named ${double}`)
-      return new CsvRows(separator, places, names.length)
+      return new CsvRows(separator, places, names)
     }
     return undefined
   }
@@ -66,6 +81,12 @@ export class CsvRows {
     this.#refuseOtherWidth(cells)
     for (const [index, name] of NAMES.entries())
       row[index] = numberOf(cells[this.#places[index]!] ?? '', name)
+    const [link = '', observer = '', subject = '', interval = ''] = this.#linkPlaces.map(
+      (place) => cells[place],
+    )
+    const intervalMs = Number(interval.replace(',', '.'))
+    // What is no interval is left to be taken from the beats.
+    this.link = { link, observer, subject, intervalMs: Number.isFinite(intervalMs) ? intervalMs : 0 }
     return true
   }
 

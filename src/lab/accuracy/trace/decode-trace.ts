@@ -1,15 +1,16 @@
 /**
- * Bytes of a trace file in, a trace out. Reads the format of `encode-trace.ts`, and CSV as `csv-rows.ts` does. Whatever the bytes
+ * Bytes of a trace file in, a trace out. Reads the format of `encode-trace.ts`, CSV as `csv-rows.ts` does, and the text of tools as `tool-rows.ts` does. Whatever the bytes
  * are, it throws `ERR_SKEIN_TRACE` or gives a trace within the bounds of `limits.ts`.
  */
 import { SkeinError } from '../../../errors.js'
 import { afterMark, BadText, decodeText, PlainBytes } from '../../../options/text-file.js'
-import { CSV_HEADING, CsvRows, quoted } from './csv-rows.js'
+import { CSV_HEADING, type CsvLink, CsvRows, quoted } from './csv-rows.js'
 import { TRACE_FORMAT, TRACE_VERSION } from './encode-trace.js'
 import { TRACE_LIMITS } from './limits.js'
 import { LineSplitter } from './line-splitter.js'
 import { readIntegers } from './read-integers.js'
-import { LinkBuilder, type LinkInfo, type Trace } from './trace.js'
+import { type ToolRows, toolRowsUnder } from './tool-rows.js'
+import { LinkBuilder, type LinkInfo, type Trace, withCommonIntervals } from './trace.js'
 
 const BRACE = 0x7b
 const NEWLINE = Uint8Array.of(0x0a)
@@ -32,8 +33,11 @@ export class TraceDecoder {
   private readonly columns: Column[] = []
   private readonly pausesMs = new Map<string, number[]>()
   private readonly row = new Float64Array(SKEIN_COLUMNS)
-  private format: 'unknown' | 'skein' | 'csv' = 'unknown'
+  private format: 'unknown' | 'skein' | 'csv' | 'tool' = 'unknown'
   private csv: CsvRows | undefined
+  private tool: ToolRows | undefined
+  /** Of a file whose rows name their links. */
+  private readonly named = new Map<string, Column>()
   /** Of a file that does not begin with a header. */
   private firstLine: string | undefined
   private title = ''
@@ -56,15 +60,24 @@ export class TraceDecoder {
     if (this.format === 'skein' && !this.isEnded && !allowTruncated) throw truncated(this.beatCount)
     if (this.csv?.isWithinQuotes === true && !isCut) throw this.damaged('a quote is never closed')
     if (this.format === 'csv' && this.beatCount === 0) throw noTrace('it has a heading, and no beat below it')
+    if (this.format === 'tool' && this.beatCount === 0) throw noTrace('no answer or packet is in it')
     const links = this.columns.map(({ observer, builder }) =>
       builder.finish(Float64Array.from(this.pausesMs.get(observer) ?? [])),
     )
-    const twice = this.csv?.hasOtherColumns === true ? this.columns[0]!.builder.sentTwice : undefined
+    const twice =
+      this.csv?.hasOtherColumns === true
+        ? this.columns.map(({ builder }) => builder.sentTwice).find(Number.isFinite)
+        : undefined
     if (twice !== undefined)
       throw noTrace(
-        `seq ${twice} is sent at two times. A CSV file holds one link: give each a file of its own`,
+        `seq ${twice} is sent at two times. Tell the links of one file apart by a column named link, observer or subject`,
       )
-    return { title: this.title, links }
+    if (this.format === 'skein') return { title: this.title, links }
+    return {
+      title: '',
+      links: withCommonIntervals(links),
+      ...(this.tool === undefined ? {} : { timing: this.tool.timing }),
+    }
   }
 
   /** Beats read so far. */
@@ -92,19 +105,22 @@ export class TraceDecoder {
     if (this.isEnded) throw this.damaged('there is more after the end')
     // A tab at either end of a line of CSV stands beside an empty cell.
     if (this.format === 'unknown') this.readFirst(text(bytes, lineFrom, lineUntil))
+    else if (this.tool !== undefined) this.readTool(this.tool, text(bytes, lineFrom, lineUntil))
     else if (bytes[from] === BRACE && this.csv?.hasOtherColumns !== true)
       this.readDeclaration(text(bytes, from, until))
     else if (this.csv === undefined) this.readBeat(bytes, from, until)
-    else if (this.csv.read(bytes, lineFrom, lineUntil, this.row)) this.addCsvBeat()
+    else if (this.csv.read(bytes, lineFrom, lineUntil, this.row)) this.addCsvBeat(this.csv.link)
   }
 
   private readFirst(line: string): void {
     if (this.firstLine === undefined && line.trimStart().startsWith('{')) return this.readHeader(line)
     this.firstLine ??= line
     this.csv = CsvRows.under(line)
-    if (this.csv !== undefined) {
-      this.format = 'csv'
-      this.addLink({ observer: 'observer', subject: 'subject', intervalMs: 0, oneClock: false })
+    this.tool = this.csv === undefined ? toolRowsUnder(line) : undefined
+    if (this.csv !== undefined) this.format = 'csv'
+    else if (this.tool !== undefined) {
+      this.format = 'tool'
+      this.readTool(this.tool, line)
     } else if (this.lines.lineNumber > TRACE_LIMITS.titleLinesMax) throw this.noHeading()
   }
 
@@ -119,7 +135,7 @@ export class TraceDecoder {
 
   private noHeading(): SkeinError {
     return noTrace(
-      `it has neither a header of '${TRACE_FORMAT}' nor a heading with the columns ${CSV_HEADING}; it begins with ${quoted(this.firstLine ?? '')}`,
+      `it has neither a header of '${TRACE_FORMAT}' nor a heading with the columns ${CSV_HEADING}; it begins with ${quoted(this.firstLine ?? '')}. Of ping take the text of -D, of a capture that of tshark -T fields -E header=y -e frame.time_epoch`,
     )
   }
 
@@ -191,10 +207,32 @@ export class TraceDecoder {
     )
   }
 
-  private addCsvBeat(): void {
+  private readTool(tool: ToolRows, line: string): void {
+    const beat = tool.read(line)
+    if (beat === undefined) return
+    const { observer, subject, sequence, sentUs, arrivedUs } = beat
+    this.add(this.columnOf({ link: '', observer, subject, intervalMs: 0 }, true), sequence, sentUs, arrivedUs)
+  }
+
+  /** Its first row adds a link. */
+  private columnOf({ link, observer, subject, intervalMs }: CsvLink, oneClock: boolean): Column {
+    const key = `${link}\0${observer}\0${subject}`
+    if (!this.named.has(key)) {
+      this.addLink({
+        observer: observer || 'observer',
+        subject: subject || link || 'subject',
+        intervalMs,
+        oneClock,
+      })
+      this.named.set(key, this.columns.at(-1)!)
+    }
+    return this.named.get(key)!
+  }
+
+  private addCsvBeat(link: CsvLink): void {
     const row = this.row
     const arrivedUs = Number.isNaN(row[2]!) ? Number.POSITIVE_INFINITY : row[2]!
-    this.add(this.columns[0]!, row[0]!, row[1]!, arrivedUs)
+    this.add(this.columnOf(link, false), row[0]!, row[1]!, arrivedUs)
   }
 
   private add(column: Column, sequence: number, sentUs: number, arrivedUs: number): void {

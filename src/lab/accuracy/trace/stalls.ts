@@ -7,7 +7,11 @@ import { exponential, lognormal, type Sampler } from './distributions.js'
 
 export type StallModel = (untilMs: number, random: Random) => Float64Array
 
-function renewal(gapMs: (random: Random) => Sampler, lengthMs: (random: Random) => Sampler): StallModel {
+/** One stall after the other, each with a gap before it. */
+export function renewal(
+  gapMs: (random: Random) => Sampler,
+  lengthMs: (random: Random) => Sampler,
+): StallModel {
   return (untilMs, random) => {
     const [gap, length] = [gapMs(random), lengthMs(random)]
     const pairs: number[] = []

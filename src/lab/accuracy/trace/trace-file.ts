@@ -8,10 +8,13 @@ import { SkeinError } from '../../../errors.js'
 import { TraceDecoder, truncated } from './decode-trace.js'
 import { TraceEncoder, type TraceHeader } from './encode-trace.js'
 import { TRACE_LIMITS } from './limits.js'
-import type { LinkInfo, Trace } from './trace.js'
+import type { LinkInfo, LinkTrace, Trace } from './trace.js'
 
 const compress = promisify(gzip)
-const GZIP_MAGIC = [0x1f, 0x8b]
+/** How files begin, in hexadecimal digits. Captures are pcap in either order of bytes and either precision, or pcapng. */
+const GZIP_HEAD = /^1f8b/
+const CAPTURE_HEAD = /^(?:d4c3b2a1|a1b2c3d4|4d3cb2a1|a1b23c4d|0a0d0d0a)/
+const HEAD_BYTES = 4
 const PIECE_CHARACTERS = 256 * 1024
 
 /**
@@ -116,23 +119,39 @@ export class TraceWriter {
 export interface ReadTraceOptions {
   /** Take what there is of a file that was cut short, as that of a recorder that was killed. Default false. */
   readonly allowTruncated?: boolean
+  /** Times of sending and of arrival are of one clock, whatever the file says. Default false. */
+  readonly oneClock?: boolean
 }
 
-/** Reads a trace, or CSV with `seq,send_us,recv_us`, with gzip or without. Throws `ERR_SKEIN_TRACE`, which names the file. */
+/** Reads a trace, CSV with `seq,send_us,recv_us`, or the text of a tool, with gzip or without. Throws `ERR_SKEIN_TRACE`, which names the file. */
 export async function readTraceFile(
   path: string,
-  { allowTruncated = false }: ReadTraceOptions = {},
+  { allowTruncated = false, oneClock = false }: ReadTraceOptions = {},
 ): Promise<Trace> {
   try {
-    return await decodeFile(path, allowTruncated)
+    const trace = await decodeFile(path, allowTruncated)
+    return oneClock ? { ...trace, links: trace.links.map(onOneClock) } : trace
   } catch (cause) {
     throw failed(path, cause)
   }
 }
 
+function onOneClock(link: LinkTrace): LinkTrace {
+  const early = link.arrivedMs.findIndex((ms, beat) => ms < link.sentMs[beat]!)
+  if (early < 0) return { ...link, oneClock: true }
+  throw new Error(
+    `seq ${link.firstSequence + early} arrives before it is sent, so its times are not of one clock`,
+  )
+}
+
 async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace> {
   const decoder = new TraceDecoder()
-  const isCompressed = await isGzip(path)
+  const head = await headOf(path)
+  if (CAPTURE_HEAD.test(head))
+    throw new Error(
+      'it is a capture: make text of its beats with tshark -r <file> -Y <filter> -T fields -E header=y -e frame.time_epoch -e ip.src -e ip.dst',
+    )
+  const isCompressed = GZIP_HEAD.test(head)
   const input = createReadStream(path)
   // The decoder is no stage of the pipeline, which would tell of its own abort in the place of the decoder's error.
   const source = isCompressed ? pipeline(input, createGunzip(), () => {}) : input
@@ -149,11 +168,11 @@ async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace>
   return decoder.finish(allowTruncated)
 }
 
-async function isGzip(path: string): Promise<boolean> {
+async function headOf(path: string): Promise<string> {
   const file = await open(path)
   try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(GZIP_MAGIC.length), 0, GZIP_MAGIC.length, 0)
-    return bytesRead === GZIP_MAGIC.length && GZIP_MAGIC.every((byte, index) => buffer[index] === byte)
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0)
+    return buffer.toString('hex', 0, bytesRead)
   } finally {
     await file.close()
   }

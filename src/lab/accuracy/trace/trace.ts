@@ -29,6 +29,8 @@ export interface LinkTrace extends LinkInfo {
 export interface Trace {
   readonly title: string
   readonly links: readonly LinkTrace[]
+  /** Where times of sending were not recorded, but made up from what was. */
+  readonly timing?: 'arrivals' | 'round trips'
 }
 
 /** Small, since a file may declare many links and have nothing of them. */
@@ -113,6 +115,23 @@ export class LinkBuilder {
         'Record each incarnation of a subject as a link of its own.',
     )
   }
+}
+
+/** Intervals that were taken from the beats and differ by no more than this are one interval. */
+const SAME_INTERVAL = 1.05
+
+/** Each link with the median interval of those that beat about as often as it does, so that they are judged together. */
+export function withCommonIntervals(links: readonly LinkTrace[]): LinkTrace[] {
+  const groups: number[][] = []
+  for (const ms of links.map(({ intervalMs }) => intervalMs).sort((a, b) => a - b)) {
+    const last = groups.at(-1)
+    if (last !== undefined && ms <= SAME_INTERVAL * last[0]!) last.push(ms)
+    else groups.push([ms])
+  }
+  const common = new Map(
+    groups.flatMap((group) => group.map((ms) => [ms, group[group.length >> 1]!] as const)),
+  )
+  return links.map((link) => ({ ...link, intervalMs: common.get(link.intervalMs)! }))
 }
 
 /** Send times for the beats from `from` up to `until`, whose own is `untilMs`. */

@@ -6,7 +6,7 @@
  *
  * Left out: convergence, joining, and downing everybody where nothing gets stable.
  */
-import { PhiAkkaDetector } from '../../../../detectors/phi-akka.js'
+import { PhiAkkaDetector, type PhiAkkaOptions } from '../../../../detectors/phi-akka.js'
 import { randomInteger } from '../../../../time/random.js'
 import type { Port, Process } from '../datagram-world.js'
 import { ringOf } from '../rings.js'
@@ -15,6 +15,8 @@ export interface AkkaSettings {
   readonly intervalMs: number
   /** Whether unreachable members are removed in the end. */
   readonly removes: boolean
+  /** Where it differs from Akka's defaults. */
+  readonly phi?: Partial<PhiAkkaOptions>
 }
 
 /** What one member holds against others; replaced as a whole. */
@@ -56,7 +58,10 @@ export class AkkaNode implements Process<AkkaMessage> {
   ) {
     const everybody = Array.from({ length: port.size }, (_, node) => node)
     for (const subject of subjectsOf(port.size, port.self))
-      this.detectors.set(subject, new PhiAkkaDetector({ ...PHI, expectedIntervalMs: settings.intervalMs }))
+      this.detectors.set(
+        subject,
+        new PhiAkkaDetector({ ...PHI, ...settings.phi, expectedIntervalMs: settings.intervalMs }),
+      )
     this.view = { rows: everybody.map(() => ({ version: 0, unreachable: [] })), removed: [] }
     this.missed = new Uint8Array(port.size)
   }

@@ -1,7 +1,7 @@
 /** S0, S12, S14 to S17: nodes that are gone, one by one or together, and come back as new processes. */
 import type { Random } from '../../../../time/random.js'
 import { ALL, type Arena } from '../arena.js'
-import type { Play } from '../play.js'
+import { type Play, runsOf } from '../play.js'
 
 const SECOND_MS = 1000
 /** A packet in 500,000, as in a quiet data centre. */
@@ -13,14 +13,14 @@ export function quiet(quick: boolean): Play[] {
   return [
     {
       scenario: 'S0',
+      aim: 'fast',
       size: quick ? 30 : 100,
-      runs: quick ? 1 : 10,
-      fastRuns: quick ? 0 : 3,
-      paces: quick ? 'usual' : 'each',
+      runs: runsOf(quick),
+      fastRuns: 1,
       levels: ['link', 'node', 'cluster'],
       happen: (arena, random) => {
         arena.lose(ALL, ALL, QUIET_LOSS)
-        crashInTurn(arena, random, (node) => arena.crash(node, 'silent'))
+        crashInTurn(arena, random, quick ? 3 : 10, (node) => arena.crash(node, 'silent'))
       },
     },
   ]
@@ -48,13 +48,13 @@ export function crashes(quick: boolean): Play[] {
     .slice(0, quick ? 1 : undefined)
     .map(([crash, strike]) => ({
       scenario: 'S12',
+      aim: 'fast',
       parameters: { crash },
       size: quick ? 20 : 100,
-      runs: 1,
+      runs: runsOf(quick),
       parts: crash === 'killed' && !quick ? ['refusals'] : [],
-      paces: 'usual',
       levels: ['node', 'cluster'],
-      happen: (arena, random) => crashInTurn(arena, random, (node) => strike(arena, node)),
+      happen: (arena, random) => crashInTurn(arena, random, 3, (node) => strike(arena, node)),
     }))
 }
 
@@ -63,9 +63,9 @@ export function rack(quick: boolean): Play[] {
   return [
     {
       scenario: 'S14',
+      aim: 'fast',
       size: quick ? 50 : 100,
-      runs: quick ? 1 : 5,
-      paces: 'usual',
+      runs: runsOf(quick),
       levels: ['node', 'cluster'],
       removes: true,
       happen: (arena, random) => {
@@ -83,11 +83,10 @@ export function restarts(quick: boolean): Play[] {
     {
       scenario: 'S15',
       size: 30,
-      runs: 1,
-      paces: 'usual',
+      runs: runsOf(quick),
       levels: ['node', 'cluster'],
       happen: (arena, random) => {
-        for (let node = 0; node < (quick ? 3 : arena.size); node++) {
+        for (let node = 0; node < (quick ? 3 : 10); node++) {
           arena.crash(node, 'killed')
           arena.clock.runFor(200 + random() * 2800)
           arena.restart(node)
@@ -104,11 +103,10 @@ export function deployment(quick: boolean): Play[] {
     {
       scenario: 'S16',
       size: 30,
-      runs: 1,
-      paces: 'usual',
+      runs: runsOf(quick),
       levels: ['node', 'cluster'],
       happen: (arena) => {
-        for (let wave = 0; wave < (quick ? 1 : 10); wave++) {
+        for (let wave = 0; wave < (quick ? 1 : 4); wave++) {
           const nodes = [3 * wave, 3 * wave + 1, 3 * wave + 2]
           for (const node of nodes) arena.crash(node, 'killed')
           arena.clock.runFor(SECOND_MS / 2)
@@ -124,14 +122,14 @@ export function neverReading(quick: boolean): Play[] {
   return [
     {
       scenario: 'S17',
+      aim: 'fast',
       size: quick ? 20 : 50,
-      runs: 1,
+      runs: runsOf(quick),
       // A node of skein that hears nobody is heard by all: it finds itself in a minority, and takes itself down.
       removes: true,
-      paces: 'usual',
       levels: ['node', 'cluster'],
       happen: (arena, random) =>
-        crashInTurn(arena, random, (node) => {
+        crashInTurn(arena, random, 2, (node) => {
           arena.meter.condemn(node)
           arena.stuff(node)
         }),
@@ -139,11 +137,11 @@ export function neverReading(quick: boolean): Play[] {
   ]
 }
 
-/** One node in ten, at any phase of the protocol, and each when the one before has been dealt with. */
-function crashInTurn(arena: Arena, random: Random, strike: (node: number) => void): void {
-  for (let node = 0; node < arena.size; node += 10) {
+/** So many nodes, at any phase of the protocol, and each when the one before has been dealt with. */
+function crashInTurn(arena: Arena, random: Random, count: number, strike: (node: number) => void): void {
+  for (let turn = 0; turn < count; turn++) {
     arena.clock.runFor(random() * SECOND_MS)
-    strike(node)
+    strike(Math.floor((turn * arena.size) / count))
     arena.clock.runFor(DETECTED_MS)
   }
 }

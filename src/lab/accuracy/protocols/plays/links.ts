@@ -1,7 +1,7 @@
 /** S2, S3, S9, S10, S11: packets that are lost, everywhere, on one link, or around a few nodes. */
 import type { Random } from '../../../../time/random.js'
 import { ALL, type Arena } from '../arena.js'
-import type { Play } from '../play.js'
+import { type Play, runsOf } from '../play.js'
 
 const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS
@@ -15,8 +15,7 @@ export function wideArea(quick: boolean): Play[] {
     {
       scenario: 'S2',
       size: 30,
-      runs: 1,
-      paces: 'usual',
+      runs: runsOf(quick),
       levels: ['link', 'node', 'cluster'],
       happen: (arena, random) => {
         arena.delay({ minMs: 60, maxMs: 75 })
@@ -30,7 +29,7 @@ export function wideArea(quick: boolean): Play[] {
             }
             arena.clock.schedule(-Math.log(1 - random()) * betweenMs, next)
           }
-        arena.clock.runFor((quick ? 0.5 : 20) * MINUTE_MS)
+        arena.clock.runFor((quick ? 0.5 : 7) * MINUTE_MS)
       },
     },
   ]
@@ -56,13 +55,12 @@ export function randomLoss(quick: boolean): Play[] {
     scenario: 'S3',
     parameters: { loss },
     size: quick ? 30 : 50,
-    runs: 1,
+    runs: runsOf(quick),
     parts: loss === 0.3 ? ['sendTimes'] : [],
-    paces: quick ? 'usual' : 'each',
     levels: ['link', 'node'],
     happen: (arena) => {
       arena.lose(ALL, ALL, loss)
-      arena.clock.runFor((quick ? 0.5 : 5) * MINUTE_MS)
+      arena.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
     },
   }))
 }
@@ -74,8 +72,7 @@ export function badLink(quick: boolean): Play[] {
     scenario: 'S9',
     parameters: { way },
     size,
-    runs: 1,
-    paces: 'usual',
+    runs: runsOf(quick),
     levels: ['link', 'node', 'cluster'],
     removes: true,
     happen: (arena) => {
@@ -87,7 +84,7 @@ export function badLink(quick: boolean): Play[] {
         arena.cut(observer, subject)
         if (arena.subjectsOf(subject).includes(observer)) arena.meter.sever(subject, observer)
       }
-      arena.clock.runFor((quick ? 0.5 : 2) * MINUTE_MS)
+      arena.clock.runFor((quick ? 0.5 : 1) * MINUTE_MS)
     },
   }))
 }
@@ -96,11 +93,11 @@ export function badLink(quick: boolean): Play[] {
 export function flapping(quick: boolean): Play[] {
   return (quick ? [20_000] : [20_000, 5000, 2000, 200]).map((turnMs) => ({
     scenario: 'S10',
+    aim: 'fast',
     parameters: { turnMs },
-    size: quick ? 30 : 100,
-    runs: 1,
+    size: quick ? 30 : 50,
+    runs: runsOf(quick),
     parts: turnMs === 5000 ? ['flapDamping'] : [],
-    paces: 'usual',
     levels: ['node', 'cluster'],
     removes: true,
     happen: (arena) => {
@@ -127,10 +124,10 @@ export function heavyLoss(quick: boolean): Play[] {
     .slice(0, quick ? 1 : undefined)
     .map(([lost, [out, into]]) => ({
       scenario: 'S11',
+      aim: 'fast',
       parameters: { lost },
       size: quick ? 30 : 100,
-      runs: quick ? 1 : 3,
-      paces: 'usual',
+      runs: runsOf(quick),
       levels: ['node', 'cluster'],
       removes: true,
       happen: (arena) => {

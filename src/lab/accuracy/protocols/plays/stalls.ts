@@ -1,7 +1,7 @@
 /** S5 to S8, S13, S18: nodes that stand still, or whose clocks do not tell the time. */
 import type { Random } from '../../../../time/random.js'
 import type { Arena } from '../arena.js'
-import type { Play } from '../play.js'
+import { type Play, runsOf } from '../play.js'
 
 const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS
@@ -21,12 +21,11 @@ export function senderStalls(quick: boolean): Play[] {
         }
         arena.clock.schedule(-Math.log(1 - random()) * STALL.everyMs, next)
       }
-      arena.clock.runFor((quick ? 0.5 : 5) * MINUTE_MS)
+      arena.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
     }
   const common = {
     size: quick ? 30 : 100,
-    runs: 1,
-    paces: quick ? 'usual' : 'each',
+    runs: runsOf(quick),
     levels: ['link', 'node', 'cluster'],
     haste: STALL.haste,
   } as const
@@ -47,9 +46,8 @@ export function observerStalls(quick: boolean): Play[] {
     {
       scenario: 'S6',
       size: quick ? 30 : 100,
-      runs: 1,
+      runs: runsOf(quick),
       parts: quick ? [] : ['ownPauses', 'sharedLateness'],
-      paces: 'usual',
       levels: ['link', 'node', 'cluster'],
       happen: (arena, random) => {
         for (let node = 0; node < arena.size; node += 10) {
@@ -60,7 +58,7 @@ export function observerStalls(quick: boolean): Play[] {
           }
           arena.clock.schedule(30 * SECOND_MS * random(), next)
         }
-        arena.clock.runFor((quick ? 0.5 : 5) * MINUTE_MS)
+        arena.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
       },
     },
   ]
@@ -82,8 +80,8 @@ export function starvation(quick: boolean): Play[] {
     scenario: 'S7',
     parameters: { frozenMs, runningMs, concurrent },
     size: 128,
+    // The cells are taken together.
     runs: 1,
-    paces: quick ? 'budget' : 'each',
     levels: ['node'],
     happen: (arena) => {
       for (let node = 0; node < concurrent; node++) {
@@ -101,9 +99,8 @@ export function overloadedHost(quick: boolean): Play[] {
     {
       scenario: 'S8',
       size: quick ? 50 : 100,
-      runs: 1,
+      runs: runsOf(quick),
       parts: quick ? [] : ['localHealth'],
-      paces: 'usual',
       levels: ['link', 'node', 'cluster'],
       happen: (arena, random) => {
         const next = (): void => {
@@ -112,7 +109,7 @@ export function overloadedHost(quick: boolean): Play[] {
           arena.clock.schedule(2 * forMs, next)
         }
         next()
-        arena.clock.runFor((quick ? 0.5 : 5) * MINUTE_MS)
+        arena.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
       },
     },
   ]
@@ -124,11 +121,10 @@ export function jumpingClocks(quick: boolean): Play[] {
     {
       scenario: 'S13',
       size: quick ? 30 : 50,
-      runs: 1,
-      paces: 'usual',
+      runs: runsOf(quick),
       levels: ['link', 'node', 'cluster'],
       happen: (arena, random) => {
-        for (let jump = 0; jump < (quick ? 10 : 50); jump++) {
+        for (let jump = 0; jump < (quick ? 10 : 20); jump++) {
           arena.jumpClock(Math.floor(random() * arena.size), SECOND_MS * 3600 ** random())
           arena.clock.runFor(5 * SECOND_MS * random())
         }
@@ -143,12 +139,12 @@ export function deadLoops(quick: boolean): Play[] {
   return [
     {
       scenario: 'S18',
+      aim: 'fast',
       size: 30,
-      runs: 1,
-      paces: 'usual',
+      runs: runsOf(quick),
       levels: ['node', 'cluster'],
       happen: (arena) => {
-        for (const node of quick ? [5] : [5, 15, 25]) {
+        for (const node of quick ? [5] : [5, 15]) {
           arena.meter.condemn(node)
           arena.blockLoop(node, Number.MAX_SAFE_INTEGER)
           arena.clock.runFor(40 * SECOND_MS)

@@ -12,7 +12,10 @@ export class CutDetector {
   /** Who accuses each subject; for as long as the view lasts. */
   private readonly accusers = new Map<number, Set<number>>()
 
-  constructor(private readonly configuration: Configuration) {}
+  constructor(
+    private readonly configuration: Configuration,
+    private readonly low = LOW,
+  ) {}
 
   accuse(subject: number, observer: number): void {
     const known = this.accusers.get(subject)
@@ -22,7 +25,7 @@ export class CutDetector {
 
   /** Accused by some, and neither clearly sound nor clearly faulty. */
   undecided(): number[] {
-    return this.accusedBy(LOW, HIGH - 1)
+    return this.accusedBy(this.low, HIGH - 1)
   }
 
   /** Those that are to be removed together; none while somebody is undecided. */
@@ -34,7 +37,7 @@ export class CutDetector {
 
   /** Who may be about to be removed can no longer accuse: the edge between two of them counts as faulty. */
   private accuseImplicitly(): void {
-    const suspects = new Set(this.accusedBy(LOW, OBSERVERS))
+    const suspects = new Set(this.accusedBy(this.low, OBSERVERS))
     if (suspects.size < 2) return
     for (const subject of suspects)
       for (const observer of this.configuration.observersOf(subject))

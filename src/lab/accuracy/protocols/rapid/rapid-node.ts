@@ -49,9 +49,11 @@ export class RapidNode implements Process<RapidMessage> {
     private readonly port: Port<RapidMessage>,
     private readonly intervalMs: number,
     first: Configuration,
+    /** Where they differ from the paper's: failed probes that make an accusation, and L. */
+    private readonly tuning: { readonly failedMax?: number; readonly low?: number } = {},
   ) {
     this.configuration = first
-    this.cuts = new CutDetector(first)
+    this.cuts = new CutDetector(first, tuning.low)
     this.watchSubjects()
   }
 
@@ -93,7 +95,8 @@ export class RapidNode implements Process<RapidMessage> {
     for (const [subject, watch] of this.watches) {
       watch.failures = ((watch.failures << 1) | (watch.answered ? 0 : 1)) & ((1 << PROBES) - 1)
       watch.answered = false
-      if (!watch.accused && onesIn(watch.failures) >= FAILED_MAX) this.accuse(subject)
+      if (!watch.accused && onesIn(watch.failures) >= (this.tuning.failedMax ?? FAILED_MAX))
+        this.accuse(subject)
       this.send(subject, { kind: 'probe', view: this.configuration.number }, 1)
     }
     this.reinforce()
@@ -160,7 +163,7 @@ export class RapidNode implements Process<RapidMessage> {
     for (const member of configuration.members) if (!next.has(member)) port.misses(member, true)
     for (const subject of this.watches.keys()) if (next.has(subject)) port.suspects(subject, false)
     this.configuration = next
-    this.cuts = new CutDetector(next)
+    this.cuts = new CutDetector(next, this.tuning.low)
     this.alerts = []
     this.votes = new Map()
     this.undecidedSinceMs = undefined

@@ -1,12 +1,10 @@
 /** Detectors on replayed beats, each with all its settings. */
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
-import { detectionMsAtRate, rateCompared } from '../../summary/curve.js'
 import { groupBy } from '../../summary/group.js'
 import { conditionsText, type Panel, panelsOf } from '../../summary/panel.js'
-import { countText, timeText } from '../../summary/words.js'
+import { drawAtRate } from './at-rate.js'
 import { distributionsOf, drawDistributions } from './detection-times.js'
-import { drawRankings } from './ranking.js'
 import { DISTRUST, drawTradeOff, type Measure, MISTAKES, sharedAxis } from './trade-off.js'
 
 export function comparedSections(
@@ -15,7 +13,7 @@ export function comparedSections(
   const panels = panelsOf(results.filter(({ engine }) => engine === 'A'))
   const distributed = panelsOf(results).filter((panel) => distributionsOf(panel).length > 0)
   return {
-    '#at-rate > div': atRate(panels),
+    '#at-rate > div': byScenario(panels, (panel) => panel.case, drawAtRate),
     '#mistakes > div': tradeOffs(panels, MISTAKES),
     '#distrust > div': tradeOffs(panels, DISTRUST),
     '#detection-times > div': byScenario(distributed, conditionsText, drawDistributions),
@@ -39,24 +37,6 @@ function byScenario(
     text: happens,
     cases: own.map((panel) => ({ name: nameOf(panel), draw: (width) => draw(panel, width) })),
   }))
-}
-
-function atRate(panels: readonly Panel[]): Drawing[] {
-  const rates = panels.map(({ series }) => rateCompared(series.map(({ settings }) => settings)))
-  const names = panels.map((panel, row) => {
-    const detail = [panel.case, rates[row] === 1 ? '' : `at ${countText(rates[row]!)} a day`].filter(Boolean)
-    return { name: titleOf(panel), detail: detail.join(', ') }
-  })
-  const values = panels.flatMap(({ series }, row) =>
-    series.map(({ detector, settings }) => {
-      const value = detectionMsAtRate(settings, rates[row]!)
-      return { row, detector, value, title: `${detector}: ${timeText(value)}` }
-    }),
-  )
-  const reached = values.filter(({ value }) => value > 0)
-  if (reached.length === 0) return []
-  const ranking = { label: 'mean detection time', tick: timeText, values: reached }
-  return [{ title: '', cases: [{ name: '', draw: (width) => drawRankings(names, [ranking], width) }] }]
 }
 
 export function titleOf({ scenario: { id, title } }: Panel): string {

@@ -1,7 +1,7 @@
 /** How soon a crash is noticed: not only on average, but by what share of all crashes. */
 import * as Plot from '@observablehq/plot'
-import { rateCompared, settingAtRate } from '../../summary/curve.js'
 import type { Panel } from '../../summary/panel.js'
+import { settingShown } from '../../summary/standing.js'
 import { timeText } from '../../summary/words.js'
 import { horizontalAxis, timeAxis } from './axes.js'
 import { classOf, lookOf } from './series.js'
@@ -12,13 +12,12 @@ interface Point {
   readonly share: number
 }
 
-/** Of each detector that gets to one mistake a node and day, at the setting that does. */
-export function distributionsOf({ series }: Panel): Point[][] {
-  const rate = rateCompared(series.map(({ settings }) => settings))
-  return series
-    .map(({ detector, settings }) =>
-      (settingAtRate(settings, rate)?.tdQuantilesMs ?? []).map((timeMs, i, { length }) => ({
-        detector,
+/** Of each detector at equal mistakes, and of each protocol at equal messages. */
+export function distributionsOf(panel: Panel): Point[][] {
+  return panel.series
+    .map((series) =>
+      (settingShown(panel, series)?.tdQuantilesMs ?? []).map((timeMs, i, { length }) => ({
+        detector: series.detector,
         timeMs,
         share: i / (length - 1),
       })),

@@ -1,10 +1,12 @@
 /** Whole protocols, simulated and live: at their defaults, starved, and with parts switched off. */
-import type { Drawing } from '../../../report/page/drawing.js'
+import type { Case, Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
+import { detectionMs, rateShown } from '../../summary/curve.js'
 import { groupBy } from '../../summary/group.js'
 import { conditionsText, type Panel, panelsOf, type Series, widestViews } from '../../summary/panel.js'
 import { atHealthy } from '../../summary/pool.js'
-import { countText, timeText } from '../../summary/words.js'
+import { atBudget, bestAtBudget, winnerOf } from '../../summary/standing.js'
+import { countText, meanDetectionText, mistakesText, settingsText, timeText } from '../../summary/words.js'
 import { drawAblation, LATER, MORE_MISTAKES } from './ablation.js'
 import { titleOf } from './compared-sections.js'
 import { drawRankings, type RankedValue, type Ranking } from './ranking.js'
@@ -15,8 +17,8 @@ export function protocolSections(
 ): Readonly<Record<string, readonly Drawing[]>> {
   const panels = panelsOf(results.filter(({ engine }) => engine !== 'A'))
   const starved = results.filter(
-    ({ scenario, engine, parameters = {} }) =>
-      scenario === 'S7' && engine === 'B' && !('without' in parameters),
+    ({ scenario, isAtBudget, settings, parameters = {} }) =>
+      scenario === 'S7' && isAtBudget === true && settings === undefined && !('without' in parameters),
   )
   return {
     '#protocols > div': rankings(widestViews(panels)),
@@ -26,53 +28,68 @@ export function protocolSections(
   }
 }
 
-/** At equal cost first: whoever asks more often is faster. */
+type SettingOf = (series: Series) => AccuracyResult | undefined
+
+/** At equal cost first: whoever asks more often is faster. A view has no row and no protocol that was not played as it says. */
 function rankings(panels: readonly Panel[]): Drawing[] {
-  if (panels.length === 0) return []
-  const names = panels.map((panel) => ({ name: titleOf(panel), detail: conditionsText(panel) }))
-  const caseWith = (name: string, settingOf: (series: Series) => AccuracyResult) => {
-    const figures = rankingsAt(panels, settingOf)
-    return { name, draw: (width: number) => drawRankings(names, figures, width) }
+  const view = (name: string, settingOf: SettingOf, hasStars = false): Case[] => {
+    const shown = panels.filter(({ series }) => series.some((own) => settingOf(own) !== undefined))
+    const names = shown.map((panel) => {
+      const winner = hasStars ? winnerOf(panel) : undefined
+      const star = winner === undefined ? '' : `  ★ ${winner.detector}`
+      return { name: titleOf(panel) + star, detail: conditionsText(panel) }
+    })
+    const figures = rankingsAt(shown, settingOf)
+    return shown.length === 0 ? [] : [{ name, draw: (width) => drawRankings(names, figures, width) }]
   }
   const cases = [
-    caseWith('as many messages as skein sends', atBudget),
-    caseWith('at the paces that were published', ({ standard }) => standard),
+    ...view('as many messages as skein sends, default constants', atBudget),
+    ...view('as many messages as skein sends, each at its best', bestAtBudget, true),
+    ...view('as they come: unequal numbers of messages', ({ standard }) => standard),
   ]
-  return [{ title: '', cases }]
+  return cases.length === 0 ? [] : [{ title: '', cases }]
 }
 
-/** Other protocols are played at a second pace where it matters: that at which they send as many messages as skein. */
-function atBudget({ detector, settings, standard }: Series): AccuracyResult {
-  return detector === 'skein' ? standard : (settings.find((setting) => setting !== standard) ?? standard)
-}
+type Figure = Pick<RankedValue, 'value' | 'lower' | 'upper' | 'isBound'>
 
-function rankingsAt(panels: readonly Panel[], settingOf: (series: Series) => AccuracyResult): Ranking[] {
+function rankingsAt(panels: readonly Panel[], settingOf: SettingOf): Ranking[] {
   const ranking = (
     label: string,
-    text: (value: number) => string,
-    measured: (result: AccuracyResult) => number,
-    isBound: (result: AccuracyResult) => boolean = () => false,
+    tick: Ranking['tick'],
+    figureOf: (result: AccuracyResult) => Figure,
   ): Ranking => {
     const values = panels.flatMap(({ series }, row) =>
-      series.map((own): RankedValue => {
-        const result = settingOf(own)
-        const value = measured(result)
-        const title = `${own.detector}: ${text(value)} ${label}`
-        return { row, detector: own.detector, value, isBound: isBound(result), title }
-      }),
+      series
+        .flatMap((own) => settingOf(own) ?? [])
+        .map((result) => ({ row, detector: result.detector, title: tipOf(result), ...figureOf(result) })),
     )
-    return { label, tick: text, values: values.filter(({ value }) => value > 0) }
+    return { label, tick, values: values.filter(({ value }) => value > 0) }
   }
   return [
-    ranking('median detection time', timeText, ({ tdP50Ms }) => tdP50Ms),
-    ranking(
-      'mistakes a node and day, at most',
-      countText,
-      ({ mistakesUpper95 }) => mistakesUpper95,
-      ({ mistakesPerNodeDay }) => mistakesPerNodeDay === 0,
+    ranking('mean detection time', timeText, (result) => ({
+      value: detectionMs(result),
+      lower: result.tdMeanLowerMs,
+      upper: result.tdMeanUpperMs,
+    })),
+    ranking('mistakes a node and day', countText, (result) =>
+      result.mistakesPerNodeDay === 0
+        ? { value: rateShown(result), isBound: true }
+        : { value: rateShown(result), lower: result.mistakesLower95, upper: result.mistakesUpper95 },
     ),
-    ranking('bytes a node and second', countText, ({ bytesPerNodeSecond }) => bytesPerNodeSecond),
+    ranking('bytes a node and second', countText, ({ bytesPerNodeSecond }) => ({
+      value: bytesPerNodeSecond,
+    })),
   ].filter(({ values }) => values.length > 0)
+}
+
+function tipOf(result: AccuracyResult): string {
+  const { detector, mistakesUpper95, messagesPerNodeSecond = Number.NaN, bytesPerNodeSecond } = result
+  return [
+    [detector, settingsText(result)].filter(Boolean).join(', '),
+    `detection: ${meanDetectionText(result)}`,
+    `${mistakesText(result)} mistakes a node and day, at most ${countText(mistakesUpper95)}`,
+    `${countText(messagesPerNodeSecond)} messages and ${countText(bytesPerNodeSecond)} bytes a node and second`,
+  ].join('\n')
 }
 
 function byConcurrency(results: readonly AccuracyResult[]): Drawing[] {

@@ -16,6 +16,9 @@ export interface RankedValue {
   readonly row: number
   readonly detector: string
   readonly value: number
+  /** Its interval; an end beyond the axis is drawn at its edge. */
+  readonly lower?: number | undefined
+  readonly upper?: number | undefined
   /** It is at most this: drawn hollow. */
   readonly isBound?: boolean
   readonly title: string
@@ -30,6 +33,9 @@ export interface Ranking {
 interface Placed extends RankedValue {
   /** Above or below the middle of the row, where marks would cover each other. */
   readonly lane: number
+  /** The ends of its interval, on the axis. */
+  readonly from: number
+  readonly until: number
 }
 
 interface Row extends RowName {
@@ -62,7 +68,7 @@ export function drawRankings(
   const plotWidth = isBeside ? (width - namesWidth) / rankings.length : width
   const plots = rankings.map(({ values, ...ranking }) => {
     const axis = logAxis(
-      values.map(({ value }) => value),
+      values.flatMap(({ value, upper = value }) => [value, upper]),
       Math.floor(plotWidth / 70),
     )
     const rows = [...groupBy(values, ({ row }) => row).values()]
@@ -132,15 +138,27 @@ function markers(placed: readonly Placed[], rows: readonly Row[]): Plot.Markish[
   return [
     ...[...groupBy(placed, ({ detector }) => detector)].map(([detector, own]) => {
       const { colour, mark } = lookOf(detector)
-      return Plot.dot(own, {
-        x: 'value',
-        y,
-        symbol: mark,
-        r: MARK_RADIUS,
-        fill: ({ isBound }: Placed) => (isBound === true ? 'var(--page)' : colour),
-        stroke: ({ isBound }: Placed) => (isBound === true ? colour : 'var(--page)'),
-        className: `series ${classOf(detector)}`,
-      })
+      const className = `series ${classOf(detector)}`
+      return [
+        Plot.ruleY(own, {
+          y,
+          x1: 'from',
+          x2: 'until',
+          stroke: colour,
+          strokeWidth: 3,
+          strokeOpacity: 0.45,
+          className,
+        }),
+        Plot.dot(own, {
+          x: 'value',
+          y,
+          symbol: mark,
+          r: MARK_RADIUS,
+          fill: ({ isBound }: Placed) => (isBound === true ? 'var(--page)' : colour),
+          stroke: ({ isBound }: Placed) => (isBound === true ? colour : 'var(--page)'),
+          className,
+        }),
+      ]
     }),
     Plot.tip(placed, Plot.pointer({ x: 'value', y, title: 'title', fontSize: 12 })),
   ]
@@ -169,14 +187,15 @@ function inLanes(
 ): Placed[] {
   const pixels = (value: number): number => (width * Math.log(value / from)) / Math.log(until / from)
   const takenUntil = new Map<number, number>()
-  return [...values]
-    .sort((a, b) => a.value - b.value)
+  const inside = (value: number): number => Math.min(Math.max(value, from), until)
+  return values
+    .map((one) => ({ ...one, from: inside(one.lower ?? one.value), until: inside(one.upper ?? one.value) }))
+    .sort((a, b) => a.from - b.from)
     .map((value) => {
-      const x = pixels(value.value)
       let step = 0
       const lane = (): number => (step % 2 === 0 ? step / 2 : -(step + 1) / 2)
-      while (x < (takenUntil.get(lane()) ?? Number.NEGATIVE_INFINITY)) step += 1
-      takenUntil.set(lane(), x + LANE_HEIGHT)
+      while (pixels(value.from) < (takenUntil.get(lane()) ?? Number.NEGATIVE_INFINITY)) step += 1
+      takenUntil.set(lane(), pixels(value.until) + LANE_HEIGHT)
       return { ...value, lane: lane() }
     })
 }

@@ -3,7 +3,7 @@ import { element } from '../../../../page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
-import { caseText, countText, mistakesText, shareText, timeText } from '../../summary/words.js'
+import { caseText, countText, mistakesText, settingsText, shareText, timeText } from '../../summary/words.js'
 
 const COLUMNS: readonly Column<AccuracyResult>[] = [
   { heading: 'Scenario', text: ({ scenario }) => scenario },
@@ -12,6 +12,7 @@ const COLUMNS: readonly Column<AccuracyResult>[] = [
   { heading: 'Case', text: ({ parameters = {} }) => caseText(parameters) },
   { heading: 'Level', text: ({ level }) => level },
   numeric('Threshold', ({ threshold }) => threshold, countText),
+  { heading: 'Settings', text: settingsText },
   numeric('T_D mean', detectionMs, timeText),
   numeric('T_D p50', ({ tdP50Ms }) => tdP50Ms, timeText),
   numeric('T_D p99', ({ tdP99Ms }) => tdP99Ms, timeText),
@@ -24,6 +25,7 @@ const COLUMNS: readonly Column<AccuracyResult>[] = [
   numeric('at most', ({ mistakesUpper95 }) => mistakesUpper95, countText),
   numeric('T_M', ({ tmMeanMs }) => tmMeanMs, timeText),
   numeric('P_A', ({ pA }) => pA, shareText),
+  numeric('Messages/s', ({ messagesPerNodeSecond = Number.NaN }) => messagesPerNodeSecond, countText),
   numeric('Bytes/s', ({ bytesPerNodeSecond }) => bytesPerNodeSecond, countText),
 ]
 

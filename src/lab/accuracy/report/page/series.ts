@@ -2,7 +2,7 @@
  * One look for each detector, the same in every plot: its family by colour, itself by mark and dashes, so that neither colour alone nor
  * shape alone has to tell them apart. The colours are set in `page.css`, for light and for dark.
  */
-type Family = 'skein' | 'deadline' | 'expected' | 'phi' | 'distribution' | 'swim' | 'other'
+type Family = 'skein' | 'deadline' | 'expected' | 'phi' | 'distribution' | 'swim' | 'other' | 'own'
 type Mark = 'circle' | 'square' | 'diamond' | 'triangle' | 'star' | 'cross' | 'wye'
 
 export interface Look {
@@ -36,8 +36,23 @@ const LOOKS: Readonly<Record<string, readonly [Family, Mark, string]>> = {
   rapid: ['other', 'wye', SOLID],
 }
 
+/** For users' detectors, in the order in which they are first drawn. */
+const OWN_LOOKS: readonly (readonly [Family, Mark, string])[] = [
+  ['own', 'circle', SOLID],
+  ['own', 'triangle', DASHED],
+  ['own', 'diamond', DOTTED],
+  ['own', 'square', DASH_DOT],
+  ['own', 'cross', SOLID],
+  ['own', 'wye', DASHED],
+]
+const own: string[] = []
+
 export function lookOf(detector: string): Look {
-  const [family, mark, dashes] = LOOKS[nameOf(detector)] ?? ['other', 'cross', DASHED]
+  const name = nameOf(detector)
+  if (!Object.hasOwn(LOOKS, name) && !own.includes(name)) own.push(name)
+  const [family, mark, dashes] = own.includes(name)
+    ? OWN_LOOKS[own.indexOf(name) % OWN_LOOKS.length]!
+    : LOOKS[name]!
   return { colour: `var(--${family})`, mark, dashes }
 }
 

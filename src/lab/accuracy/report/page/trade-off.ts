@@ -3,7 +3,8 @@ import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
 import type { Panel, Series } from '../../summary/panel.js'
-import { countText, mistakesText, shareText, timeText } from '../../summary/words.js'
+import { standingsOf } from '../../summary/standing.js'
+import { countText, mistakesText, settingsText, shareText, timeText } from '../../summary/words.js'
 import { type Domain, horizontalAxis, type LogAxis, logAxis, timeAxis } from './axes.js'
 import { classOf, lookOf } from './series.js'
 
@@ -59,7 +60,9 @@ export function sharedAxis(panels: readonly Panel[], { measured, bounds }: Measu
 }
 
 export function drawTradeOff(panel: Panel, measure: Measure, axis: LogAxis, width: number): Element {
-  const curves = panel.series.map((series) => pointsOf(series, measure))
+  const curves = standingsOf(panel).flatMap(({ series, bestCurve }) =>
+    [...new Set([series.settings, bestCurve])].map((settings) => pointsOf({ ...series, settings }, measure)),
+  )
   const x = timeAxis(
     curves.flat().map((point) => point.x),
     width,
@@ -124,7 +127,11 @@ function curveMarks(points: readonly Point[], isInside: (point: Point) => boolea
       className: `band ${className}`,
       clip: true,
     }),
-    Plot.line(seen, { ...at, strokeWidth: 1.75, strokeDasharray: dashes }),
+    Plot.line(seen, {
+      ...at,
+      strokeWidth: points.some(({ isStandard }) => isStandard) ? 1.75 : 1,
+      strokeDasharray: dashes,
+    }),
     // Not joined to what was seen: it would rise where mistakes end.
     Plot.line(unseen, { ...at, strokeWidth: 1, strokeOpacity: 0.5 }),
     Plot.ruleX(standards, { x: 'x', y1: 'y', y2: 'upper', stroke: colour, className, clip: true }),
@@ -142,7 +149,7 @@ function curveMarks(points: readonly Point[], isInside: (point: Point) => boolea
 function titleOf({ result, detector, isStandard }: Point): string {
   const setting = Number.isNaN(result.threshold) ? '' : `, threshold ${countText(result.threshold)}`
   return [
-    `${detector}${setting}${isStandard ? ' (default)' : ''}`,
+    [`${detector}${setting}`, settingsText(result), isStandard ? 'default' : ''].filter(Boolean).join(', '),
     `detects in ${timeText(detectionMs(result))} on average, 99 % in ${timeText(result.tdP99Ms)}`,
     `${mistakesText(result)} mistakes a node and day, at most ${countText(result.mistakesUpper95)}`,
     `trusts a living peer ${shareText(result.pA)} of the time`,

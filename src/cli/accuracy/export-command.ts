@@ -1,0 +1,89 @@
+/** `skein accuracy export`: the beats of a trace or of a scenario as CSV, for other programs. */
+import { createWriteStream } from 'node:fs'
+import { pipeline } from 'node:stream/promises'
+import { Command, Option } from 'commander'
+import { SkeinError } from '../../errors.js'
+import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
+import { caseText } from '../../lab/accuracy/summary/words.js'
+import type { LinkTrace } from '../../lab/accuracy/trace/trace.js'
+import { traceCsv } from '../../lab/accuracy/trace/trace-csv.js'
+import { readTraceFile } from '../../lab/accuracy/trace/trace-file.js'
+import { EXIT } from '../exit.js'
+import { expectFolder } from '../expect-folder.js'
+import { tellCoded } from '../failure.js'
+import { linePrinter } from '../line-printer.js'
+import { whole } from '../whole.js'
+import { scenariosIn, TRACE_HELP } from './flags.js'
+
+interface ExportFlags {
+  readonly trace?: string
+  readonly allowTruncated: boolean
+  readonly scenario?: readonly (string | OwnScenario)[]
+  readonly case?: number
+  readonly seed: number
+  readonly out: string
+}
+
+export function exportCommand(): Command {
+  return new Command('export')
+    .description('write the beats of a trace, or of a scenario of single links, as CSV')
+    .addOption(new Option('--trace <file>', TRACE_HELP).conflicts(['scenario', 'case', 'seed']))
+    .option('--allow-truncated', 'take what there is of a file that was cut short', false)
+    .option('--scenario <id>', 'one of engine A, as S5a, or a file', scenariosIn)
+    .option('--case <number>', 'which of its cases, from 1 on', whole)
+    .option('--seed <number>', 'decides everything that is drawn', whole, 1)
+    .requiredOption('--out <file.csv>', 'the file, which must not exist')
+    .action(async function (this: Command, flags: ExportFlags) {
+      const { trace, out } = flags
+      expectFolder(this, out, 'trace')
+      try {
+        const links =
+          trace === undefined ? await drawn(this, flags) : (await readTraceFile(trace, flags)).links
+        await pipeline(traceCsv(links), createWriteStream(out, { flags: 'wx' }))
+        linePrinter()(summaryOf(out, links))
+      } catch (error) {
+        const { message } = error as Error
+        if (!(error instanceof SkeinError)) this.error(`error: the trace cannot be written: ${message}`)
+        tellCoded(error)
+        process.exitCode = EXIT.notBegun
+      }
+    })
+}
+
+/** The very beats that the benchmark plays with this seed. */
+async function drawn(command: Command, { scenario = [], seed, ...flags }: ExportFlags): Promise<LinkTrace[]> {
+  const [wanted] = scenario
+  if (wanted === undefined || scenario.length > 1) command.error('error: give --trace, or one --scenario')
+  const { linksOf, scenariosOf } = await import('../../lab/accuracy/replay/engine.js')
+  const options = {
+    quick: false,
+    seed,
+    ...(typeof wanted === 'string' ? { scenarios: [wanted] } : { own: wanted }),
+  }
+  const [{ name, cases } = { name: '', cases: [] }] = scenariosOf(options)
+  if (cases.length === 0)
+    command.error('error: this scenario has no single links: see `skein accuracy --list`')
+  const one = cases[(flags.case ?? (cases.length === 1 ? 1 : 0)) - 1]
+  if (one === undefined) {
+    const names = cases.map(({ parameters }, i) => `${i + 1} (${caseText(parameters)})`)
+    command.error(`error: choose a --case of ${name}: ${names.join(', ')}`)
+  }
+  // Each replicate has an observer of its own: they have no cause in common.
+  return (await linksOf(name, one, options)).map((link, i) => ({
+    ...link,
+    observer: `${link.observer}-${i + 1}`,
+  }))
+}
+
+function summaryOf(out: string, links: readonly LinkTrace[]): string {
+  const beats = links.reduce((sum, { sentMs }) => sum + sentMs.length, 0)
+  return [
+    `${out}: ${beats} beats of ${links.length} link(s)`,
+    ...(links.every(({ oneClock }) => oneClock)
+      ? ['its times are of one clock: replay it with --one-clock']
+      : []),
+    ...(links.some(({ pausesMs }) => pausesMs.length > 0)
+      ? ['the pauses of its observers are not in it']
+      : []),
+  ].join('; ')
+}

@@ -1,0 +1,31 @@
+/** Hands on what jobs yield in the order of the jobs, whichever is done first: so one seed gives the same bytes on any number of cores. */
+export class InOrder<Job, Item> {
+  /** Jobs whose items have not all been handed on, in order. */
+  private readonly waiting: Map<Job, { readonly items: Item[]; hasEnded: boolean }>
+
+  constructor(
+    jobs: readonly Job[],
+    private readonly handOn: (item: Item) => void,
+  ) {
+    this.waiting = new Map(jobs.map((job) => [job, { items: [], hasEnded: false }]))
+  }
+
+  add(job: Job, item: Item): void {
+    this.waiting.get(job)!.items.push(item)
+    this.release()
+  }
+
+  end(job: Job): void {
+    const own = this.waiting.get(job)
+    if (own !== undefined) own.hasEnded = true
+    this.release()
+  }
+
+  private release(): void {
+    for (const [job, { items, hasEnded }] of this.waiting) {
+      for (const item of items.splice(0)) this.handOn(item)
+      if (!hasEnded) return
+      this.waiting.delete(job)
+    }
+  }
+}

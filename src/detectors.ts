@@ -1,0 +1,13 @@
+/**
+ * `skein/detectors`: what a failure detector of your own is, for `skein accuracy --detectors ./mine.mjs`.
+ * @module skein/detectors
+ */
+import './node-version.js'
+
+export {
+  type Detector,
+  type DetectorDefinition,
+  defineDetector,
+  type OwnSettings,
+  type SweptSettings,
+} from './detectors/definition.js'

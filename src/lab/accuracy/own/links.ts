@@ -1,0 +1,44 @@
+/** The links of a user's scenario, as cases of engine A. */
+import { linkCase, type ReplayScenario } from '../replay/scenarios.js'
+import { exponential, lognormal } from '../trace/distributions.js'
+import type { LossModel } from '../trace/loss.js'
+import { renewal, type StallModel } from '../trace/stalls.js'
+import type { OwnLink, OwnScenario, Spells } from './scenario.js'
+
+export function ownLinks({ name, links }: OwnScenario): ReplayScenario {
+  const cases = links.map((link) => {
+    const { beats, intervalMs, carrier, delay } = link
+    return linkCase(
+      { name: link.name },
+      {
+        beats,
+        intervalMs,
+        carrier,
+        delay: (random) => lognormal(random, delay.medianMs, delay.sigma),
+        loss: lossOf(link),
+        subjectStalls: timesOf(link.subjectStalls),
+        observerStalls: timesOf(link.observerStalls),
+      },
+    )
+  })
+  return { name, cases }
+}
+
+function timesOf(spells: Spells | undefined): StallModel {
+  if (spells === undefined) return () => new Float64Array()
+  return renewal(
+    (random) => exponential(random, spells.everyMs),
+    (random) => lognormal(random, spells.medianMs, spells.sigma),
+  )
+}
+
+/** An outage takes the turns of the beats that are due in it. */
+function lossOf({ loss, outages, intervalMs }: OwnLink): LossModel {
+  return (turns, random) => {
+    const probabilities = new Float32Array(turns).fill(loss)
+    const pairsMs = timesOf(outages)(turns * intervalMs, random)
+    for (let at = 0; at < pairsMs.length; at += 2)
+      probabilities.fill(1, Math.ceil(pairsMs[at]! / intervalMs), Math.ceil(pairsMs[at + 1]! / intervalMs))
+    return probabilities
+  }
+}

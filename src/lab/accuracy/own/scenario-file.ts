@@ -1,0 +1,138 @@
+/** A scenario as a user writes it down, in JSON: links for engine A, clusters for engine B. `docs/accuracy-own.md` has the format. */
+import { SkeinError } from '../../../errors.js'
+import { type Check, flag, integer, listOf, oneOf, real, text } from '../../../options/checks.js'
+import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { Reader } from '../../../options/reader.js'
+import { BadText, parseJson, readTextFile } from '../../../options/text-file.js'
+import { ACCURACY_LIMITS } from '../limits.js'
+import type { Fault, OwnCluster, OwnLink, OwnScenario, Spells } from './scenario.js'
+
+const { beatsMax, casesMax, durationMsMax, faultsMax, nodesMax, runsMax, spellsMax } = ACCURACY_LIMITS
+const NAME = text(100)
+const SIGMA = real(0, 3)
+const SPELLS = ['outages', 'subjectStalls', 'observerStalls'] as const
+/** What each fault takes besides `do`, `atMs` and `faulty`. */
+const FAULT_KEYS = {
+  kill: ['nodes'],
+  crash: ['nodes'],
+  freeze: ['nodes', 'forMs', 'everyMs'],
+  blockLoop: ['nodes', 'forMs', 'everyMs'],
+  cut: ['from', 'to', 'forMs', 'everyMs'],
+  lose: ['from', 'to', 'probability', 'forMs', 'everyMs'],
+} as const satisfies Record<Fault['do'], readonly string[]>
+
+/** Throws `ERR_SKEIN_INVALID_OPTION`, which names the file and the place in it. */
+export function readScenarioFile(path: string): OwnScenario {
+  try {
+    return scenarioOf(parseJson(readTextFile(path, ACCURACY_LIMITS.scenarioBytesMax)))
+  } catch (cause) {
+    if (!(cause instanceof BadText || cause instanceof InvalidOptionError)) throw cause
+    throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `${path}: ${cause.message.replace(/^option /, '')}`, {
+      cause,
+    })
+  }
+}
+
+function scenarioOf(value: unknown): OwnScenario {
+  const reader = new Reader(value, '', ['name', 'links', 'clusters'], new Map())
+  const name = reader.required('name', NAME)
+  const links = reader.optional('links', casesOf(linkOf), [])
+  const clusters = reader.optional('clusters', casesOf(clusterOf), [])
+  if (links.length + clusters.length === 0) throw new BadText('it has neither links nor clusters')
+  return { name, links, clusters }
+}
+
+function readerOf(value: unknown, path: string, keys: readonly string[]): Reader {
+  return new Reader(value, `${path}.`, keys, new Map())
+}
+
+/** Results are told apart by the names of their cases. */
+function casesOf<T extends { readonly name: string }>(check: Check<T>): Check<readonly T[]> {
+  return (value, path) => {
+    const cases = listOf(check, 0, casesMax, (one) => one)(value, path)
+    const twice = cases.findIndex(({ name }, i) => cases.findIndex((other) => other.name === name) < i)
+    if (twice < 0) return cases
+    throw new InvalidOptionError(`${path}[${twice}].name`, cases[twice]!.name, 'a name that no other has')
+  }
+}
+
+const linkOf: Check<OwnLink> = (value, path) => {
+  const reader = readerOf(value, path, ['name', 'intervalMs', 'beats', 'carrier', 'delay', 'loss', ...SPELLS])
+  const intervalMs = reader.optional('intervalMs', real(1, 60_000), 1000)
+  const beats = reader.optional('beats', integer(1000, beatsMax), 300_000)
+  const delay = reader.nested('delay', ['medianMs', 'sigma'])
+  const spells = (key: (typeof SPELLS)[number]) =>
+    reader.optional(key, spellsOf(beats * intervalMs), undefined)
+  return {
+    name: reader.required('name', NAME),
+    intervalMs,
+    beats,
+    carrier: reader.optional('carrier', oneOf(['stream', 'datagrams']), 'stream'),
+    delay: {
+      medianMs: delay.optional('medianMs', real(0, 60_000), 0.135),
+      sigma: delay.optional('sigma', SIGMA, 0.2),
+    },
+    loss: reader.optional('loss', real(0, 0.9), 0),
+    outages: spells('outages'),
+    subjectStalls: spells('subjectStalls'),
+    observerStalls: spells('observerStalls'),
+  }
+}
+
+function spellsOf(spanMs: number): Check<Spells> {
+  return (value, path) => {
+    const reader = readerOf(value, path, ['everyMs', 'medianMs', 'sigma'])
+    return {
+      everyMs: reader.required('everyMs', real(Math.ceil(spanMs / spellsMax), 365 * durationMsMax)),
+      medianMs: reader.required('medianMs', real(0, durationMsMax)),
+      sigma: reader.optional('sigma', SIGMA, 0),
+    }
+  }
+}
+
+const clusterOf: Check<OwnCluster> = (value, path) => {
+  const reader = readerOf(value, path, ['name', 'size', 'runs', 'durationMs', 'removes', 'delay', 'faults'])
+  const size = reader.required('size', integer(3, nodesMax))
+  const durationMs = reader.required('durationMs', integer(1000, durationMsMax))
+  const delay = reader.nested('delay', ['minMs', 'maxMs'])
+  const minMs = delay.optional('minMs', real(0, 60_000), 0.1)
+  const faults = listOf(faultOf(size, durationMs), 0, faultsMax, (one) => one)
+  const cluster = {
+    name: reader.required('name', NAME),
+    size,
+    runs: reader.optional('runs', integer(1, runsMax), 3),
+    durationMs,
+    removes: reader.optional('removes', flag, false),
+    delay: { minMs, maxMs: delay.optional('maxMs', real(minMs, 120_000), minMs + 0.1) },
+    faults: reader.optional('faults', faults, []),
+  }
+  if (new Set(cluster.faults.flatMap(({ faulty }) => faulty)).size === size)
+    throw new BadText(`in ${path} all nodes fail, and nobody is left to notice`)
+  return cluster
+}
+
+function faultOf(size: number, durationMs: number): Check<Fault> {
+  const nodes = listOf(integer(0, size - 1), 1, size, Number)
+  return (value, path) => {
+    const kind = oneOf(Object.keys(FAULT_KEYS) as Fault['do'][])(Object(value).do, `${path}.do`)
+    const keys: readonly string[] = FAULT_KEYS[kind]
+    const isDeath = kind === 'kill' || kind === 'crash'
+    const reader = readerOf(value, path, ['do', 'atMs', ...keys, ...(isDeath ? [] : ['faulty'])])
+    const struck = keys.includes('nodes') ? reader.required('nodes', nodes) : []
+    const length = integer(1, durationMsMax)
+    const forMs = reader.given('everyMs')
+      ? reader.required('forMs', length)
+      : reader.optional('forMs', length, undefined)
+    return {
+      do: kind,
+      atMs: reader.optional('atMs', integer(0, durationMs - 1), 0),
+      forMs,
+      everyMs: reader.optional('everyMs', integer((forMs ?? 0) + 1, durationMsMax), undefined),
+      nodes: struck,
+      from: reader.optional('from', nodes, undefined),
+      to: reader.optional('to', nodes, undefined),
+      probability: kind === 'lose' ? reader.required('probability', real(0, 1)) : 1,
+      faulty: isDeath ? struck : reader.optional('faulty', nodes, []),
+    }
+  }
+}

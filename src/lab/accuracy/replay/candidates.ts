@@ -1,0 +1,158 @@
+/** Who is put through traces: the detectors of the catalogue, and those of users' modules. */
+import { pathToFileURL } from 'node:url'
+import { DETECTORS } from '../../../detectors/catalogue.js'
+import type {
+  Detector,
+  DetectorDefinition,
+  OwnSettings,
+  SweptSettings,
+} from '../../../detectors/definition.js'
+import { SkeinError } from '../../../errors.js'
+import { type Check, callable, listOf, real } from '../../../options/checks.js'
+import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { namesOf, Reader } from '../../../options/reader.js'
+import { ACCURACY_LIMITS } from '../limits.js'
+
+export interface Candidate {
+  readonly name: string
+  defaultThreshold(intervalMs: number): number
+  /** Rising, with the default among them. */
+  thresholds(intervalMs: number): readonly number[]
+  /** The values of each other setting, its default first. */
+  readonly settings?: Readonly<Record<string, readonly OwnSettings[string][]>>
+  create(settings: SweptSettings): Detector
+  /** The file of a user's own. */
+  readonly module?: string
+}
+
+export interface Selection {
+  /** Of the catalogue, by name; all if undefined. */
+  readonly detectors?: readonly string[] | undefined
+  /** Files whose default export is a `DetectorDefinition`, or a list of them. */
+  readonly modules?: readonly string[] | undefined
+}
+
+const KEYS = namesOf<DetectorDefinition>({
+  name: true,
+  thresholds: true,
+  defaultThreshold: true,
+  settings: true,
+  create: true,
+})
+const NAME = /^[a-z][a-z0-9-]{0,39}$/
+const THRESHOLD = real(-Number.MAX_VALUE, Number.MAX_VALUE)
+const THRESHOLDS = listOf(THRESHOLD, 1, ACCURACY_LIMITS.thresholdsMax, Number)
+
+/** Throws `ERR_SKEIN_INVALID_OPTION`, which names the module. `taken`: other names that no module may use. */
+export async function candidatesOf(
+  { detectors, modules = [] }: Selection,
+  taken: readonly string[] = [],
+): Promise<Candidate[]> {
+  const names = new Set([...taken, ...DETECTORS.map(({ name }) => name)])
+  const all: Candidate[] = DETECTORS.filter(({ name }) => detectors?.includes(name) ?? true)
+  for (const module of new Set(modules))
+    for (const candidate of await load(module)) {
+      if (names.has(candidate.name))
+        throw blame(module, `there is a detector '${candidate.name}' already: give this one another name`)
+      names.add(candidate.name)
+      all.push(candidate)
+    }
+  return all
+}
+
+/** Every combination of the settings beside the threshold, the defaults first. */
+export function combinationsOf({ settings = {} }: Candidate): OwnSettings[] {
+  return Object.entries(settings).reduce<OwnSettings[]>(
+    (all, [name, values]) => all.flatMap((others) => values.map((value) => ({ ...others, [name]: value }))),
+    [{}],
+  )
+}
+
+/** What is wrong with a user's module, and where in it if the cause knows. */
+export function blame(module: string, cause: unknown, during = ''): SkeinError {
+  const { message = String(cause), stack = '' } = Object(cause) as Partial<Error>
+  const place = /^\d+/.exec(stack.split(`${pathToFileURL(module).href}:`)[1] ?? '')?.[0]
+  const where = place === undefined ? module : `${module}:${place}`
+  return new SkeinError('ERR_SKEIN_INVALID_OPTION', `${where}: ${during}${message}`, { cause })
+}
+
+async function load(module: string): Promise<Candidate[]> {
+  try {
+    const { default: exported } = (await import(pathToFileURL(module).href)) as { default?: unknown }
+    const definitions = [exported].flat()
+    if (definitions.length === 0 || definitions.some((one) => typeof one !== 'object'))
+      throw new Error(
+        'its default export is no detector: expected { name, thresholds, create }, or a list of such',
+      )
+    return definitions.map((definition) => candidateOf(definition as DetectorDefinition, module))
+  } catch (cause) {
+    throw blame(module, cause)
+  }
+}
+
+function candidateOf(definition: DetectorDefinition, module: string): Candidate {
+  const reader = new Reader(definition, '', KEYS, new Map())
+  const name = reader.required('name', detectorName)
+  const listed = reader.required('thresholds', byInterval(THRESHOLDS, module))
+  const middle = (intervalMs: number): number => {
+    const all = listed(intervalMs).toSorted((a, b) => a - b)
+    return all[Math.floor(all.length / 2)]!
+  }
+  const defaultThreshold = reader.optional('defaultThreshold', byInterval(THRESHOLD, module), middle)
+  reader.required('create', callable())
+  return {
+    name,
+    module,
+    defaultThreshold,
+    thresholds: (intervalMs) =>
+      [...new Set([...listed(intervalMs), defaultThreshold(intervalMs)])].sort((a, b) => a - b),
+    settings: reader.optional('settings', ownSettings, {}),
+    create: (settings) => {
+      const detector: Partial<Detector> | undefined = definition.create({ ...settings })
+      if (typeof detector?.heartbeat === 'function' && typeof detector.suspectAtMs === 'function')
+        return detector as Detector
+      throw new Error('create() must return an object with heartbeat() and suspectAtMs()')
+    },
+  }
+}
+
+/** A value, or a function of the interval, whose results are checked when they are asked for. */
+function byInterval<T>(check: Check<T>, module: string): Check<(intervalMs: number) => T> {
+  return (value, path) => {
+    if (typeof value !== 'function') {
+      const checked = check(value, path)
+      return () => checked
+    }
+    return (intervalMs) => {
+      try {
+        return check(value(intervalMs), `${path}(${intervalMs})`)
+      } catch (cause) {
+        throw blame(module, cause)
+      }
+    }
+  }
+}
+
+const detectorName: Check<string> = (value, path) => {
+  if (typeof value === 'string' && NAME.test(value)) return value
+  throw new InvalidOptionError(path, value, 'up to 40 small letters, digits and hyphens, a letter first')
+}
+
+const settingValue: Check<OwnSettings[string]> = (value, path) => {
+  if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
+    return value as OwnSettings[string]
+  throw new InvalidOptionError(path, value, 'a number, a text, true or false')
+}
+
+const ownSettings: Check<NonNullable<Candidate['settings']>> = (value, path) => {
+  const { curvesMax } = ACCURACY_LIMITS
+  const names = Object.keys(Object(value))
+  const reader = new Reader(value, `${path}.`, names, new Map())
+  if (names.includes('threshold') || names.includes('intervalMs'))
+    throw new InvalidOptionError(path, value, 'other names than threshold and intervalMs')
+  const values = listOf(settingValue, 1, curvesMax, (one) => one)
+  const entries = names.map((name) => [name, reader.required(name, values)] as const)
+  if (entries.reduce((curves, [, { length }]) => curves * length, 1) > curvesMax)
+    throw new InvalidOptionError(path, value, `at most ${curvesMax} combinations`)
+  return Object.fromEntries(entries)
+}

@@ -1,0 +1,118 @@
+/** Replayed detectors at equal mistakes: a row for each, with the time that it takes and how sure that is. */
+import * as Plot from '@observablehq/plot'
+import { detectionMs, type TimeAtRate } from '../../summary/curve.js'
+import type { Panel } from '../../summary/panel.js'
+import { rateOf, type Standing, standingsOf } from '../../summary/standing.js'
+import {
+  atRateText,
+  countText,
+  mistakesText,
+  settingsText,
+  timeText,
+  withinText,
+} from '../../summary/words.js'
+import { horizontalAxis, timeAxis } from './axes.js'
+import { classOf, lookOf } from './series.js'
+
+const ROW_HEIGHT = 19
+const CHARACTER_WIDTH = 6.4
+const FIGURES_WIDTH = 66
+
+interface Row {
+  readonly name: string
+  readonly detector: string
+  readonly time: TimeAtRate
+  /** At the threshold that it comes with; NaN in the row of other settings. */
+  readonly defaultMs: number
+  readonly text: string
+  readonly title: string
+}
+
+export function drawAtRate(panel: Panel, width: number): Element {
+  const rows = standingsOf(panel).flatMap(rowsOf)
+  const marginLeft = 12 + CHARACTER_WIDTH * Math.max(...rows.map(({ name }) => name.length))
+  const x = timeAxis(
+    rows.flatMap(({ time, defaultMs }) => [
+      time.ms,
+      time.upperMs,
+      Math.min(time.lowerMs, time.slowestMs),
+      defaultMs,
+    ]),
+    width - marginLeft - FIGURES_WIDTH,
+  )
+  const label = `detection time at ${countText(rateOf(panel))} a day`
+  const inside = (ms: number): number => Math.min(Math.max(ms, x.domain[0]), x.domain[1])
+  return Plot.plot({
+    width,
+    height: rows.length * ROW_HEIGHT + 46,
+    marginLeft,
+    marginRight: FIGURES_WIDTH,
+    marginTop: 40,
+    marginBottom: 6,
+    ariaLabel: `${panel.scenario.title}: ${label}`,
+    x: { ...x, grid: true },
+    y: { domain: rows.map(({ name }) => name), label: null, tickSize: 0 },
+    marks: [
+      horizontalAxis(x, timeText, label, 'top'),
+      rows.map((row) => marksOf(row, inside)),
+      Plot.text(rows, {
+        y: 'name',
+        text: 'text',
+        frameAnchor: 'right',
+        textAnchor: 'end',
+        dx: FIGURES_WIDTH - 2,
+      }),
+      Plot.tip(rows, Plot.pointerY({ y: 'name', title: 'title', fontSize: 12 })),
+    ],
+  })
+}
+
+function marksOf({ name, detector, time, defaultMs }: Row, inside: (ms: number) => number): Plot.Markish[] {
+  const { colour, mark } = lookOf(detector)
+  const at = { y: () => name, className: `series ${classOf(detector)}` }
+  const reached = time.ms > 0 ? [inside(time.ms)] : []
+  const isEdge = time.edge !== undefined
+  return [
+    Plot.tickX(defaultMs > 0 ? [inside(defaultMs)] : [], {
+      ...at,
+      x: Number,
+      stroke: 'var(--muted)',
+      inset: 3,
+    }),
+    Plot.ruleY(Number.isFinite(time.lowerMs) ? [time] : [], {
+      ...at,
+      x1: inside(time.lowerMs),
+      x2: inside(time.upperMs),
+      stroke: colour,
+      strokeWidth: 3,
+      strokeOpacity: 0.45,
+    }),
+    Plot.dot(reached, {
+      ...at,
+      x: Number,
+      symbol: mark,
+      r: 4.5,
+      fill: isEdge ? 'var(--page)' : colour,
+      stroke: isEdge ? colour : 'var(--page)',
+    }),
+  ]
+}
+
+/** As it comes; and at its best, where other settings are faster. */
+function rowsOf({ series, usual, best, bestCurve, isWinner }: Standing): Row[] {
+  const { detector, standard, settings } = series
+  const row = (name: string, time: TimeAtRate, curve: typeof settings, isStarred: boolean): Row => ({
+    name,
+    detector,
+    time,
+    defaultMs: curve === settings ? detectionMs(standard) : Number.NaN,
+    text: `${isStarred ? '★ ' : ''}${atRateText(time).replace('<=', '≤')}`,
+    title: [
+      [detector, settingsText(curve[0]!)].filter(Boolean).join(', '),
+      `${atRateText(time)}; with confidence: ${withinText(time)}`,
+      `as it comes: ${timeText(detectionMs(standard))}, ${mistakesText(standard)} mistakes a day`,
+    ].join('\n'),
+  })
+  if (bestCurve === settings) return [row(detector, usual, settings, isWinner)]
+  return [row(detector, usual, settings, false), row(`${detector}, best`, best, bestCurve, isWinner)]
+}
