@@ -3,7 +3,6 @@
  * and may be overtaken. So a mark takes its place among the small ones, and the receiver holds back what comes behind the mark.
  */
 import type { Uid } from '../core/address.js'
-import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import type { Sender } from '../messaging/messaging.js'
 import type { Cluster } from '../skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
@@ -24,7 +23,7 @@ export interface Receiver {
 
 /** Returns and throws as `cluster.send`. `bytes` are not empty. */
 export function sendInOrder(cluster: Cluster, to: Uid, topic: string, bytes: Uint8Array): boolean {
-  if (bytes.length <= MESSAGING_LIMITS.largeMessageBytes) return cluster.send(to, topic, bytes)
+  if (bytes.length <= LIMITS.largeMessageBytes) return cluster.send(to, topic, bytes)
   lastNumber = (lastNumber + 1) >>> 0
   const large = largeTopic(topic)
   cluster.send(to, large, headOf(MARK, lastNumber))

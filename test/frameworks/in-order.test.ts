@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { receiveInOrder, sendInOrder } from '../../src/frameworks/in-order.js'
 import { FRAMEWORK_LIMITS } from '../../src/frameworks/limits.js'
+import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { TestClusterOptions } from '../../src/testing.js'
 import { nodesOf } from './support.js'
 
@@ -20,6 +21,11 @@ async function pair(options?: TestClusterOptions) {
     sendInOrder(a, b.self.uid, 'line', Buffer.alloc(length, fill))
   return { nodes, a, b, heard, errors, send, end }
 }
+
+test('the adapters know the bounds of messaging', () => {
+  const { largeMessageBytes, timeoutMsMax } = MESSAGING_LIMITS
+  expect(FRAMEWORK_LIMITS).toMatchObject({ largeMessageBytes, timeoutMsMax })
+})
 
 test('messages of all sizes keep their order, and one whose handler throws holds nobody up', async () => {
   const { nodes, heard, errors, send } = await pair()

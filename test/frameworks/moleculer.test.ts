@@ -154,6 +154,22 @@ test('a broker that stops is missed at once, and another follows it on the same 
   await expect.poll(() => [a.shops(), next.shops()], SOON).toEqual(['ac', 'ac'])
 })
 
+test('news of services that could not be sent are made up for', async () => {
+  const { a, c } = await three()
+  const end = c.node.use((call, next) => {
+    if (call.direction === 'out') throw new Error('no room')
+    return next()
+  })
+  const failed = new Promise((resolve) => c.broker.localBus.once('$transit.error', resolve))
+  c.broker.registry.discoverer.disableHeartbeat()
+  c.broker.createService({ name: 'late' })
+  await failed
+  await c.broker.waitForServices('late', 30_000, 5)
+  end()
+  await c.broker.registry.discoverer.sendHeartbeat()
+  await expect.poll(() => a.broker.registry.hasService('late', 'c'), SOON).toBe(true)
+})
+
 test('packets say how busy their sender is, for the strategy CpuUsage', async () => {
   const { a, b } = await three()
   const beat = () => a.broker.registry.discoverer.sendHeartbeat()

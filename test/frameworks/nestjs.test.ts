@@ -145,6 +145,13 @@ test('streams arrive whole and in order, with their error behind their values', 
   expect(heard).toEqual([1])
 })
 
+test('a handler that is too far ahead of its client fails its stream, and nothing else', async () => {
+  const { nodes, ask } = await service(1)
+  const flood = ask('texts', Array(70).fill(1024 * 1024))
+  await expect(nodes.advanceUntil(flood)).rejects.toMatchObject({ code: 'ERR_SKEIN_OUTBOX_FULL' })
+  expect(await ask('count', 2)).toEqual([0, 1])
+})
+
 test('a stream lasts, and ends at its handler when its client unsubscribes or closes', async () => {
   const { nodes, client, a } = await service(1)
   for (const [round, how] of ['unsubscribes', 'closes', 'unsubscribes'].entries()) {

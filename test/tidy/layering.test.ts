@@ -48,7 +48,7 @@ const FRAMES =
 const FRAMEWORKS = /^src\/frameworks\/[^/]+$/
 const UNDER_FRAMEWORKS = [
   /^src\/(skein-node|core\/(address|model)|cluster\/events|services\/topics\/registry)\.ts$/,
-  /^src\/messaging\/(headers|limits|messaging|routing\/router)\.ts$/,
+  /^src\/messaging\/(headers|messaging|routing\/router)\.ts$/,
   OPTIONS,
   ERRORS,
 ]
@@ -309,7 +309,12 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   moleculer: {
     files: /^src\/frameworks\/moleculer\//,
-    may: [FRAMEWORKS, ...UNDER_FRAMEWORKS, /^src\/(join-cluster|describe-join-options)\.ts$/, /^moleculer$/],
+    may: [
+      FRAMEWORKS,
+      ...UNDER_FRAMEWORKS,
+      /^src\/(join-cluster|cluster\/describe-options)\.ts$/,
+      /^moleculer$/,
+    ],
   },
   index: {
     files: /^src\/(index|detectors|operator|transport|moved-types)\.ts$/,

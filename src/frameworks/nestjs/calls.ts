@@ -14,6 +14,9 @@ export interface CallListener {
 const OPEN_CALLS = new Map<number, OpenCall>()
 let lastCall = 0
 
+/** They have never fired. To make one costs a good part of a call. */
+const SPARE_CONTROLLERS: AbortController[] = []
+
 const INBOXES = new WeakMap<Cluster, { clients: number; readonly end: () => void }>()
 
 /** Returns what takes it back; the handler goes with the last client of the node. */
@@ -39,7 +42,7 @@ export function receiveValues(cluster: Cluster, onError: (error: unknown) => voi
 export class OpenCall {
   readonly number = ++lastCall
   readonly #listener: CallListener
-  readonly #abort = new AbortController()
+  readonly #abort = SPARE_CONTROLLERS.pop() ?? new AbortController()
   #received = 0
   /** An answer that has overtaken values, and the time that they are given. */
   #early: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
@@ -73,6 +76,7 @@ export class OpenCall {
       return
     }
     this.#forget()
+    if (SPARE_CONTROLLERS.length < LIMITS.spareSignalsMax) SPARE_CONTROLLERS.push(this.#abort)
     this.#listener.onPacket(packet, true)
   }
 

@@ -1,7 +1,6 @@
 /** The instances of one service, as a client that is connected uses them. */
 import type { Uid } from '../../core/address.js'
 import { isSkeinError } from '../../errors.js'
-import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import type { Router } from '../../messaging/routing/router.js'
 import type { Cluster } from '../../skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
@@ -21,7 +20,7 @@ import { SendQueue } from './send-queue.js'
 type Settings = ReturnType<typeof readClientOptions>
 
 /** NestJS sets no time for a call, and a stream may last. An instance that is gone fails what it had all the same. */
-const WITHOUT_END = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
+const WITHOUT_END = { timeoutMs: LIMITS.timeoutMsMax }
 
 export class ServiceConnection {
   readonly #cluster: Cluster
@@ -32,7 +31,9 @@ export class ServiceConnection {
   readonly #failed = new Map<Uid, number[]>()
   readonly #onError: (error: unknown) => void
   readonly #router: Router
-  readonly #queue: SendQueue
+  // Apart, so that events which a blocked instance does not confirm hold no call back.
+  readonly #calls: SendQueue
+  readonly #events: SendQueue
   readonly #ends: readonly (() => void)[]
   #eventsInFlight = 0
   #bytesInFlight = 0
@@ -48,11 +49,16 @@ export class ServiceConnection {
     this.#onError = onError
     // Only what no handler has had is tried again, and an instance that closes refuses all that is on its way to it.
     this.#router = registry.router(this.#callsTopic, { strategy, includeSelf: true, retryRatio: 1 })
-    this.#queue = new SendQueue(() => this.#router.members().length > 0, waitMs)
+    const hasInstance = () => this.#router.members().length > 0
+    this.#calls = new SendQueue(hasInstance, waitMs)
+    this.#events = new SendQueue(hasInstance, waitMs, () => this.#hasRoomForEvent())
     this.#ends = [
       receiveValues(cluster, onError),
-      registry.subscribe(this.#callsTopic, () => this.#queue.advance()),
-      cluster.on('closed', () => this.#queue.end(), {}),
+      registry.subscribe(this.#callsTopic, () => {
+        this.#events.advance()
+        this.#calls.advance()
+      }),
+      cluster.on('closed', () => this.#waitNoMore(), {}),
     ]
   }
 
@@ -68,25 +74,29 @@ export class ServiceConnection {
           call.fail(error)
         })
     }
-    this.#queue.add({ go, hasRoom: () => true })
+    this.#calls.add(go)
   }
 
   /** Resolves when it has arrived. */
   emit(bytes: Uint8Array): Promise<void> {
-    return new Promise((resolve) => {
-      this.#queue.add({
-        go: () => resolve(this.#emitNow(bytes)),
-        hasRoom: () =>
-          this.#eventsInFlight < LIMITS.eventsInFlightMax &&
-          this.#bytesInFlight < LIMITS.eventsInFlightBytesMax,
-      })
-    })
+    return new Promise((resolve) => this.#events.add(() => resolve(this.#emitNow(bytes))))
   }
 
   close(): void {
     this.#router.close()
-    this.#queue.end()
+    this.#waitNoMore()
     for (const end of this.#ends) end()
+  }
+
+  #waitNoMore(): void {
+    this.#events.end()
+    this.#calls.end()
+  }
+
+  #hasRoomForEvent(): boolean {
+    return (
+      this.#eventsInFlight < LIMITS.eventsInFlightMax && this.#bytesInFlight < LIMITS.eventsInFlightBytesMax
+    )
   }
 
   /** A server that was only out of reach for a moment would go on with a stream that nobody reads. One message tells it of all. */
@@ -120,7 +130,7 @@ export class ServiceConnection {
       this.#eventsInFlight -= 1
       this.#bytesInFlight -= bytes.length
       // Not from within the turn that has failed at once: many of them would nest.
-      queueMicrotask(() => this.#queue.advance())
+      queueMicrotask(() => this.#events.advance())
     }
   }
 

@@ -1,6 +1,5 @@
 /** What can be set about the two ends of the transport. */
 import type { Deserializer, Serializer } from '@nestjs/microservices'
-import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { type Check, integer, oneOf, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
@@ -35,7 +34,7 @@ export interface NestClientOptions extends NestOptions {
 const SHARED = { cluster: true, service: true, serializer: true, deserializer: true } as const
 const OF_SERVER = namesOf<NestServerOptions>({ ...SHARED, gracePeriodMs: true })
 const OF_CLIENT = namesOf<NestClientOptions>({ ...SHARED, strategy: true, emitTo: true, waitMs: true })
-const duration = integer(0, MESSAGING_LIMITS.timeoutMsMax)
+const duration = integer(0, LIMITS.timeoutMsMax)
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function readServerOptions(options: NestServerOptions) {

@@ -2,34 +2,30 @@
 import { SkeinError } from '../../errors.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 
-export interface Turn {
-  /** Sends. Where no instance has come in time this is called all the same, and the router says why there is none. */
-  go(): void
-  /** False holds it and all behind it back, until `advance` is called. */
-  hasRoom(): boolean
-}
-
 export class SendQueue {
-  #waiting: { readonly turn: Turn; readonly sinceMs: number }[] = []
+  #waiting: { readonly send: () => void; readonly sinceMs: number }[] = []
   #next = 0
   #timer: NodeJS.Timeout | undefined
   #waitMs: number
   readonly #hasInstance: () => boolean
+  readonly #hasRoom: () => boolean
 
-  constructor(hasInstance: () => boolean, waitMs: number) {
+  /** While `hasRoom` says no, all wait until `advance` is called. */
+  constructor(hasInstance: () => boolean, waitMs: number, hasRoom = () => true) {
+    this.#hasRoom = hasRoom
     this.#hasInstance = hasInstance
     this.#waitMs = waitMs
   }
 
-  /** Throws `ERR_SKEIN_OUTBOX_FULL`. */
-  add(turn: Turn): void {
+  /** Where no instance comes in time `send` is called all the same, and the router says why there is none. Throws `ERR_SKEIN_OUTBOX_FULL`. */
+  add(send: () => void): void {
     const count = this.#waiting.length - this.#next
-    if (count === 0 && turn.hasRoom() && this.#hasInstance()) return turn.go()
+    if (count === 0 && this.#hasRoom() && this.#hasInstance()) return send()
     if (count >= LIMITS.waitingMax) {
-      const why = `${count} calls and events wait in this client; this one was not sent. Await some before more are made`
+      const why = `${count} calls or events wait in this client; this one was not sent. Await some before more are made`
       throw new SkeinError('ERR_SKEIN_OUTBOX_FULL', why, { retryable: true })
     }
-    this.#waiting.push({ turn, sinceMs: performance.now() })
+    this.#waiting.push({ send, sinceMs: performance.now() })
     if (count === 0) this.advance()
   }
 
@@ -38,15 +34,15 @@ export class SendQueue {
     if (this.#waiting.length === 0) return
     clearTimeout(this.#timer)
     while (this.#next < this.#waiting.length) {
-      const { turn, sinceMs } = this.#waiting[this.#next]!
-      if (!turn.hasRoom()) break
+      const { send, sinceMs } = this.#waiting[this.#next]!
+      if (!this.#hasRoom()) break
       const leftMs = sinceMs + this.#waitMs - performance.now()
       if (leftMs > 0 && !this.#hasInstance()) {
         this.#timer = setTimeout(() => this.advance(), Math.ceil(leftMs))
         break
       }
       this.#next += 1
-      turn.go()
+      send()
     }
     if (2 * this.#next < this.#waiting.length) return
     this.#waiting = this.#waiting.slice(this.#next)

@@ -1,5 +1,4 @@
 import type { Adapter } from 'socket.io-adapter'
-import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
@@ -33,7 +32,7 @@ export function createAdapter(
     throw new InvalidOptionError('cluster', typeof cluster, 'what joinCluster resolves with: await it')
   const reader = new Reader(options, '', KNOWN, new Map())
   const group = new ServerGroup(cluster, reader.optional('key', text(LIMITS.nameBytesMax), 'default'))
-  const timeoutCheck = integer(1, MESSAGING_LIMITS.timeoutMsMax)
+  const timeoutCheck = integer(1, LIMITS.timeoutMsMax)
   const timeoutMs = reader.optional('requestTimeoutMs', timeoutCheck, LIMITS.gatherTimeoutMs)
   // No arrow: Socket.IO calls it with `new`.
   return function adapterOf(namespace) {
