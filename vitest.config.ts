@@ -47,6 +47,8 @@ const PATIENT = [
     'tools',
     'transport',
     'work',
+    'locks',
+    'client',
     'zones',
     'accuracy/protocols',
     'bench',

@@ -17,6 +17,10 @@ import type { Directory } from './services/directory/directory.js'
 import type { KnownNode } from './services/directory/known-node.js'
 import { LiveDirectory } from './services/directory/live-directory.js'
 import { Registry } from './services/directory/registry.js'
+import { LiveElection } from './services/locks/election.js'
+import type { LockRuntime } from './services/locks/live-table.js'
+import type { Election, Lock, LockOptions } from './services/locks/lock.js'
+import { Locks } from './services/locks/locks.js'
 import { sessionsOn } from './services/sessions/live-sessions.js'
 import type { SessionOptions } from './services/sessions/options.js'
 import type { ResumeAfter } from './services/sessions/reception.js'
@@ -77,6 +81,20 @@ export interface Cluster extends TopicSource, Membership {
   singleton(name: string, definition: SingletonDefinition): SingletonHandle
   /** Runs entities on all nodes that offer this name, each once. Throws like `host`. */
   sharded(name: string, options: ShardedOptions): Sharded
+  /**
+   * Resolves once this node alone holds the lock of this name; those who wait get it in turn. It has no expiry: it is held until it is released, or this
+   * node is gone. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED`, `_BUSY`, `_FENCED`, `_CLOSED`, `_INVALID_OPTION`.
+   *
+   * ```ts
+   * await using lock = await cluster.lock('order:42')
+   * await db.write(order, { fence: lock.fence })
+   * ```
+   */
+  lock(name: string, options?: LockOptions): Promise<Lock>
+  /** The same, but resolves with undefined where somebody holds it. */
+  tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>
+  /** Stands for leader under this name: of all that do, one leads, and goes on leading until it steps down or is gone. Throws like `host`. */
+  election(name: string): Election
   /** What is kept of units, for inspection; undefined without `dataDir` and `snapshots`. */
   readonly snapshots: SnapshotStore | undefined
 }
@@ -113,6 +131,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #shortages: ShortageWatch | undefined
   readonly #server: Keeping['server']
   readonly #allClosed: Promise<Closed>
+  #locks: Locks | undefined
 
   constructor(
     { storage, snapshots, gauges, server, acceptOlderSnapshots: acceptOlder = false }: Keeping,
@@ -212,6 +231,29 @@ export class SkeinNode extends MemberNode implements Cluster {
   sharded(name: string, options: ShardedOptions): Sharded {
     this.refuseIfEnded()
     return sharded(this.#work, this.#tools, name, options)
+  }
+
+  lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#takeLock(name, options, false) as Promise<Lock>
+  }
+
+  tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
+    return this.#takeLock(name, options, true)
+  }
+
+  election(name: string): Election {
+    this.refuseIfEnded()
+    return new LiveElection(name, this.#lockRuntime(), this.#work)
+  }
+
+  async #takeLock(name: string, options: LockOptions, isTry: boolean): Promise<Lock | undefined> {
+    this.refuseIfEnded()
+    this.#locks ??= new Locks(this.#lockRuntime(), this.#work)
+    return this.#locks.take(name, options, isTry)
+  }
+
+  #lockRuntime(): LockRuntime {
+    return { runtime: this.runtime(), directory: this.directory, tenancy: this.#work.tenancy }
   }
 
   protected override identityRules(self: UniqueAddress): ReturnType<Registry['rules']> {

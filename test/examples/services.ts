@@ -32,7 +32,7 @@ function projectOf(example: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'skein-example-'))
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules', 'skein'))
-  for (const name of ['ws', 'zod', 'socket.io', '@nestjs', 'rxjs', 'moleculer'])
+  for (const name of ['node-cron', 'ws', 'zod', 'socket.io', '@nestjs', 'rxjs', 'moleculer'])
     symlinkSync(join(ROOT, 'node_modules', name), join(folder, 'node_modules', name))
   const compilerOptions = {
     target: ts.ScriptTarget.ES2023,

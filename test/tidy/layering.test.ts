@@ -241,6 +241,19 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   workMachine: { files: WORK_MACHINE, may: [/^src\/core\/(address|model|hash|site)\.ts$/] },
+  locks: {
+    files: /^src\/services\/locks\//,
+    may: [
+      ADDRESS,
+      /^src\/core\/model\.ts$/,
+      /^src\/services\/units\//,
+      /^src\/services\/directory\/directory\.ts$/,
+      CLUSTER,
+      MESSAGING,
+      OPTIONS,
+      ERRORS,
+    ],
+  },
   sessions: {
     files: /^src\/services\/sessions\//,
     may: [

@@ -72,6 +72,15 @@ export class Keeper {
     return peer?.hasAnswered === true ? new Set(peer.claims) : undefined
   }
 
+  /** Of those that were removed; undefined until all members have said whom they mourn. */
+  mayRunOn(nowMs: number): readonly Uid[] | undefined {
+    if (this.#term === undefined || [...this.#peers.values()].some(({ hasAnswered }) => !hasAnswered))
+      return undefined
+    return [...this.#mourning]
+      .filter(([uid, mourning]) => Math.min(mourning.untilMs, this.#endedMs(uid, mourning)) > nowMs)
+      .map(([uid]) => uid)
+  }
+
   /** `latest`: the last term that anybody has told of. */
   begin(latest: number, today: TermStart): void {
     const isFirst = today.number > latest

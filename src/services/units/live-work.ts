@@ -17,6 +17,7 @@ import { fenceAgain, firstFence, lastFence, termOf } from './fence.js'
 import { WORK_LIMITS } from './limits.js'
 import { WorkMachine } from './machine.js'
 import { groupOf, type Offer, SHARD_SIGN } from './offer.js'
+import { Tenancy } from './tenancy.js'
 import type { UnitProgram } from './unit.js'
 import { UnitLife } from './unit-life.js'
 import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './whereabouts.js'
@@ -62,6 +63,7 @@ export interface WorkRuntime {
 }
 
 export class LiveWork {
+  readonly tenancy: Tenancy
   readonly #given: WorkRuntime
   /** The present incarnation of this node. */
   #self: NodeIdentity
@@ -77,6 +79,8 @@ export class LiveWork {
   /** Called when the keeper knows that nothing runs here any more. */
   readonly #released: (() => void)[] = []
   #termSeen = 0
+  /** All had to stop, and the time that this node has lost is still counted. */
+  #hasLostAll = false
   #isAwake = false
   /** This node is no member: nothing is begun here. */
   #isIdle = false
@@ -89,6 +93,13 @@ export class LiveWork {
     this.#machine = new WorkMachine(self.uid, clock.nowMs())
     this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
     this.#assurance = new Assurance(given.runtime, given.removalMarginMs ?? 0, () => this.#stopAll('fenced'))
+    this.tenancy = new Tenancy({
+      runtime: given.runtime,
+      assurance: this.#assurance,
+      marginMs: given.removalMarginMs ?? 0,
+      byKeeper: () => this.#machine.mayRun(clock.nowMs()),
+      byItself: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
+    })
     cluster.on('rejoining', ({ uid }) => this.#goOnAs(uid))
     cluster.on('closed', () => this.#end())
     cluster.beforeExit(() => this.#release())
@@ -177,6 +188,18 @@ export class LiveWork {
 
   #stopAll(reason: UnitStopReason): void {
     for (const life of this.#lives.values()) life.stop(reason)
+    this.tenancy.lose(reason !== 'closed')
+    this.#hasLostAll = true
+    this.#settleWatch()
+  }
+
+  /** Lost time is counted while anything depends on it, and anew once all has stopped for it. */
+  #settleWatch(): void {
+    if (this.#lives.size > 0) return
+    const isNeeded = this.tenancy.isBegun && !this.#isIdle
+    if (this.#hasLostAll || !isNeeded) this.#assurance.watch(false)
+    this.#hasLostAll = false
+    if (isNeeded) this.#assurance.watch(true)
   }
 
   /** Removed before the keeper knows that all has stopped, this node would be taken to run it still. */
@@ -202,6 +225,7 @@ export class LiveWork {
     this.#machine = new WorkMachine(uid, this.clock.nowMs())
     this.#news.length = 0
     this.#isIdle = false
+    this.#settleWatch()
     const machine = this.#machine
     const held = [...this.#lives.values()].map(({ name: unit, ended }) => {
       void ended.then(() => machine === this.#machine && this.#submit([{ type: 'stopped', unit }]))
@@ -228,6 +252,7 @@ export class LiveWork {
     cluster.on('memberDowned', ({ member }) => {
       if (member.uid === this.#self.uid) void this.stop()
     })
+    this.tenancy.serve()
     cluster.handle(UNIT_TOPIC, (bytes, context) => this.#handle(bytes, context))
     this.#given.directory.onChange((record) => {
       if (!record.key.startsWith(UNIT_PREFIX)) return
@@ -339,7 +364,7 @@ export class LiveWork {
       },
       stopped: (reason) => {
         this.#lives.delete(unit)
-        if (this.#lives.size === 0) this.#assurance.watch(false)
+        this.#settleWatch()
         const tell = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
         }

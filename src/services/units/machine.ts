@@ -36,6 +36,7 @@ export class WorkMachine {
   #begunMs = Number.NEGATIVE_INFINITY
   /** When this process last looked at the clock. */
   #livedMs = Number.NEGATIVE_INFINITY
+  #upSinceMs = Number.POSITIVE_INFINITY
   #isWanted = false
   #effects: WorkEffect[] = []
   /** Messages to this member itself. */
@@ -61,6 +62,23 @@ export class WorkMachine {
   /** Nothing runs here, and whoever allocates knows it, if there is anybody. */
   get isReleased(): boolean {
     return this.#keeperUid === undefined ? this.#runner.holds.length === 0 : this.#runner.isReleased
+  }
+
+  /** Members, and those that were removed and may run on. Undefined on all but the keeper, and until it has heard all. */
+  mayRun(nowMs: number): readonly Uid[] | undefined {
+    this.#live(nowMs)
+    return this.#withMembers(this.#keeper.mayRunOn(nowMs))
+  }
+
+  /** The same by what this member has seen itself. Undefined before it has been up for `upForMs`: it knows of no earlier removal. */
+  mayRunAsSeen(nowMs: number, upForMs: number): readonly Uid[] | undefined {
+    this.#live(nowMs)
+    if (nowMs < this.#upSinceMs + upForMs) return undefined
+    return this.#withMembers(this.#obituary(nowMs).mourned.map(({ uid }) => uid))
+  }
+
+  #withMembers(removed: readonly Uid[] | undefined): readonly Uid[] | undefined {
+    return removed && [...(this.#state?.members ?? []).map(({ uid }) => uid), ...removed]
   }
 
   handle(inputs: readonly WorkInput[], nowMs: number): readonly WorkEffect[] {
@@ -119,6 +137,7 @@ export class WorkMachine {
 
   #see(state: ClusterState, nowMs: number): void {
     this.#state = state
+    if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
     for (const { uid } of state.members) this.#date.see(uid, nowMs)
     if (this.#refusals.see(state, this.#mourning)) this.#runner.changed()
     const keeper = state.members

@@ -1,0 +1,115 @@
+/** An election is a unit without work of its own that stays with whoever has it: its owner leads. */
+import type { Member } from '../../core/model.js'
+import { text } from '../../options/checks.js'
+import { lastFence } from '../units/fence.js'
+import { WORK_LIMITS } from '../units/limits.js'
+import type { LiveWork } from '../units/live-work.js'
+import type { RunningUnit, UnitContext } from '../units/unit.js'
+import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/whereabouts.js'
+import { LOCK_LIMITS } from './limits.js'
+import type { LockRuntime } from './live-table.js'
+import type { Election, Tenure } from './lock.js'
+
+/** The record of a unit stays when it stops. This one has the fence of the last leader that has stepped down. */
+const ENDED_PREFIX = 'election-ended/'
+
+const electionName = text(LOCK_LIMITS.electionBytesMax)
+
+export class LiveElection implements Election {
+  readonly name: string
+  readonly #unit: string
+  readonly #given: LockRuntime
+  readonly #work: LiveWork
+  #tenure: Tenure | undefined
+  #loop: AsyncGenerator<Tenure, void> | undefined
+  /** Resolves when the turn of the loop has ended. */
+  #turn: Promise<void> | undefined
+  #endTurn: (() => void) | undefined
+  #wake: (() => void) | undefined
+  #closing: Promise<void> | undefined
+  readonly #unlisten: () => void
+
+  constructor(name: string, given: LockRuntime, work: LiveWork) {
+    this.name = electionName(name, 'name')
+    this.#unit = `skein:election/${name}`
+    this.#given = given
+    this.#work = work
+    work.offer(
+      { group: this.#unit, placement: 'home', shards: 0, standBy: undefined },
+      { isKept: false, intervalMs: WORK_LIMITS.snapshotIntervalMs, start: (context) => this.#start(context) },
+    )
+    this.#unlisten = given.runtime.cluster.on('closed', () => void this.close(), {})
+  }
+
+  get isLeader(): boolean {
+    return this.#tenure?.signal.aborted === false && this.#given.tenancy.isSure
+  }
+
+  get leader(): Member | undefined {
+    const { directory, runtime } = this.#given
+    const { self, members } = runtime.cluster.state
+    if (this.isLeader) return self
+    const record = directory.get(UNIT_PREFIX + this.#unit)
+    const uid = ownerOf(record)?.uid
+    if (uid === self.uid || directory.get(ENDED_PREFIX + this.name)?.value === fenceIn(record))
+      return undefined
+    return members.find((member) => member.uid === uid && member.status !== 'down')
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<Tenure> {
+    this.#loop ??= this.#turns()
+    return this.#loop
+  }
+
+  close(): Promise<void> {
+    if (this.#closing !== undefined) return this.#closing
+    this.#closing = this.#work.withdraw(this.#unit)
+    this.#unlisten()
+    this.#endTurn?.()
+    this.#wake?.()
+    return this.#closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #start({ fence, signal, ready }: UnitContext): RunningUnit {
+    this.#tenure = { name: this.name, fence, signal, ready }
+    this.#wake?.()
+    return {
+      stop: async () => {
+        await this.#turn
+        const { directory, runtime } = this.#given
+        try {
+          directory.put(ENDED_PREFIX + this.name, lastFence(fence), fence)
+        } catch (error) {
+          runtime.logger.debug({ err: error }, `the directory does not take that ${this.name} has no leader`)
+        }
+      },
+    }
+  }
+
+  async *#turns(): AsyncGenerator<Tenure, void> {
+    let last: Tenure | undefined
+    try {
+      while (this.#closing === undefined) {
+        const tenure = this.#tenure
+        if (tenure === undefined || tenure === last || tenure.signal.aborted) {
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve
+          })
+          continue
+        }
+        last = tenure
+        this.#turn = new Promise((resolve) => {
+          this.#endTurn = resolve
+        })
+        yield tenure
+        this.#endTurn?.()
+      }
+    } finally {
+      await this.close()
+    }
+  }
+}

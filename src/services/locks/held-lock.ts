@@ -1,0 +1,53 @@
+/** A lock in the hands of its holder. Its signal is made when it is asked for: most are released without. */
+import { SkeinError } from '../../errors.js'
+import { sharedController } from '../../options/signals.js'
+import type { Tenancy } from '../units/tenancy.js'
+import type { Lock } from './lock.js'
+
+export class HeldLock implements Lock {
+  readonly #tenancy: Tenancy
+  readonly #end: () => Promise<void>
+  #controller: AbortController | undefined
+  #released: Promise<void> | undefined
+
+  constructor(
+    readonly name: string,
+    readonly fence: number,
+    tenancy: Tenancy,
+    end: () => Promise<void>,
+  ) {
+    this.#tenancy = tenancy
+    this.#end = end
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= sharedController()
+    if (this.#released !== undefined) this.#abortAsReleased()
+    return this.#controller.signal
+  }
+
+  /** Bound, as that of a unit is. */
+  readonly ready = (): Promise<void> => this.#tenancy.ready(this.signal)
+
+  readonly release = (): Promise<void> => {
+    this.#released ??= this.#end()
+    this.#abortAsReleased()
+    return this.#released
+  };
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release()
+  }
+
+  abort(reason: SkeinError): void {
+    this.#controller ??= sharedController()
+    this.#controller.abort(reason)
+  }
+
+  #abortAsReleased(): void {
+    if (this.#controller?.signal.aborted !== false) return
+    this.#controller.abort(
+      new SkeinError('ERR_SKEIN_ABORTED', `the lock ${JSON.stringify(this.name)} is released`),
+    )
+  }
+}

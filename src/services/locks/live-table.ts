@@ -1,0 +1,174 @@
+/**
+ * The table of locks, for as long as its unit runs on this node. It keeps nothing on disk: a new one asks every member what it holds, and gives
+ * nothing away before all have said it or are known to have ended. Who has ended it learns from the keeper of units, so a lock moves when a unit would.
+ */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Uid } from '../../core/address.js'
+import type { ClusterState, Member } from '../../core/model.js'
+import { isSkeinError } from '../../errors.js'
+import { NotTaken } from '../../messaging/failures.js'
+import type { RankedDirectory } from '../directory/directory.js'
+import type { Tenancy } from '../units/tenancy.js'
+import { LOCK_LIMITS as LIMITS } from './limits.js'
+import { LockTable } from './table.js'
+import { encode, HOLDER_TOPIC, readReport, TABLE_TOPIC, type Verdict } from './words.js'
+
+const CEILING_KEY = 'locks/ceiling'
+
+export interface LockRuntime {
+  readonly runtime: ServiceRuntime
+  readonly directory: RankedDirectory
+  readonly tenancy: Tenancy
+}
+
+export class LiveTable {
+  readonly #given: LockRuntime
+  /** That of its unit. */
+  readonly #fence: number
+  readonly #table: LockTable
+  readonly #control = new AbortController()
+  /** Members that use no locks. */
+  readonly #strangers = new Set<Uid>()
+  /** To whom a notice is under way. */
+  readonly #telling = new Set<Uid>()
+  /** Claimants that are no members any more. */
+  readonly #gone = new Set<Uid>()
+  #members: { readonly of: ClusterState; readonly byUid: ReadonlyMap<Uid, Member> } | undefined
+  #ceiling = 0
+  #hasHeardAll = false
+  #isWatching = false
+
+  constructor(given: LockRuntime, fence: number) {
+    const { cluster } = given.runtime
+    const { signal } = this.#control
+    this.#given = given
+    this.#fence = fence
+    const told = given.directory.get(CEILING_KEY)?.value
+    const above = Number.isSafeInteger(told) ? (told as number) + LIMITS.fencesAhead : 0
+    this.#table = new LockTable(Math.max(above, Date.now() * LIMITS.fencesPerMs))
+    this.#announce()
+    cluster.handle(TABLE_TOPIC, (bytes, { from }) => this.#hear(from.uid, bytes), { signal })
+    for (const type of ['memberDowned', 'memberRemoved'] as const)
+      cluster.on(type, ({ member }) => this.#lose(member.uid), { signal })
+    void this.#watch()
+  }
+
+  stop(): void {
+    this.#control.abort()
+  }
+
+  get #isOver(): boolean {
+    return this.#control.signal.aborted
+  }
+
+  #memberOf(uid: Uid): Member | undefined {
+    const { state } = this.#given.runtime.cluster
+    if (this.#members?.of !== state)
+      this.#members = { of: state, byUid: new Map(state.members.map((member) => [member.uid, member])) }
+    return this.#members.byUid.get(uid)
+  }
+
+  #hear(uid: Uid, bytes: Uint8Array): string {
+    const member = this.#memberOf(uid)
+    // As with units: of one that is not up yet the other side of a cut may know nothing, and would not wait for it.
+    if (member === undefined || member.status === 'down') throw new NotTaken()
+    const report = readReport(bytes)
+    if (report.table !== this.#fence) return this.#notice([])
+    const isUp = member.status !== 'joining' && member.status !== 'weaklyUp'
+    if ((!isUp && report.claims.length > 0) || !this.#table.hear(uid, member.nodeId, report))
+      throw new NotTaken()
+    if (report.above >= this.#table.lastFence) this.#table.lastFence = report.above + LIMITS.fencesAhead
+    this.#decide()
+    const notice = this.#notice(this.#table.takeVerdicts(uid))
+    this.#tellAll()
+    return notice
+  }
+
+  #notice(verdicts: readonly Verdict[]): string {
+    return encode({ table: this.#fence, ceiling: this.#ceiling, verdicts })
+  }
+
+  #decide(): void {
+    if (this.#hasHeardAll && this.#given.tenancy.isSure) this.#table.decide()
+    else void this.#watch()
+    if (this.#table.lastFence + LIMITS.fencesAhead / 2 > this.#ceiling) this.#announce()
+  }
+
+  #announce(): void {
+    const { directory, runtime } = this.#given
+    this.#ceiling = this.#table.lastFence + LIMITS.fencesAhead
+    try {
+      directory.put(CEILING_KEY, this.#ceiling, this.#fence)
+    } catch (error) {
+      runtime.logger.warn({ err: error }, 'the directory does not take how high the fences of locks are')
+    }
+  }
+
+  #lose(uid: Uid): void {
+    this.#strangers.delete(uid)
+    if (!this.#table.has(uid)) return
+    this.#table.endWaits(uid)
+    this.#gone.add(uid)
+    void this.#watch()
+  }
+
+  /** Runs while it waits for anybody: to report, to have ended, or to say that this node is a member still. */
+  async #watch(): Promise<void> {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    const { tenancy } = this.#given
+    for (let round = 0; !this.#isOver; round++) {
+      const gone = [...this.#gone]
+      const living = await tenancy.mayRun()
+      if (this.#isOver) break
+      if (!this.#hasHeardAll) this.#callRoll(living)
+      for (const uid of gone) if (living?.has(uid) === false) this.#forget(uid)
+      this.#decide()
+      this.#tellAll()
+      if (this.#hasHeardAll && this.#gone.size === 0 && tenancy.isSure) break
+      await this.#pause(Math.min(2 ** round, 2 * LIMITS.retryMs))
+    }
+    this.#isWatching = false
+  }
+
+  #forget(uid: Uid): void {
+    this.#gone.delete(uid)
+    this.#table.forget(uid)
+  }
+
+  #callRoll(living: ReadonlySet<Uid> | undefined): void {
+    const { members } = this.#given.runtime.cluster.state
+    const all = [...(living ?? []), ...members.map(({ uid }) => uid)]
+    const silent = all.filter((uid) => !this.#table.has(uid) && !this.#strangers.has(uid))
+    for (const uid of silent) void this.#tell(uid)
+    this.#hasHeardAll = living !== undefined && silent.length === 0
+  }
+
+  #tellAll(): void {
+    for (const uid of this.#table.owed) void this.#tell(uid)
+  }
+
+  /** Until nothing is owed to it any more; once at least. */
+  async #tell(uid: Uid): Promise<void> {
+    if (this.#telling.has(uid) || this.#memberOf(uid) === undefined) return
+    this.#telling.add(uid)
+    const options = { timeoutMs: LIMITS.wordMs }
+    do {
+      const verdicts = this.#table.takeVerdicts(uid)
+      try {
+        await this.#given.runtime.cluster.request({ uid }, HOLDER_TOPIC, this.#notice(verdicts), options)
+      } catch (error) {
+        if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER') this.#strangers.add(uid)
+        this.#table.giveBack(uid, verdicts)
+        await this.#pause(LIMITS.retryMs)
+      }
+    } while (this.#table.owed.has(uid) && !this.#isOver && this.#memberOf(uid) !== undefined)
+    this.#telling.delete(uid)
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) =>
+      this.#isOver ? resolve() : this.#given.runtime.clock.schedule(ms, resolve),
+    )
+  }
+}

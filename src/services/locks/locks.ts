@@ -1,0 +1,285 @@
+/**
+ * The locks that this node holds or waits for. It knows them itself, and reports what has changed to the table, all of one round trip together.
+ * After a failure, and to a new table, it reports all of them. It offers to be the table from its first lock on.
+ */
+import type { Uid } from '../../core/address.js'
+import { SkeinError } from '../../errors.js'
+import { timeoutCheck } from '../../messaging/routing/router-options.js'
+import { abortSignal, text } from '../../options/checks.js'
+import { forgetAbort, whenAborted } from '../../options/signals.js'
+import { spellingOf } from '../../options/spelling.js'
+import { WORK_LIMITS } from '../units/limits.js'
+import type { LiveWork } from '../units/live-work.js'
+import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/whereabouts.js'
+import { HeldLock } from './held-lock.js'
+import { LOCK_LIMITS as LIMITS } from './limits.js'
+import { LiveTable, type LockRuntime } from './live-table.js'
+import type { Lock, LockOptions } from './lock.js'
+import {
+  type ClaimWord,
+  encode,
+  HOLDER_TOPIC,
+  type Notice,
+  readNotice,
+  TABLE_TOPIC,
+  TABLE_UNIT,
+} from './words.js'
+
+interface Claim {
+  readonly id: number
+  readonly name: string
+  readonly isTry: boolean
+  /** Ends the wait of its caller, once. */
+  readonly settle: (outcome: Lock | Error | undefined) => void
+  lock?: HeldLock
+  /** Who held it when this one came. */
+  holder?: string
+}
+
+const lockName = text(LIMITS.nameBytesMax)
+const checkNames = spellingOf<LockOptions>({ timeoutMs: true, signal: true })
+const wordOf = ({ id, name, lock, isTry }: Claim): ClaimWord => [id, name, lock?.fence ?? 0, isTry]
+
+export class Locks {
+  readonly #given: LockRuntime
+  readonly #claims = new Map<number, Claim>()
+  /** Not reported yet. */
+  readonly #fresh = new Set<Claim>()
+  #ended: number[] = []
+  /** Called when the next report has been answered, or has failed. */
+  #reported: (() => void)[] = []
+  /** Whose word counts: the table with the highest fence so far. */
+  #table: { readonly fence: number; readonly uid: Uid } | undefined
+  #ceiling = 0
+  #above = 0
+  #lastId = 0
+  #lastNumber = 0
+  #needsWhole = true
+  #isReporting = false
+  #endPause: (() => void) | undefined
+  #isLeaving = false
+  #isClosed = false
+  #onEmpty: (() => void) | undefined
+
+  constructor(given: LockRuntime, work: LiveWork) {
+    const { cluster } = given.runtime
+    this.#given = given
+    work.offer(
+      { group: TABLE_UNIT, placement: 'home', shards: 0, standBy: undefined },
+      {
+        isKept: false,
+        intervalMs: WORK_LIMITS.snapshotIntervalMs,
+        start: ({ fence, signal }) => {
+          const table = new LiveTable(given, fence)
+          whenAborted(signal, () => table.stop())
+          return { stop: () => table.stop() }
+        },
+      },
+    )
+    given.tenancy.begin((isMember) => this.#lose(isMember))
+    given.directory.onChange(({ key }) => key === UNIT_PREFIX + TABLE_UNIT && this.#endPause?.())
+    cluster.handle(HOLDER_TOPIC, (bytes, { from }) => {
+      // Not `NotTaken`, which would say that nothing is held here.
+      if (cluster.state.members.some(({ uid }) => uid === from.uid)) this.#hear(from.uid, readNotice(bytes))
+    })
+    cluster.beforeExit(() => this.#leave())
+    cluster.on('closed', () => this.#close())
+  }
+
+  /** Resolves with undefined where `isTry`, and another holds it. */
+  take(name: string, options: LockOptions, isTry: boolean): Promise<Lock | undefined> {
+    lockName(name, 'name')
+    checkNames(options)
+    const timeoutMs = timeoutCheck(options.timeoutMs ?? LIMITS.timeoutMs, 'timeoutMs')
+    const signal = options.signal === undefined ? undefined : abortSignal(options.signal, 'signal')
+    if (signal?.aborted === true) throw notHeld('ERR_SKEIN_ABORTED', name, 'its signal has fired')
+    if (this.#isLeaving) throw notHeld('ERR_SKEIN_CLOSED', name, 'this node leaves')
+    if (this.#claims.size >= LIMITS.claimsMax)
+      throw notHeld(
+        'ERR_SKEIN_BUSY',
+        name,
+        `this node holds or waits for ${LIMITS.claimsMax} locks; release some`,
+      )
+    return new Promise((resolve, reject) => {
+      const onAbort = () => this.#refuse(claim, notHeld('ERR_SKEIN_ABORTED', name, 'its signal has fired'))
+      const timer = this.#given.runtime.clock.schedule(timeoutMs, () =>
+        this.#refuse(
+          claim,
+          notHeld('ERR_SKEIN_TIMEOUT', name, `after ${timeoutMs} ms ${this.#obstacleOf(claim)}`),
+        ),
+      )
+      const settle: Claim['settle'] = (outcome) => {
+        timer.cancel()
+        forgetAbort(signal, onAbort)
+        if (outcome instanceof Error) reject(outcome)
+        else resolve(outcome)
+      }
+      const claim: Claim = { id: ++this.#lastId, name, isTry, settle }
+      whenAborted(signal, onAbort)
+      this.#claims.set(claim.id, claim)
+      this.#fresh.add(claim)
+      void this.#report()
+    })
+  }
+
+  #obstacleOf({ holder }: Claim): string {
+    if (holder !== undefined) return `it is still held; when the wait began, by ${holder}`
+    const { self, unreachable } = this.#given.runtime.cluster.state
+    if (self.status === 'joining' || self.status === 'weaklyUp') return 'this node is not up yet'
+    const names = unreachable.slice(0, 3).map(({ nodeId }) => nodeId)
+    const why =
+      names.length > 0
+        ? `${names.join(', ')} must be reachable or down`
+        : 'a member that is gone may still run'
+    return `the table of locks has not decided: ${why}`
+  }
+
+  #refuse(claim: Claim, outcome: Error | undefined): void {
+    void this.#end(claim)
+    claim.settle(outcome)
+  }
+
+  #end(claim: Claim): Promise<void> {
+    if (!this.#claims.delete(claim.id)) return Promise.resolve()
+    if (!this.#fresh.delete(claim) && !this.#needsWhole) this.#ended.push(claim.id)
+    if (this.#claims.size === 0) this.#onEmpty?.()
+    const reported = new Promise<void>((resolve) => void this.#reported.push(resolve))
+    void this.#report()
+    return reported
+  }
+
+  #hear(from: Uid, { table, ceiling, verdicts }: Notice): void {
+    if (table < (this.#table?.fence ?? 0)) return
+    if (table !== this.#table?.fence) {
+      this.#table = { fence: table, uid: from }
+      this.#above = this.#ceiling
+      this.#needsWhole = true
+      this.#endPause?.()
+      void this.#report()
+    }
+    this.#ceiling = Math.max(this.#ceiling, ceiling)
+    for (const [id, said] of verdicts) {
+      const claim = this.#claims.get(id)
+      if (claim === undefined || claim.lock !== undefined) continue
+      if (typeof said === 'number') this.#grant(claim, said)
+      else if (claim.isTry) this.#refuse(claim, undefined)
+      else claim.holder = said
+    }
+  }
+
+  #grant(claim: Claim, fence: number): void {
+    const { tenancy } = this.#given
+    const lock = new HeldLock(claim.name, fence, tenancy, () => this.#end(claim))
+    claim.lock = lock
+    if (tenancy.isSure) return claim.settle(lock)
+    // This process stood still: the grant may be older than its removal.
+    lock.ready().then(
+      () => this.#claims.has(claim.id) && claim.settle(lock),
+      (error) => this.#refuse(claim, error),
+    )
+  }
+
+  /** One at a time, until the table knows all. */
+  async #report(): Promise<void> {
+    if (this.#isReporting) return
+    this.#isReporting = true
+    // What this turn claims and releases goes together.
+    await undefined
+    while (this.#needsWhole || this.#fresh.size + this.#ended.length + this.#reported.length > 0) {
+      const waiting = this.#reported.splice(0)
+      const table = this.#table
+      const isHeard = await this.#reportOnce()
+      for (const resolve of waiting) resolve()
+      if (this.#isClosed && this.#reported.length === 0) break
+      if (!isHeard && table === this.#table && !this.#isClosed) await this.#pause()
+    }
+    this.#isReporting = false
+  }
+
+  async #reportOnce(): Promise<boolean> {
+    const { runtime, directory } = this.#given
+    const record = directory.get(UNIT_PREFIX + TABLE_UNIT)
+    const table = this.#table?.fence ?? 0
+    const uid = fenceIn(record) >= table ? ownerOf(record)?.uid : this.#table?.uid
+    if (uid === undefined) return false
+    const isWhole = this.#needsWhole
+    const claims = [...(isWhole ? this.#claims.values() : this.#fresh)].map(wordOf)
+    const report = {
+      table,
+      number: ++this.#lastNumber,
+      isWhole,
+      claims,
+      ended: this.#ended,
+      above: this.#above,
+    }
+    this.#needsWhole = false
+    this.#fresh.clear()
+    this.#ended = []
+    const { uid: self } = runtime.cluster.self
+    try {
+      const answer = await runtime.cluster.request({ uid }, TABLE_TOPIC, encode(report), {
+        timeoutMs: LIMITS.wordMs,
+      })
+      const notice = readNotice(answer)
+      if (self === runtime.cluster.self.uid) this.#hear(uid, notice)
+      if (notice.table >= table) return true
+    } catch {
+      // Whatever stood in the way: whoever waits has a time of its own, and is told then.
+    }
+    this.#needsWhole = true
+    return false
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#given.runtime.clock.schedule(LIMITS.retryMs, resolve)
+      this.#endPause = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+  }
+
+  /** Others may have its locks. While it is a member they are kept from others until their work has stopped; those that wait go on waiting. */
+  #lose(isMember: boolean): void {
+    const why = isMember
+      ? 'this node stood still, or reached too few members, for too long'
+      : 'this node is no member any more'
+    for (const claim of [...this.#claims.values()]) {
+      claim.lock?.abort(notHeld('ERR_SKEIN_FENCED', claim.name, `${why}; stop, and release it`))
+      if (!isMember && claim.lock !== undefined) void this.#end(claim)
+    }
+    if (isMember) return
+    this.#table = undefined
+    this.#needsWhole = true
+    void this.#report()
+  }
+
+  async #leave(): Promise<void> {
+    this.#isLeaving = true
+    const isEmpty = new Promise<void>((resolve) => {
+      this.#onEmpty = resolve
+    })
+    this.#dismiss('this node leaves')
+    if (this.#claims.size > 0) await isEmpty
+  }
+
+  #close(): void {
+    this.#isClosed = true
+    this.#dismiss('this node is closed')
+    this.#endPause?.()
+  }
+
+  #dismiss(why: string): void {
+    for (const claim of [...this.#claims.values()]) {
+      const error = notHeld('ERR_SKEIN_CLOSED', claim.name, why)
+      if (claim.lock === undefined) this.#refuse(claim, error)
+      else claim.lock.abort(error)
+    }
+  }
+}
+
+function notHeld(code: SkeinError['code'], name: string, why: string): SkeinError {
+  const retryable = code === 'ERR_SKEIN_TIMEOUT' || code === 'ERR_SKEIN_BUSY'
+  return new SkeinError(code, `the lock ${JSON.stringify(name)} is not yours: ${why}`, { retryable })
+}

@@ -1,0 +1,165 @@
+/** Who holds which lock, and who waits for it. Without I/O: reports go in, verdicts come out. A name that nobody claims takes no memory. */
+import type { Uid } from '../../core/address.js'
+import { LOCK_LIMITS } from './limits.js'
+import type { ClaimWord, Report, Verdict } from './words.js'
+
+interface Claimant {
+  readonly uid: Uid
+  readonly nodeId: string
+  /** Of its last report. */
+  number: number
+  readonly claims: Map<number, Claim>
+  /** Not handed out yet. */
+  readonly verdicts: Map<number, Verdict[1]>
+}
+
+interface Claim {
+  readonly id: number
+  readonly name: string
+  readonly of: Claimant
+  readonly isTry: boolean
+  /** 0 while it waits. */
+  fence: number
+}
+
+interface Queue {
+  /** Several only where an earlier table has lost sight of one. */
+  readonly holders: Set<Claim>
+  /** The first come first. */
+  readonly waiting: Set<Claim>
+  /** Waiting ones that have not been told who holds it. */
+  readonly untold: Set<Claim>
+}
+
+export class LockTable {
+  readonly #claimants = new Map<Uid, Claimant>()
+  readonly #queues = new Map<string, Queue>()
+  /** Names whose queue has changed since `decide`. */
+  readonly #changed = new Set<string>()
+  /** Those for whom there are verdicts. */
+  readonly owed = new Set<Uid>()
+
+  /** `lastFence`: all that it gives are higher. */
+  constructor(public lastFence: number) {}
+
+  /** Those that have said all that they hold. */
+  claimants(): IterableIterator<Uid> {
+    return this.#claimants.keys()
+  }
+
+  has(uid: Uid): boolean {
+    return this.#claimants.has(uid)
+  }
+
+  /** False: it cannot be taken, and a whole one is to follow. */
+  hear(uid: Uid, nodeId: string, report: Report): boolean {
+    const known = this.#claimants.get(uid)
+    if (report.isWhole ? report.number <= (known?.number ?? 0) : report.number - 1 !== known?.number)
+      return false
+    const kept = report.isWhole ? 0 : known!.claims.size - report.ended.length
+    if (kept + report.claims.length > LOCK_LIMITS.claimsMax) return false
+    const claimant = known ?? { uid, nodeId, number: 0, claims: new Map(), verdicts: new Map() }
+    this.#claimants.set(uid, claimant)
+    claimant.number = report.number
+    const listed = report.isWhole ? new Set(report.claims.map(([id]) => id)) : undefined
+    const ended =
+      listed === undefined ? report.ended : [...claimant.claims.keys()].filter((id) => !listed.has(id))
+    for (const id of ended) this.#end(claimant.claims.get(id))
+    for (const claim of report.claims) this.#claim(claimant, claim)
+    return true
+  }
+
+  /** It is no member any more, and gets nothing. What it holds stays. */
+  endWaits(uid: Uid): void {
+    for (const claim of this.#claimants.get(uid)?.claims.values() ?? [])
+      if (claim.fence === 0) this.#end(claim)
+    this.owed.delete(uid)
+  }
+
+  /** Nothing of it can run any more. */
+  forget(uid: Uid): void {
+    for (const claim of this.#claimants.get(uid)?.claims.values() ?? []) this.#end(claim)
+    this.#claimants.delete(uid)
+    this.owed.delete(uid)
+  }
+
+  /** Gives away what is free. Only once all that may hold something have reported. */
+  decide(): void {
+    for (const name of this.#changed) {
+      const queue = this.#queues.get(name)
+      if (queue !== undefined) this.#decideOn(queue)
+    }
+    this.#changed.clear()
+  }
+
+  /** Each is handed out once; `giveBack` takes those that may not have arrived. */
+  takeVerdicts(uid: Uid): Verdict[] {
+    const verdicts = this.#claimants.get(uid)?.verdicts
+    const taken = [...(verdicts ?? [])]
+    verdicts?.clear()
+    this.owed.delete(uid)
+    return taken
+  }
+
+  giveBack(uid: Uid, verdicts: readonly Verdict[]): void {
+    const claimant = this.#claimants.get(uid)
+    for (const [id, said] of verdicts) {
+      const claim = claimant?.claims.get(id)
+      if (claim !== undefined) this.#tell(claim, claim.fence || said)
+    }
+  }
+
+  #claim(of: Claimant, [id, name, fence, isTry]: ClaimWord): void {
+    const queue = this.#queues.get(name) ?? { holders: new Set(), waiting: new Set(), untold: new Set() }
+    const known = of.claims.get(id)
+    // The answer that had its verdict may have been lost.
+    if (known !== undefined && known.fence > 0)
+      return fence === 0 ? this.#tell(known, known.fence) : undefined
+    this.#queues.set(name, queue)
+    this.#changed.add(name)
+    const claim = known ?? { id, name, of, isTry, fence }
+    of.claims.set(id, claim)
+    this.lastFence = Math.max(this.lastFence, fence)
+    if (claim.fence > 0) return void queue.holders.add(claim)
+    queue.untold.add(claim)
+    queue.waiting.add(claim)
+  }
+
+  #decideOn({ holders, waiting, untold }: Queue): void {
+    const [first] = waiting
+    if (holders.size === 0 && first !== undefined) {
+      waiting.delete(first)
+      untold.delete(first)
+      holders.add(first)
+      this.lastFence += 1
+      first.fence = this.lastFence
+      this.#tell(first, first.fence)
+    }
+    const [holder] = holders
+    if (holder === undefined) return
+    for (const claim of untold) {
+      this.#tell(claim, holder.of.nodeId)
+      if (claim.isTry) waiting.delete(claim)
+    }
+    untold.clear()
+  }
+
+  #tell({ id, of }: Claim, said: Verdict[1]): void {
+    of.verdicts.set(id, said)
+    this.owed.add(of.uid)
+  }
+
+  #end(claim: Claim | undefined): void {
+    if (claim === undefined) return
+    claim.of.claims.delete(claim.id)
+    claim.of.verdicts.delete(claim.id)
+    const queue = this.#queues.get(claim.name)
+    if (queue === undefined) return
+    for (const claims of [queue.holders, queue.waiting, queue.untold]) claims.delete(claim)
+    if (queue.holders.size + queue.waiting.size > 0) this.#changed.add(claim.name)
+    else {
+      this.#queues.delete(claim.name)
+      this.#changed.delete(claim.name)
+    }
+  }
+}
