@@ -5,6 +5,8 @@
 import './node-version.js'
 
 export type { BootstrapOptions } from './bootstrap/options.js'
+export type { ClientEvent, ClusterClient, ConnectOptions } from './client/client.js'
+export { connectCluster } from './client/connect-cluster.js'
 export type { DeathWatchHandle, Termination, WatchOptions } from './cluster/death-watches.js'
 export type { OptionDescription } from './cluster/describe-options.js'
 export { DetectionInfeasibleError } from './cluster/detection/infeasible.js'

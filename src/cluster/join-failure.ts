@@ -65,6 +65,11 @@ export class JoinDiary {
     return words.length > 0 && words.every((word) => word.locksOut === true)
   }
 
+  /** The last dial was answered, and with a no. */
+  isRefusing(seed: Address): boolean {
+    return this.#stateOf(formatAddress(seed)) === 'refuses'
+  }
+
   /** What an operator can do, by what became of the seeds. */
   get wayOut(): string {
     const named = (state: SeedState) =>

@@ -48,6 +48,7 @@ import { Removals } from './removals.js'
 import type { ServiceRuntime } from './service-runtime.js'
 import { checkGivenUp } from './survivors.js'
 import { leaveChannel } from './tracing.js'
+import { serveView } from './view-service.js'
 
 const failAfterCheck = integer(1000, 3_600_000)
 const leaveTimeoutCheck = integer(1, SHELL_LIMITS.timerDelayMaxMs)
@@ -94,6 +95,7 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#incarnations = new Incarnations(options, identity, parts, this.#staying(topics))
     this.#members = new MemberMessaging(this.#life.endpoint, identity.uid, state, random, logger)
     this.serve(topics, (to) => this.#linkTo(to))
+    serveView(this)
   }
 
   /** Starts, and resolves once this node is up or weakly up. Rejects when that cannot be, and is closed by then. */

@@ -30,6 +30,7 @@ import type {
   PeerStatus,
   Transport,
   TransportEvent,
+  TransportIdentity,
   TransportKind,
 } from '../transport/transport.js'
 import { Callees } from './callees.js'
@@ -40,7 +41,7 @@ import { MESSAGING_LIMITS } from './limits.js'
 import { LiveEndpoint } from './live-endpoint.js'
 import type { Messaging, Sender } from './messaging.js'
 import { Messenger } from './messenger.js'
-import type { MessagingOptions } from './options.js'
+import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
 import type { PeerLink } from './peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 
@@ -124,6 +125,34 @@ export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposabl
  * ```
  */
 export async function createTransport(options: MessageTransportOptions): Promise<MessageTransport> {
+  const { transport, identity, log, dial, messaging } = prepareTransport(options)
+  const node = new StandaloneNode(
+    transport,
+    identity,
+    { log, dial },
+    (self) =>
+      new LiveEndpoint(
+        messaging,
+        { clock: systemClock, defer: (run) => process.nextTick(run), random: Math.random },
+        transport,
+        (event) => self.tell(event),
+      ),
+  )
+  await node.start()
+  return node
+}
+
+/** A transport that is not started yet, with the options of what stands on it. */
+export interface PreparedTransport {
+  readonly transport: Transport
+  readonly identity: TransportIdentity
+  readonly log: Logger
+  readonly dial: DialOptions
+  readonly messaging: ResolvedMessagingOptions
+}
+
+/** Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_ADDON_LOAD`. */
+export function prepareTransport(options: MessageTransportOptions): PreparedTransport {
   const reader = new Reader(options, '', KNOWN, new Map())
   const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), 'transport')
   const { listen, advertise, nodeId } = readPlace(reader)
@@ -148,20 +177,7 @@ export async function createTransport(options: MessageTransportOptions): Promise
     unixSockets,
     ...admissionOf(admission),
   })
-  const node = new StandaloneNode(
-    transport,
-    identity,
-    { log, dial },
-    (self) =>
-      new LiveEndpoint(
-        messaging,
-        { clock: systemClock, defer: (run) => process.nextTick(run), random: Math.random },
-        transport,
-        (event) => self.tell(event),
-      ),
-  )
-  await node.start()
-  return node
+  return { transport, identity, log, dial, messaging }
 }
 
 const KNOWN = namesOf<MessageTransportOptions>({

@@ -136,6 +136,20 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     files: CLUSTER,
     may: [CORE, WIRE, TRANSPORT, CLOCK, DETECTORS, OPTIONS, MESSAGING, ERRORS, NODE],
   },
+  client: {
+    files: /^src\/client\//,
+    may: [
+      ADDRESS,
+      /^src\/core\/(model|limits)\.ts$/,
+      TRANSPORT,
+      CLOCK,
+      OPTIONS,
+      MESSAGING,
+      CLUSTER,
+      ERRORS,
+      NODE,
+    ],
+  },
   bootstrap: {
     files: /^src\/bootstrap\//,
     may: [

@@ -7,11 +7,15 @@ import type { PeerLink } from '../peer-link.js'
 export interface AskingPorts {
   readonly endpoint: MessagingEndpoint
   state(): Pick<ClusterState, 'members' | 'quarantined'>
+  /** Where more is to be done than to look it up. */
+  linkTo?(member: Member): PeerLink
 }
 
 /** Throws where nothing can be sent to it. */
-export function linkTo({ endpoint }: AskingPorts, { uid, address, nodeId }: Member): PeerLink {
-  return endpoint.plane.ensure(uid, address, nodeId).client
+export function linkTo(ports: AskingPorts, member: Member): PeerLink {
+  return (
+    ports.linkTo?.(member) ?? ports.endpoint.plane.ensure(member.uid, member.address, member.nodeId).client
+  )
 }
 
 /** Undefined for a stranger, and for one with which nothing is exchanged any more. */

@@ -4,17 +4,23 @@
  * Lists are ordered by address, and the same array until something changes, so that asking again costs nothing.
  */
 import { formatAddress, type Uid } from '../../core/address.js'
-import type { ClusterState, Member } from '../../core/model.js'
+import type { Member } from '../../core/model.js'
 import { DISTANCE, nearestOf, type Reach } from '../reach.js'
 import { ROUTING_LIMITS } from './limits.js'
 import { Routee } from './routee.js'
+
+/** The cluster as far as a router reads it. `self` need not be a member. */
+export interface RoutedState {
+  readonly self: Pick<Member, 'uid' | 'zone'>
+  readonly members: readonly Member[]
+}
 
 export class Routees {
   readonly #role: string
   readonly #includeSelf: boolean
   /** Every member of the role, eligible or not, so that unanswered requests stay counted through an outage. */
   #known = new Map<Uid, Routee>()
-  #builtFor: ClusterState | undefined
+  #builtFor: RoutedState | undefined
   #eligible: readonly Routee[] = []
   readonly #reach: Reach | undefined
   #measuredAt: number | undefined
@@ -30,25 +36,25 @@ export class Routees {
   }
 
   /** All that may be chosen. */
-  eligible(state: ClusterState): readonly Routee[] {
+  eligible(state: RoutedState): readonly Routee[] {
     if (state !== this.#builtFor) this.#build(state)
     if (this.#reach?.version !== this.#measuredAt) this.#measure(this.#reach!)
     return this.#eligible
   }
 
   /** The same without those that this node has lost; all of them when nobody else is left. */
-  inReach(state: ClusterState): readonly Routee[] {
+  inReach(state: RoutedState): readonly Routee[] {
     this.eligible(state)
     return this.#inReach
   }
 
   /** Those that are passed over for their distance, and can be asked when the near ones have failed. */
-  distant(state: ClusterState): readonly Routee[] {
+  distant(state: RoutedState): readonly Routee[] {
     return this.inReach(state).filter(({ distance }) => distance !== DISTANCE.direct)
   }
 
   /** The nearest of those that are not set aside; of all of them when nobody else is left. Asks for the time only when somebody is. */
-  preferred(state: ClusterState, nowMs: () => number): readonly Routee[] {
+  preferred(state: RoutedState, nowMs: () => number): readonly Routee[] {
     const eligible = this.inReach(state)
     if (this.#preferredUntilMs === Number.POSITIVE_INFINITY) return this.#preferred
     const at = nowMs()
@@ -68,7 +74,7 @@ export class Routees {
   }
 
   /** Why each member of the role cannot be chosen, for the one who finds nobody; bounded, whatever the cluster's size. */
-  why(state: ClusterState): string {
+  why(state: RoutedState): string {
     const members = state.members.filter(({ roles }) => roles.includes(this.#role))
     if (members.length === 0) return 'no member has it'
     const named = members.slice(0, ROUTING_LIMITS.namedMembersMax).map((member) => {
@@ -100,7 +106,7 @@ export class Routees {
     this.#preferredUntilMs = Number.NEGATIVE_INFINITY
   }
 
-  #build(state: ClusterState): void {
+  #build(state: RoutedState): void {
     const known = new Map<Uid, Routee>()
     const eligible: Routee[] = []
     for (const member of state.members) {
@@ -122,7 +128,7 @@ export class Routees {
   }
 
   /** What stands against choosing a member of the role; undefined: nothing. */
-  #obstacle(member: Member, state: ClusterState, routee = this.#known.get(member.uid)): string | undefined {
+  #obstacle(member: Member, state: RoutedState, routee = this.#known.get(member.uid)): string | undefined {
     if (member.status !== 'up') return `is ${member.status}`
     if (member.reachability !== 'reachable') return `is ${member.reachability}`
     if (member.uid === state.self.uid && !this.#includeSelf)

@@ -5,7 +5,7 @@
  * It reads the cluster's state at each choice and owns no timer: attempts are bounded by the timeouts they are given.
  */
 
-import type { ClusterState, Member } from '../../core/model.js'
+import type { Member } from '../../core/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { bytesFor, type Payload } from '../bytes.js'
@@ -19,7 +19,7 @@ import { OwnZoneFirst } from './own-zone.js'
 import { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
 import type { Routee, RoutingStrategy } from './routee.js'
-import { Routees } from './routees.js'
+import { type RoutedState, Routees } from './routees.js'
 import {
   checkRouterRequest,
   checkRouterSend,
@@ -73,7 +73,7 @@ export interface Router {
 /** The world as a router needs it. */
 export interface RouterPorts {
   /** The same object until something changes. */
-  state(): ClusterState
+  state(): RoutedState
   /** Monotonic milliseconds. */
   nowMs(): number
   /** In [0, 1). */

@@ -1,0 +1,122 @@
+/** `connectCluster`: a transport without membership, whose peers are the members that a contact tells of. */
+import { JoinDiary } from '../cluster/join-failure.js'
+import { type Address, formatAddress } from '../core/address.js'
+import { CORE_LIMITS } from '../core/limits.js'
+import { SkeinError } from '../errors.js'
+import { timeoutCheck } from '../messaging/check-options.js'
+import { prepareTransport } from '../messaging/standalone.js'
+import { abortSignal, address, isUnspecified, listOf, text } from '../options/checks.js'
+import { readAdmission } from '../options/network.js'
+import { namesOf, Reader } from '../options/reader.js'
+import { forgetAbort, whenAborted } from '../options/signals.js'
+import { systemClock } from '../time/clock.js'
+import { DIAL_DEFAULTS } from '../transport/defaults.js'
+import { TRANSPORT_LIMITS } from '../transport/limits.js'
+import type { ClusterClient, ConnectOptions } from './client.js'
+import { CLIENT_LIMITS } from './limits.js'
+import { LiveClient } from './live-client.js'
+import { hostOfCertificate, hostTowards } from './own-place.js'
+
+const KNOWN = namesOf<ConnectOptions>({
+  name: true,
+  contacts: true,
+  zone: true,
+  timeoutMs: true,
+  signal: true,
+  listen: true,
+  advertise: true,
+  nodeId: true,
+  transport: true,
+  unixSockets: true,
+  dial: true,
+  secret: true,
+  tls: true,
+  messaging: true,
+  logger: true,
+})
+
+/**
+ * Connects to a cluster without joining it, and resolves once a member has told who the members are. Nobody watches or counts this process.
+ *
+ * Rejects with `ERR_SKEIN_INVALID_OPTION`, `_ADDON_LOAD`, `_BIND`, `_UNREACHABLE` or `_ABORTED`; whatever it had started is closed by then.
+ *
+ * ```ts
+ * await using client = await connectCluster({ name: 'shop', contacts: ['10.0.0.5:7355'], secret })
+ * const order = await client.router('orders').request(getOrder, { id: '7' })
+ * ```
+ */
+export async function connectCluster(options: ConnectOptions): Promise<ClusterClient> {
+  const reader = new Reader(options, '', KNOWN, new Map())
+  const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
+  const contacts = reader.required(
+    'contacts',
+    listOf(address(1), 1, CLIENT_LIMITS.contactsMax, formatAddress),
+  )
+  const zone = reader.optional('zone', text(CORE_LIMITS.siteNameBytesMax), undefined)
+  const timeoutMs = reader.optional('timeoutMs', timeoutCheck, CLIENT_LIMITS.connectMs)
+  const signal = reader.optional('signal', abortSignal, undefined)
+  const { contacts: _contacts, zone: _zone, timeoutMs: _timeoutMs, signal: _signal, ...rest } = options
+  // A cluster that is back is found within a second.
+  const dial = options.dial ?? { backoffMaxMs: DIAL_DEFAULTS.backoffWatchedMaxMs }
+  const diary = new JoinDiary(contacts)
+  const client = new LiveClient(
+    prepareTransport({ ...rest, dial, ...(await placeOf(reader, contacts)) }),
+    contacts,
+    zone,
+  )
+  let timer: { cancel(): void } | undefined
+  let giveUp = () => {}
+  try {
+    await new Promise<void>((resolve, reject) => {
+      const fail = (what: string, retryable: boolean) => {
+        const why = `${what} (${[diary, client.fault].filter(Boolean).join('; ')}). Nothing is connected`
+        reject(new SkeinError('ERR_SKEIN_UNREACHABLE', why, { retryable }))
+      }
+      giveUp = () =>
+        reject(
+          new SkeinError('ERR_SKEIN_ABORTED', 'connecting was given up by its signal. Nothing is connected'),
+        )
+      if (signal?.aborted === true) return giveUp()
+      whenAborted(signal, giveUp)
+      timer = systemClock.schedule(timeoutMs, () =>
+        fail(`no member of ${JSON.stringify(name)} has answered within ${timeoutMs} ms`, true),
+      )
+      const refusing = new Set<string>()
+      client
+        .start((event) => {
+          // What the diary says of a link that stands is meant for a join.
+          if (event.type !== 'linkUp') diary.note(event)
+          if (event.type === 'gated' && event.reason === 'handshake' && diary.isRefusing(event.address))
+            refusing.add(formatAddress(event.address))
+          if (refusing.size === contacts.length)
+            fail(`no contact of ${JSON.stringify(name)} lets this process in`, false)
+        })
+        .then(resolve, reject)
+    })
+    return client
+  } catch (error) {
+    await client.close()
+    throw error
+  } finally {
+    timer?.cancel()
+    forgetAbort(signal, giveUp)
+  }
+}
+
+async function placeOf(
+  reader: Reader,
+  contacts: readonly Address[],
+): Promise<{ listen: Address; advertise: Address }> {
+  const { tls } = readAdmission(reader)
+  const given = reader.optional('advertise', address(0), undefined)
+  const listen = reader.optional('listen', address(0), undefined) ?? {
+    host: await hostTowards(contacts),
+    port: 0,
+  }
+  if (given !== undefined) return { listen, advertise: given }
+  const host = isUnspecified(listen.host) ? await hostTowards(contacts) : listen.host
+  return {
+    listen,
+    advertise: { host: tls === undefined ? host : hostOfCertificate(tls.cert, host), port: listen.port },
+  }
+}

@@ -1,0 +1,127 @@
+/** Follows the membership by way of one member, the contact, and looks for another when that one fails, leaves, or may be cut off from the rest. */
+import { VIEW_TOPIC, type View } from '../cluster/view-service.js'
+import { isUid, type Uid } from '../core/address.js'
+import type { Member } from '../core/model.js'
+import { isSkeinError } from '../errors.js'
+import { json } from '../messaging/bytes.js'
+import { peerText, textOf } from '../messaging/failures.js'
+import type { Sender } from '../messaging/messaging.js'
+import type { ShellClock } from '../time/clock.js'
+import { CLIENT_LIMITS as LIMITS } from './limits.js'
+
+export interface FollowerPorts {
+  readonly clock: ShellClock
+  random(): number
+  request(to: Sender, topic: string, version: string, options: { timeoutMs: number }): Promise<Uint8Array>
+  /** Whether the addresses that the user has given are to be dialled. */
+  dialContacts(isWanted: boolean): void
+  /** Whom there is a link to. */
+  linked(): readonly Sender[]
+  /** The view or the contact is another one. */
+  changed(): void
+}
+
+export class Follower {
+  view: View = { version: '', isDoubtful: true, members: [] }
+  contact: Sender | undefined
+  /** Why the last one that was asked has told nothing. */
+  fault: string | undefined
+  private readonly asking = new Set<Uid>()
+  private searching: { cancel(): void } | undefined
+  private isStopped = false
+
+  constructor(private readonly ports: FollowerPorts) {}
+
+  /** Until there is a contact that can be relied on. */
+  search(): void {
+    if (this.searching !== undefined || this.isStopped) return
+    const round = () => {
+      this.searching = this.ports.clock.schedule(LIMITS.searchMs, round)
+      const up = this.view.members.filter(({ status }) => status === 'up')
+      for (const peer of [...this.draw(this.ports.linked()), ...this.draw(up)]) this.consider(peer)
+    }
+    this.ports.dialContacts(true)
+    round()
+  }
+
+  /** Asks it, where a contact is looked for. */
+  consider(peer: Sender): void {
+    if (this.searching === undefined || this.asking.has(peer.uid)) return
+    this.asking.add(peer.uid)
+    void this.follow(peer).finally(() => this.asking.delete(peer.uid))
+  }
+
+  stop(): void {
+    this.isStopped = true
+    this.contact = undefined
+    this.searching?.cancel()
+    this.searching = undefined
+  }
+
+  private draw(peers: readonly Sender[]): Sender[] {
+    const rest = peers.filter(({ uid }) => !this.asking.has(uid))
+    const count = Math.min(LIMITS.askedMax, rest.length)
+    return Array.from(
+      { length: count },
+      () => rest.splice(Math.floor(this.ports.random() * rest.length), 1)[0]!,
+    )
+  }
+
+  private async follow(peer: Sender): Promise<void> {
+    try {
+      const first = (await this.ask(peer))!
+      if (
+        this.isStopped ||
+        (this.contact !== undefined && (this.searching === undefined || !isSteady(first, peer)))
+      )
+        return
+      this.contact = peer
+      this.take(first, peer)
+      while (this.contact === peer) {
+        await new Promise<void>((resolve) => this.ports.clock.schedule(LIMITS.restMs, resolve))
+        const view = await this.ask(peer, this.view.version)
+        if (view !== undefined && this.contact === peer) this.take(view, peer)
+      }
+    } catch (error) {
+      const isRefusal = isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
+      this.fault = isRefusal
+        ? `${peerText(peer)} is no member yet, or of a release that serves no clients`
+        : textOf(error)
+      if (this.contact !== peer) return
+      this.contact = undefined
+      this.search()
+      this.ports.changed()
+    }
+  }
+
+  /** Undefined: it has the same one. */
+  private async ask(peer: Sender, version = ''): Promise<View | undefined> {
+    const bytes = await this.ports.request(peer, VIEW_TOPIC, version, { timeoutMs: LIMITS.silentMs })
+    if (bytes.length === 0 && version !== '') return undefined
+    const view = json<View>(bytes)
+    if (typeof view.version !== 'string' || !view.members.every(isMember))
+      throw new Error(`${peerText(peer)} has told of members that are none`)
+    return view
+  }
+
+  private take(view: View, from: Sender): void {
+    if (view.version !== this.view.version) this.view = view
+    if (!isSteady(view, from)) this.search()
+    else if (this.searching !== undefined) {
+      this.searching.cancel()
+      this.searching = undefined
+      this.ports.dialContacts(false)
+    }
+    this.ports.changed()
+  }
+}
+
+function isSteady({ isDoubtful, members }: View, { uid }: Sender): boolean {
+  const status = members.find((member) => member.uid === uid)?.status
+  return !isDoubtful && (status === 'up' || status === 'weaklyUp')
+}
+
+function isMember({ uid, nodeId, address, roles }: Member): boolean {
+  const isAddress = typeof address.host === 'string' && Number.isInteger(address.port)
+  return isUid(uid) && typeof nodeId === 'string' && isAddress && Array.isArray(roles)
+}

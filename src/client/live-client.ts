@@ -1,0 +1,319 @@
+/** A client on its transport: messaging as on a member, over the members that its follower knows. */
+import { type InspectOptions, inspect } from 'node:util'
+import { LinkWishes } from '../cluster/link-wishes.js'
+import { findMember, type NodeReference } from '../cluster/member-lookup.js'
+import type { WaitOptions } from '../cluster/waits.js'
+import type { Address, Uid } from '../core/address.js'
+import type { Member } from '../core/model.js'
+import { SkeinError } from '../errors.js'
+import { Callees } from '../messaging/callees.js'
+import { timeoutCheck } from '../messaging/check-options.js'
+import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'
+import { Everybody } from '../messaging/everybody/everybody.js'
+import { peerText } from '../messaging/failures.js'
+import { MESSAGING_LIMITS } from '../messaging/limits.js'
+import { LiveEndpoint } from '../messaging/live-endpoint.js'
+import type { Sender } from '../messaging/messaging.js'
+import { type AnyTopic, Messenger } from '../messaging/messenger.js'
+import type { PeerLink } from '../messaging/peer-link.js'
+import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
+import type { RoutedState } from '../messaging/routing/routees.js'
+import { createRouter, type Router } from '../messaging/routing/router.js'
+import { type RouterOptions, resolveRouterOptions } from '../messaging/routing/router-options.js'
+import type { PreparedTransport } from '../messaging/standalone.js'
+import { abortSignal, callable } from '../options/checks.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
+import { plainTls } from '../options/network.js'
+import { Reader } from '../options/reader.js'
+import { forgetAbort, whenAborted } from '../options/signals.js'
+import { refuseUnknownEvent } from '../options/spelling.js'
+import { systemClock } from '../time/clock.js'
+import { Deadline } from '../time/deadlines.js'
+import { withLanes } from '../transport/data/lane-status.js'
+import type { CertificateOptions, PeerStatus, Transport, TransportEvent } from '../transport/transport.js'
+import type { ClientEvent, ClusterClient } from './client.js'
+import { Follower } from './follower.js'
+
+const EVENT_TYPES: readonly ClientEvent['type'][] = [
+  'membersChanged',
+  'contactChanged',
+  'deadLetter',
+  'handlerFailed',
+  'laneRejected',
+]
+
+export class LiveClient extends Messenger<NodeReference> implements ClusterClient {
+  readonly #parts: PreparedTransport
+  readonly #live: LiveEndpoint
+  readonly #endpoint: MessagingEndpoint
+  readonly #callees: Callees
+  readonly #everybody: Everybody
+  readonly #follower: Follower
+  readonly #linked = new Map<Uid, Sender>()
+  readonly #listeners = new Set<(event: ClientEvent) => void>()
+  /** Called when the members have changed, or this client has closed. */
+  readonly #looks = new Set<() => void>()
+  #state: RoutedState
+  /** As listeners were told. */
+  #contact: Uid | undefined
+  #starting: Promise<unknown> | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(parts: PreparedTransport, contacts: readonly Address[], zone: string | undefined) {
+    super()
+    const { transport, messaging, dial, identity } = parts
+    const wishes = new LinkWishes(transport)
+    const forContacts = wishes.layer()
+    const dialler = {
+      ...wishes.layer(),
+      openLane: (...lane: Parameters<Transport['openLane']>) => transport.openLane(...lane),
+    }
+    const environment = {
+      clock: systemClock,
+      defer: (run: () => void) => process.nextTick(run),
+      random: Math.random,
+    }
+    this.#parts = parts
+    this.#state = { self: { uid: identity.uid, zone }, members: [] }
+    this.#live = new LiveEndpoint(messaging, environment, dialler, (event) => this.#tell(event))
+    const { endpoint } = this.#live
+    this.#endpoint = endpoint
+    this.#callees = new Callees(endpoint, transport, dial)
+    const linkTo = (member: Sender) => this.#linkTo(member)
+    this.#everybody = new Everybody(
+      { endpoint, state: () => ({ members: this.members, quarantined: [] }), linkTo },
+      false,
+    )
+    this.#follower = new Follower({
+      ...environment,
+      request: async (to, topic, version, options) => linkTo(to).request(topic, version, options),
+      dialContacts: (isWanted) => {
+        for (const contact of contacts) forContacts[isWanted ? 'connect' : 'disconnect'](contact)
+      },
+      linked: () => [...this.#linked.values()],
+      changed: () => this.#onChange(),
+    })
+    this.serve(endpoint.topics, (to) => linkTo(findMember(this.members, to)))
+  }
+
+  get members(): readonly Member[] {
+    return this.#state.members
+  }
+
+  get contact(): Member | undefined {
+    const { contact } = this.#follower
+    return contact && this.members.find(({ uid }) => uid === contact.uid)
+  }
+
+  /** Why the last one that was asked has not told who the members are. */
+  get fault(): string | undefined {
+    return this.#follower.fault
+  }
+
+  /** Resolves when it knows the members. `note` is shown the events of the transport until then. */
+  async start(note: (event: TransportEvent) => void): Promise<void> {
+    const starting = this.#parts.transport.start((batch) => {
+      for (const event of batch) {
+        if (this.members.length === 0) note(event)
+        this.#receive(event)
+      }
+    })
+    this.#starting = starting
+    const address = await starting
+    if (this.#closing !== undefined) return
+    const { uid, nodeId } = this.#parts.identity
+    this.#live.introduce({ uid, nodeId, address, bind: address })
+    this.#follower.search()
+    await this.until((members) => members.length > 0)
+  }
+
+  router(role: string, options: RouterOptions = {}): Router {
+    this.#refuseIfClosed()
+    return createRouter(resolveRouterOptions(role, options), {
+      state: () => this.#state,
+      nowMs: () => this.#endpoint.plane.nowMs(),
+      random: Math.random,
+      messaging: {
+        send: (to, topic, bytes, options) => this.#linkTo(to).send(topic, bytes, options),
+        request: (to, topic, bytes, options) => this.#linkTo(to).request(topic, bytes, options),
+      },
+      requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
+    })
+  }
+
+  requestAll<Out>(topic: AnyTopic, value: unknown, options: RequestAllOptions = {}): Answers<Out> {
+    this.#refuseIfClosed()
+    return this.#everybody.ask(topic, value, options) as Answers<Out>
+  }
+
+  async until(
+    holds: (members: readonly Member[]) => unknown,
+    options: WaitOptions = {},
+  ): Promise<readonly Member[]> {
+    callable()(holds, 'predicate')
+    const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
+    const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
+    const signal = reader.optional('signal', abortSignal, undefined)
+    let isLate = false
+    let wake = () => {}
+    const look = () => wake()
+    const onTime = () => {
+      isLate = true
+      wake()
+    }
+    const timer = timeoutMs === undefined ? undefined : systemClock.schedule(timeoutMs, onTime)
+    this.#looks.add(look)
+    whenAborted(signal, look)
+    try {
+      for (;;) {
+        if (signal?.aborted === true)
+          throw new SkeinError(
+            'ERR_SKEIN_ABORTED',
+            'the wait of until() was aborted by its signal; the client goes on',
+          )
+        if (holds(this.members)) return this.members
+        this.#refuseIfClosed()
+        if (isLate)
+          throw new SkeinError(
+            'ERR_SKEIN_TIMEOUT',
+            `the members that until() asks for have not come within ${timeoutMs} ms; the client goes on`,
+            { retryable: true },
+          )
+        await new Promise<void>((resolve) => {
+          wake = resolve
+        })
+      }
+    } finally {
+      timer?.cancel()
+      this.#looks.delete(look)
+      forgetAbort(signal, look)
+    }
+  }
+
+  on(type: ClientEvent['type'], listener: (event: never) => void, options?: ListenOptions): Registration {
+    refuseUnknownEvent(type, EVENT_TYPES)
+    callable()(listener, 'listener')
+    const own = (event: ClientEvent) => event.type === type && listener(event as never)
+    return registered(() => {
+      this.#listeners.add(own)
+      return () => this.#listeners.delete(own)
+    }, signalOf(options))
+  }
+
+  peers(): readonly PeerStatus[] {
+    return this.#closing === undefined ? withLanes(this.#parts.transport.peers(), this.#endpoint.plane) : []
+  }
+
+  counters(): Readonly<Record<string, number>> {
+    return { ...this.#parts.transport.counters(), ...this.#endpoint.allCounters() }
+  }
+
+  setTls(tls: CertificateOptions): void {
+    const { transport } = this.#parts
+    if (transport.setTls === undefined)
+      throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
+    transport.setTls(plainTls(tls))
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#shutDown()
+    return this.#closing
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** Who it is, for logs; nothing of its insides, and no secret. */
+  toJSON(): Readonly<Record<string, string | number | undefined>> {
+    return { ...this.#parts.identity, contact: this.contact?.nodeId, members: this.members.length }
+  }
+
+  [inspect.custom](_depth: number, options: InspectOptions): string {
+    return `ClusterClient ${inspect(this.toJSON(), options)}`
+  }
+
+  /** What is sent to a member without a socket concerns `Callees`. */
+  protected override isCurrent(link: PeerLink): boolean {
+    return super.isCurrent(link) && link.association.hasSocket
+  }
+
+  #linkTo(member: Sender): PeerLink {
+    this.#refuseIfClosed()
+    return this.#callees.of(member)
+  }
+
+  #refuseIfClosed(): void {
+    if (this.#closing !== undefined)
+      throw new SkeinError('ERR_SKEIN_CLOSED', 'this client is closed; nothing was done')
+  }
+
+  #receive(event: TransportEvent): void {
+    this.#callees.onTransportEvent(event)
+    if (event.type === 'linkDown') this.#linked.delete(event.uid)
+    if (event.type !== 'linkUp') return
+    this.#linked.set(event.peer.uid, event.peer)
+    this.#follower.consider(event.peer)
+  }
+
+  #onChange(): void {
+    const { members } = this.#follower.view
+    const before = this.members
+    if (members !== before) {
+      this.#state = { ...this.#state, members }
+      const uids = new Set(members.map(({ uid }) => uid))
+      const gone = before.filter(({ uid }) => !uids.has(uid))
+      this.#everybody.onUnreachable(members.filter(({ reachability }) => reachability === 'unreachable'))
+      for (const { uid } of gone) this.#endLater(uid)
+      this.#tell({ type: 'membersChanged', members })
+    }
+    const { contact } = this
+    if (contact?.uid !== this.#contact) {
+      this.#contact = contact?.uid
+      const { log } = this.#parts
+      if (contact !== undefined) log.info(this.toJSON(), `${peerText(contact)} tells who the members are`)
+      else
+        log.warn(
+          this.toJSON(),
+          `no member tells who the members are (${this.fault}); the last ones are used meanwhile`,
+        )
+      this.#tell({ type: 'contactChanged', contact })
+    }
+    for (const look of [...this.#looks]) look()
+  }
+
+  /** The last answers of one that has left may be behind the word of its removal. Not for good: another contact may merely not know of it yet. */
+  #endLater(uid: Uid): void {
+    const { plane } = this.#endpoint
+    const association = plane.get(uid)
+    if (association === undefined) return
+    const end = () => this.members.some((member) => member.uid === uid) || plane.end(association, 'left')
+    plane.set(new Deadline(end), plane.nowMs() + MESSAGING_LIMITS.farewellMs)
+  }
+
+  /** A listener that throws does not starve the others. */
+  #tell(event: ClientEvent): void {
+    this.#parts.log.debug({ nodeId: this.#parts.identity.nodeId, event }, event.type)
+    for (const listener of [...this.#listeners]) {
+      try {
+        listener(event)
+      } catch (error) {
+        setImmediate(() => {
+          throw error
+        })
+      }
+    }
+  }
+
+  async #shutDown(): Promise<void> {
+    this.#follower.stop()
+    for (const look of [...this.#looks]) look()
+    await this.#starting?.catch(() => {})
+    await this.#endpoint.close(
+      (delayMs, task) => systemClock.schedule(delayMs, task),
+      MESSAGING_LIMITS.closeTimeoutMs,
+    )
+    await this.#parts.transport.close()
+  }
+}

@@ -1,0 +1,38 @@
+/** Where a client listens that was not told where, and what it calls itself. */
+import { X509Certificate } from 'node:crypto'
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import type { Address } from '../core/address.js'
+import { SkeinError } from '../errors.js'
+import { textOf } from '../messaging/failures.js'
+import { isForHost } from '../transport/certificate-hosts.js'
+
+/** The address of this machine by which a contact is reached. No packet is sent to find it. */
+export async function hostTowards(contacts: readonly Address[]): Promise<string> {
+  const { createSocket } = await import('node:dgram')
+  const towards = async ({ host, port }: Address) => {
+    const { address, family } = await lookup(host)
+    const socket = createSocket(family === 6 ? 'udp6' : 'udp4')
+    try {
+      socket.connect(port, address)
+      await once(socket, 'connect')
+      return socket.address().address
+    } finally {
+      socket.close()
+    }
+  }
+  return Promise.any(contacts.map(towards)).catch(({ errors }: AggregateError) => {
+    const why = `there is no way to any contact (${errors.map(textOf).join('; ')}). Nothing was started`
+    throw new SkeinError('ERR_SKEIN_UNREACHABLE', why, { retryable: true })
+  })
+}
+
+/** Members let in who advertises a host that its certificate names: `host` if it does, else the first that it names. */
+export function hostOfCertificate(pem: string, host: string): string {
+  const certificate = new X509Certificate(pem)
+  if (isForHost(certificate, host)) return host
+  const names = [
+    ...(certificate.subjectAltName ?? '').matchAll(/(?:^|, )(?:DNS|IP Address):([\w.:-]+)(?=,|$)/g),
+  ]
+  return names[0]?.[1] ?? host
+}
