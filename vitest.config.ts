@@ -13,7 +13,7 @@ const ROOT = dirname(fileURLToPath(import.meta.url))
 const THOROUGH = [
   ...['pack/git', 'pack/managers', 'pack/bundlers', 'pack/types', 'sim/planted', 'sim/swarm'],
   ...['contract/net-tls', 'contract/native-tls', 'contract/interop-tls'],
-  ...['integration/partition', 'integration/load', 'native/churn'],
+  ...['integration/partition', 'integration/load', 'integration/load-program', 'native/churn'],
 ].map((name) => `test/${name}.test.ts`)
 
 /** Computes: without clocks, sockets and state of its own outside a test. */

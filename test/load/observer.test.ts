@@ -49,6 +49,16 @@ describe('agreement', () => {
     expect([agreedMs, disagreeing, disagreedMs]).toEqual([[1100, 1300], 0, 400])
   })
 
+  it('is kept when those who were to be missed are downed and removed', () => {
+    formed()
+    observer.expect({ up: [A, B, C], unreachable: [C], excused: [C] })
+    see(A, 1400, told('unreachable', C))
+    see(B, 1500, told('unreachable', C))
+    see(A, 5000, { type: 'memberDowned', member: member(C), reason: 'strategy' })
+    see(A, 6000, removed(C))
+    expect(observer.observed(7000)).toMatchObject({ agreedMs: [1400, 1500], disagreeing: 0 })
+  })
+
   it('is waited for, and told when the last node has come to it', async () => {
     formed()
     observer.expect({ up: [A, B, C], unreachable: [C], excused: [C] })

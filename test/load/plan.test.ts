@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { isSkeinError } from '../../src/errors.js'
 import { type Capacity, checkCapacity, NEEDS, processesNeeded } from '../../src/lab/load/capacity.js'
-import { layOut } from '../../src/lab/load/layout.js'
+import { layOut, seedsIn } from '../../src/lab/load/layout.js'
 import { readScenarios, SCENARIO_USAGES } from '../../src/lab/load/scenarios.js'
 
 const ROOM: Capacity = { descriptors: 20_000, memoryMiB: 20_000 }
@@ -62,6 +62,26 @@ describe('a layout', () => {
     expect([of(0), of(1)]).toEqual([30, 70])
   })
 
+  it('puts whole machines on each side, and the victims on the last', () => {
+    const machines = new Array<Capacity>(4).fill({ ...ROOM, cores: 2 })
+    const { processes } = layOut(
+      { nodes: 200, scenarios: scenariosOf('partition:150|50,crash:10') },
+      ...machines,
+    )
+    const on = (host: number) => processes.filter((plan) => plan.host === host)
+    expect([0, 1, 2, 3].map((host) => on(host).map(({ nodes, side }) => `${nodes} on ${side}`))).toEqual([
+      ...new Array(3).fill(['25 on 0', '25 on 0']),
+      ['20 on 1', '20 on 1', '10 on 1'],
+    ])
+  })
+
+  it('has three seeds, one of them on the smaller side', () => {
+    expect(seedsIn(layoutOf(8, 'crash:2'))).toEqual([2, 1, 0])
+    expect(seedsIn(layoutOf(8, 'partition:2|6', 1))).toEqual([1, 2])
+    expect(seedsIn(layoutOf(8, 'partition:6|2', 1))).toEqual([2, 1])
+    expect(seedsIn(layoutOf(2, 'form'))).toEqual([1, 1])
+  })
+
   it('is refused where scenarios do not fit the nodes', () => {
     expect(refusal(() => layoutOf(20, 'crash:10'))).toContain('more than twice the 10 nodes')
     expect(refusal(() => layoutOf(0, 'form'))).toContain('ERR_SKEIN_INVALID_OPTION')
@@ -83,6 +103,14 @@ describe('capacity', () => {
     expect(refusal(() => checkCapacity([100], fewer))).toMatch(/ERR_SKEIN_CAPACITY.* 2 processes would do/)
     const smaller = { ...tight, memoryMiB: tight.memoryMiB - 1 }
     expect(refusal(() => checkCapacity([100], smaller))).toMatch(/ERR_SKEIN_CAPACITY.* MiB/)
+  })
+
+  it('says how many nodes there is room for, and what the rest takes', () => {
+    const small = { ...ROOM, memoryMiB: 2000 }
+    expect(refusal(() => checkCapacity([500, 500], small))).toMatch(
+      /room for about 324 nodes.* 4 such machines/,
+    )
+    expect(refusal(() => checkCapacity([300], ROOM, 300))).toMatch(/room for 59\..* 6 processes would do/)
   })
 
   it('says how many processes it takes', () => {

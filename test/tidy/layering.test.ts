@@ -96,7 +96,19 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   live: { files: LIVE, may: [NODE] },
   load: {
     files: /^src\/lab\/load\/(?!report\/page\/)/,
-    may: [CORE, TRANSPORT, OPTIONS, MESSAGING, CLUSTER, LIVE, REPORT, ERRORS, NODE],
+    may: [
+      CORE,
+      TRANSPORT,
+      OPTIONS,
+      MESSAGING,
+      CLUSTER,
+      /^src\/(index|skein-node)\.ts$/,
+      LIVE,
+      REPORT,
+      REPORT_WORDS,
+      ERRORS,
+      NODE,
+    ],
   },
   report: { files: REPORT, may: [NODE] },
   page: { files: PAGE, may: [REPORT_WORDS, PLOT] },
@@ -106,7 +118,12 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   loadPage: {
     files: /^src\/lab\/load\/report\/page\//,
-    may: [PAGE, REPORT_WORDS, PLOT, /^src\/lab\/load\/(result|growth|report\/report-data)\.ts$/],
+    may: [
+      PAGE,
+      REPORT_WORDS,
+      PLOT,
+      /^src\/lab\/load\/(result|growth|verdicts\/words|report\/report-data)\.ts$/,
+    ],
   },
   options: {
     files: OPTIONS,

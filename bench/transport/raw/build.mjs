@@ -34,6 +34,11 @@ export function buildBeatCost() {
   return build('beat-cost', sources, [`-iquote${testDir}`])
 }
 
+/** What delays the packets between the machines of bench/load. */
+export function buildDelayLine() {
+  return build('delay-line', sourcesIn(join(rawDir, '../../load')), [])
+}
+
 function sourcesIn(dir) {
   return readdirSync(dir)
     .filter((file) => file.endsWith('.cc'))

@@ -2,19 +2,28 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isSkeinError } from '../../errors.js'
+import { SkeinError } from '../../errors.js'
 import { type Growth, growthOf } from '../../lab/load/growth.js'
-import { type LoadListener, type LoadPlan, runLoad } from '../../lab/load/load.js'
+import { describeLoad, type LoadListener, runLoad } from '../../lab/load/load.js'
+import { Coordinator } from '../../lab/load/machines/coordinator.js'
+import { THIS_MACHINE } from '../../lab/load/machines/this-machine.js'
 import { loadReport } from '../../lab/load/report/load-report.js'
-import type { LoadReport } from '../../lab/load/report/report-data.js'
-import type { LoadResult } from '../../lab/load/result.js'
+import type { LoadReport, Measured } from '../../lab/load/report/report-data.js'
+import type { HostFacts, LoadResult } from '../../lab/load/result.js'
+import { hasWholeNodes, type SetupFacts } from '../../lab/load/setup/node-setup.js'
+import { figuresOf } from '../../lab/load/verdicts/figures.js'
+import { judge, type Limit, readLimit } from '../../lab/load/verdicts/limits.js'
+import { summaryOf } from '../../lab/load/verdicts/summary.js'
+import { flowText } from '../../lab/load/work/flows.js'
 import { describeMachine, machineText } from '../../lab/report/machine.js'
-import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
+import { EXIT } from '../exit.js'
 import { tellCoded } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
 import { isLive, painter, wantsColours } from '../style.js'
+import { endingOf } from './ending.js'
+import type { LoadWishes } from './flags.js'
 import { LoadProgress } from './progress.js'
-import { growthLine, resultLines } from './result-lines.js'
+import { growthLine, hostLine, resultLines, setupLines, verdictLines } from './result-lines.js'
 
 export interface LoadOutput {
   readonly json: boolean
@@ -24,61 +33,135 @@ export interface LoadOutput {
   readonly results?: string | undefined
 }
 
-/** One test after the other, each with a cluster of its own. Resolves with the exit code. A signal ends it early, with what is known by then. */
-export async function load(plans: readonly LoadPlan[], output: LoadOutput): Promise<number> {
-  const startedAt = new Date()
-  const machine = machineText(describeMachine())
-  const printLine = linePrinter()
-  const paint = painter(wantsColours(process.stdout))
-  const progress = new LoadProgress()
-  const results: LoadResult[] = []
-  const notes: string[] = []
-  const stop = new AbortController()
-  let exit: number = EXIT.done
-  const print = (lines: readonly string[]): void => {
-    progress.clear()
-    for (const line of lines) printLine(line)
+/** Resolves with the exit code. A signal ends it early, with what is known by then. */
+export function load(wishes: LoadWishes, output: LoadOutput): Promise<number> {
+  return new Telling(wishes, output).run()
+}
+
+class Telling {
+  private readonly startedAt = new Date()
+  private readonly machine = machineText(describeMachine())
+  private readonly printLine = linePrinter()
+  private readonly paint = painter(wantsColours(process.stdout))
+  private readonly progress = new LoadProgress()
+  private readonly results: LoadResult[] = []
+  private facts: SetupFacts | undefined
+  private limits: readonly Limit[] = []
+  private hosts: readonly HostFacts[] = []
+
+  constructor(
+    private readonly wishes: LoadWishes,
+    private readonly output: LoadOutput,
+  ) {}
+
+  async run(): Promise<number> {
+    const { exit, failure } = await endingOf((signal) => this.test(signal))
+    this.progress.close()
+    const { json } = this.output
+    const measured = this.measured(failure?.message)
+    const { growth, verdicts, results } = measured
+    const summary = summaryOf(measured)
+    if (growth !== undefined) this.print([json ? JSON.stringify({ growth }) : growthLine(growth)])
+    if (verdicts.length > 0 && (results.length > 0 || exit !== EXIT.notBegun))
+      this.print(json ? [JSON.stringify({ verdicts })] : verdictLines(verdicts, summary, this.paint))
+    keep({ ...measured, summary }, this.output)
+    if (failure !== undefined) tellCoded(failure)
+    return exit === EXIT.done && !summary.hasPassed ? EXIT.failed : exit
   }
-  const onSignal = (signal: NodeJS.Signals): void => {
-    exit = EXIT[signal as EndingSignal]
-    stop.abort()
-  }
-  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
-  const listener: LoadListener = {
-    doing: (scenario) => progress.doing(scenario),
-    pulse: isLive(process.stderr) ? (pulses) => progress.pulse(pulses) : undefined,
-    result: (result) => {
-      results.push(result)
-      if (!result.line.ok) exit = EXIT.failed
-      print(output.json ? [JSON.stringify(result.line)] : resultLines(result, paint))
-    },
-  }
-  for (const plan of plans) {
+
+  private async test(signal: AbortSignal): Promise<void> {
+    const { plans, coordinator: wanted } = this.wishes
+    const described: SetupFacts[] = []
+    for (const plan of plans) described.push(await describeLoad(plan, signal))
+    this.facts = described[0]!
+    this.limits = limitsOf(this.wishes, this.facts)
+    const coordinator = wanted && (await Coordinator.gather(wanted, (line) => this.remark(line), signal))
     try {
-      await runLoad(plan, listener, stop.signal)
-    } catch (error) {
-      const { message } = error as Error
-      const code = isSkeinError(error) ? error.code : 'ERR_UNKNOWN'
-      notes.push(`${plan.nodes} nodes: ${code}: ${message}`)
-      progress.clear()
-      tellCoded({ code, message })
-      if (exit === EXIT.done) exit = isSkeinError(error) ? EXIT.notBegun : EXIT.failed
-      break
+      if (!this.output.json)
+        this.print([...setupLines(this.facts), ...(coordinator?.facts().map(hostLine) ?? [])])
+      const run = { machines: coordinator ?? THIS_MACHINE, listener: this.listener(), signal }
+      for (const [i, plan] of plans.entries()) await runLoad(plan, { ...run, facts: described[i]! })
+    } finally {
+      this.hosts = coordinator?.facts() ?? []
+      await coordinator?.close()
     }
   }
-  for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
-  progress.close()
-  const growth = growthAmong(results)
-  if (growth !== undefined) print([output.json ? JSON.stringify({ growth }) : growthLine(growth)])
-  const run = {
-    command: ['skein', ...process.argv.slice(2)].join(' '),
-    startedAt: startedAt.toISOString(),
-    tookMs: Date.now() - startedAt.getTime(),
-    machine,
-    notes,
+
+  private listener(): LoadListener {
+    const { progress, wishes, output } = this
+    const { setup } = wishes.plans[0]!
+    // Scripts that know the plain line get that, until there is more to tell.
+    const isPlain = !hasWholeNodes(setup) && setup.downing === undefined && wishes.limits.length === 0
+    return {
+      doing: (scenario) => progress.doing(scenario),
+      pulse: isLive(process.stderr) ? (pulses) => progress.pulse(pulses) : undefined,
+      result: (result) => {
+        this.results.push(result)
+        const line = isPlain && result.downed.length === 0 ? result.line : figuresOf(result)
+        this.print(output.json ? [JSON.stringify(line)] : resultLines(result, this.paint))
+        if (output.json && result.advice !== undefined)
+          this.remark(`${result.line.scenario}: ${result.advice.text}`)
+      },
+    }
   }
-  keep({ run, results, growth }, output)
-  return exit
+
+  private measured(breakdown: string | undefined): Measured {
+    const { startedAt, machine, facts, results, hosts } = this
+    const { settings = {}, flows = [], replaced = [] } = facts ?? {}
+    const notes = [
+      ...(breakdown === undefined ? [] : [`The test broke off: ${breakdown}.`]),
+      ...(replaced.length === 0 ? [] : [`The test has set these options itself: ${replaced.join(', ')}.`]),
+    ]
+    const command = ['skein', ...process.argv.slice(2).map(quoted)].join(' ')
+    return {
+      run: {
+        command,
+        startedAt: startedAt.toISOString(),
+        tookMs: Date.now() - startedAt.getTime(),
+        machine,
+        notes,
+      },
+      settings,
+      flows: Object.fromEntries(flows.map((flow) => [flow.name, flowText(flow)])),
+      hosts,
+      results,
+      growth: growthAmong(results),
+      verdicts: judge(this.limits, this.wishes.plans, results),
+      breakdown,
+    }
+  }
+
+  private print(lines: readonly string[]): void {
+    this.progress.clear()
+    for (const line of lines) this.printLine(line)
+  }
+
+  private remark(line: string): void {
+    this.progress.clear()
+    console.error(line)
+  }
+}
+
+/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+function limitsOf({ limits, plans }: LoadWishes, { flows }: SetupFacts): readonly Limit[] {
+  const { scenarios, setup } = plans[0]!
+  const measurable = {
+    scenarios,
+    flows: flows.map(({ name }) => name),
+    hasProgram: setup.program !== undefined,
+  }
+  return limits.map(({ text, place = '--expect' }) => {
+    try {
+      return readLimit(text, measurable)
+    } catch (error) {
+      throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `${place}: ${(error as Error).message}`)
+    }
+  })
+}
+
+/** As a shell takes it. */
+function quoted(word: string): string {
+  return /^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }
 
 /** By the last scenario: it is the quiet one, unless the user wants it otherwise. */

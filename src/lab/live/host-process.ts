@@ -14,14 +14,14 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
   /** Resolves when the process is gone. */
   readonly ended: Promise<void>
 
-  /** Node.js gets the options that this process was started with: `--prof` profiles all. `wrap` may put another program before the command, such as one that enters a network namespace. */
+  /** Node.js gets the options that this process was started with: `--prof` profiles all. `wrap` may put another program before the command, such as one that enters a network namespace. What the program prints goes to standard error, beside its errors. */
   constructor(
     readonly name: string,
     program: URL,
     wrap: (command: readonly string[]) => readonly string[] = (command) => command,
   ) {
     const [command = '', ...args] = wrap([process.execPath, ...process.execArgv, fileURLToPath(program)])
-    this.#child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+    this.#child = spawn(command, args, { stdio: ['ignore', 2, 'inherit', 'ipc'] })
     this.#child.on('message', (reply: HostReply<Answer>) => this.#waiting.get(reply.id)?.(reply))
     this.ended = once(this.#child, 'exit').then(
       () => this.#giveUp(),

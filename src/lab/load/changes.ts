@@ -3,16 +3,14 @@ import type { Uid } from '../../core/address.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'
-import type { LoadResult } from './result.js'
+import type { ViewResult } from './result.js'
 import type { Scenario } from './scenarios.js'
+import { PARTNERS_AT } from './work/own-calls.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 
-/** Each node sends to the members so many places after it, in the order in which they were started. */
-const PARTNERS_AT = [1, 7, 31, 127]
-
 /** Timed from when the last of them was started. */
-export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<LoadResult> {
+export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
     const atMs = await cluster.startNodes(hosts)
@@ -21,11 +19,11 @@ export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<LoadR
   })
 }
 
-export async function add(test: LoadTest, { count }: Of<'add'>): Promise<LoadResult> {
+export async function add(test: LoadTest, { count }: Of<'add'>): Promise<ViewResult> {
   return start(test, [await test.cluster.addHost(test.parts.moreHosts(count))])
 }
 
-export function quiet(test: LoadTest, { forMs }: Of<'quiet'>): Promise<LoadResult> {
+export function quiet(test: LoadTest, { forMs }: Of<'quiet'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
     const atMs = sharedClockMs()
@@ -36,7 +34,7 @@ export function quiet(test: LoadTest, { forMs }: Of<'quiet'>): Promise<LoadResul
 }
 
 /** Stays on for whatever comes next. */
-export async function traffic(test: LoadTest, { perSecond, forMs }: Of<'traffic'>): Promise<LoadResult> {
+export async function traffic(test: LoadTest, { perSecond, forMs }: Of<'traffic'>): Promise<ViewResult> {
   const { cluster } = test
   const { uids } = cluster
   const partners = Object.fromEntries(
@@ -54,7 +52,7 @@ export async function traffic(test: LoadTest, { perSecond, forMs }: Of<'traffic'
 }
 
 /** All at once. */
-export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<LoadResult> {
+export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<ViewResult> {
   const { cluster } = test
   const leaving = new Set(
     steadyNodes(test)
@@ -72,7 +70,7 @@ export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<LoadResul
 }
 
 /** Timed from when the last one was started again. */
-export function rollingRestart(test: LoadTest, { count }: Of<'rolling-restart'>): Promise<LoadResult> {
+export function rollingRestart(test: LoadTest, { count }: Of<'rolling-restart'>): Promise<ViewResult> {
   return test.measure(async () => {
     const startedMs = sharedClockMs()
     let atMs = startedMs
@@ -83,7 +81,7 @@ export function rollingRestart(test: LoadTest, { count }: Of<'rolling-restart'>)
 }
 
 /** Every other one dies, the rest leave. Timed from when the last one was replaced. */
-export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): Promise<LoadResult> {
+export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids))

@@ -6,7 +6,7 @@ import { victimsKey } from './layout.js'
 import type { LoadCluster, LoadHost } from './load-cluster.js'
 import { allUp, type Happened, type LoadTest } from './load-test.js'
 import type { Expectation } from './observer.js'
-import type { LoadResult } from './result.js'
+import type { ViewResult } from './result.js'
 import type { Scenario } from './scenarios.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
@@ -14,18 +14,20 @@ type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 /** As in the tests of Lifeguard: still for 3 to 8 s, awake for half a second. */
 const FLAP = { stillMinMs: 3000, stillMaxMs: 8000, awakeMs: 500 }
 
-/** The dead stay members, and are started again afterwards. */
-export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): Promise<LoadResult> {
+/** The dead stay members until a strategy downs them, and are started again afterwards. */
+export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): Promise<ViewResult> {
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
   const gone = victims.flatMap(({ uids }) => uids)
   const result = await test.measure(async () => {
-    await cluster.expect(() => without(cluster.uids, gone))
+    await cluster.expect(() => without([...new Set([...cluster.uids, ...gone])], gone))
+    await cluster.takeLastNotes(victims)
     const atMs = sharedClockMs()
     for (const victim of victims) {
       if (scenario.kind === 'crash') cluster.kill(victim)
       else cluster.stop(victim)
     }
+    await test.sleep(scenario.forMs)
     return { atMs }
   })
   await test.restore(victims)
@@ -33,7 +35,7 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
 }
 
 /** Timed from when they go on. */
-export function pause(test: LoadTest, scenario: Of<'pause'>): Promise<LoadResult> {
+export function pause(test: LoadTest, scenario: Of<'pause'>): Promise<ViewResult> {
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
   return test.measure(async () => {
@@ -46,7 +48,7 @@ export function pause(test: LoadTest, scenario: Of<'pause'>): Promise<LoadResult
 }
 
 /** Each on its own. Timed from when the last one goes on for good. */
-export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<LoadResult> {
+export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> {
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
   return test.measure(async () => {
@@ -66,21 +68,21 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<LoadResult> 
   }, victims)
 }
 
-/** Timed from the end of the cut. Both sides must have seen all of the other unreachable by then. */
-export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<LoadResult> {
+/** Timed from the end of the cut. Both sides must have seen all of the other unreachable by then. Who was downed meanwhile must be a member again. */
+export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<ViewResult> {
   const { cluster } = test
-  const network = test.parts.network!
+  const { ground } = test.parts
   return test.measure(async (): Promise<Happened> => {
     const across = ({ side }: LoadHost): readonly Uid[] =>
       uidsOf(cluster.hosts.filter((host) => host.side !== side))
     await cluster.expect((host) => without(cluster.uids, across(host)))
     const cutMs = sharedClockMs()
-    network.cut([0], [1])
+    await ground.cut()
     const hasSeen = await cluster.agree(cutMs + forMs)
     const seenMs = sharedClockMs()
     await test.sleep(Math.max(0, cutMs + forMs - seenMs))
     await cluster.expect((host) => allUp(cluster.uids, across(host)))
-    network.heal()
+    await ground.heal()
     const remark = hasSeen
       ? `each side saw the other unreachable after ${seconds(seenMs - cutMs)}`
       : `the sides did not see all of each other unreachable within ${seconds(forMs)}`
@@ -89,15 +91,15 @@ export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<L
 }
 
 /** Nobody is to be unreachable for it. */
-export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<LoadResult> {
+export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<ViewResult> {
   const { cluster } = test
-  const network = test.parts.network!
+  const { ground } = test.parts
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids))
     const atMs = sharedClockMs()
-    network.lose(share)
+    await ground.lose(share)
     await test.sleep(forMs)
-    network.heal()
+    await ground.heal()
     return { atMs }
   })
 }

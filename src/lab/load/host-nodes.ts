@@ -1,96 +1,133 @@
-/** The nodes of one process: started, ended and replaced as it is told. */
+/** The nodes of one process: started, ended and replaced as it is told. One that ends by itself is started again, as a supervisor would. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Deferred } from '../../cluster/deferred.js'
-import { joinAsMember } from '../../cluster/join-as-member.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { Uid } from '../../core/address.js'
-import { keepMajority } from '../../core/downing/keep-majority.js'
-import { sharedClockMs } from '../live/shared-clock.js'
-import type { JoinTerms, NodePlace, Started } from './host-protocol.js'
-import { TRAFFIC_TOPIC } from './host-traffic.js'
+import type { NodePlace, Roster, Started } from './host-protocol.js'
+import type { HostWork, Joined } from './host-work.js'
+import { testClockMs } from './work/test-clock.js'
 
 /** Of a node that is to come back: without an end of the old one there is no new one. */
 const LEAVE_TIMEOUT_MS = 120_000
+/** Between the starts of a node that is not let in again. */
+const RETRY_MS = 1000
 
-interface HostedNode {
-  readonly cluster: Membership
+/** A name and an address, which one incarnation has after the other. */
+interface Seat {
   readonly place: NodePlace
+  /** Of the last one that has listened. */
+  uid: Uid | undefined
+  isListening: boolean
+  /** The test has told it to end. */
+  isEnding: boolean
+  isGivenUp: boolean
+  listens: Deferred<Uid>
+  joined: Deferred<Joined>
 }
 
 export class HostNodes {
   /** Members; others may be joining. */
   readonly members = new Set<Membership>()
-  private readonly byUid = new Map<Uid, HostedNode>()
-  /** Told of the incarnation of each node when it listens. */
-  private readonly listening = new Map<string, (uid: Uid) => void>()
-  private terms: JoinTerms | undefined
-  private readonly failure = new Deferred<never>()
+  private readonly seats = new Map<string, Seat>()
+  /** Earlier incarnations too: the test may not have heard of a restart yet. */
+  private readonly seatOf = new Map<Uid, Seat>()
 
-  constructor() {
-    this.failure.promise.catch(() => {})
-  }
-
-  /** Rejects when a node could not become a member: nobody need wait for it. */
-  get failed(): Promise<never> {
-    return this.failure.promise
-  }
+  constructor(private readonly work: HostWork) {}
 
   listens(nodeId: string, uid: Uid): void {
-    this.listening.get(nodeId)?.(uid)
+    const seat = this.seats.get(nodeId)!
+    seat.uid = uid
+    seat.isListening = true
+    this.seatOf.set(uid, seat)
+    seat.listens.resolve(uid)
   }
 
-  async start(places: readonly NodePlace[], terms: JoinTerms): Promise<Started> {
-    this.terms = terms
-    const uids = places.map((place) => this.startOne(place, terms))
-    const startedMs = sharedClockMs()
-    return { uids: await Promise.all(uids), startedMs }
+  /** The incarnation that has ended, and whether the test had asked for that. Undefined where none was listening. */
+  ends(nodeId: string): { readonly uid: Uid; readonly isUnasked: boolean } | undefined {
+    const seat = this.seats.get(nodeId)!
+    if (!seat.isListening) return undefined
+    seat.isListening = false
+    return { uid: seat.uid!, isUnasked: !seat.isEnding }
+  }
+
+  roster(): Roster {
+    const seats = [...this.seats.values()].filter(({ isGivenUp }) => !isGivenUp)
+    return {
+      uids: seats.flatMap(({ uid }) => uid ?? []),
+      isWhole: seats.every(({ isListening }) => isListening),
+    }
+  }
+
+  /** Resolves when all of them listen; rejects when one cannot. */
+  async start(places: readonly NodePlace[]): Promise<Started> {
+    const uids = places.map((place) => {
+      const flags = { isListening: false, isEnding: false, isGivenUp: false }
+      const seat: Seat = { place, uid: undefined, ...flags, listens: new Deferred(), joined: new Deferred() }
+      this.seats.set(place.nodeId, seat)
+      this.keep(seat).catch((error) => this.work.fail(error))
+      return seat.listens.promise
+    })
+    const startedMs = testClockMs()
+    return { uids: await Promise.race([Promise.all(uids), this.work.failed]), startedMs }
   }
 
   /** Whoever does not get away goes on having a view, and is missed there. */
   leave(uids: readonly Uid[]): void {
-    for (const uid of uids)
-      this.hosted(uid)
-        .cluster.leave()
-        .catch(() => {})
+    for (const uid of uids) {
+      const seat = this.seated(uid)
+      seat.isGivenUp = true
+      this.end(seat, (cluster) => cluster.leave()).catch(() => {})
+    }
   }
 
   async replace(uid: Uid, end: 'leave' | 'close'): Promise<Started> {
-    const { cluster, place } = this.hosted(uid)
-    await (end === 'close' ? cluster.close() : cluster.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
-    return this.start([place], this.terms!)
+    const seat = this.seated(uid)
+    if (end === 'leave') await this.end(seat, (cluster) => cluster.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
+    else await this.end(seat, (cluster) => cluster.close(), false)
+    return this.start([seat.place])
   }
 
-  private hosted(uid: Uid): HostedNode {
-    const node = this.byUid.get(uid)
-    if (node === undefined) throw new Error(`no node ${uid} is a member here`)
-    return node
+  private async end(
+    seat: Seat,
+    how: (cluster: Membership) => Promise<unknown>,
+    drains = true,
+  ): Promise<void> {
+    seat.isEnding = true
+    const { cluster, drained } = await seat.joined.promise
+    if (drains) await drained()
+    await how(cluster)
+    await cluster.closed
   }
 
-  /** Resolves when it listens; rejects when it cannot. */
-  private startOne(place: NodePlace, terms: JoinTerms): Promise<Uid> {
-    const { nodeId, listen } = place
-    const { cluster: name, seeds, stableAfterMs, joinTimeoutMs, settings } = terms
-    return new Promise((resolve, reject) => {
-      this.listening.set(nodeId, resolve)
-      const downing = keepMajority({ stableAfterMs })
-      joinAsMember({ ...settings, name, nodeId, listen, seeds, downing, joinTimeoutMs }).then(
-        (cluster) => this.admit({ cluster, place }),
-        (error: unknown) => {
-          reject(error)
-          this.failure.reject(error)
-        },
-      )
-    })
+  private seated(uid: Uid): Seat {
+    const seat = this.seatOf.get(uid)
+    if (seat === undefined) throw new Error(`no node ${uid} has been here`)
+    return seat
   }
 
-  private admit(node: HostedNode): void {
-    const { cluster } = node
-    const { uid } = cluster.self
-    this.members.add(cluster)
-    this.byUid.set(uid, node)
-    cluster.handle(TRAFFIC_TOPIC, () => undefined)
-    void cluster.closed.then(() => {
-      this.members.delete(cluster)
-      this.byUid.delete(uid)
-    })
+  /** Until the test ends it. Rejects when the first one cannot join. */
+  private async keep(seat: Seat): Promise<void> {
+    let node = await this.work.join(seat.place)
+    for (;;) {
+      seat.joined.resolve(node)
+      this.members.add(node.cluster)
+      await node.cluster.closed
+      this.members.delete(node.cluster)
+      if (seat.isEnding) return
+      seat.joined = new Deferred()
+      node = await this.joinAgain(seat.place)
+    }
+  }
+
+  /** Until the test is over: it gives up by its own timeout. */
+  private async joinAgain(place: NodePlace): Promise<Joined> {
+    for (;;) {
+      try {
+        return await this.work.join(place)
+      } catch (error) {
+        this.work.journal.failure('restartFailed', error)
+        await sleep(RETRY_MS)
+      }
+    }
   }
 }

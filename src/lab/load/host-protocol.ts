@@ -1,7 +1,8 @@
-/** What a process with nodes of a load test is asked, and what it answers. Times are milliseconds of the clock that all processes share. */
-import type { MemberOptions } from '../../cluster/member-options.js'
+/** What a process with nodes of a load test is asked, and what it answers. Times are milliseconds of the clock of whoever runs the test. */
 import type { Uid } from '../../core/address.js'
 import type { Expectation, Observed } from './observer.js'
+import type { NodeSetup, SetupFacts } from './setup/node-setup.js'
+import type { Notes } from './work/journal.js'
 
 export interface NodePlace {
   readonly nodeId: string
@@ -9,22 +10,27 @@ export interface NodePlace {
   readonly listen: string
 }
 
-/** What profiles vary; all else is as joinCluster has it by default. */
-export type NodeSettings = Pick<MemberOptions, 'heartbeat' | 'transport'>
-
 export interface JoinTerms {
   readonly cluster: string
   readonly seeds: readonly string[]
-  readonly stableAfterMs: number
-  readonly joinTimeoutMs: number
-  readonly settings: NodeSettings
+  /** Of the cluster as it is formed. */
+  readonly nodes: number
+  readonly setup: NodeSetup
+  /** The machine of this process, from 0. */
+  readonly host: number
+  /** No other process of the test has had this number. */
+  readonly process: number
 }
 
 export type HostCommand =
+  /** Loads what the user has brought, and checks it. Nothing else is asked of this process. */
+  | { readonly cmd: 'describe'; readonly terms: JoinTerms }
+  /** Loads it, for these nodes. Before all that follows. */
+  | { readonly cmd: 'prepare'; readonly nodes: readonly NodePlace[]; readonly terms: JoinTerms }
   /** Answered when all of them listen, with their incarnations. They join by themselves. */
-  | { readonly cmd: 'start'; readonly nodes: readonly NodePlace[]; readonly terms: JoinTerms }
-  /** Everything is counted afresh. */
-  | { readonly cmd: 'begin' }
+  | { readonly cmd: 'start'; readonly nodes: readonly NodePlace[] }
+  /** Everything is counted afresh. `offsetMs`: how far the clock of the test is ahead of this machine's. */
+  | { readonly cmd: 'begin'; readonly offsetMs: number }
   | { readonly cmd: 'expect'; readonly expectation: Expectation }
   /** Something is about to be done to these, too. */
   | { readonly cmd: 'excuse'; readonly uids: readonly Uid[] }
@@ -38,6 +44,12 @@ export type HostCommand =
       readonly perNodeSecond: number
       readonly partners: Readonly<Record<Uid, readonly Uid[]>>
     }
+  /** From now on this share of the calls of all flows begins here. */
+  | { readonly cmd: 'call'; readonly share: number }
+  /** What was noted since the last time. `isLast`: the process is about to be ended, and does nothing more, so that nothing goes unnoted. */
+  | { readonly cmd: 'notes'; readonly offsetMs: number; readonly isLast: boolean }
+  /** Who is here now. */
+  | { readonly cmd: 'roster' }
   /** Answered as soon as every node here sees what is expected. */
   | { readonly cmd: 'agree' }
   /** What has been counted since `begin`. */
@@ -49,6 +61,18 @@ export interface HostAnswer {
   readonly started?: Started
   readonly collected?: Collected
   readonly pulse?: Pulse
+  readonly facts?: SetupFacts
+  /** `folders`: those that its nodes will write to, and that go when the test ends. */
+  readonly prepared?: { readonly digest: string; readonly folders: readonly string[] }
+  readonly notes?: Notes
+  readonly roster?: Roster
+}
+
+export interface Roster {
+  /** The last incarnation of each node, in the order of their first start. */
+  readonly uids: readonly Uid[]
+  /** None of them has ended, and waits for its restart. */
+  readonly isWhole: boolean
 }
 
 export interface Started {

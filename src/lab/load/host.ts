@@ -6,60 +6,112 @@ import diagnostics from 'node:diagnostics_channel'
 import { EVENT_CHANNEL } from '../../cluster/event-hub.js'
 import type { DiagnosticsMessage } from '../../cluster/events.js'
 import { obey } from '../live/obey.js'
-import { sharedClockMs } from '../live/shared-clock.js'
 import { CostMeter } from './host-costs.js'
 import { HostNodes } from './host-nodes.js'
-import type { HostAnswer, HostCommand } from './host-protocol.js'
+import type { HostAnswer, HostCommand, JoinTerms } from './host-protocol.js'
 import { Traffic } from './host-traffic.js'
+import { HostWork } from './host-work.js'
 import { Observer, SAMPLE_INTERVAL_MS } from './observer.js'
+import { describeSetup, importSkein } from './setup/node-options.js'
+import { hasWholeNodes } from './setup/node-setup.js'
+import { loadBrought } from './setup/program.js'
+import { noteEvent } from './work/event-notes.js'
+import { Journal } from './work/journal.js'
+import { setTestClock, testClockMs } from './work/test-clock.js'
 
 /** With fewer nodes than this in its process, looking at them as often as at many would cost as much as they do. */
 const MANY_NODES = 10
 const RARE_SAMPLE_INTERVAL_MS = 1000
+/** After its last notes a process does nothing until the signal comes, which is on its way. */
+const LAST_WAIT_MS = 30_000
 
-const nodes = new HostNodes()
 const observer = new Observer()
-const meter = new CostMeter(nodes.members)
+const journal = new Journal()
 const traffic = new Traffic()
+/** From `prepare` on, which is the first command. */
+let work: HostWork
+let nodes: HostNodes
+let meter: CostMeter
 let isSettling = false
 let sampling: NodeJS.Timeout | undefined
 
-diagnostics.subscribe(EVENT_CHANNEL, (message) => {
-  const { nodeId, uid, event } = message as DiagnosticsMessage
+obey<HostCommand, HostAnswer>(answer, (command) => {
+  if (command.cmd === 'notes' && command.isLast)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LAST_WAIT_MS)
+})
+
+async function answer(command: HostCommand): Promise<HostAnswer> {
+  switch (command.cmd) {
+    case 'describe': {
+      const { terms } = command
+      return { facts: await describeSetup(terms, await loadBrought(terms.setup, terms.nodes)) }
+    }
+    case 'prepare': {
+      const digest = await prepare(command.terms)
+      return { prepared: { digest, folders: work.foldersOf(command.nodes) } }
+    }
+    case 'start':
+      watch(command.nodes.length >= MANY_NODES)
+      return { started: await nodes.start(command.nodes) }
+    case 'replace':
+      return { started: await nodes.replace(command.uid, command.end) }
+    case 'collect':
+      return { collected: { observed: observer.observed(testClockMs()), costs: meter.costs() } }
+    case 'pulse':
+      return { pulse: { ...observer.share(), ...meter.pulse() } }
+    case 'roster':
+      return { roster: nodes.roster() }
+    case 'notes':
+      setTestClock(command.offsetMs)
+      // A failure that has happened wins the race.
+      await Promise.race([work.failed, undefined])
+      return { notes: journal.take() }
+    default:
+      await act(command)
+      return {}
+  }
+}
+
+async function prepare(terms: JoinTerms): Promise<string> {
+  const brought = await loadBrought(terms.setup, terms.nodes)
+  // Now, so that the time for it is no node's.
+  if (hasWholeNodes(terms.setup)) await importSkein()
+  work = new HostWork(terms, brought, journal)
+  nodes = new HostNodes(work)
+  meter = new CostMeter(nodes.members)
+  diagnostics.subscribe(EVENT_CHANNEL, (message) => {
+    // A program may have clusters of its own.
+    if ((message as DiagnosticsMessage).cluster === terms.cluster) hear(message as DiagnosticsMessage)
+  })
+  return brought.digest
+}
+
+function hear(message: DiagnosticsMessage): void {
+  const { nodeId, event } = message
+  let { uid } = message
   if (event.type === 'listening') nodes.listens(nodeId, uid)
+  else if (event.type === 'closed' || event.type === 'rejoining') {
+    const end = nodes.ends(nodeId)
+    if (end === undefined) return
+    uid = end.uid
+    journal.happened({ type: 'ended', atMs: testClockMs(), nodeId, reason: event.reason, ...end })
+  } else noteEvent(journal, message)
   // Only a false alarm is timed by itself, and forming has a million other events.
-  const nowMs = event.type === 'unreachable' ? sharedClockMs() : 0
+  const nowMs = event.type === 'unreachable' ? testClockMs() : 0
   if (!observer.note(uid, event, nowMs) || isSettling) return
   isSettling = true
   // When the turn is over, so that what changed at once is one view.
   queueMicrotask(() => {
     isSettling = false
-    observer.settle(sharedClockMs())
+    observer.settle(testClockMs())
   })
-})
-
-obey<HostCommand, HostAnswer>(async (command) => {
-  switch (command.cmd) {
-    case 'start':
-      watch(command.nodes.length >= MANY_NODES)
-      return { started: await nodes.start(command.nodes, command.terms) }
-    case 'replace':
-      return { started: await nodes.replace(command.uid, command.end) }
-    case 'collect':
-      return { collected: { observed: observer.observed(sharedClockMs()), costs: meter.costs() } }
-    case 'pulse':
-      return { pulse: { ...observer.share(), ...meter.pulse() } }
-    default:
-      await act(command)
-      return {}
-  }
-})
+}
 
 function watch(hasMany: boolean): void {
   clearInterval(sampling)
   sampling = setInterval(
     () => {
-      observer.sample(sharedClockMs())
+      observer.sample(testClockMs())
       meter.sample()
     },
     hasMany ? SAMPLE_INTERVAL_MS : RARE_SAMPLE_INTERVAL_MS,
@@ -67,22 +119,24 @@ function watch(hasMany: boolean): void {
   meter.watchLoop(hasMany)
 }
 
-async function act(
-  command: Exclude<HostCommand, { cmd: 'start' | 'replace' | 'collect' | 'pulse' }>,
-): Promise<void> {
+async function act(command: HostCommand): Promise<void> {
   switch (command.cmd) {
     case 'begin':
-      observer.begin(sharedClockMs())
+      setTestClock(command.offsetMs)
+      observer.begin(testClockMs())
       return meter.begin()
     case 'expect':
       return observer.expect(command.expectation)
     case 'excuse':
       return observer.excuse(command.uids)
     case 'agree':
-      return Promise.race([observer.agreed(), nodes.failed])
+      return Promise.race([observer.agreed(), work.failed])
     case 'leave':
       return nodes.leave(command.uids)
     case 'traffic':
       return traffic.start(nodes.members, command.perNodeSecond, command.partners)
+    case 'call':
+      return work.call(command.share)
+    default:
   }
 }

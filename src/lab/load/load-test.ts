@@ -1,21 +1,19 @@
 /** The cluster under test, and how one scenario is measured on it. */
 import { readFileSync } from 'node:fs'
 import type { Uid } from '../../core/address.js'
-import { HEARTBEAT_DEFAULTS } from '../../transport/defaults.js'
-import type { HostNetwork } from '../live/host-network.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
-import type { NodeSettings } from './host-protocol.js'
 import type { HostSpec, LoadCluster, LoadHost } from './load-cluster.js'
+import type { Ground } from './machines/ground.js'
 import { resultOf } from './measure.js'
 import type { Expectation } from './observer.js'
-import type { LoadResult } from './result.js'
+import type { ViewResult } from './result.js'
 
 /** What is still to come of a change has come by then. */
 const CALM_MS = 1000
 
 export interface Happened {
-  /** On the clock that all processes share. Who sees all that is expected from then on has agreed at once. */
+  /** On the test's clock. Who sees all that is expected from then on has agreed at once. */
   readonly atMs: number
   /** For people, if it came to more than the figures say. */
   readonly remark?: string
@@ -24,11 +22,10 @@ export interface Happened {
 
 export interface TestParts {
   readonly cluster: LoadCluster
-  readonly settings: NodeSettings
+  readonly beatIntervalMs: number
   /** For each scenario, beyond the time that it takes by itself. */
   readonly timeoutMs: number
-  /** Undefined where no scenario drops packets. */
-  readonly network: HostNetwork | undefined
+  readonly ground: Ground
   /** Makes places for nodes that are added. */
   readonly moreHosts: (count: number) => HostSpec
 }
@@ -45,25 +42,21 @@ export class LoadTest {
   }
 
   /** `act` does it, tells the nodes what they are to see, and returns when it had happened. */
-  async measure(act: () => Promise<Happened>, hurt: readonly LoadHost[] = []): Promise<LoadResult> {
-    const { cluster, settings, timeoutMs } = this.parts
-    await cluster.begin()
+  async measure(act: () => Promise<Happened>, hurt: readonly LoadHost[] = []): Promise<ViewResult> {
+    await this.cluster.begin()
     const happened = await act()
-    const isWhole = await this.settled(happened.atMs + timeoutMs)
-    const collected = await cluster.collect()
-    const { atMs, remark = '', hasFailed = false } = happened
-    return resultOf(
-      {
-        scenario: this.scenario,
-        nodes: cluster.members,
-        atMs,
-        remark,
-        ok: isWhole && !hasFailed,
-        timeWait: Math.max(0, timeWait() - this.timeWaitBefore),
-        beatIntervalMs: settings.heartbeat?.intervalMs ?? HEARTBEAT_DEFAULTS.intervalMs,
-      },
-      collected.map(({ host, collected }) => ({ ...collected, isHurt: hurt.includes(host) })),
-    )
+    const isWhole = await this.settled(happened.atMs + this.parts.timeoutMs)
+    return this.resultOf({ ...happened, hasFailed: !isWhole || happened.hasFailed === true }, hurt)
+  }
+
+  /** What the nodes see and cost while nothing is done to them, until `wait` resolves. */
+  async watch(wait: () => Promise<void>): Promise<ViewResult> {
+    const { cluster } = this
+    const atMs = sharedClockMs()
+    await cluster.begin()
+    await cluster.expect(() => allUp(cluster.uids))
+    await wait()
+    return this.resultOf({ atMs }, [])
   }
 
   /** Waits until all nodes see what is expected, and still do a while later. False when they do not in time. */
@@ -93,6 +86,26 @@ export class LoadTest {
   /** Rejects with `LiveFailure` when it is interrupted, or a process has ended by itself. */
   sleep(ms: number): Promise<void> {
     return this.cluster.sleep(ms)
+  }
+
+  private async resultOf(happened: Happened, hurt: readonly LoadHost[]): Promise<ViewResult> {
+    const { cluster, beatIntervalMs } = this.parts
+    const collected = await cluster.collect()
+    await cluster.takeNotes()
+    const { atMs, remark = '', hasFailed = false } = happened
+    return resultOf(
+      {
+        scenario: this.scenario,
+        nodes: cluster.members,
+        atMs,
+        remark,
+        ok: !hasFailed,
+        timeWait: Math.max(0, timeWait() - this.timeWaitBefore),
+        beatIntervalMs,
+        downedMs: cluster.ledger.downedMs(),
+      },
+      collected.map(({ host, collected }) => ({ ...collected, isHurt: hurt.includes(host) })),
+    )
   }
 }
 

@@ -1,36 +1,33 @@
 /** A load test from its plan to its last result. */
-
+import { randomBytes } from 'node:crypto'
 import { SkeinError } from '../../errors.js'
-import { noCpuQuota } from '../live/cpu-quota.js'
-import { HostNetwork, noHostNetwork } from '../live/host-network.js'
 import { LiveFailure } from '../live/host-process.js'
-import { capacityOfMachine } from './capacity.js'
+import { adviceFor } from './capacity.js'
 import { add, churn, leave, quiet, rollingRestart, start, traffic } from './changes.js'
 import { crash, flap, loss, partition, pause } from './faults.js'
-import type { NodeSettings, Pulse } from './host-protocol.js'
-import { added, layOut } from './layout.js'
+import type { Pulse } from './host-protocol.js'
+import { type Layout, layOut, SEEDS, seedsIn } from './layout.js'
 import { type HostSpec, LoadCluster } from './load-cluster.js'
 import { LoadTest } from './load-test.js'
-import { Places } from './places.js'
+import type { Ground, Machines } from './machines/ground.js'
+import { OwnProcesses } from './machines/own-processes.js'
+import { Phases } from './phases.js'
 import { hogs, quota } from './pressure.js'
-import type { LoadResult } from './result.js'
+import type { LoadResult, ViewResult } from './result.js'
 import type { NamedScenario, Scenario } from './scenarios.js'
-
-export const PROFILES = {
-  /** As joinCluster has it. */
-  default: {},
-  /** Beats five times a second: silent crashes are noticed within a second. */
-  fast: { heartbeat: { intervalMs: 200 } },
-} as const satisfies Record<string, NodeSettings>
+import { hasWork, type NodeSetup, type SetupFacts } from './setup/node-setup.js'
+import type { Flow } from './work/flows.js'
 
 export interface LoadPlan {
   readonly nodes: number
   /** Default: one for each core, and more where one process may not open enough sockets. */
   readonly processes?: number | undefined
-  readonly profile: keyof typeof PROFILES
+  readonly setup: NodeSetup
   readonly scenarios: readonly NamedScenario[]
   /** For each scenario, beyond the time that it takes by itself. */
   readonly timeoutMs: number
+  /** After each scenario, where somebody calls. */
+  readonly restMs: number
 }
 
 export interface LoadListener {
@@ -40,68 +37,107 @@ export interface LoadListener {
   readonly pulse?: ((pulses: readonly Pulse[]) => void) | undefined
 }
 
-const SEEDS = 3
-/** As long as a node may take: the test gives up first, and has figures then. */
-const JOIN_TIMEOUT_MS = 3_600_000
 const PULSE_INTERVAL_MS = 1000
-/** Nobody is downed while the test looks: longer than any fault lasts. */
-const STABLE_AFTER_MIN_MS = 30_000
+/** For the user's modules to load. */
+const DESCRIBE_TIMEOUT_MS = 120_000
+
+/** Loads what the user brings, in a process of its own. Rejects with `ERR_SKEIN_INVALID_OPTION` for what no node would start with. */
+export async function describeLoad({ setup, nodes }: LoadPlan, signal: AbortSignal): Promise<SetupFacts> {
+  const own = new OwnProcesses()
+  const stop = () => void own.close()
+  signal.addEventListener('abort', stop)
+  // Nothing listens there: options are checked with some addresses.
+  const seeds = Array.from({ length: SEEDS }, (_, i) => `127.0.0.1:${i + 1}`)
+  const terms = { cluster: 'load', seeds, nodes, setup, host: 0, process: 0 }
+  try {
+    return (await own.start('setup').ask({ cmd: 'describe', terms }, DESCRIBE_TIMEOUT_MS)).facts!
+  } catch (error) {
+    if (signal.aborted) throw new LiveFailure('interrupted')
+    const why = (error as Error).message.replace(/^setup: describe:? /, '')
+    throw new SkeinError(
+      'ERR_SKEIN_INVALID_OPTION',
+      `the nodes cannot be set up: ${why}. Nothing was started`,
+    )
+  } finally {
+    signal.removeEventListener('abort', stop)
+    await own.close()
+  }
+}
+
+export interface LoadRun {
+  readonly facts: SetupFacts
+  readonly machines: Machines
+  readonly listener: LoadListener
+  readonly signal: AbortSignal
+}
 
 /**
  * Rejects with `ERR_SKEIN_CAPACITY` or `ERR_SKEIN_INVALID_OPTION` before anything is started, and with `LiveFailure` when a process ends by
  * itself, the cluster does not recover from a fault, or `signal` fires. However it ends, nothing it started is left.
  */
-export async function runLoad(plan: LoadPlan, listener: LoadListener, signal: AbortSignal): Promise<void> {
+export async function runLoad(plan: LoadPlan, { facts, machines, listener, signal }: LoadRun): Promise<void> {
+  const { nodes, setup, timeoutMs } = plan
   const scenarios = plan.scenarios.map(({ scenario }) => scenario)
-  const layout = layOut({ ...plan, scenarios }, capacityOfMachine())
-  if (scenarios.some(({ kind }) => kind === 'quota')) requireQuota()
-  const network = scenarios.some(dropsPackets) ? await openNetwork(layout.sides) : undefined
-  const places = await Places.open(
-    network,
-    added(scenarios).reduce((total, count) => total + count, plan.nodes),
-  )
-  const steady = layout.processes.filter(({ victimsOf }) => victimsOf === undefined).length
-  const specs = layout.processes.map(({ nodes, side, victimsOf }, i): HostSpec => {
-    const seeds = victimsOf === undefined ? Math.min(nodes, Math.ceil((SEEDS - i) / steady)) : 0
-    return {
-      name: `process ${i}`,
-      places: places.take(side, nodes),
-      seeds: Math.max(0, seeds),
-      side,
-      victimsOf,
-    }
-  })
+  const capacities = machines.capacities()
+  const layout = layOut({ ...plan, scenarios, lanes: lanesFor(facts.flows, nodes) }, ...capacities)
+  const ground = await machines.open(layout, scenarios)
+  const specs = specsOf(layout, ground)
   const seeds = specs.flatMap((spec) => spec.places.slice(0, spec.seeds).map(({ listen }) => listen))
-  const settings = PROFILES[plan.profile]
-  const cluster = new LoadCluster(
-    { seeds, stableAfterMs: stableAfterMs(scenarios), joinTimeoutMs: JOIN_TIMEOUT_MS, settings },
-    (side) => network && ((words) => network.command(side, words)),
-    signal,
-  )
+  const name = `load-${randomBytes(3).toString('hex')}`
+  const cluster = new LoadCluster({ cluster: name, seeds, nodes, setup }, facts, ground, signal)
   const moreHosts = (count: number): HostSpec => {
-    const name = `process ${cluster.hosts.length} (added)`
-    return { name, places: places.take(0, count), seeds: 0, side: 0 }
+    const spot = { side: 0, host: 0 }
+    return {
+      name: `process ${cluster.hosts.length} (added)`,
+      places: ground.places(spot, count),
+      seeds: 0,
+      ...spot,
+    }
   }
-  const test = new LoadTest({ cluster, settings, timeoutMs: plan.timeoutMs, network, moreHosts })
+  const test = new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, timeoutMs, ground, moreHosts })
+  const phases = new Phases(test, hasWork(setup) ? plan.restMs : undefined)
+  const lagMaxMs = Math.min(facts.beatIntervalMs, ...facts.flows.map(({ lateMs }) => lateMs * 2)) / 2
   const pulse = watchPulse(cluster, listener)
   try {
     const hosts = await Promise.all(specs.map((spec) => cluster.addHost(spec)))
     for (const { name, scenario } of plan.scenarios) {
       test.scenario = name
       listener.doing(name)
-      const result = await (scenario.kind === 'form' ? start(test, hosts) : play(test, scenario))
-      listener.result(result)
-      if (scenario.kind === 'form' && !result.line.ok && plan.scenarios.length > 1)
+      const isFirst = scenario.kind === 'form'
+      const result = await phases.around(() => (isFirst ? start(test, hosts) : play(test, scenario)), isFirst)
+      // These starve the nodes on purpose.
+      const isStarved = scenario.kind === 'hogs' || scenario.kind === 'quota'
+      listener.result({
+        ...result,
+        size: nodes,
+        advice: isStarved ? undefined : adviceFor(result, lagMaxMs, capacities),
+      })
+      if (isFirst && !result.line.ok && plan.scenarios.length > 1)
         throw new LiveFailure('the cluster has not formed: nothing else can be measured on it')
     }
   } finally {
     clearInterval(pulse)
     await cluster.close()
-    network?.close()
   }
 }
 
-function play(test: LoadTest, scenario: Exclude<Scenario, { kind: 'form' }>): Promise<LoadResult> {
+function specsOf(layout: Layout, ground: Ground): readonly HostSpec[] {
+  const seeds = seedsIn(layout)
+  return layout.processes.map(({ nodes, ...plan }, i) => {
+    return { ...plan, name: `process ${i}`, places: ground.places(plan, nodes), seeds: seeds[i]! }
+  })
+}
+
+/** With how many others a node exchanges messages on average, beyond its partners. Of a program's own calls nothing is known. */
+function lanesFor(flows: readonly Flow[], nodes: number): number {
+  const lanes = flows.map(({ kind, to, shards, subscribers }) => {
+    if (kind === 'unit' || kind === 'publish') return 2 * (kind === 'unit' ? shards : subscribers)
+    return to === 'any' || to.startsWith('role:') ? nodes : 0
+  })
+  return Math.min(nodes, Math.max(0, ...lanes))
+}
+
+function play(test: LoadTest, scenario: Exclude<Scenario, { kind: 'form' }>): Promise<ViewResult> {
   switch (scenario.kind) {
     case 'quiet':
       return quiet(test, scenario)
@@ -131,34 +167,6 @@ function play(test: LoadTest, scenario: Exclude<Scenario, { kind: 'form' }>): Pr
     case 'leave':
       return leave(test, scenario)
   }
-}
-
-function dropsPackets({ kind }: Scenario): boolean {
-  return kind === 'partition' || kind === 'loss'
-}
-
-function requireQuota(): void {
-  const missing = noCpuQuota()
-  if (missing !== undefined)
-    throw new SkeinError(
-      'ERR_SKEIN_CAPACITY',
-      `quota limits the processor time of the nodes: ${missing}. Nothing was started; leave this scenario out`,
-    )
-}
-
-async function openNetwork(sides: number): Promise<HostNetwork> {
-  const missing = noHostNetwork()
-  if (missing !== undefined)
-    throw new SkeinError(
-      'ERR_SKEIN_CAPACITY',
-      `partition and loss drop packets between hosts: ${missing}. Nothing was started; leave these scenarios out`,
-    )
-  return HostNetwork.open(sides)
-}
-
-function stableAfterMs(scenarios: readonly Scenario[]): number {
-  const longest = Math.max(0, ...scenarios.map((scenario) => ('forMs' in scenario ? scenario.forMs : 0)))
-  return Math.max(STABLE_AFTER_MIN_MS, 1.5 * longest)
 }
 
 function watchPulse(cluster: LoadCluster, { pulse }: LoadListener): NodeJS.Timeout | undefined {

@@ -1,25 +1,34 @@
 /** What the processes have counted, as one result. */
+import type { Uid } from '../../core/address.js'
 import type { Collected, HostCosts, NodeTraffic } from './host-protocol.js'
-import { FALSE_REPORTS_MAX, SAMPLE_INTERVAL_MS, type SizeSeen } from './observer.js'
-import type { LoadResult, Spread } from './result.js'
+import {
+  FALSE_REPORTS_MAX,
+  type FalseReport,
+  SAMPLE_INTERVAL_MS,
+  type SizeSeen,
+  type Suspicion,
+} from './observer.js'
+import type { Spread, Suspected, ViewResult } from './result.js'
 
 export interface Outcome {
   readonly scenario: string
   /** Members, those that cannot be reached too. */
   readonly nodes: number
-  /** When it happened, on the clock that all processes share. */
+  /** When it happened, on the test's clock. */
   readonly atMs: number
   readonly ok: boolean
   readonly remark: string
   readonly timeWait: number
   readonly beatIntervalMs: number
+  /** When incarnations were downed. */
+  readonly downedMs: ReadonlyMap<Uid, number>
 }
 
 /** `isHurt`: something was done to this process, so that what it said of others does not count. */
 export function resultOf(
   outcome: Outcome,
   collected: readonly (Collected & { readonly isHurt: boolean })[],
-): LoadResult {
+): ViewResult {
   const { scenario, nodes, atMs, ok, remark, timeWait, beatIntervalMs } = outcome
   const observed = collected.map((host) => host.observed)
   const costs = collected.map((host) => host.costs)
@@ -34,6 +43,11 @@ export function resultOf(
   const untouched = collected.filter(({ isHurt }) => !isHurt)
   const loopLagP99Ms = Math.round(Math.max(...untouched.map((host) => host.costs.loopLagP99Ms)))
   const bytes = spreadOf(costs, (node) => node.bytes)
+  const suspected = suspectedAmong(
+    untouched.flatMap((host) => host.observed.suspicions),
+    outcome,
+  )
+  const cpuMsPerSecond = sum(costs, ({ cpuMs, elapsedMs }) => (1000 * cpuMs) / elapsedMs)
   return {
     line: {
       scenario,
@@ -44,12 +58,10 @@ export function resultOf(
       p99Ms: at(0.99 * observers),
       lastMs: at(observers),
       views: new Set(observed.flatMap(({ views }) => views)).size,
-      falseUnreachable: sum(untouched, ({ observed }) => observed.falseUnreachable),
+      falseUnreachable: sum(suspected, ({ reports }) => reports),
       flaps: sum(observed, ({ flaps }) => flaps),
       bytesPerNodeSecond: Math.round(bytes.mean),
-      cpuMsPerNodeSecond: rounded(
-        sum(costs, ({ cpuMs, elapsedMs }) => (1000 * cpuMs) / elapsedMs) / observers,
-      ),
+      cpuMsPerNodeSecond: rounded(cpuMsPerSecond / observers),
       rssKiBPerNode: Math.round(sum(costs, ({ rssKiB }) => rssKiB) / observers),
       fdsPerNode: rounded(sum(costs, ({ descriptors }) => descriptors) / observers),
       timeWait,
@@ -58,15 +70,12 @@ export function resultOf(
     },
     remark,
     agreedMs: agreedMs.map(Math.round),
-    falseReports: untouched
-      .flatMap((host) => host.observed.falseReports)
-      .sort((a, b) => a.atMs - b.atMs)
-      .slice(0, FALSE_REPORTS_MAX)
-      .map(({ atMs: toldMs, observer, subject }) => ({
-        afterMs: Math.round(toldMs - atMs),
-        observer,
-        subject,
-      })),
+    falseReports: firstReports(
+      untouched.flatMap((host) => host.observed.falseReports),
+      suspected,
+      atMs,
+    ),
+    suspected,
     disagreementNodeSeconds: rounded(sum(observed, ({ disagreedMs }) => disagreedMs) / 1000),
     sizes: sizesSeen(
       observed.flatMap(({ sizes }) => sizes),
@@ -82,11 +91,38 @@ export function resultOf(
       sent: spreadOf(costs, (node) => node.sent).mean,
       received: spreadOf(costs, (node) => node.received).mean,
     },
+    coresUsed: rounded(cpuMsPerSecond / 1000),
   }
 }
 
+/** A member that is first missed after it was downed has really gone. One that was missed before stays a mistake. */
+function suspectedAmong(suspicions: readonly Suspicion[], { downedMs }: Outcome): readonly Suspected[] {
+  const merged = new Map<Uid, Suspicion>()
+  for (const suspicion of suspicions.toSorted((a, b) => a.firstMs - b.firstMs)) {
+    const first = merged.get(suspicion.uid)
+    if (first === undefined) merged.set(suspicion.uid, { ...suspicion })
+    else first.reports += suspicion.reports
+  }
+  return [...merged.values()]
+    .filter(({ uid, firstMs }) => firstMs < (downedMs.get(uid) ?? Number.POSITIVE_INFINITY))
+    .map(({ nodeId, reports }) => ({ nodeId, reports }))
+}
+
+function firstReports(
+  reports: readonly FalseReport[],
+  suspected: readonly Suspected[],
+  atMs: number,
+): ViewResult['falseReports'] {
+  const subjects = new Set(suspected.map(({ nodeId }) => nodeId))
+  return reports
+    .filter(({ subject }) => subjects.has(subject))
+    .sort((a, b) => a.atMs - b.atMs)
+    .slice(0, FALSE_REPORTS_MAX)
+    .map(({ atMs: toldMs, observer, subject }) => ({ afterMs: Math.round(toldMs - atMs), observer, subject }))
+}
+
 /** Processes look at their nodes each in its own time: what they saw within the same interval is put together. */
-function sizesSeen(seen: readonly SizeSeen[], atMs: number): LoadResult['sizes'] {
+function sizesSeen(seen: readonly SizeSeen[], atMs: number): ViewResult['sizes'] {
   const nodesOf = new Map<string, number>()
   for (const { atMs: seenMs, members, nodes } of seen) {
     const key = `${(Math.floor((seenMs - atMs) / SAMPLE_INTERVAL_MS) * SAMPLE_INTERVAL_MS) / 1000} ${members}`

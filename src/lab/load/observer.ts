@@ -13,13 +13,16 @@ export interface ViewSize {
   readonly up: number
   readonly unreachable: number
   readonly digest: number
+  /** The same of those that are up and can be reached. */
+  readonly reachedDigest: number
 }
 
 /** What the nodes of one process are to see in the end. */
 export interface Expectation {
   readonly up: readonly Uid[]
+  /** A strategy may have downed them since: that is as good. */
   readonly unreachable: readonly Uid[]
-  /** Who may be told unreachable meanwhile without an error: those to whom something is done. */
+  /** Who may be told unreachable without an error, until the next `begin`: those to whom something is done. */
   readonly excused: readonly Uid[]
 }
 
@@ -37,6 +40,14 @@ export interface FalseReport {
   readonly subject: string
 }
 
+/** The same reports, by the member that they were about. */
+export interface Suspicion {
+  readonly uid: Uid
+  readonly nodeId: string
+  readonly firstMs: number
+  reports: number
+}
+
 export interface Observed {
   /** Of every node that agrees with what was expected: since when. */
   readonly agreedMs: readonly number[]
@@ -49,6 +60,7 @@ export interface Observed {
   readonly falseUnreachable: number
   /** The first of them, at most `FALSE_REPORTS_MAX`. */
   readonly falseReports: readonly FalseReport[]
+  readonly suspicions: readonly Suspicion[]
   /** Digests of all views that any node had, at most `VIEWS_MAX`. */
   readonly views: readonly number[]
   /** One for each size and `sample`. */
@@ -84,6 +96,10 @@ interface NodeView {
   unreachable: number
   digest: number
   changedMs: number
+  reachedDigest: number
+  /** `reachedDigest` as it was last looked at, and since when it is that. */
+  settledDigest: number
+  reachedChangedMs: number
   agrees: boolean
   /** Of a node that does not agree: since when. */
   disagreesSinceMs: number
@@ -103,6 +119,7 @@ export class Observer {
   private flaps = 0
   private falseUnreachable = 0
   private falseReports: FalseReport[] = []
+  private readonly suspicions = new Map<Uid, Suspicion>()
   private sizes: SizeSeen[] = []
   private waiting: (() => void)[] = []
 
@@ -117,6 +134,7 @@ export class Observer {
     this.falseUnreachable = 0
     this.views.clear()
     this.falseReports = []
+    this.suspicions.clear()
     this.sizes = []
     for (const node of this.nodes.values()) {
       node.agrees = false
@@ -133,8 +151,9 @@ export class Observer {
     const sum = (uids: readonly Uid[], flag: number): number =>
       uids.reduce((digest, uid) => digest ^ mix(hashOf(uid) + flag), 0)
     const digest = (sum(up, UP) ^ sum(unreachable, UNREACHABLE)) >>> 0
-    this.expected = { up: up.length, unreachable: unreachable.length, digest }
-    this.excused = new Set(excused)
+    const reachedDigest = (sum(up, UP) ^ sum(unreachable, UP)) >>> 0
+    this.expected = { up: up.length, unreachable: unreachable.length, digest, reachedDigest }
+    this.excuse(excused)
     this.agreeing = 0
     this.disagreedMs = 0
     for (const node of this.nodes.values()) {
@@ -178,6 +197,7 @@ export class Observer {
         for (const { uid } of event.members) this.set(node, uid, UNREACHABLE, false)
         break
       case 'closed':
+      case 'rejoining':
         this.forget(node)
         break
       default:
@@ -191,6 +211,8 @@ export class Observer {
     for (const node of this.changed) {
       if (!this.nodes.has(node.uid)) continue
       node.changedMs = nowMs
+      if (node.reachedDigest !== node.settledDigest) node.reachedChangedMs = nowMs
+      node.settledDigest = node.reachedDigest
       if (this.views.size < VIEWS_MAX) this.views.add(node.digest)
       if (this.expected !== undefined) this.compare(node)
     }
@@ -224,7 +246,7 @@ export class Observer {
     const agreedMs: number[] = []
     let disagreedMs = this.disagreedMs
     for (const node of this.nodes.values()) {
-      if (node.agrees) agreedMs.push(Math.max(node.changedMs, this.sinceMs))
+      if (node.agrees) agreedMs.push(this.changedMsOf(node))
       else disagreedMs += nowMs - node.disagreesSinceMs
     }
     return {
@@ -234,6 +256,7 @@ export class Observer {
       flaps: this.flaps,
       falseUnreachable: this.falseUnreachable,
       falseReports: this.falseReports,
+      suspicions: [...this.suspicions.values()],
       views: [...this.views],
       sizes: this.sizes,
     }
@@ -246,6 +269,9 @@ export class Observer {
     node.flags[number] = node.flags[number]! | WAS_AWAY
     if (this.excused.has(uid)) return
     this.falseUnreachable += 1
+    const suspicion = this.suspicions.get(uid) ?? { uid, nodeId, firstMs: atMs, reports: 0 }
+    this.suspicions.set(uid, suspicion)
+    suspicion.reports += 1
     if (this.falseReports.length < FALSE_REPORTS_MAX)
       this.falseReports.push({ atMs, observer: node.nodeId, subject: nodeId })
   }
@@ -261,6 +287,8 @@ export class Observer {
     if (((was & flag) !== 0) === on) return
     node.flags[number] = was ^ flag
     node.digest = (node.digest ^ mix(hash + flag)) >>> 0
+    if (isReached(was) !== isReached(was ^ flag))
+      node.reachedDigest = (node.reachedDigest ^ mix(hash + UP)) >>> 0
     const change = on ? 1 : -1
     if (flag === UP) node.up += change
     else node.unreachable += change
@@ -275,13 +303,21 @@ export class Observer {
   }
 
   private compare(node: NodeView): void {
-    const { up, unreachable, digest } = this.expected!
-    const agrees = node.up === up && node.unreachable === unreachable && node.digest === digest
+    const { up, unreachable, digest, reachedDigest } = this.expected!
+    const agrees =
+      unreachable > 0
+        ? node.reachedDigest === reachedDigest
+        : node.up === up && node.unreachable === 0 && node.digest === digest
     if (agrees === node.agrees) return
     node.agrees = agrees
     this.agreeing += agrees ? 1 : -1
-    if (agrees) this.disagreedMs += Math.max(node.changedMs, this.sinceMs) - node.disagreesSinceMs
+    if (agrees) this.disagreedMs += this.changedMsOf(node) - node.disagreesSinceMs
     else node.disagreesSinceMs = node.changedMs
+  }
+
+  /** Where some are to be missed, their downing changes nothing that counts. */
+  private changedMsOf(node: NodeView): number {
+    return Math.max(this.expected!.unreachable > 0 ? node.reachedChangedMs : node.changedMs, this.sinceMs)
   }
 
   /** Its own view of its end is nobody's concern. */
@@ -298,7 +334,12 @@ export class Observer {
 
 function newView(uid: Uid, nodeId: string, disagreesSinceMs: number): NodeView {
   const empty = { flags: new Uint8Array(), up: 0, unreachable: 0, digest: 0, changedMs: 0 }
-  return { uid, nodeId, ...empty, agrees: false, disagreesSinceMs }
+  const reached = { reachedDigest: 0, settledDigest: 0, reachedChangedMs: 0 }
+  return { uid, nodeId, ...empty, ...reached, agrees: false, disagreesSinceMs }
+}
+
+function isReached(flags: number): boolean {
+  return (flags & (UP | UNREACHABLE)) === UP
 }
 
 function hashOf(uid: Uid): number {

@@ -3,7 +3,7 @@ import { CpuHogs } from '../live/cpu-hogs.js'
 import { CpuQuota } from '../live/cpu-quota.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { allUp, type LoadTest } from './load-test.js'
-import type { LoadResult } from './result.js'
+import type { ViewResult } from './result.js'
 import type { Scenario } from './scenarios.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
@@ -12,7 +12,7 @@ type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 export const NEED_MS = 10_000
 
 /** Nobody is to be unreachable for it. Timed from their end. */
-export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<LoadResult> {
+export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids))
@@ -27,7 +27,7 @@ export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<Load
 }
 
 /** Of all nodes together. Nobody is to be unreachable for it. Timed from its end. */
-export function quota(test: LoadTest, { share, forMs }: Of<'quota'>): Promise<LoadResult> {
+export function quota(test: LoadTest, { share, forMs }: Of<'quota'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
     await test.sleep(NEED_MS)
@@ -36,7 +36,7 @@ export function quota(test: LoadTest, { share, forMs }: Of<'quota'>): Promise<Lo
     await cluster.begin()
     await cluster.expect(() => allUp(cluster.uids))
     const limited = new CpuQuota(
-      cluster.hosts.map(({ process }) => process.pid),
+      cluster.hosts.map(({ process }) => process.pid!),
       share * cores,
     )
     try {

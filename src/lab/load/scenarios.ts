@@ -6,10 +6,10 @@ export type Scenario =
   | { readonly kind: 'quiet'; readonly forMs: number }
   /** So many more join at once. */
   | { readonly kind: 'add'; readonly count: number }
-  /** Their process is killed: the kernel closes their sockets. */
-  | { readonly kind: 'crash'; readonly count: number }
+  /** Their process is killed: the kernel closes their sockets. They stay away for `forMs` at least. */
+  | { readonly kind: 'crash'; readonly count: number; readonly forMs: number }
   /** Their process is stopped for good: nothing comes from them any more, no end of a connection either. */
-  | { readonly kind: 'silent'; readonly count: number }
+  | { readonly kind: 'silent'; readonly count: number; readonly forMs: number }
   /** Their process is stopped, and goes on after a while. */
   | { readonly kind: 'pause'; readonly count: number; readonly forMs: number }
   /** Each is stopped again and again: 3 to 8 s still, half a second awake. */
@@ -47,8 +47,8 @@ const FORMS: Readonly<Record<Scenario['kind'], Form>> = {
   form: { usage: 'form', pattern: /^form$/, make: () => ({ kind: 'form' }) },
   quiet: timed('quiet', 'quiet', '', 10, (_, forMs) => ({ kind: 'quiet', forMs })),
   add: counted('add'),
-  crash: counted('crash'),
-  silent: counted('silent'),
+  crash: fatal('crash'),
+  silent: fatal('silent'),
   pause: timed('pause:10', 'pause', ':(\\d+)', 5, (count, forMs) => ({ kind: 'pause', count, forMs })),
   flap: timed('flap:10', 'flap', ':(\\d+)', 60, (count, forMs) => ({ kind: 'flap', count, forMs })),
   partition: {
@@ -109,12 +109,18 @@ function readScenario(word: string): Scenario {
 }
 
 /** How many nodes it is done to. */
-function counted(kind: 'add' | 'crash' | 'silent' | 'rolling-restart' | 'leave'): Form {
+function counted(kind: 'add' | 'rolling-restart' | 'leave'): Form {
   return {
     usage: `${kind}:10`,
     pattern: new RegExp(`^${kind}:([1-9]\\d*)$`),
     make: (count) => ({ kind, count: Number(count) }),
   }
+}
+
+/** `:30s` may follow: so long they are not started again. */
+function fatal(kind: 'crash' | 'silent'): Form {
+  const form = timed(`${kind}:10`, kind, ':([1-9]\\d*)', 0, (count, forMs) => ({ kind, count, forMs }))
+  return { ...form, usage: `${kind}:10` }
 }
 
 /** `:20s` may follow. `amount` is a pattern with a group for its number, or empty. */
@@ -130,4 +136,8 @@ function timed(
     pattern: new RegExp(`^${kind}${amount === '' ? '()' : amount}(?::(\\d+)s)?$`),
     make: (number, seconds) => make(Number(number), 1000 * Number(seconds ?? defaultSeconds)),
   }
+}
+
+export function dropsPackets({ kind }: Scenario): boolean {
+  return kind === 'partition' || kind === 'loss'
 }

@@ -6,10 +6,13 @@ import { COSTS, type CostName } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
 import type { LoadReport } from '../report-data.js'
 import { COST_LABELS, drawAgreement, drawCost, drawSizes } from './plots.js'
-import { resultsTable } from './results.js'
+import { costsTable, resultsTable, setupTables } from './results.js'
+import { answerCards, limitsTable, verdictText } from './summary.js'
+import { callsTables, downedTables, unitsTable, usersDrawings } from './users.js'
 
 export function main(): void {
-  const { run, results, growth } = embeddedData<LoadReport>()
+  const report = embeddedData<LoadReport>()
+  const { run, results, growth, summary } = report
 
   const scenarios = [...new Set(results.map(({ line }) => line.scenario))].map((scenario) => ({
     scenario,
@@ -38,7 +41,7 @@ export function main(): void {
 
   function costs(): Drawing[] {
     if (growth === undefined) return []
-    const last = scenarios.at(-1)!.results
+    const last = results.filter(({ line }) => line.scenario === results.at(-1)!.line.scenario)
     return (Object.keys(COSTS) as CostName[]).map((name) => ({
       title: COST_LABELS[name],
       text: `grows as the number of nodes to the power of ${growth.exponents[name]}`,
@@ -51,9 +54,17 @@ export function main(): void {
   }
 
   fillPage(run, {
+    '#verdict': [verdictText(summary)],
+    '#answers': answerCards(summary),
+    '#limits': limitsTable(report.verdicts),
+    '#users .panels': usersDrawings(results).map(show),
+    '#users': callsTables(results),
+    '#downed': downedTables(results),
+    '#units': unitsTable(results),
     '#sizes .panels': sizes.map(show),
     '#agreement .panels': agreement.map(show),
     '#growth .panels': costs().map(show),
-    '#results': [resultsTable(results)],
+    '#results': [...resultsTable(results), ...costsTable(results)],
+    '#setup': setupTables(report),
   })
 }

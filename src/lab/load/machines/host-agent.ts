@@ -1,0 +1,195 @@
+/** A machine that lends itself to a load test: it joins the coordinator, runs the processes that it is told to, and obeys nobody else. */
+import { createSocket } from 'node:dgram'
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Deferred } from '../../../cluster/deferred.js'
+import { type Address, formatAddress, type Uid } from '../../../core/address.js'
+import { SkeinError } from '../../../errors.js'
+import { json } from '../../../messaging/bytes.js'
+import { createTransport, type MessageTransport } from '../../../messaging/standalone.js'
+import { freePorts } from '../../live/free-ports.js'
+import { LiveFailure } from '../../live/host-process.js'
+import { noPortFilter, PortFilter } from '../../live/port-filter.js'
+import { sharedClockMs } from '../../live/shared-clock.js'
+import { describeMachine, machineText } from '../../report/machine.js'
+import { capacityOfMachine } from '../capacity.js'
+import type { NodeProcess } from './ground.js'
+import {
+  type Hello,
+  NETWORK_NAME,
+  type Order,
+  type Reply,
+  SILENCE_MAX_MS,
+  TOPIC,
+  VERSION,
+  type Welcome,
+} from './orders.js'
+import { OwnProcesses } from './own-processes.js'
+
+const HELLO_AGAIN_MS = 250
+const HELLO_TIMEOUT_MS = 5000
+
+export interface HostWishes {
+  readonly coordinator: Address
+  /** Where this machine's nodes listen. Default: the address from which it reaches the coordinator. */
+  readonly listen?: Address | undefined
+  readonly secret?: readonly string[] | undefined
+  readonly allowsCuts: boolean
+  /** For the coordinator to be there. */
+  readonly timeoutMs: number
+}
+
+/** Resolves when the test is over. Rejects when the coordinator is not found, refuses, or is lost, and when `signal` fires. Nothing is left then. */
+export async function serveAsHost(
+  wishes: HostWishes,
+  tell: (line: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const coordinator = { ...wishes.coordinator, host: (await lookup(wishes.coordinator.host)).address }
+  const listen = wishes.listen ?? { host: await addressTowards(coordinator), port: 0 }
+  const own = { ...listen, host: (await lookup(listen.host)).address }
+  const transport = await createTransport({ name: NETWORK_NAME, listen: own, secret: wishes.secret })
+  const agent = new HostAgent(transport, coordinator)
+  signal.addEventListener('abort', () => agent.over.reject(new LiveFailure('interrupted')), { once: true })
+  try {
+    await Promise.race([agent.greet(wishes, signal), agent.over.promise])
+    tell(`${own.host} has joined the load test of ${formatAddress(coordinator)}`)
+    await agent.over.promise
+  } finally {
+    await agent.close()
+  }
+}
+
+class HostAgent {
+  readonly over = new Deferred<void>()
+  private own: OwnProcesses | undefined
+  private readonly processes = new Map<number, NodeProcess>()
+  private readonly filter = new PortFilter()
+  /** The process that was first heard from the coordinator's address. */
+  private master: Uid | undefined
+  private silence: NodeJS.Timeout | undefined
+  private allowsCuts = false
+
+  constructor(
+    private readonly transport: MessageTransport,
+    private readonly coordinator: Address,
+  ) {
+    transport.handle(TOPIC.order, async (bytes, { from }) => {
+      if (formatAddress(from.address) === formatAddress(coordinator)) this.master ??= from.uid
+      if (from.uid !== this.master) return JSON.stringify({ error: 'this host serves another coordinator' })
+      this.silence?.refresh()
+      const reply: Reply = await this.obey(json(bytes) as Order).then(
+        (answer) => ({ answer }),
+        (error: Error) => ({ error: error.message }),
+      )
+      return JSON.stringify(reply)
+    })
+  }
+
+  async greet({ allowsCuts, timeoutMs }: HostWishes, signal: AbortSignal): Promise<void> {
+    const noCuts = allowsCuts ? noPortFilter() : 'it was started without --allow-cuts'
+    this.allowsCuts = noCuts === undefined
+    const machine = machineText(describeMachine())
+    const hello: Hello = { version: VERSION, machine, capacity: capacityOfMachine(), noCuts }
+    const { refusal } = await this.ask(hello, sharedClockMs() + timeoutMs, signal)
+    if (refusal !== undefined) throw this.notJoined(refusal)
+    const lost = `nothing was heard of the coordinator for ${SILENCE_MAX_MS / 1000} s: the nodes here are ended`
+    this.silence = setTimeout(() => this.over.reject(new LiveFailure(lost)), SILENCE_MAX_MS)
+  }
+
+  async close(): Promise<void> {
+    clearTimeout(this.silence)
+    await this.clear()
+    await this.transport.close()
+  }
+
+  private async ask(hello: Hello, untilMs: number, signal: AbortSignal): Promise<Welcome> {
+    const { transport, coordinator } = this
+    const refused = new Deferred<Welcome>()
+    transport.on('refused', ({ reason }) =>
+      refused.resolve({ refusal: `it refuses the connection (${reason}); both need the same --secret-file` }),
+    )
+    for (;;) {
+      try {
+        const options = { timeoutMs: HELLO_TIMEOUT_MS, signal }
+        const asked = transport.request(coordinator, TOPIC.hello, JSON.stringify(hello), options)
+        return await Promise.race([refused.promise, asked.then((bytes) => json(bytes) as Welcome)])
+      } catch (error) {
+        if (sharedClockMs() >= untilMs) throw this.notJoined((error as Error).message)
+        await sleep(HELLO_AGAIN_MS, undefined, { signal })
+      }
+    }
+  }
+
+  private notJoined(why: string): SkeinError {
+    const at = formatAddress(this.coordinator)
+    return new SkeinError(
+      'ERR_SKEIN_JOIN_REFUSED',
+      `no load test at ${at} was joined: ${why}. Nothing was started`,
+    )
+  }
+
+  private async obey(order: Order): Promise<unknown> {
+    switch (order.do) {
+      case 'clock':
+        return sharedClockMs()
+      case 'ports':
+        return freePorts(order.count, this.transport.address.host, new Set(order.except))
+      case 'start':
+        return this.start(order.process, order.name)
+      case 'ask':
+        return this.processOf(order.process).ask(order.command, order.timeoutMs)
+      case 'signal':
+        return this.processes.get(order.process)?.signal(order.signal)
+      case 'filter':
+        if (order.rule === undefined) return this.filter.clear()
+        if (!this.allowsCuts) throw new Error('this host drops no packets')
+        return this.filter.set(order.rule)
+      case 'clear':
+        return this.clear()
+      case 'end':
+        // A turn later, so that the answer is on its way.
+        return void setImmediate(() => this.over.resolve())
+    }
+  }
+
+  private start(number: number, name: string): void {
+    this.own ??= new OwnProcesses()
+    const started = this.own.start(name)
+    this.processes.set(number, started)
+    void started.ended
+      .then(() => {
+        this.processes.delete(number)
+        this.transport.send(this.coordinator, TOPIC.ended, `${number}`)
+      })
+      .catch(() => {
+        // The coordinator is gone, which the silence tells.
+      })
+  }
+
+  private processOf(number: number): NodeProcess {
+    const process = this.processes.get(number)
+    if (process === undefined) throw new Error('the process has ended')
+    return process
+  }
+
+  private async clear(): Promise<void> {
+    const { own } = this
+    this.own = undefined
+    this.filter.clear()
+    await own?.close()
+  }
+}
+
+/** The kernel chooses the route when a socket of UDP is connected; nothing is sent. */
+async function addressTowards({ host, port }: Address): Promise<string> {
+  const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
+  try {
+    socket.connect(port, host)
+    await once(socket, 'connect')
+    return socket.address().address
+  } finally {
+    socket.close()
+  }
+}

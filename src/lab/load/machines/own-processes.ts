@@ -1,0 +1,52 @@
+/** The processes with nodes on this machine. Whatever ends this process ends them. */
+import { rmSync } from 'node:fs'
+import { Guardian } from '../../live/guardian.js'
+import { HostProcess } from '../../live/host-process.js'
+import type { HostAnswer, HostCommand } from '../host-protocol.js'
+import type { NodeProcess } from './ground.js'
+
+const PROGRAM = new URL('../host.js', import.meta.url)
+
+export class OwnProcesses {
+  readonly #running = new Set<NodeProcess>()
+  readonly #folders = new Set<string>()
+  readonly #guardian = new Guardian()
+  /** The last resort, when whoever runs this ends by an error: synchronous, as an exit handler must be. */
+  readonly #onExit = () => {
+    for (const process of this.#running) process.signal('SIGKILL')
+    this.#guardian.dismiss()
+  }
+
+  constructor() {
+    process.on('exit', this.#onExit)
+  }
+
+  /** `wrap` may put a program before it, such as one that enters a network namespace. */
+  start(name: string, wrap?: (words: readonly string[]) => readonly string[]): NodeProcess {
+    const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, wrap)
+    const started: NodeProcess = {
+      name,
+      pid: child.pid,
+      ended: child.ended,
+      signal: (signal) => child.signal(signal),
+      ask: async (command, timeoutMs) => {
+        const answer = await child.ask(command, timeoutMs)
+        for (const folder of answer.prepared?.folders ?? []) this.#folders.add(folder)
+        return answer
+      },
+    }
+    this.#running.add(started)
+    this.#guardian.guard(child.pid)
+    void child.ended.then(() => this.#running.delete(started))
+    return started
+  }
+
+  async close(): Promise<void> {
+    const running = [...this.#running]
+    for (const process of running) process.signal('SIGKILL')
+    await Promise.all(running.map(({ ended }) => ended))
+    this.#guardian.dismiss()
+    process.off('exit', this.#onExit)
+    for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true })
+  }
+}

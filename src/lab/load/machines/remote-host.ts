@@ -1,0 +1,105 @@
+/** A host as the coordinator holds it. Its clock is compared each second, which also tells each that the other is there. */
+import { Deferred } from '../../../cluster/deferred.js'
+import { json } from '../../../messaging/bytes.js'
+import type { Sender } from '../../../messaging/messaging.js'
+import type { MessageTransport } from '../../../messaging/standalone.js'
+import { LiveFailure } from '../../live/host-process.js'
+import { sharedClockMs } from '../../live/shared-clock.js'
+import type { HostAnswer } from '../host-protocol.js'
+import type { HostFacts } from '../result.js'
+import { ClockComparison } from './clock-comparison.js'
+import type { NodeProcess } from './ground.js'
+import { type Hello, type Order, type Reply, SILENCE_MAX_MS, TOPIC } from './orders.js'
+
+const FIRST_COMPARISONS = 20
+const COMPARE_EVERY_MS = 1000
+
+export class RemoteHost {
+  readonly clock = new ClockComparison()
+  private readonly running = new Map<number, Deferred<void>>()
+  private processes = 0
+  private errorMaxMs = 0
+  private timer: NodeJS.Timeout | undefined
+  private isOver = false
+
+  /** `lose` is told when it does not answer any more. */
+  constructor(
+    private readonly transport: MessageTransport,
+    readonly peer: Sender,
+    readonly hello: Hello,
+    private readonly lose: (error: Error) => void,
+  ) {}
+
+  get address(): string {
+    return this.peer.address.host
+  }
+
+  /** Resolves when its clock is known. */
+  async watch(): Promise<void> {
+    for (let i = 0; i < FIRST_COMPARISONS; i++) await this.compare()
+    if (this.isOver) return
+    this.timer = setInterval(() => {
+      this.errorMaxMs = Math.max(this.errorMaxMs, this.clock.errorAt(sharedClockMs()))
+      this.compare().catch(this.lose)
+    }, COMPARE_EVERY_MS)
+  }
+
+  facts(): HostFacts {
+    const { offsetMs, roundTripMs } = this.clock
+    const rounded = (ms: number): number => Math.round(1000 * ms) / 1000
+    return {
+      address: this.address,
+      machine: this.hello.machine,
+      roundTripMs: rounded(roundTripMs),
+      clockOffsetMs: rounded(offsetMs),
+      clockErrorMs: rounded(Math.max(this.errorMaxMs, this.clock.errorAt(sharedClockMs()))),
+    }
+  }
+
+  /** Rejects with `LiveFailure`. Orders are carried out in the order in which they were given. */
+  async order(order: Order, timeoutMs = SILENCE_MAX_MS): Promise<unknown> {
+    const bytes = await this.transport
+      .request(this.peer, TOPIC.order, JSON.stringify(order), { timeoutMs })
+      .catch((cause: Error) => {
+        throw new LiveFailure(`the host ${this.address} does not answer: ${cause.message}`, { cause })
+      })
+    const { answer, error } = json(bytes) as Reply
+    if (error !== undefined) throw new LiveFailure(`on ${this.address}: ${error}`)
+    return answer
+  }
+
+  start(name: string): NodeProcess {
+    const process = ++this.processes
+    const ended = new Deferred<void>()
+    this.running.set(process, ended)
+    this.order({ do: 'start', process, name }).catch(this.lose)
+    return {
+      name: `${name} on ${this.address}`,
+      ended: ended.promise,
+      ask: (command, timeoutMs) =>
+        this.order(
+          { do: 'ask', process, command, timeoutMs },
+          timeoutMs + SILENCE_MAX_MS,
+        ) as Promise<HostAnswer>,
+      signal: (signal) => void this.order({ do: 'signal', process, signal }).catch(this.lose),
+    }
+  }
+
+  hasEnded(process: number): void {
+    this.running.get(process)?.resolve()
+    this.running.delete(process)
+  }
+
+  /** One that does not hear of it ends by the silence. */
+  async dismiss(): Promise<void> {
+    this.isOver = true
+    clearInterval(this.timer)
+    await this.order({ do: 'end' }, COMPARE_EVERY_MS).catch(() => {})
+  }
+
+  private async compare(): Promise<void> {
+    const askedMs = sharedClockMs()
+    const thereMs = (await this.order({ do: 'clock' })) as number
+    this.clock.add(askedMs, thereMs, sharedClockMs())
+  }
+}

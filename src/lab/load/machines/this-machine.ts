@@ -1,0 +1,48 @@
+/** A load test on this machine alone. Where packets are to be dropped, each side is in a network namespace of its own. */
+import { noCpuQuota } from '../../live/cpu-quota.js'
+import { HostNetwork, noHostNetwork } from '../../live/host-network.js'
+import { cannotPlay, capacityOfMachine } from '../capacity.js'
+import { added } from '../layout.js'
+import { Places } from '../places.js'
+import { dropsPackets } from '../scenarios.js'
+import type { Machines } from './ground.js'
+import { OwnProcesses } from './own-processes.js'
+
+export const THIS_MACHINE: Machines = {
+  capacities: () => [capacityOfMachine()],
+
+  async open({ sides, processes }, scenarios) {
+    if (scenarios.some(({ kind }) => kind === 'quota')) requireQuota()
+    const network = scenarios.some(dropsPackets) ? await openNetwork(sides) : undefined
+    const counts = [...processes.map(({ nodes }) => nodes), ...added(scenarios)]
+    const places = await Places.open(
+      network,
+      counts.reduce((total, count) => total + count),
+    )
+    const own = new OwnProcesses()
+    return {
+      places: ({ side }, count) => places.take(side, count),
+      start: (name, { side }) => own.start(name, network && ((words) => network.command(side, words))),
+      offsetMs: () => 0,
+      cut: async () => network!.cut([0], [1]),
+      lose: async (share) => network!.lose(share),
+      heal: async () => network!.heal(),
+      failed: new Promise(() => {}),
+      close: async () => {
+        await own.close()
+        network?.close()
+      },
+    }
+  },
+}
+
+function requireQuota(): void {
+  const missing = noCpuQuota()
+  if (missing !== undefined) throw cannotPlay(`quota limits the processor time of the nodes: ${missing}`)
+}
+
+function openNetwork(sides: number): Promise<HostNetwork> {
+  const missing = noHostNetwork()
+  if (missing !== undefined) throw cannotPlay(`partition and loss drop packets between hosts: ${missing}`)
+  return HostNetwork.open(sides)
+}

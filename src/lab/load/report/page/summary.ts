@@ -1,0 +1,43 @@
+/** The top of the page: the verdict, the four answers, and the limits with those first that fail. */
+import { element } from '../../../../page/element.js'
+import type { Verdict } from '../../result.js'
+import { valueText } from '../../verdicts/words.js'
+import type { Summary } from '../report-data.js'
+import { table } from './table.js'
+
+export function verdictText({ hasPassed, verdict }: Summary): HTMLElement {
+  return element('strong', { class: hasPassed ? 'good' : 'bad' }, `${verdict}.`)
+}
+
+export function answerCards({ answers }: Summary): HTMLElement[] {
+  return answers.map(({ question, answer, details, isBad }) =>
+    element(
+      'article',
+      {},
+      element('h2', {}, question),
+      element('p', { class: isBad ? 'answer bad' : 'answer' }, answer),
+      element('ul', {}, ...details.map((detail) => element('li', {}, detail))),
+    ),
+  )
+}
+
+/** A row for each limit, with what was measured in each scenario that it is about. */
+export function limitsTable(verdicts: readonly Verdict[]): HTMLElement[] {
+  const isSweep = new Set(verdicts.map(({ size }) => size)).size > 1
+  const rows = [...new Set(verdicts.map(({ limit }) => limit))]
+    .map((limit) => ({ limit, all: verdicts.filter((verdict) => verdict.limit === limit) }))
+    .map((row) => ({ ...row, holds: row.all.every(({ holds }) => holds) }))
+    .sort((a, b) => Number(a.holds) - Number(b.holds))
+  const told = (verdict: Verdict): string =>
+    `${verdict.scenario}${isSweep ? ` of ${verdict.size}` : ''}: ${valueText(verdict)}${verdict.holds ? '' : ' ✗'}`
+  return table(
+    'Limits',
+    rows,
+    [
+      { heading: 'Verdict', text: ({ holds }) => (holds ? '✓ holds' : '✗ fails') },
+      { heading: 'Limit', text: ({ limit }) => limit },
+      { heading: 'Measured', text: ({ all }) => all.map(told).join(' · ') },
+    ],
+    false,
+  )
+}

@@ -1,0 +1,22 @@
+/** Tables of this page: each under its heading, and none where there is no row. */
+import { element } from '../../../../page/element.js'
+import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
+import { wholeText } from '../../verdicts/words.js'
+
+/** Where the heading is that of the section, `isHeaded` is false. */
+export function table<T>(
+  title: string,
+  rows: readonly T[],
+  columns: readonly Column<T>[],
+  isHeaded = true,
+): HTMLElement[] {
+  if (rows.length === 0) return []
+  const made = sortableTable(title, columns)
+  made.show(rows)
+  return [...(isHeaded ? [element('h3', {}, title)] : []), made.element]
+}
+
+export function numbers<T>(heading: string, of: (row: T) => number | null, words = wholeText): Column<T> {
+  const value = (row: T): number => of(row) ?? Number.NaN
+  return { heading, value, text: (row) => words(value(row)) }
+}

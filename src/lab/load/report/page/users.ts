@@ -1,0 +1,196 @@
+/** What the scenarios did to calls, members and units. */
+import * as Plot from '@observablehq/plot'
+import { element } from '../../../../page/element.js'
+import { timeText } from '../../../../page/words.js'
+import type { Drawing } from '../../../report/page/drawing.js'
+import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
+import { countsText, harmText, namesText } from '../../verdicts/words.js'
+import { numbers, table } from './table.js'
+
+const MARGINS = { marginLeft: 54, marginRight: 12, marginTop: 24 } as const
+const HARMS = ['late', 'failed', 'lost'] as const
+
+export function usersDrawings(results: readonly LoadResult[]): Drawing[] {
+  const called = results.filter(({ users }) => users !== undefined)
+  const times = called.flatMap(({ users }) => users!.seconds.flatMap(({ p50Ms, p99Ms }) => [p50Ms, p99Ms]))
+  const known = times.filter((ms): ms is number => Number.isFinite(ms))
+  // One scale for all, so that scenarios can be compared.
+  const least = known.reduce((a, b) => Math.min(a, b), 10)
+  const most = known.reduce((a, b) => Math.max(a, b), 10)
+  const scale = [10 ** Math.floor(Math.log10(least)), 10 ** Math.ceil(Math.log10(most + 1))] as const
+  return called.map((result) => {
+    const users = result.users!
+    const harm = harmText(users.during, users.after)
+    return {
+      title: nameOf(result, results),
+      text: users.noticedMs === 0 ? 'nobody noticed' : `noticed for ${timeText(users.noticedMs)}: ${harm}`,
+      cases: [
+        { name: 'all', draw: (width) => withKeys(drawTimes(users, scale, width), drawHarm(users, width)) },
+      ],
+    }
+  })
+}
+
+function withKeys(times: Element, harm: Element): Element {
+  const key = (name: string, text = name) => element('span', { class: `key ${name}` }, text)
+  const keys = [key('half'), key('tail', '99 %'), ...HARMS.map((name) => key(name))]
+  return element('div', {}, times, harm, element('p', { class: 'keys' }, ...keys))
+}
+
+function frame({ seconds, duringMs }: UserFigures) {
+  return {
+    domain: [seconds[0]!.second, seconds.at(-1)!.second + 1],
+    shade: Plot.rectX([0], { x1: () => 0, x2: () => duringMs / 1000, fill: 'var(--raised)' }),
+  }
+}
+
+function drawTimes(users: UserFigures, [least, most]: readonly [number, number], width: number): Element {
+  const { domain, shade } = frame(users)
+  const x = ({ second }: { second: number }): number => second + 0.5
+  const ticks = Array.from({ length: Math.round(Math.log10(most / least)) + 1 }, (_, i) => least * 10 ** i)
+  return Plot.plot({
+    ...{ width, height: 170, ...MARGINS, marginBottom: 8 },
+    ariaLabel: 'how long calls took, second by second',
+    x: { domain, axis: null },
+    y: { type: 'log', label: '↑ time of a call', domain: [least, most], ticks, tickFormat: timeText },
+    marks: [
+      shade,
+      Plot.gridY(ticks),
+      Plot.line(users.seconds, { x, y: 'p99Ms', stroke: 'var(--tail)' }),
+      Plot.line(users.seconds, { x, y: 'p50Ms', stroke: 'var(--line)' }),
+      Plot.tip(
+        users.seconds,
+        Plot.pointerX({
+          x,
+          y: 'p99Ms',
+          title: ({ second, p50Ms, p99Ms }) =>
+            `second ${second}: half ${timeText(p50Ms)}, 99 % ${timeText(p99Ms)}`,
+        }),
+      ),
+    ],
+  })
+}
+
+function drawHarm(users: UserFigures, width: number): Element {
+  const { domain, shade } = frame(users)
+  const bars = users.seconds.flatMap((second) =>
+    HARMS.map((harm) => ({ second: second.second, harm, share: second[harm] / Math.max(1, second.calls) })),
+  )
+  const most = users.seconds.reduce(
+    (a, { calls, late, failed, lost }) => Math.max(a, (late + failed + lost) / calls || 0),
+    0.1,
+  )
+  return Plot.plot({
+    ...{ width, height: 130, ...MARGINS, marginBottom: 34 },
+    ariaLabel: 'share of calls that were late, failed or were lost, second by second',
+    x: { domain, label: 'seconds →', ticks: 6 },
+    y: { label: '↑ calls that were noticed', domain: [0, most], nice: true, ticks: 2, tickFormat: '.0%' },
+    color: { domain: HARMS, range: HARMS.map((harm) => `var(--${harm})`) },
+    marks: [
+      shade,
+      Plot.rectY(bars, { x1: 'second', x2: ({ second }) => second + 1, y: 'share', fill: 'harm' }),
+      Plot.ruleY([0]),
+    ],
+  })
+}
+
+export function callsTables(results: readonly LoadResult[]): HTMLElement[] {
+  return results.flatMap((result) => {
+    const rows = Object.entries(result.users?.flows ?? {}).flatMap(([flow, phases]) =>
+      Object.entries(phases).map(([phase, figures]: [string, CallFigures]) => ({ flow, phase, ...figures })),
+    )
+    const calls = table(nameOf(result, results), rows, [
+      { heading: 'Flow', text: ({ flow }) => flow },
+      { heading: 'When', text: ({ phase }) => phase },
+      numbers('Calls', ({ calls }) => calls),
+      numbers('Half', ({ p50Ms }) => p50Ms, timeText),
+      numbers('99 %', ({ p99Ms }) => p99Ms, timeText),
+      numbers('99.9 %', ({ p999Ms }) => p999Ms, timeText),
+      numbers('Longest', ({ maxMs }) => maxMs, timeText),
+      ...HARMS.map((harm) =>
+        numbers<(typeof rows)[number]>(harm[0]!.toUpperCase() + harm.slice(1), (row) => row[harm]),
+      ),
+      { heading: 'Why, and what else', text: whyText },
+    ])
+    const told = Object.entries({
+      'The nodes told of': result.troubles,
+      'The program counted': result.counts,
+    })
+      .filter(([, counts]) => Object.keys(counts).length > 0)
+      .map(([who, counts]) => `${who} ${countsText(counts)}.`)
+    return told.length === 0 || rows.length === 0
+      ? calls
+      : [...calls, element('p', { class: 'told' }, told.join(' '))]
+  })
+}
+
+function whyText({ why, duplicates, disordered }: CallFigures): string {
+  const others = Object.entries({ duplicates, disordered }).filter(([, count]) => count > 0)
+  return countsText({ ...why, ...Object.fromEntries(others) })
+}
+
+export function downedTables(results: readonly LoadResult[]): HTMLElement[] {
+  const scenario = { heading: 'Scenario', text: ({ name }: { name: string }) => name }
+  const rowsOf = <T>(of: (result: LoadResult) => readonly T[]) =>
+    results.flatMap((result) => of(result).map((row) => ({ ...row, name: nameOf(result, results) })))
+  const decisions = rowsOf(({ decisions }) => grouped(decisions, ({ decision }) => decision))
+  const downed = rowsOf(({ downed }) =>
+    grouped(downed, ({ by, endedAfterMs }) => `${by.toSorted()} ${Number.isFinite(endedAfterMs)}`),
+  )
+  const suspected = rowsOf(({ suspected }) => grouped(suspected, () => ''))
+  const first = (rows: readonly { afterMs: number }[]): number =>
+    Math.min(...rows.map(({ afterMs }) => afterMs))
+  const last = (rows: readonly Downed[], key: 'endedAfterMs' | 'backAfterMs'): number =>
+    Math.max(...rows.map((row) => row[key] ?? Number.NaN))
+  return [
+    ...table('Downed, timed from the beginning of the scenario', downed, [
+      scenario,
+      { heading: 'Who', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
+      { heading: 'By', text: ({ all }) => all[0]!.by.join(', ') || 'no strategy' },
+      numbers('First downed', ({ all }) => first(all), timeText),
+      numbers('Last ended', ({ all }) => last(all, 'endedAfterMs'), timeText),
+      numbers('Last back', ({ all }) => last(all, 'backAfterMs'), timeText),
+    ]),
+    ...table('What the strategy decided', decisions, [
+      scenario,
+      { heading: 'On', text: ({ all }) => namesText([...new Set(all.map(({ by }) => by))]) },
+      numbers('After', ({ all }) => first(all), timeText),
+      { heading: 'Decision', text: ({ all }) => all[0]!.decision },
+      { heading: 'Why', text: ({ all }) => all[0]!.why },
+    ]),
+    ...table('Called unreachable by mistake', suspected, [
+      scenario,
+      { heading: 'Who', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
+      numbers('Reports', ({ all }) => all.reduce((sum, { reports }) => sum + reports, 0)),
+    ]),
+  ]
+}
+
+export function unitsTable(results: readonly LoadResult[]): HTMLElement[] {
+  const rows = results.flatMap((result) =>
+    result.units === undefined ? [] : { ...result.units, name: nameOf(result, results) },
+  )
+  return table(
+    'Units',
+    rows,
+    [
+      { heading: 'Scenario', text: ({ name }) => name },
+      numbers('Units', ({ units }) => units),
+      numbers('Starts', ({ starts }) => starts),
+      numbers('Owners at once', ({ ownersMax }) => ownersMax),
+      numbers('With two', ({ twoOwnersMs }) => twoOwnersMs, timeText),
+      numbers('Longest with none', ({ ownerlessMs }) => ownerlessMs, timeText),
+      numbers('None at the end', ({ withoutOwner }) => withoutOwner),
+      numbers('Fences not risen', ({ fencesFallen }) => fencesFallen),
+    ],
+    false,
+  )
+}
+
+function grouped<T>(rows: readonly T[], keyOf: (row: T) => string): { readonly all: readonly T[] }[] {
+  return [...new Set(rows.map(keyOf))].map((key) => ({ all: rows.filter((row) => keyOf(row) === key) }))
+}
+
+function nameOf({ line, size }: LoadResult, results: readonly LoadResult[]): string {
+  return results.every((result) => result.size === size) ? line.scenario : `${line.scenario} of ${size} nodes`
+}

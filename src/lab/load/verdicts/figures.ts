@@ -1,0 +1,87 @@
+/** The figures of a scenario as one object: what `--json` prints, and what limits name by their path. */
+import type { CallFigures, Costs, LoadLine, LoadResult, UnitFigures } from '../result.js'
+
+const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario'>, true>> = {
+  ...{ nodes: true, ok: true, firstMs: true, p50Ms: true, p99Ms: true, lastMs: true, views: true },
+  ...{ falseUnreachable: true, flaps: true, bytesPerNodeSecond: true, cpuMsPerNodeSecond: true },
+  ...{ rssKiBPerNode: true, fdsPerNode: true, timeWait: true, loopLagP99Ms: true, overloaded: true },
+}
+const CALLS: Readonly<Record<Exclude<keyof CallFigures, 'why'>, true>> = {
+  ...{
+    calls: true,
+    perSecond: true,
+    late: true,
+    failed: true,
+    lost: true,
+    duplicates: true,
+    disordered: true,
+  },
+  ...{ p50Ms: true, p90Ms: true, p99Ms: true, p999Ms: true, maxMs: true },
+}
+const COSTS: Readonly<Record<keyof Costs, true>> = {
+  ...{
+    cpuMsPerNodeSecond: true,
+    rssKiBPerNode: true,
+    bytesPerNodeSecond: true,
+    fdsPerNode: true,
+    loopLagP99Ms: true,
+  },
+}
+const UNITS: Readonly<Record<keyof UnitFigures, true>> = {
+  ...{ units: true, starts: true, ownersMax: true, twoOwnersMs: true, ownerlessMs: true },
+  ...{ fencesFallen: true, withoutOwner: true },
+}
+
+export const PHASE_PATHS = ['before', 'during', 'after'].flatMap((phase) =>
+  Object.keys(CALLS).map((name) => `${phase}.${name}`),
+)
+
+/** Those of every test. */
+export const PLAIN_PATHS = [...Object.keys(LINE), 'downed']
+
+/** Those of a test in which somebody calls, beside `flows.NAME.` with a phase, and `counts.NAME`. */
+export const WORK_PATHS = [
+  'noticedMs',
+  'stoodStillMs',
+  ...PHASE_PATHS,
+  ...Object.keys(COSTS).map((name) => `atRest.${name}`),
+  ...Object.keys(UNITS).map((name) => `units.${name}`),
+]
+
+export function figuresOf({
+  line,
+  downed,
+  users,
+  units,
+  stoodStillMs,
+  troubles,
+  counts,
+  atRest,
+}: LoadResult): object {
+  const { noticedMs, before, during, after, flows } = users ?? {}
+  return {
+    ...line,
+    downed: downed.length,
+    noticedMs,
+    stoodStillMs,
+    before,
+    during,
+    after,
+    flows,
+    atRest,
+    units,
+    troubles,
+    counts,
+  }
+}
+
+/** Null where it was not measured, or never happened. */
+export function figureAt(result: LoadResult, path: string): number | boolean | null {
+  let value: unknown = figuresOf(result)
+  for (const key of path.split('.'))
+    value =
+      typeof value === 'object' && value !== null && Object.hasOwn(value, key)
+        ? Reflect.get(value, key)
+        : null
+  return typeof value === 'number' || typeof value === 'boolean' ? value : null
+}

@@ -1,0 +1,123 @@
+/** What a user expects of a load test, as `crash.lastMs<2000`, and whether it holds. What was not measured does not hold. */
+import { nearest } from '../../../options/nearest.js'
+import type { LoadResult, Verdict } from '../result.js'
+import type { NamedScenario } from '../scenarios.js'
+import { figureAt, PHASE_PATHS, PLAIN_PATHS, WORK_PATHS } from './figures.js'
+
+const COMPARISONS = {
+  '<': (a, b) => a < b,
+  '<=': (a, b) => a <= b,
+  '>': (a, b) => a > b,
+  '>=': (a, b) => a >= b,
+  '==': (a, b) => a === b,
+  '!=': (a, b) => a !== b,
+} as const satisfies Record<string, (a: number, b: number) => boolean>
+
+export const LIMIT_USAGE = 'crash.lastMs<2000'
+
+export interface Limit {
+  /** Without blanks. */
+  readonly text: string
+  /** The names of the scenarios that it is about, as they were written. */
+  readonly scenarios: readonly string[]
+  readonly path: string
+  readonly comparison: keyof typeof COMPARISONS
+  readonly bound: number
+}
+
+/** What there will be figures of. */
+export interface Measurable {
+  readonly scenarios: readonly NamedScenario[]
+  readonly flows: readonly string[]
+  /** It may measure and count under any name. */
+  readonly hasProgram: boolean
+}
+
+/** A limit a line; `#` begins a comment. With the numbers of their lines. */
+export function limitLines(text: string): readonly (readonly [line: number, text: string])[] {
+  return text
+    .split('\n')
+    .map((line, i) => [i + 1, line.replace(/#.*/, '').trim()] as const)
+    .filter(([, line]) => line !== '')
+}
+
+/** Throws an `Error` that says what is wrong with it. */
+export function readLimit(written: string, measurable: Measurable): Limit {
+  const text = written
+    .replace(/^(['"])(.*)\1$/, '$2')
+    .replace(/\s*([<>=!]+)\s*/, '$1')
+    .trim()
+  const [, subject, sign = '', bound = ''] =
+    /^([^<>=!\s]+)(<=|>=|==|!=|<|>|=)(-?\d+(?:\.\d+)?|true|false)$/.exec(text) ?? []
+  if (subject === undefined)
+    throw new Error(
+      `'${written}' is no limit: write it as ${LIMIT_USAGE}, with <, <=, >, >=, == or != and a number without a unit`,
+    )
+  const { name, scenarios } = scenariosIn(subject, measurable.scenarios)
+  const path = subject.slice(name.length + 1)
+  checkPath(path, measurable)
+  const comparison = (sign === '=' ? '==' : sign) as Limit['comparison']
+  // Nobody calls before the cluster has formed.
+  const meant =
+    name === '*' && /(^|\.)before\./.test(path) && scenarios.length > 1 ? scenarios.slice(1) : scenarios
+  return {
+    text,
+    scenarios: meant,
+    path,
+    comparison,
+    bound: Number(JSON.parse(bound.replace(/^(-?)0+(?=\d)/, '$1'))),
+  }
+}
+
+/** One for each limit and each scenario that it is about, in each cluster that was to be tested. */
+export function judge(
+  limits: readonly Limit[],
+  planned: readonly { readonly nodes: number; readonly scenarios: readonly NamedScenario[] }[],
+  results: readonly LoadResult[],
+): readonly Verdict[] {
+  const played = planned
+    .flatMap(({ nodes, scenarios }) => scenarios.map(({ name }) => ({ size: nodes, scenario: name })))
+    .map((step, i) => ({ ...step, result: results[i] }))
+  return limits.flatMap(({ text, scenarios, path, comparison, bound }) =>
+    played
+      .filter(({ scenario }) => scenarios.includes(scenario))
+      .map(({ size, scenario, result }) => {
+        const value = result === undefined ? null : figureAt(result, path)
+        const holds = value !== null && COMPARISONS[comparison](Number(value), bound)
+        return { limit: text, scenario, size, value, holds }
+      }),
+  )
+}
+
+/** By their kind, as they were written, or `*` for all. */
+function scenariosIn(subject: string, all: readonly NamedScenario[]): { name: string; scenarios: string[] } {
+  const namesOf = ({ name, scenario }: NamedScenario): string[] => [name, scenario.kind, '*']
+  const name = all
+    .flatMap(namesOf)
+    .filter((known) => subject.startsWith(`${known}.`))
+    .sort((a, b) => b.length - a.length)[0]
+  if (name === undefined) {
+    const kinds = [...new Set(all.map(({ scenario }) => scenario.kind))].join(', ')
+    throw new Error(`'${subject}' names no scenario of this test: begin with one of ${kinds} or *, and a dot`)
+  }
+  return { name, scenarios: all.filter((each) => namesOf(each).includes(name)).map((each) => each.name) }
+}
+
+function checkPath(path: string, { flows, hasProgram }: Measurable): void {
+  const [group, name = ''] = path.split('.')
+  const named = [...flows, ...(hasProgram && group === 'flows' ? [name] : [])]
+  const known = [
+    ...PLAIN_PATHS,
+    ...WORK_PATHS,
+    ...named.flatMap((flow) => PHASE_PATHS.map((of) => `flows.${flow}.${of}`)),
+  ]
+  if (hasProgram && /^counts\.[\w-]+$/.test(path)) return
+  if (!known.includes(path)) {
+    const near = nearest(path, known)
+    throw new Error(
+      `there is no figure '${path}'${near === undefined ? ': the figures are those of --json' : `: is ${near} meant?`}`,
+    )
+  }
+  if (!PLAIN_PATHS.includes(path) && flows.length === 0 && !hasProgram)
+    throw new Error(`'${path}' is measured where somebody calls: give --traffic or --program`)
+}

@@ -1,0 +1,75 @@
+/** Results in words, the same on the terminal and on the page. */
+import { timeText } from '../../../page/words.js'
+import type { CallFigures, Downed, UnitFigures, Verdict } from '../result.js'
+
+const NAMES_MAX = 4
+
+export function wholeText(count: number): string {
+  return Math.round(count).toLocaleString('en')
+}
+
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${wholeText(count)} ${count === 1 ? one : many}`
+}
+
+export function namesText(all: readonly string[]): string {
+  const names = [...new Set(all)].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+  const rest = names.length - NAMES_MAX
+  return rest > 1 ? `${names.slice(0, NAMES_MAX).join(', ')} and ${rest} more` : names.join(', ')
+}
+
+/** The most frequent first. */
+export function countsText(counts: Readonly<Record<string, number>>): string {
+  const sorted = Object.entries(counts).sort(([, a], [, b]) => b - a)
+  return sorted.map(([name, count]) => `${count.toLocaleString('en')} ${name}`).join(', ')
+}
+
+/** Empty where all went well. */
+export function harmText(...phases: readonly CallFigures[]): string {
+  const sums = (['late', 'failed', 'lost', 'duplicates', 'disordered'] as const).map(
+    (name) => [name, phases.reduce((sum, phase) => sum + phase[name], 0)] as const,
+  )
+  return sums.flatMap(([name, count]) => (count === 0 ? [] : `${wholeText(count)} ${name}`)).join(', ')
+}
+
+export function downedText(downed: readonly Downed[]): string {
+  const by = new Set(downed.flatMap((member) => member.by))
+  const deciders = [...by].filter((nodeId) => nodeId !== 'itself')
+  const ownPart = by.has('itself') ? [downed.length === 1 ? 'itself' : 'themselves'] : []
+  const whom = [...(deciders.length > 0 ? [namesText(deciders)] : []), ...ownPart].join(' and by ')
+  const running = downed.filter(({ endedAfterMs }) => Number.isFinite(endedAfterMs)).length
+  const backMs = downed.map(({ backAfterMs }) => backAfterMs ?? Number.NaN)
+  const away = backMs.filter(Number.isNaN).length
+  return [
+    `${namesText(downed.map(({ nodeId }) => nodeId))} downed${whom === '' ? '' : ` by ${whom}`}`,
+    ` after ${timeText(Math.min(...downed.map(({ afterMs }) => afterMs)))}`,
+    `; ${running === 0 ? 'none' : running} of them ran`,
+    away > 0 ? `, ${away} did not come back` : `, all were back after ${timeText(Math.max(...backMs))}`,
+  ].join('')
+}
+
+export function unitsText(units: UnitFigures): string {
+  const { starts, ownersMax, twoOwnersMs, ownerlessMs, fencesFallen, withoutOwner } = units
+  return [
+    `${counted(units.units, 'unit')}, ${counted(starts, 'start')}`,
+    ownersMax > 1 ? `${ownersMax} owners at once, for ${timeText(twoOwnersMs)} in all` : 'never two owners',
+    ownerlessMs > 0 ? `without an owner for up to ${timeText(ownerlessMs)}` : 'always an owner',
+    ...(fencesFallen > 0 ? [`${counted(fencesFallen, 'fence')} did not rise`] : []),
+    ...(withoutOwner > 0 ? [`${withoutOwner} without one at the end`] : []),
+  ].join('; ')
+}
+
+/** A page has NaN where the file has null. */
+export function valueText({ value }: Verdict): string {
+  return value === null || Number.isNaN(value) ? 'not measured, or never' : value.toLocaleString('en')
+}
+
+export function settingsText(settings: Readonly<Record<string, unknown>>): string {
+  return Object.entries(settings)
+    .map(([path, value]) => `${path.replace(/^downing\./, '')} ${settingText(value)}`)
+    .join(', ')
+}
+
+export function settingText(value: unknown): string {
+  return typeof value === 'string' ? value : JSON.stringify(value)
+}

@@ -1,0 +1,163 @@
+/** The calls of all processes, added up by flow and slot: what was begun and has not ended anywhere is lost. */
+import type { CallFigures, Phases, Second, UserFigures } from '../result.js'
+import { type Flow, isOneWay, TIMEOUT_MS } from './flows.js'
+import { type Calls, noCalls, SLOT_MS, slotOf } from './journal.js'
+import { addCounts, type Latencies, percentileMs } from './latencies.js'
+
+/** The end of a call that is given up has to get here, too. */
+const GRACE_MS = 2000
+const SLOTS_A_SECOND = 1000 / SLOT_MS
+
+/** On the test's clock. `before` is from `beforeMs` to `fromMs`, `during` until `toMs`, `after` until `endMs`. */
+export interface Spans {
+  readonly beforeMs: number | undefined
+  readonly fromMs: number
+  readonly toMs: number
+  readonly endMs: number
+}
+
+interface Counted extends Calls {
+  /** Undefined until they are asked for, and after more has arrived. */
+  duplicates?: number | undefined
+}
+
+export class CallBook {
+  private readonly calls = new Map<string, Counted>()
+  private readonly flows: ReadonlyMap<string, Flow>
+
+  /** Calls of other names are those that a program measures by itself. */
+  constructor(flows: readonly Flow[]) {
+    this.flows = new Map(flows.map((flow) => [flow.name, flow]))
+  }
+
+  add(more: Calls): void {
+    const key = `${more.slot} ${more.flow}`
+    const sum: Counted = this.calls.get(key) ?? noCalls(more.flow, more.slot)
+    this.calls.set(key, sum)
+    for (const name of ['begun', 'done', 'late', 'disordered', 'givenUp'] as const) sum[name] += more[name]
+    sum.longestMs = Math.max(sum.longestMs, more.longestMs)
+    addCounts(sum.failed, more.failed)
+    addCounts(sum.latencies, more.latencies)
+    for (const [way, numbers] of Object.entries(more.arrivals)) {
+      sum.arrivals[way] = sum.arrivals[way]?.concat(numbers) ?? numbers
+      sum.duplicates = undefined
+    }
+  }
+
+  /** Whether a call that was due before `untilMs` may still end. `answered` leaves out those that go one way. */
+  isWaiting(untilMs: number, nowMs: number, which: 'answered' | 'all'): boolean {
+    return [...this.calls.values()].some((calls) => {
+      if (calls.slot >= slotOf(untilMs) || (which === 'answered' && this.goesOneWay(calls))) return false
+      const timeoutMs = this.flows.get(calls.flow)?.timeoutMs ?? TIMEOUT_MS.patient
+      return nowMs < (calls.slot + 1) * SLOT_MS + timeoutMs + GRACE_MS && this.missing(calls) > calls.givenUp
+    })
+  }
+
+  /** Undefined where nobody has called. A fault hits calls that are under way: so `during` begins one slot earlier. */
+  figures({ beforeMs, fromMs, toMs, endMs }: Spans): UserFigures | undefined {
+    const [from, to, end] = [slotOf(fromMs) - 1, slotOf(toMs), slotOf(endMs)]
+    const first = beforeMs === undefined ? from : Math.min(from, slotOf(beforeMs))
+    const all = [...this.calls.values()].filter(({ slot }) => slot >= first && slot < end)
+    if (all.length === 0) return undefined
+    const phasesOf = (calls: readonly Counted[]): Phases => {
+      const within = (a: number, b: number): CallFigures =>
+        this.sumOf(
+          calls.filter(({ slot }) => slot >= a && slot < b),
+          b - a,
+        )
+      return {
+        ...(first < from && { before: within(first, from) }),
+        during: within(from, to),
+        after: within(to, end),
+      }
+    }
+    const troubled = all.filter(
+      (calls) => calls.slot >= from && calls.late + total(calls.failed) + this.missing(calls) > 0,
+    )
+    return {
+      noticedMs: new Set(troubled.map(({ slot }) => slot)).size * SLOT_MS,
+      ...phasesOf(all),
+      flows: Object.fromEntries(
+        groups(all, ({ flow }) => flow)
+          .sort(([a], [b]) => a.localeCompare(b, 'en'))
+          .map(([name, calls]) => [name, phasesOf(calls)]),
+      ),
+      seconds: groups(all, ({ slot }) => Math.floor((slot - from) / SLOTS_A_SECOND))
+        .map(([second, calls]) => secondOf(second, this.sumOf(calls, SLOTS_A_SECOND)))
+        .sort((a, b) => a.second - b.second),
+      duringMs: (to - from) * SLOT_MS,
+    }
+  }
+
+  forgetBefore(atMs: number): void {
+    for (const [key, { slot }] of this.calls) if (slot < slotOf(atMs)) this.calls.delete(key)
+  }
+
+  private sumOf(all: readonly Counted[], slots: number): CallFigures {
+    const sum = (of: (calls: Counted) => number): number => all.reduce((total, calls) => total + of(calls), 0)
+    const why: Record<string, number> = {}
+    const latencies: Latencies = {}
+    for (const calls of all) {
+      addCounts(why, calls.failed)
+      addCounts(latencies, calls.latencies)
+      const lost = this.missing(calls)
+      if (lost > 0) addCounts(why, { [this.goesOneWay(calls) ? 'neverArrived' : 'neverEnded']: lost })
+    }
+    const calls = sum(({ begun }) => begun)
+    return {
+      calls,
+      perSecond: Math.round((10 * calls * SLOTS_A_SECOND) / Math.max(1, slots)) / 10,
+      late: sum((calls) => Math.min(calls.late, this.done(calls))),
+      failed: sum(({ failed }) => total(failed)),
+      lost: sum((calls) => this.missing(calls)),
+      duplicates: sum(duplicatesOf),
+      disordered: sum(({ disordered }) => disordered),
+      p50Ms: percentileMs(latencies, 0.5),
+      p90Ms: percentileMs(latencies, 0.9),
+      p99Ms: percentileMs(latencies, 0.99),
+      p999Ms: percentileMs(latencies, 0.999),
+      maxMs: Math.round(100 * all.reduce((most, { longestMs }) => Math.max(most, longestMs), 0)) / 100,
+      why,
+    }
+  }
+
+  /** A message that arrives twice must not make up for one that never does. */
+  private done(calls: Counted): number {
+    return calls.done - (this.goesOneWay(calls) ? duplicatesOf(calls) : 0)
+  }
+
+  private missing(calls: Counted): number {
+    return Math.max(0, calls.begun - this.done(calls) - total(calls.failed))
+  }
+
+  private goesOneWay(calls: Calls): boolean {
+    const flow = this.flows.get(calls.flow)
+    return flow !== undefined && isOneWay(flow)
+  }
+}
+
+function duplicatesOf(calls: Counted): number {
+  calls.duplicates ??= Object.values(calls.arrivals).reduce(
+    (sum, numbers) => sum + numbers.length - new Set(numbers).size,
+    0,
+  )
+  return calls.duplicates
+}
+
+function secondOf(second: number, { calls, late, failed, lost, p50Ms, p99Ms }: CallFigures): Second {
+  return { second, calls, late, failed, lost, p50Ms, p99Ms }
+}
+
+function total(counts: Readonly<Record<string, number>>): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0)
+}
+
+function groups<K>(all: readonly Counted[], keyOf: (calls: Counted) => K): [K, Counted[]][] {
+  const grouped = new Map<K, Counted[]>()
+  for (const calls of all) {
+    const key = keyOf(calls)
+    if (!grouped.has(key)) grouped.set(key, [])
+    grouped.get(key)!.push(calls)
+  }
+  return [...grouped]
+}

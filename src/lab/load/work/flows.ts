@@ -1,0 +1,161 @@
+/** A flow is one kind of call at a steady rate. How it is written on the command line, and in a program. */
+import { LOAD_BOUNDS } from '../bounds.js'
+
+/** `call` is a function of the user's program; the others are the test's own. */
+export type FlowKind = 'request' | 'send' | 'unit' | 'session' | 'publish' | 'call'
+
+export interface Flow {
+  readonly name: string
+  readonly kind: FlowKind
+  /** Of the whole cluster. */
+  readonly perSecond: number
+  /** The least and the most; sizes are drawn evenly. */
+  readonly bytes: readonly [number, number]
+  /** `partners`, `any`, `role:NAME` or a nodeId. */
+  readonly to: string
+  /** Of a handler of the program, in place of the test's own. */
+  readonly topic?: string | undefined
+  /** A call that takes longer is late. */
+  readonly lateMs: number
+  /** A call that has come to nothing by then is given up. */
+  readonly timeoutMs: number
+  readonly entities: number
+  readonly shards: number
+  readonly subscribers: number
+}
+
+/** Room for when it was due, its number and its sender. */
+export const STAMP_BYTES = 24
+export const LATE_DEFAULT_MS = 500
+/** As `messaging.requestTimeoutMs` and `unreachableTimeoutMs`, and as that of messages to units. */
+export const TIMEOUT_MS = { plain: 10_000, patient: 60_000 } as const
+const HOUR_MS = 3_600_000
+
+const KEYS: Readonly<Record<Exclude<FlowKind, 'call'>, readonly string[]>> = {
+  request: ['to', 'topic'],
+  send: ['to', 'topic'],
+  unit: ['entities', 'shards'],
+  session: ['to'],
+  publish: ['subscribers'],
+}
+const COMMON_KEYS = ['bytes', 'name', 'lateMs', 'timeoutMs']
+export const FLOW_USAGE = 'request:2000/s,bytes=100..4000,to=any'
+
+/** Whether a call is done when it has arrived, and not when it is answered. */
+export function isOneWay({ kind }: Pick<Flow, 'kind'>): boolean {
+  return kind === 'send' || kind === 'session' || kind === 'publish'
+}
+
+/** Throws an `Error` that says what is wrong with it. */
+export function readFlow(text: string, lateMs = LATE_DEFAULT_MS): Flow {
+  const [head = '', ...pairs] = text.split(',').map((word) => word.trim())
+  const [, word = '', rate] = /^([a-z]+):(\d+(?:\.\d+)?)\/s$/.exec(head) ?? []
+  if (!Object.hasOwn(KEYS, word))
+    throw new Error(
+      `no traffic '${head}': write it as ${FLOW_USAGE}; kinds are ${Object.keys(KEYS).join(', ')}`,
+    )
+  const kind = word as keyof typeof KEYS
+  const known = [...KEYS[kind], ...COMMON_KEYS]
+  const given = new Map(
+    pairs.map((pair) => {
+      const [, key = '', value = ''] = /^(\w+)=(.+)$/.exec(pair) ?? []
+      if (!known.includes(key))
+        throw new Error(
+          `'${pair}' does not go with ${kind}: it takes ${known.map((k) => `${k}=`).join(', ')}`,
+        )
+      return [key, value]
+    }),
+  )
+  const whole = (key: string, usual: number, max: number): number =>
+    within(key, given.get(key) ?? usual, 1, max)
+  const isPatient = kind === 'unit' || kind === 'session'
+  return {
+    name: checkedName(given.get('name') ?? kind),
+    kind,
+    perSecond: checkedRate(Number(rate)),
+    bytes: sizesOf(given.get('bytes') ?? '100'),
+    to: checkedTarget(kind, given.get('to') ?? 'partners'),
+    topic: given.get('topic'),
+    lateMs: whole('lateMs', lateMs, HOUR_MS),
+    timeoutMs: whole('timeoutMs', isPatient ? TIMEOUT_MS.patient : TIMEOUT_MS.plain, HOUR_MS),
+    entities: whole('entities', 1000, 10_000_000),
+    shards: whole('shards', 64, 4096),
+    subscribers: whole('subscribers', 4, 100_000),
+  }
+}
+
+/** Of what a program exports as `traffic`. Throws like `readFlow`. */
+export function flowOfProgram(name: string, given: unknown, lateMs: number): Flow {
+  if (typeof given === 'string') return { ...readFlow(given, lateMs), name: checkedName(name) }
+  const { perSecond, call, lateMs: late, timeoutMs, ...others } = (given ?? {}) as Record<string, unknown>
+  if (typeof call !== 'function' || Object.keys(others).length > 0)
+    throw new Error(
+      `traffic.${name} must be { perSecond, call, lateMs, timeoutMs }, or a text as ${FLOW_USAGE}`,
+    )
+  return {
+    ...readFlow('request:1/s'),
+    name: checkedName(name),
+    kind: 'call',
+    perSecond: checkedRate(perSecond),
+    lateMs: within('lateMs', late ?? lateMs, 1, HOUR_MS),
+    timeoutMs: within('timeoutMs', timeoutMs ?? TIMEOUT_MS.patient, 1, HOUR_MS),
+  }
+}
+
+/** Throws for what is wrong with them together. */
+export function checkFlows(flows: readonly Flow[], nodes: number): void {
+  const { flowsMax, callsPerSecondMax } = LOAD_BOUNDS
+  if (flows.length > flowsMax) throw new Error(`there are ${flows.length} flows, and ${flowsMax} may be`)
+  if (flows.reduce((sum, { perSecond }) => sum + perSecond, 0) > callsPerSecondMax)
+    throw new Error(`all flows together may have ${callsPerSecondMax} calls a second`)
+  for (const [i, { name, to }] of flows.entries()) {
+    if (flows.findIndex((flow) => flow.name === name) !== i)
+      throw new Error(`two flows are called '${name}': give one of them name=`)
+    if (Number(/^node-(\d+)$/.exec(to)?.[1]) >= nodes)
+      throw new Error(`'${name}' goes to ${to}, and the last node is node-${nodes - 1}`)
+  }
+}
+
+/** Limits name it between dots. */
+export function checkedName(name: unknown): string {
+  if (typeof name === 'string' && /^[A-Za-z][\w-]{0,39}$/.test(name)) return name
+  throw new Error(`'${String(name)}' is no name: expected a letter, then up to 39 letters, digits, - or _`)
+}
+
+function checkedRate(perSecond: unknown): number {
+  const { callsPerSecondMax } = LOAD_BOUNDS
+  if (typeof perSecond === 'number' && perSecond > 0 && perSecond <= callsPerSecondMax) return perSecond
+  throw new Error(`a rate of ${String(perSecond)} a second: expected more than 0, up to ${callsPerSecondMax}`)
+}
+
+function checkedTarget(kind: FlowKind, to: string): string {
+  const forms = kind === 'session' ? /^(partners|node-\d+)$/ : /^(partners|any|role:.+|node-\d+)$/
+  if (forms.test(to)) return to
+  const others = kind === 'session' ? '' : 'any, role:NAME '
+  throw new Error(`to=${to}: expected partners, ${others}or a node, as node-3`)
+}
+
+function sizesOf(text: string): readonly [number, number] {
+  const [least = '', ...rest] = text.split('..')
+  const from = within('bytes', least, STAMP_BYTES, LOAD_BOUNDS.callBytesMax)
+  return [from, rest.length === 0 ? from : within('bytes', rest.join('..'), from, LOAD_BOUNDS.callBytesMax)]
+}
+
+function within(key: string, given: unknown, min: number, max: number): number {
+  const value = Number(given)
+  if (Number.isInteger(value) && value >= min && value <= max) return value
+  throw new Error(`${key} is ${String(given)}: expected a whole number from ${min} to ${max}`)
+}
+
+export function flowText({ kind, perSecond, bytes: [least, most], lateMs, ...flow }: Flow): string {
+  const targets: Readonly<Record<FlowKind, string>> = {
+    request: `requests to ${flow.to}`,
+    send: `messages to ${flow.to}`,
+    session: `messages by sessions to ${flow.to}`,
+    unit: `requests to ${flow.entities} entities in ${flow.shards} shards`,
+    publish: `messages for ${flow.subscribers} subscribers`,
+    call: 'calls of the program',
+  }
+  const size = kind === 'call' ? '' : `, of ${least === most ? least : `${least} to ${most}`} bytes`
+  return `${perSecond} a second: ${targets[kind]}${size}; late after ${lateMs} ms`
+}

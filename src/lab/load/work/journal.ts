@@ -1,0 +1,169 @@
+/** What a process has seen of calls, units and downings since it was last asked. Times are those of the test's clock. */
+import type { Uid } from '../../../core/address.js'
+import { LOAD_BOUNDS } from '../bounds.js'
+import { checkedName } from './flows.js'
+import { addCounts, type Latencies, noteLatency } from './latencies.js'
+
+/** Calls are counted by the slot of time in which they were due, whenever and wherever they end. */
+export const SLOT_MS = 250
+const REASON_LENGTH_MAX = 120
+
+export interface Calls {
+  readonly flow: string
+  readonly slot: number
+  /** What is published counts once for each subscriber. */
+  begun: number
+  /** Answered, or arrived; what arrives twice counts twice here. */
+  done: number
+  late: number
+  disordered: number
+  /** Of a session, which does not know whether they have arrived: nobody need wait for them. */
+  givenUp: number
+  /** Of those that were done, and of those that failed. */
+  longestMs: number
+  readonly failed: Record<string, number>
+  readonly latencies: Latencies
+  /** The numbers that have arrived, by their sender and, of what is published, their receiver. */
+  readonly arrivals: Record<string, number[]>
+}
+
+interface OfNode {
+  readonly atMs: number
+  readonly nodeId: string
+  readonly uid: Uid
+}
+
+export type Happening = OfNode &
+  (
+    | { readonly type: 'joined' }
+    /** `isUnasked`: the test had not told it to. */
+    | { readonly type: 'ended'; readonly reason: string; readonly isUnasked: boolean }
+    | { readonly type: 'unitStarted'; readonly unit: string; readonly fence: number }
+    | { readonly type: 'unitStopped'; readonly unit: string }
+    | {
+        readonly type: 'decided'
+        readonly strategy: string
+        readonly decision: string
+        readonly why: string
+        readonly down: readonly { readonly nodeId: string; readonly uid: Uid }[]
+      }
+  )
+
+export interface Notes {
+  readonly calls: readonly Calls[]
+  readonly happenings: readonly Happening[]
+  /** Dead letters by their reason, and other events that tell of work gone wrong. */
+  readonly troubles: Readonly<Record<string, number>>
+  /** What the program has counted. */
+  readonly counts: Readonly<Record<string, number>>
+}
+
+/** Its code, or else the beginning of what it says. */
+export function reasonOf(error: unknown): string {
+  const { code, message } = (error ?? {}) as { code?: unknown; message?: unknown }
+  return String(typeof code === 'string' ? code : (message ?? error)).slice(0, REASON_LENGTH_MAX)
+}
+
+export function slotOf(atMs: number): number {
+  return Math.floor(atMs / SLOT_MS)
+}
+
+export function noCalls(flow: string, slot: number): Calls {
+  const counts = { begun: 0, done: 0, late: 0, disordered: 0, givenUp: 0, longestMs: 0 }
+  return { flow, slot, ...counts, failed: {}, latencies: {}, arrivals: {} }
+}
+
+export class Journal {
+  private calls = new Map<string, Calls>()
+  private happenings: Happening[] = []
+  private troubles: Record<string, number> = {}
+  private counts: Record<string, number> = {}
+  private readonly reasonsOf = new Map<string, Set<string>>()
+  private readonly failures = new Set<string>()
+  private readonly countNames = new Set<string>()
+
+  begun(flow: string, dueMs: number, count = 1): void {
+    this.at(flow, dueMs).begun += count
+  }
+
+  done(flow: string, dueMs: number, tookMs: number, lateMs: number): void {
+    const calls = this.at(flow, dueMs)
+    calls.done += 1
+    if (tookMs > lateMs) calls.late += 1
+    calls.longestMs = Math.max(calls.longestMs, tookMs)
+    noteLatency(calls.latencies, tookMs)
+  }
+
+  failed(flow: string, dueMs: number, tookMs: number, reason: string): void {
+    const calls = this.at(flow, dueMs)
+    const reasons = this.reasonsOf.get(flow)!
+    if (reasons.size < LOAD_BOUNDS.reasonsMax) reasons.add(reason)
+    addCounts(calls.failed, { [reasons.has(reason) ? reason : 'other']: 1 })
+    calls.longestMs = Math.max(calls.longestMs, tookMs)
+  }
+
+  arrived(flow: string, dueMs: number, way: string, number: number, isInOrder: boolean): void {
+    const calls = this.at(flow, dueMs)
+    calls.arrivals[way] ??= []
+    calls.arrivals[way].push(number)
+    if (!isInOrder) calls.disordered += 1
+  }
+
+  givenUp(flow: string, dueMs: number): void {
+    this.at(flow, dueMs).givenUp += 1
+  }
+
+  happened(happening: Happening): void {
+    this.happenings.push(happening)
+  }
+
+  trouble(name: string, count: number): void {
+    addCounts(this.troubles, { [name]: count })
+  }
+
+  /** A trouble with the error that it was about. */
+  failure(name: string, error: unknown): void {
+    const told = `${name}: ${reasonOf(error)}`
+    if (this.failures.size < LOAD_BOUNDS.reasonsMax) this.failures.add(told)
+    this.trouble(this.failures.has(told) ? told : `${name}: other`, 1)
+  }
+
+  /** Throws for what is no name or no number, and for too many names. */
+  count(name: string, by: number): void {
+    if (!Number.isFinite(by)) throw new Error(`'${name}' cannot be counted by ${by}`)
+    if (!this.countNames.has(name)) {
+      if (this.countNames.size >= LOAD_BOUNDS.countsMax)
+        throw new Error(`a program may count under ${LOAD_BOUNDS.countsMax} names; '${name}' is one more`)
+      this.countNames.add(checkedName(name))
+    }
+    addCounts(this.counts, { [name]: by })
+  }
+
+  /** Hands over all that was noted, and begins anew. */
+  take(): Notes {
+    const { calls, happenings, troubles, counts } = this
+    this.calls = new Map()
+    this.happenings = []
+    this.troubles = {}
+    this.counts = {}
+    return { calls: [...calls.values()], happenings, troubles, counts }
+  }
+
+  private at(flow: string, dueMs: number): Calls {
+    const slot = slotOf(dueMs)
+    const key = `${slot} ${flow}`
+    let calls = this.calls.get(key)
+    if (calls === undefined) {
+      if (!this.reasonsOf.has(flow)) this.admit(flow)
+      calls = noCalls(flow, slot)
+      this.calls.set(key, calls)
+    }
+    return calls
+  }
+
+  private admit(flow: string): void {
+    if (this.reasonsOf.size >= LOAD_BOUNDS.flowsMax)
+      throw new Error(`calls may be measured under ${LOAD_BOUNDS.flowsMax} names; '${flow}' is one more`)
+    this.reasonsOf.set(checkedName(flow), new Set())
+  }
+}

@@ -1,0 +1,202 @@
+/** Both ends of the flows that the test brings along, on one node. Each call carries when it was due, its number and its sender. */
+import type { ClusterState, Member } from '../../../core/model.js'
+import type { MessageContext } from '../../../messaging/messaging.js'
+import type { Cluster } from '../../../skein-node.js'
+import { type Flow, isOneWay } from './flows.js'
+import type { Journal } from './journal.js'
+import { testClockMs } from './test-clock.js'
+
+/** Each node sends to the members so many places after it. */
+export const PARTNERS_AT = [1, 7, 31, 127]
+/** Carries the stamp where the bytes go to a handler of the program. */
+const STAMP_HEADER = 'skein-load'
+
+export interface Stamp {
+  readonly dueMs: number
+  readonly number: number
+  /** The process that numbers them. */
+  readonly sender: number
+}
+
+export interface Line {
+  /** Makes a call. Of one that goes one way it returns at how many nodes it is to arrive; else a promise of its answer. */
+  call(stamp: Stamp): unknown
+  /** Resolves when nothing of it waits on this node any more. */
+  flushed?(): Promise<void>
+}
+
+export interface NodeAtWork {
+  readonly cluster: Cluster
+  readonly index: number
+  /** Of the cluster as it was formed. */
+  readonly nodes: number
+  readonly journal: Journal
+}
+
+/** Offers what others call, and returns how this node calls them. */
+export function openLine(flow: Flow, node: NodeAtWork): Line {
+  switch (flow.kind) {
+    case 'unit':
+      return toUnits(flow, node)
+    case 'session':
+      return bySession(flow, node)
+    case 'publish':
+      return toSubscribers(flow, node)
+    default:
+      return toMembers(flow, node)
+  }
+}
+
+function toMembers(flow: Flow, node: NodeAtWork): Line {
+  const { cluster } = node
+  const { topic = topicOf(flow), timeoutMs } = flow
+  const choose = chooser(flow.to, cluster)
+  const arrive = receiver(flow, node)
+  if (flow.topic === undefined) {
+    cluster.handle(topic, (bytes, context) => {
+      arrive(stampIn(bytes), context)
+      return flow.kind === 'request' ? new Uint8Array(bytes.length) : undefined
+    })
+  } else if (flow.kind === 'send') countArrivals(flow, cluster, arrive)
+  const bytesOf = (stamp: Stamp) => (flow.topic === undefined ? stamped(flow, stamp) : blank(flow))
+  if (flow.kind === 'request')
+    return { call: (stamp) => cluster.request(choose(), topic, bytesOf(stamp), { timeoutMs }) }
+  const headersOf = (stamp: Stamp) => ({ headers: { [STAMP_HEADER]: JSON.stringify([flow.name, stamp]) } })
+  return {
+    call: (stamp) => {
+      cluster.send(choose(), topic, bytesOf(stamp), flow.topic === undefined ? undefined : headersOf(stamp))
+      return 1
+    },
+  }
+}
+
+/** On their way to the program's handler. */
+function countArrivals(flow: Flow, cluster: Cluster, arrive: Receiver): void {
+  cluster.use(({ direction, headers, peer }, next) => {
+    const text = direction === 'in' ? headers[STAMP_HEADER] : undefined
+    const [name, stamp] = text === undefined ? [] : (JSON.parse(text) as [string, Stamp])
+    if (name === flow.name) arrive(stamp!, { from: peer })
+    return next()
+  })
+}
+
+function toUnits(flow: Flow, node: NodeAtWork): Line {
+  const arrive = receiver(flow, node)
+  const handle = (bytes: Uint8Array): Uint8Array => {
+    arrive(stampIn(bytes))
+    return new Uint8Array(bytes.length)
+  }
+  const entities = node.cluster.sharded(topicOf(flow), { shards: flow.shards, factory: () => ({ handle }) })
+  const { timeoutMs } = flow
+  return {
+    call: (stamp) => entities.entity(`${below(flow.entities)}`).request(stamped(flow, stamp), { timeoutMs }),
+  }
+}
+
+/** The partner is half the cluster away, so that sessions cross a cut, and some end where faults are done. */
+function bySession(flow: Flow, node: NodeAtWork): Line {
+  const { cluster, index, nodes } = node
+  const arrive = receiver(flow, node)
+  cluster.handle(topicOf(flow), (bytes, context) => arrive(stampIn(bytes), context))
+  const to = flow.to === 'partners' ? `node-${(index + Math.ceil(nodes / 2)) % nodes}` : flow.to
+  let session: ReturnType<Cluster['session']> | undefined
+  return {
+    call: async (stamp) => {
+      session ??= cluster.session(to, {
+        ageMsMax: flow.timeoutMs,
+        onUndelivered: ({ bytes }) => node.journal.givenUp(flow.name, stampIn(bytes).dueMs),
+      })
+      ;(await session).send(topicOf(flow), stamped(flow, stamp))
+      return 1
+    },
+    flushed: async () => (await session)?.flushed(),
+  }
+}
+
+/** Subscribers are spread evenly, and the last node is one: faults are done to the last ones. */
+function toSubscribers(flow: Flow, node: NodeAtWork): Line {
+  const { cluster, index, nodes } = node
+  const topic = cluster.topic(topicOf(flow))
+  const upTo = (count: number): number => Math.floor((count * flow.subscribers) / nodes)
+  if (index < nodes && upTo(index + 1) > upTo(index)) {
+    const arrive = receiver(flow, node)
+    topic.subscribe((bytes, context) => arrive(stampIn(bytes), context))
+  }
+  return {
+    call: (stamp) => {
+      const { length } = topic.members()
+      if (length === 0) throw new Error('noSubscriber')
+      topic.publish(stamped(flow, stamp))
+      return length
+    },
+  }
+}
+
+type Receiver = (stamp: Stamp, context?: Pick<MessageContext, 'from'>) => void
+
+function receiver(flow: Flow, { journal, index }: NodeAtWork): Receiver {
+  const lastOf = new Map<string, number>()
+  return ({ dueMs, number, sender }, context) => {
+    const from = context?.from.uid
+    const isInOrder = from === undefined || number >= (lastOf.get(from) ?? 0)
+    if (from !== undefined && isInOrder) lastOf.set(from, number)
+    const way = flow.kind === 'publish' ? `${sender}>${index}` : `${sender}`
+    journal.arrived(flow.name, dueMs, way, number, isInOrder)
+    if (isOneWay(flow)) journal.done(flow.name, dueMs, testClockMs() - dueMs, flow.lateMs)
+  }
+}
+
+/** Among those that are up and reachable in this node's view, as a router chooses; a node that is named is meant whatever it does. */
+function chooser(to: string, cluster: Cluster): () => Member | string {
+  if (to.startsWith('node-')) return () => to
+  let seen: ClusterState | undefined
+  let members: readonly Member[] = []
+  return () => {
+    if (cluster.state !== seen) {
+      seen = cluster.state
+      members = candidates(to, seen.members, cluster.self.uid)
+    }
+    if (members.length === 0) throw new Error('noReceiver')
+    return members[below(members.length)]!
+  }
+}
+
+function candidates(to: string, all: readonly Member[], self: string): readonly Member[] {
+  const able = all.filter(
+    ({ uid, status, reachability }) => uid === self || (status === 'up' && reachability === 'reachable'),
+  )
+  const at = able.findIndex(({ uid }) => uid === self)
+  const chosen =
+    to === 'partners' && at !== -1
+      ? PARTNERS_AT.map((after) => able[(at + after) % able.length]!)
+      : able.filter(({ roles }) => !to.startsWith('role:') || roles.includes(to.slice('role:'.length)))
+  const others = chosen.filter(({ uid }) => uid !== self)
+  return others.length > 0 ? others : chosen
+}
+
+function topicOf({ name }: Flow): string {
+  return `load.${name}`
+}
+
+function blank({ bytes: [least, most] }: Flow): Buffer {
+  return Buffer.alloc(least + below(most - least + 1))
+}
+
+function stamped(flow: Flow, { dueMs, number, sender }: Stamp): Buffer {
+  const bytes = blank(flow)
+  for (const [i, value] of [dueMs, number, sender].entries()) bytes.writeDoubleLE(value, 8 * i)
+  return bytes
+}
+
+function stampIn(bytes: Uint8Array): Stamp {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  return {
+    dueMs: view.getFloat64(0, true),
+    number: view.getFloat64(8, true),
+    sender: view.getFloat64(16, true),
+  }
+}
+
+function below(count: number): number {
+  return Math.floor(Math.random() * count)
+}

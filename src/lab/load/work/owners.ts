@@ -1,0 +1,108 @@
+/** Who ran which unit when, from the events of all nodes and from what the test did to their processes. No node's directory is asked. */
+import type { Uid } from '../../../core/address.js'
+import type { UnitFigures } from '../result.js'
+import type { Happening } from './journal.js'
+
+/** A process that is stopped or killed runs nothing. */
+export interface Standstill {
+  readonly type: 'stood' | 'wentOn'
+  readonly atMs: number
+  readonly uid: Uid
+}
+
+interface Watched {
+  /** Those who believe that they run it. */
+  readonly holders: Set<Uid>
+  /** Those of them whose process runs, since `sinceMs`. */
+  owners: number
+  sinceMs: number
+  fence: number
+}
+
+/**
+ * `history` is all that has happened since the test began, in any order; the figures are those of the time from `fromMs` to `toMs`. Undefined
+ * where no unit has run. A unit is without an owner only once it has had one.
+ */
+export function unitFigures(
+  history: readonly (Happening | Standstill)[],
+  fromMs: number,
+  toMs: number,
+): UnitFigures | undefined {
+  const count = new OwnerCount(fromMs)
+  for (const step of history.filter(({ atMs }) => atMs <= toMs).sort((a, b) => a.atMs - b.atMs))
+    count.take(step)
+  return count.figures(toMs)
+}
+
+class OwnerCount {
+  private readonly units = new Map<string, Watched>()
+  private readonly unitsOf = new Map<Uid, Set<Watched>>()
+  private readonly still = new Set<Uid>()
+  private readonly sums = { starts: 0, ownersMax: 0, twoOwnersMs: 0, ownerlessMs: 0, fencesFallen: 0 }
+
+  constructor(private readonly fromMs: number) {}
+
+  take(step: Happening | Standstill): void {
+    const { uid, atMs } = step
+    const held = this.unitsOf.get(uid) ?? new Set()
+    if (step.type === 'unitStarted') return this.start(step, held)
+    if (step.type === 'stood') this.still.add(uid)
+    else if (step.type === 'wentOn') this.still.delete(uid)
+    else if (step.type !== 'unitStopped' && step.type !== 'ended') return
+    const concerned = step.type === 'unitStopped' ? [this.units.get(step.unit) ?? []].flat() : [...held]
+    for (const unit of concerned) {
+      if (step.type === 'unitStopped' || step.type === 'ended') {
+        unit.holders.delete(uid)
+        held.delete(unit)
+      }
+      this.recount(unit, atMs)
+    }
+  }
+
+  figures(toMs: number): UnitFigures | undefined {
+    const units = [...this.units.values()]
+    if (units.length === 0) return undefined
+    for (const unit of units) this.closeSpan(unit, toMs)
+    const { twoOwnersMs, ownerlessMs } = this.sums
+    return {
+      units: units.length,
+      ...this.sums,
+      twoOwnersMs: Math.ceil(twoOwnersMs),
+      ownerlessMs: Math.round(ownerlessMs),
+      withoutOwner: units.filter(({ owners }) => owners === 0).length,
+    }
+  }
+
+  private start(
+    { unit: name, uid, atMs, fence }: Happening & { type: 'unitStarted' },
+    held: Set<Watched>,
+  ): void {
+    const unit = this.units.get(name) ?? { holders: new Set(), owners: 0, sinceMs: atMs, fence: -1 }
+    this.units.set(name, unit)
+    this.unitsOf.set(uid, held.add(unit))
+    if (atMs >= this.fromMs) {
+      this.sums.starts += 1
+      if (fence <= unit.fence) this.sums.fencesFallen += 1
+    }
+    unit.fence = Math.max(unit.fence, fence)
+    unit.holders.add(uid)
+    this.recount(unit, atMs)
+  }
+
+  private recount(unit: Watched, atMs: number): void {
+    const owners = [...unit.holders].filter((uid) => !this.still.has(uid)).length
+    if (owners === unit.owners) return
+    this.closeSpan(unit, atMs)
+    unit.owners = owners
+    unit.sinceMs = atMs
+  }
+
+  private closeSpan({ owners, sinceMs }: Watched, atMs: number): void {
+    const { sums } = this
+    if (atMs < this.fromMs) return
+    const spanMs = atMs - Math.max(sinceMs, this.fromMs)
+    sums.ownersMax = Math.max(sums.ownersMax, owners)
+    if (owners > 1) sums.twoOwnersMs += spanMs
+    if (owners === 0) sums.ownerlessMs = Math.max(sums.ownerlessMs, spanMs)
+  }
+}
