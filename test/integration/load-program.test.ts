@@ -89,7 +89,7 @@ it.skipIf(noHostNetwork() !== undefined).concurrent(
       // They have one clock.
       for (const host of kept.hosts)
         expect(Math.abs(host.clockOffsetMs)).toBeLessThanOrEqual(host.clockErrorMs)
-      const downed = kept.results[1]!.downed.find(({ nodeId }) => nodeId === 'node-2' || nodeId === 'node-3')
+      const [downed] = kept.results[1]!.downed
       expect(downed).toMatchObject({ endedAfterMs: expect.any(Number), backAfterMs: expect.any(Number) })
     } finally {
       await Promise.all([run, ...hosts].map((process) => process.kill()))

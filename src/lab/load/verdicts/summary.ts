@@ -107,8 +107,13 @@ function reach({ results, verdicts, growth }: Measured): Answer {
   const faultsOf = (size: number): string[] => {
     const own = results.filter((result) => result.size === size)
     const advice = own.flatMap((result) => result.advice ?? []).sort((a, b) => a.nodesMax - b.nodesMax)[0]
+    // A limit that fails in the smallest cluster says nothing of growth.
+    const heldBefore = (limit: string): boolean =>
+      verdicts.every((each) => each.limit !== limit || each.size !== sizes[0] || each.holds)
     const limits = new Set(
-      verdicts.flatMap(({ size: of, holds, limit }) => (of === size && !holds ? limit : [])),
+      verdicts.flatMap(({ size: of, holds, limit }) =>
+        of === size && !holds && heldBefore(limit) ? limit : [],
+      ),
     )
     return [
       ...(advice === undefined ? [] : [`the machine gives way: ${advice.text}`]),

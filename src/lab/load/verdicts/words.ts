@@ -29,7 +29,11 @@ export function harmText(...phases: readonly CallFigures[]): string {
   const sums = (['late', 'failed', 'lost', 'duplicates', 'disordered'] as const).map(
     (name) => [name, phases.reduce((sum, phase) => sum + phase[name], 0)] as const,
   )
-  return sums.flatMap(([name, count]) => (count === 0 ? [] : `${wholeText(count)} ${name}`)).join(', ')
+  return sums
+    .flatMap(([name, count]) =>
+      count === 0 ? [] : `${wholeText(count)} ${name === 'duplicates' ? 'twice' : name}`,
+    )
+    .join(', ')
 }
 
 export function downedText(downed: readonly Downed[]): string {

@@ -104,6 +104,11 @@ export class CallBook {
       if (lost > 0) addCounts(why, { [this.goesOneWay(calls) ? 'neverArrived' : 'neverEnded']: lost })
     }
     const calls = sum(({ begun }) => begun)
+    const maxMs = Math.round(100 * all.reduce((most, { longestMs }) => Math.max(most, longestMs), 0)) / 100
+    const upTo = (share: number): number | null => {
+      const ms = percentileMs(latencies, share)
+      return ms === null ? null : Math.min(ms, maxMs)
+    }
     return {
       calls,
       perSecond: Math.round((10 * calls * SLOTS_A_SECOND) / Math.max(1, slots)) / 10,
@@ -112,11 +117,11 @@ export class CallBook {
       lost: sum((calls) => this.missing(calls)),
       duplicates: sum(duplicatesOf),
       disordered: sum(({ disordered }) => disordered),
-      p50Ms: percentileMs(latencies, 0.5),
-      p90Ms: percentileMs(latencies, 0.9),
-      p99Ms: percentileMs(latencies, 0.99),
-      p999Ms: percentileMs(latencies, 0.999),
-      maxMs: Math.round(100 * all.reduce((most, { longestMs }) => Math.max(most, longestMs), 0)) / 100,
+      p50Ms: upTo(0.5),
+      p90Ms: upTo(0.9),
+      p99Ms: upTo(0.99),
+      p999Ms: upTo(0.999),
+      maxMs,
       why,
     }
   }

@@ -39,7 +39,7 @@ function withKeys(times: Element, harm: Element): Element {
 
 function frame({ seconds, duringMs }: UserFigures) {
   return {
-    domain: [seconds[0]!.second, seconds.at(-1)!.second + 1],
+    domain: [Math.min(0, seconds[0]!.second), seconds.at(-1)!.second + 1],
     shade: Plot.rectX([0], { x1: () => 0, x2: () => duringMs / 1000, fill: 'var(--raised)' }),
   }
 }
