@@ -1,33 +1,79 @@
 // What `import 'skein'` costs whoever embeds it, beside `ws` and `undici`: time, processor time and memory of whole processes that import
 // one of them and end, in interleaved rounds. `node bench/import.mjs [--rounds 21] [--json]`. Packs this checkout and installs all three in an empty folder.
+// With `--against COMMIT` (or the folder of a checkout) beside that one instead; it ends with 1 where this one costs more.
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 
 const PACKAGES = ['ws@8.23.3', 'undici@7.28.0']
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '21' }, json: { type: 'boolean' } },
+  options: {
+    rounds: { type: 'string', default: '21' },
+    json: { type: 'boolean' },
+    against: { type: 'string' },
+  },
 })
 const root = fileURLToPath(new URL('..', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'skein-import-'))
 
 try {
   writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }\n')
+  const programs = values.against === undefined ? besideOthers() : besideEarlier(values.against)
+  const taken = measure({ nothing: '', ...programs }, Number(values.rounds))
+  report(taken)
+  if (values.against !== undefined) judge(taken)
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}
+
+function besideOthers() {
   const listing = run('npm', ['pack', '--json', '--pack-destination', folder], root)
   const [{ filename }] = JSON.parse(listing.slice(listing.search(/^\[\s*$/m)))
   run('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund', `./${filename}`, ...PACKAGES], folder)
-  const programs = {
-    nothing: '',
-    ws: `import 'ws'`,
-    undici: `import 'undici'`,
-    skein: `import 'skein'`,
+  return { ws: `import 'ws'`, undici: `import 'undici'`, skein: `import 'skein'` }
+}
+
+/** Both are built with the packages that are installed here, and lie side by side. */
+function besideEarlier(commit) {
+  const build = (checkout) => run(process.execPath, ['scripts/build.mjs', 'ts', '--no-check'], checkout)
+  const earlier = existsSync(join(commit, 'package.json')) ? resolve(commit) : join(folder, 'checkout')
+  if (!existsSync(earlier)) {
+    mkdirSync(earlier)
+    run('git', ['archive', '--output', join(folder, 'checkout.tar'), commit], root)
+    run('tar', ['-xf', join(folder, 'checkout.tar')], earlier)
+    symlinkSync(join(root, 'node_modules'), join(earlier, 'node_modules'))
   }
-  report(measure(programs, Number(values.rounds)))
-} finally {
-  rmSync(folder, { recursive: true, force: true })
+  mkdirSync(join(folder, 'node_modules'))
+  symlinkSync(join(root, 'node_modules', 'flatbuffers'), join(folder, 'node_modules', 'flatbuffers'))
+  for (const [name, checkout] of [
+    ['before', earlier],
+    ['now', root],
+  ]) {
+    build(checkout)
+    for (const path of ['package.json', 'dist/entries'])
+      cpSync(join(checkout, path), join(folder, 'node_modules', name, path), { recursive: true })
+  }
+  return { before: `import 'before'`, now: `import 'now'` }
+}
+
+/** Each difference is taken within a round. */
+function judge({ before, now }) {
+  for (const [unit, words] of [
+    ['ms', 'ms'],
+    ['cpuMs', 'ms of processor'],
+    ['mib', 'MiB'],
+  ]) {
+    const more = now.map((sample, round) => sample[unit] - before[round][unit]).sort((a, b) => a - b)
+    const [low, middle, high] = [0.25, 0.5, 0.75].map((share) => more[Math.floor(more.length * share)])
+    if (middle > 0) process.exitCode = 1
+    if (!values.json)
+      console.log(
+        `now - before: ${middle.toFixed(1)} ${words} (quartiles ${low.toFixed(1)} and ${high.toFixed(1)})`,
+      )
+  }
 }
 
 /** The first round warms the caches of the disk and does not count. */

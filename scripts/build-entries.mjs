@@ -13,6 +13,15 @@ const ENTRIES = Object.entries(exports).flatMap(([path, { types }]) => {
   return types === undefined ? [] : [[path.slice(2) || 'index', types.replace(/^\.\/dist\/|\.d\.ts$/g, '')]]
 })
 
+/** For one character beyond Latin-1, V8 keeps a whole file at two bytes each. They stand in texts and patterns only. */
+const ASCII = {
+  name: 'ascii',
+  generateBundle(_, files) {
+    const escaped = (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`
+    for (const file of Object.values(files)) file.code = file.code.replace(/[\u0080-\uffff]/g, escaped)
+  },
+}
+
 /** `sources` are paths relative to src; the outputs are relative to dist. */
 export function entryOutputs(sources) {
   return entriesOf(sources).flatMap(([name, module]) => [
@@ -44,19 +53,43 @@ export async function buildEntries(dist, sources) {
 async function bundle(dist, entries) {
   // Not needed for anything else, and slow to load.
   const { rolldown } = await import('rolldown')
+  const core = new Set()
   const built = await rolldown({
     input: Object.fromEntries(entries.map(([name, module]) => [name, join(dist, `${module}.js`)])),
     platform: 'node',
     external: (id) => !id.startsWith('.') && !isAbsolute(id),
+    plugins: [findCore(join(dist, 'index.js'), core), ASCII],
   })
   const { output } = await built.write({
     dir: join(dist, ENTRIES_FOLDER),
     format: 'esm',
+    // Each further file takes half a millisecond, and each entry that shares a part would cut out another.
+    codeSplitting: {
+      groups: [
+        { name: 'node-version', test: /node-version\.js$/ },
+        { name: 'core', test: (id) => core.has(id) },
+      ],
+    },
     chunkFileNames: 'shared-[name].js',
     comments: { legal: false, annotation: true, jsdoc: false },
   })
   await built.close()
   return output
+}
+
+/** Fills `core` with all that the module `main` imports at once. */
+function findCore(main, core) {
+  return {
+    name: 'find-core',
+    buildEnd() {
+      const next = [...(this.getModuleInfo(main)?.importedIds ?? [])]
+      for (const id of next) {
+        if (core.has(id)) continue
+        core.add(id)
+        next.push(...(this.getModuleInfo(id)?.importedIds ?? []))
+      }
+    },
+  }
 }
 
 function entriesOf(sources) {
