@@ -85,6 +85,7 @@ describe('a layout', () => {
   it('is refused where scenarios do not fit the nodes', () => {
     expect(refusal(() => layoutOf(20, 'crash:10'))).toContain('more than twice the 10 nodes')
     expect(refusal(() => layoutOf(0, 'form'))).toContain('ERR_SKEIN_INVALID_OPTION')
+    expect(refusal(() => layoutOf(8, 'partition:6|2,crash:2'))).toContain('on the second more than the 2')
     expect(refusal(() => layoutOf(20, 'partition:5|10'))).toContain('two sides of 20 nodes')
     expect(refusal(() => layoutOf(20, 'partition:5|15,partition:10|10'))).toContain('the same sides')
   })

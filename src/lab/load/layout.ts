@@ -43,8 +43,13 @@ export function layOut(wishes: LayoutWishes, ...machines: readonly Capacity[]): 
   const victims = victimsOf(scenarios)
   const hurt = victims.reduce((sum, process) => sum + process.nodes, 0)
   const sizes = sidesOf(nodes, scenarios)
-  if (2 * hurt >= nodes || sizes.some((size, side) => size - (side === sizes.length - 1 ? hurt : 0) < 1))
+  if (2 * hurt >= nodes)
     throw new InvalidOptionError('nodes', nodes, `more than twice the ${hurt} nodes that faults are done to`)
+  if (sizes[0]! < 1 || sizes.at(-1)! <= hurt)
+    throw invalidPartition(
+      sizes,
+      `a node on each side, and on the second more than the ${hurt} that other faults are done to`,
+    )
   const lots = lotsOf(sizes, hurt, machines.length)
   const plans = lots.map(({ nodes: size, ...spot }) => {
     const machine = machines[spot.host]!

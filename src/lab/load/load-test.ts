@@ -102,6 +102,7 @@ export class LoadTest {
         ok: !hasFailed,
         timeWait: Math.max(0, timeWait() - this.timeWaitBefore),
         beatIntervalMs,
+        hurt: new Set(hurt.flatMap(({ places }) => places.map(({ nodeId }) => nodeId))),
         downedMs: cluster.ledger.downedMs(),
       },
       collected.map(({ host, collected }) => ({ ...collected, isHurt: hurt.includes(host) })),

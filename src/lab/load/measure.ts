@@ -20,6 +20,8 @@ export interface Outcome {
   readonly remark: string
   readonly timeWait: number
   readonly beatIntervalMs: number
+  /** The nodeIds that something was done to: they may have been started again meanwhile. */
+  readonly hurt: ReadonlySet<string>
   /** When incarnations were downed. */
   readonly downedMs: ReadonlyMap<Uid, number>
 }
@@ -96,7 +98,7 @@ export function resultOf(
 }
 
 /** A member that is first missed after it was downed has really gone. One that was missed before stays a mistake. */
-function suspectedAmong(suspicions: readonly Suspicion[], { downedMs }: Outcome): readonly Suspected[] {
+function suspectedAmong(suspicions: readonly Suspicion[], { hurt, downedMs }: Outcome): readonly Suspected[] {
   const merged = new Map<Uid, Suspicion>()
   for (const suspicion of suspicions.toSorted((a, b) => a.firstMs - b.firstMs)) {
     const first = merged.get(suspicion.uid)
@@ -104,6 +106,7 @@ function suspectedAmong(suspicions: readonly Suspicion[], { downedMs }: Outcome)
     else first.reports += suspicion.reports
   }
   return [...merged.values()]
+    .filter(({ nodeId }) => !hurt.has(nodeId))
     .filter(({ uid, firstMs }) => firstMs < (downedMs.get(uid) ?? Number.POSITIVE_INFINITY))
     .map(({ nodeId, reports }) => ({ nodeId, reports }))
 }

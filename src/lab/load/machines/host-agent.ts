@@ -108,8 +108,12 @@ class HostAgent {
     const { transport, coordinator } = this
     const refused = new Deferred<Welcome>()
     transport.on('refused', ({ reason }) =>
-      refused.resolve({ refusal: `it refuses the connection (${reason}); both need the same --secret-file` }),
+      refused.resolve({ refusal: `it refuses the connection (${reason})` }),
     )
+    transport.on('badInput', ({ secrets }) => {
+      if (secrets !== undefined)
+        refused.resolve({ refusal: 'the two have no secret in common; give both the same --secret-file' })
+    })
     for (;;) {
       try {
         const options = { timeoutMs: HELLO_TIMEOUT_MS, signal }

@@ -124,7 +124,8 @@ function toSubscribers(flow: Flow, node: NodeAtWork): Line {
   }
   return {
     call: (stamp) => {
-      const { length } = topic.members()
+      // Nothing is promised to a member on its way out.
+      const { length } = topic.members().filter(({ status }) => status !== 'exiting' && status !== 'down')
       if (length === 0) throw new Error('noSubscriber')
       topic.publish(stamped(flow, stamp))
       return length
