@@ -43,6 +43,7 @@ export {
 export type { JoinTrace, LeaveTrace } from './cluster/tracing.js'
 export type { WaitOptions } from './cluster/waits.js'
 export type { Address, Uid, UniqueAddress } from './core/address.js'
+export type { DataCenter } from './core/centers/data-center.js'
 export { indirectVerdict } from './core/downing/indirect.js'
 export type { KeepMajorityOptions } from './core/downing/keep-majority.js'
 export type { KeepOldestOptions } from './core/downing/keep-oldest.js'

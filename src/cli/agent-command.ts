@@ -25,6 +25,8 @@ export interface AgentFlags extends DowningFlags, ManagementFlags, TlsFlags {
   readonly roles?: readonly string[]
   readonly zone?: string
   readonly host?: string
+  readonly dataCenter?: string
+  readonly dataCenterContacts?: readonly string[]
   readonly metadata?: Readonly<Record<string, string>>
   readonly minMembers?: number
   readonly secretFile?: readonly string[]
@@ -60,6 +62,12 @@ export function agentCommand(): Command {
     .option(
       '--host <name>',
       'the name of its machine; no address (default: nodes at one advertised host share one)',
+    )
+    .option('--data-center <name>', 'its data centre; seeds are nodes of the same one')
+    .option(
+      '--data-center-contacts <list>',
+      'addresses of nodes in other data centres, comma-separated',
+      list,
     )
     .option('--metadata <key=value>', 'what this node tells of itself; may be repeated', pair)
     .option('--min-members <n>', 'the first members come up together, once they are so many', whole)
@@ -142,6 +150,8 @@ export function joinOptions(flags: AgentFlags): JoinOptions {
     roles: flags.roles,
     zone: flags.zone,
     host: flags.host,
+    dataCenter: flags.dataCenter,
+    dataCenterContacts: flags.dataCenterContacts,
     metadata: flags.metadata,
     minMembers: flags.minMembers,
     secret: flags.secretFile,

@@ -8,11 +8,13 @@ import type { ResolvedOptions } from './member-options.js'
 
 /** `key=value`, ordered. Throws `InvalidOptionError` for a line that no peer would take. */
 export function configurationOf(
-  options: Pick<ResolvedOptions, 'aggregation' | 'observersMax' | 'downing' | 'compatibility'>,
+  options: Pick<ResolvedOptions, 'aggregation' | 'observersMax' | 'downing' | 'compatibility'> &
+    Partial<Pick<ResolvedOptions, 'dataCenter'>>,
 ): readonly string[] {
   const lines = [
     `aggregation=${options.aggregation}`,
     `observersMax=${options.observersMax}`,
+    ...(options.dataCenter === undefined ? [] : [`dataCenter=${options.dataCenter}`]),
     `downing=${options.downing.name}`,
     ...Object.entries(options.downing.settings ?? {}).map(
       ([key, value]) => `downing.${key}=${String(value)}`,

@@ -40,6 +40,7 @@ function shown(o: ResolvedOptions, path: string): unknown {
   if (path === 'advertise') return own
   if (path === 'nodeId') return o.nodeId ?? `${o.advertise.host}/<uid>`
   if (path === 'seeds') return o.seeds?.map(formatAddress) ?? [own]
+  if (path === 'dataCenterContacts') return o.dataCenterContacts.map(formatAddress)
   if (path === 'downing') return o.downing.name
   if (path === 'transport') return typeof o.transport === 'function' ? 'custom' : o.transport
   if (path === 'secret') return o.secrets === undefined ? undefined : `${o.secrets.length} (not shown)`

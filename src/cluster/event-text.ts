@@ -4,11 +4,13 @@
  */
 
 import { type Address, formatAddress, type UniqueAddress } from '../core/address.js'
+import type { DataCenterEvent } from '../core/centers/data-center.js'
 import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../core/model.js'
 import type { ZoneEvent } from '../core/zones/zones.js'
 import type { DeadLetter } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'
 import { certificateText } from './certificate-text.js'
+import { dataCenterEventText, isOfDataCenters } from './data-center-text.js'
 import { targetsText, wayOutText } from './detection/infeasible.js'
 import type { EventOf, ShellEvent } from './events.js'
 import { CERTIFICATE_RULES, NOT_ADMITTED, secretsText } from './secret-text.js'
@@ -141,7 +143,7 @@ export function eventText(event: ShellEvent): EventText {
     case 'closed':
       return info(`closed: ${event.reason}${event.detail === '' ? '' : `, ${event.detail}`}`)
     default:
-      return isOfZones(event) ? zoneEventText(event) : clusterEventText(event)
+      return machineEventText(event)
   }
 }
 
@@ -241,7 +243,12 @@ function deadLetterText(letter: DeadLetter): string {
   return `${what} to ${to} was not delivered: ${reason}${maybe}`
 }
 
-function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent>): EventText {
+function machineEventText(event: ClusterEvent): EventText {
+  if (isOfZones(event)) return zoneEventText(event)
+  return isOfDataCenters(event) ? dataCenterEventText(event) : clusterEventText(event)
+}
+
+function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent | DataCenterEvent>): EventText {
   switch (event.type) {
     case 'memberJoined':
       return info(`${nodeText(event.member)} is joining`)

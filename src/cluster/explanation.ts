@@ -12,6 +12,7 @@ import type {
   QuarantineFacts,
 } from '../core/explain.js'
 import type { OtherCluster } from '../core/model.js'
+import { type DataCenterFacts, dataCenterFacts } from './data-center-text.js'
 import type { DetectionReport } from './detection/report.js'
 import { ExplainText } from './explain-text.js'
 import type { LaneFacts } from './lane-facts.js'
@@ -59,6 +60,8 @@ export interface ClusterExplanation {
   readonly members: readonly Explained<MemberFacts>[]
   /** Ordered by name; left out where no member has a zone. */
   readonly zones?: readonly ZoneFacts[]
+  /** The other data centres; left out where this node is in none. */
+  readonly dataCenters?: readonly DataCenterFacts[]
   /** Links that are bad though both ends are reachable. */
   readonly badLinks: readonly Explained<BadLinkFacts>[]
   /** What carries the messages of this node; left out while no data lane is open. */
@@ -88,6 +91,7 @@ export function explanationOf(facts: ClusterFacts): Omit<ClusterExplanation, 'de
     downing: { ...downing, why: text.downing(downing) },
     members: facts.members.map((member) => ({ ...member, why: text.member(member) })),
     ...(zones.length > 0 && { zones }),
+    ...(facts.dataCenters && { dataCenters: facts.dataCenters.map(dataCenterFacts) }),
     badLinks: facts.badLinks.map((link) => ({ ...link, why: text.badLink(link) })),
     admissions: facts.admissions.map((newcomer) => ({ ...newcomer, why: text.admission(newcomer) })),
     quarantined: facts.quarantined.map((node) => ({ ...node, why: text.quarantined(node) })),

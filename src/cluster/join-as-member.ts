@@ -148,6 +148,7 @@ function machineSettings(
     roles: options.roles,
     appVersion: options.appVersion,
     site: siteOf(options),
+    dataCenterContacts: options.dataCenterContacts,
     metadata: options.metadata,
     configuration: configurationOf(options),
     enforceConfiguration: options.compatibilityCheck === 'enforce',

@@ -1,5 +1,7 @@
 /** Messaging among members: names are looked up in the cluster's state, and what is exchanged ends with a membership. */
+
 import type { Uid } from '../core/address.js'
+import type { RemovedMember } from '../core/centers/data-center.js'
 import type { ClusterEvent, ClusterState, Member } from '../core/model.js'
 import { isSkeinError, type SkeinError } from '../errors.js'
 import type { Payload } from '../messaging/bytes.js'
@@ -18,6 +20,7 @@ import { type RouterOptions, resolveRouterOptions } from '../messaging/routing/r
 import { silent } from '../options/network.js'
 import type { Logger } from '../options/types.js'
 import { Deadline } from '../time/deadlines.js'
+import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 import type { SendToAllOptions } from './membership.js'
 
@@ -80,7 +83,7 @@ export class MemberMessaging implements Reach {
     }
     const known = this.#named.get(name)
     if (known !== undefined && known.association.ended === undefined) return known
-    const link = this.#linkToMember(findMember(state.members, reference))
+    const link = this.#linkToMember(findMember(membersFor(name, state), reference))
     this.#named.set(name, link)
     return link
   }
@@ -110,8 +113,9 @@ export class MemberMessaging implements Reach {
       send: (to, topic, bytes, options) => this.linkTo(to).send(topic, bytes, options),
       request: (to, topic, bytes, options) => this.linkTo(to).request(topic, bytes, options),
     }
-    return createRouter(resolveRouterOptions(role, options), {
-      state: this.#state,
+    const resolved = resolveRouterOptions(role, options)
+    return createRouter(resolved, {
+      state: resolved.dataCenter === undefined ? this.#state : stateIn(resolved.dataCenter, this.#state),
       nowMs: () => this.#endpoint.plane.nowMs(),
       random: this.#random,
       messaging,
@@ -124,8 +128,17 @@ export class MemberMessaging implements Reach {
   onClusterEvent(event: ClusterEvent): void {
     if (event.type === 'unreachable') this.#everybody.onUnreachable(event.members)
     else if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')
+    else if (event.type === 'dataCenterChanged') for (const one of event.removed) this.#endAbroad(one)
     else if (event.type === 'memberRemoved')
       this.#end(event.member.uid, event.cause === 'left' ? 'left' : 'quarantined')
+  }
+
+  /** One that is merely not named any more may be named again, by a member that knows better. */
+  #endAbroad({ member: { uid }, cause }: RemovedMember): void {
+    if (cause !== 'unknown') return this.#end(uid, cause === 'left' ? 'left' : 'quarantined')
+    const { plane } = this.#endpoint
+    const association = plane.get(uid)
+    if (association !== undefined) plane.end(association, 'left')
   }
 
   #makeDetours(): Detours {

@@ -33,6 +33,13 @@ export interface MemberOptions {
   readonly zone?: string | undefined
   /** The name of its machine, 1 to 63 bytes: no address, and nothing is bound to it. Default: nodes at one advertised host share a machine. */
   readonly host?: string | undefined
+  /**
+   * The data centre of this node, 1 to 63 bytes. Each centre has its own members, leader, downing and units; `seeds` and `bootstrap` name nodes of
+   * the own one. Default none.
+   */
+  readonly dataCenter?: string | undefined
+  /** Up to 64 addresses at which nodes of other centres are looked for. Those of the own centre may be among them. Default none. */
+  readonly dataCenterContacts?: readonly AddressOption[] | undefined
   /** The application's own version, at most 64 bytes; known to all members. A promise is awaited before joining. */
   readonly appVersion?: string | PromiseLike<string> | undefined
   /** What this node tells of itself, live: at most 32 pairs, 1 KiB in all. `setMetadata` changes it. */
@@ -142,6 +149,8 @@ interface ConvertedOptions {
   readonly seeds: readonly Address[] | undefined
   readonly zone: string | undefined
   readonly host: string | undefined
+  readonly dataCenter: string | undefined
+  readonly dataCenterContacts: readonly Address[]
   readonly metadata: Metadata
   readonly heartbeat: HeartbeatOptions
   /** Undefined: heartbeats are set by hand. */

@@ -62,6 +62,8 @@ const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
   roles: true,
   zone: true,
   host: true,
+  dataCenter: true,
+  dataCenterContacts: true,
   appVersion: true,
   metadata: true,
   minMembers: true,

@@ -8,7 +8,7 @@ import type { Effect } from './machine-io.js'
 /** No incarnation has it. */
 const ANYBODY: Uid = 'ffffffffffffffff'
 
-export type Caller = 'joining' | 'invitation' | 'search' | 'meeting' | 'rollCall' | 'messages'
+export type Caller = 'joining' | 'invitation' | 'search' | 'meeting' | 'rollCall' | 'messages' | 'dataCenters'
 
 interface Call {
   readonly address: Address

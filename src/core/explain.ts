@@ -137,6 +137,7 @@ export interface ClusterFacts {
   readonly admissions: readonly AdmissionFacts[]
   readonly quarantined: readonly QuarantineFacts[]
   readonly otherClusters: ClusterState['otherClusters']
+  readonly dataCenters?: ClusterState['dataCenters']
   /** Pairs of zones that do not hear each other. */
   readonly zonesApart?: readonly ZonePair[]
 }

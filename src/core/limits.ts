@@ -19,6 +19,8 @@ export const CORE_LIMITS = {
   /** Newcomers that wait for an older incarnation to go. */
   pendingJoinsMax: 256,
   seedsMax: 64,
+  /** The own one included. */
+  dataCentersMax: 32,
   /** What a node may tell of itself: pairs, and bytes of all keys and values together. */
   metadataPairsMax: 32,
   metadataKeyBytesMax: 64,

@@ -3,9 +3,11 @@
  * deterministic: peer input never throws, randomness is injected, iteration order is defined. What runs live is
  * what the simulator runs.
  */
+
 import type { Address, Uid, UniqueAddress } from './address.js'
 import { Admission } from './admission.js'
 import { Broadcasts } from './broadcasts.js'
+import { DataCenters } from './centers/data-centers.js'
 import { Commands } from './commands.js'
 import { Cuts } from './cuts.js'
 import { DeathWatch } from './death-watch.js'
@@ -89,6 +91,7 @@ export class Machine {
   private readonly formation: Formation
   private readonly view: View
   private readonly commands: Commands
+  private readonly centers: DataCenters | undefined
   private accusedVersion = -1
   private overlaid: readonly MemberEntry[] = []
   private wasMember = false
@@ -170,6 +173,13 @@ export class Machine {
       this.departure,
       this.system,
     )
+    this.centers = this.makeCenters(settings.site?.dataCenter)
+  }
+
+  private makeCenters(name: string | undefined): DataCenters | undefined {
+    if (name === undefined) return undefined
+    const ports = { forget: this.linkDown.bind(this), isLeader: () => this.epochs.isLeader }
+    return this.parts.add(new DataCenters(this.env, name, ports))
   }
 
   /** Applies a batch of inputs as one step; effects are to be applied in order. `nowMs` is monotonic. */
@@ -179,6 +189,7 @@ export class Machine {
     let isUrgent = false
     for (const input of batch) {
       if (this.env.ended) break
+      if (this.centers?.takes(input) === true) continue
       isUrgent ||= !isPatient(input)
       this.take(input)
     }
@@ -186,6 +197,7 @@ export class Machine {
     if (!this.env.ended) {
       this.reports.flush()
       this.links.flush()
+      this.centers?.flush()
     }
     this.deadline = this.findDeadline()
     return this.env.takeEffects()
@@ -218,6 +230,7 @@ export class Machine {
       settleAtMs === Number.POSITIVE_INFINITY ? undefined : settleAtMs,
       this.reports.nextDeadline(),
       this.links.nextDeadline(),
+      this.centers?.dueMs(),
     )
   }
 
@@ -235,7 +248,7 @@ export class Machine {
 
   /** The cluster as this node sees it; the same object until something changes. */
   state(): ClusterState {
-    return this.view.state()
+    return this.centers?.addTo(this.view.state()) ?? this.view.state()
   }
 
   /** How many members `state()` has, without making it. */
@@ -270,7 +283,8 @@ export class Machine {
   /** Why it is so. `nowMs` as in `handle`. */
   explain(nowMs: number): ClusterFacts {
     const { env, view, observation, rollCall, admission, downing } = this
-    return explain({ env, view, observation, rollCall, admission, downing }, nowMs)
+    const facts = explain({ env, view, observation, rollCall, admission, downing }, nowMs)
+    return this.centers === undefined ? facts : { ...facts, dataCenters: this.state().dataCenters }
   }
 
   troubles(nowMs: number): Troubles {
@@ -384,6 +398,9 @@ export class Machine {
         return this.joining.refused(from, message.reason, message.configuration, message.above)
       case 'joinPending':
         return this.joining.pending(from)
+      case 'dataCenter':
+        // Centres are being introduced, and it is not yet this node's turn.
+        return
       default:
         return this.hearMember(peer, message)
     }
@@ -559,6 +576,7 @@ export class Machine {
 
   private end(reason: TerminationReason, detail: string): void {
     this.links.flushNow()
+    this.centers?.flush()
     this.env.end(reason, detail)
   }
 }

@@ -6,6 +6,7 @@
  */
 
 import type { Address, Uid, UniqueAddress } from './address.js'
+import type { DataCenter, DataCenterEvent, DataCenterMessage } from './centers/data-center.js'
 import type { Site } from './site.js'
 import type { ZoneEvent } from './zones/zones.js'
 
@@ -265,6 +266,7 @@ export type Message =
   | { readonly type: 'system'; readonly number: number; readonly notice: Notice }
   /** All system messages up to `number` have arrived. */
   | { readonly type: 'systemAck'; readonly number: number }
+  | DataCenterMessage
 
 export type MessageType = Message['type']
 
@@ -338,6 +340,8 @@ export interface ClusterState {
   readonly quarantined: readonly QuarantinedNode[]
   /** Other clusters of this name, by the members through which they are in contact. */
   readonly otherClusters: readonly OtherCluster[]
+  /** The other data centres, ordered by name; all else in this state is of the own one. Absent where this node is in none. */
+  readonly dataCenters?: readonly DataCenter[]
 }
 
 export const DOWNING_DECISIONS = [
@@ -395,6 +399,7 @@ export type ClusterEvent =
   /** A link is bad though both its ends are reachable through others. */
   | { readonly type: 'linkDegraded' | 'linkRestored'; readonly observer: Member; readonly subject: Member }
   | ZoneEvent
+  | DataCenterEvent
   | { readonly type: 'leaderChanged'; readonly leader: Member | undefined }
   | { readonly type: 'roleLeaderChanged'; readonly role: string; readonly leader: Member | undefined }
   | { readonly type: 'metadataChanged'; readonly member: Member }

@@ -37,6 +37,8 @@ export interface MachineSettings extends IdentityRules {
   readonly roles: readonly string[]
   readonly appVersion: string
   readonly site?: Site | undefined
+  /** Where nodes of other data centres may be. */
+  readonly dataCenterContacts?: readonly Address[] | undefined
   readonly metadata: Metadata
   /** `key=value` of all that members must share, in order. */
   readonly configuration: readonly string[]

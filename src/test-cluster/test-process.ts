@@ -15,6 +15,8 @@ import type { TestNetwork } from './test-network.js'
 import { disposedError, type TestTime } from './test-time.js'
 
 /** What all processes share. */
+type Others = Pick<JoinOptions, 'seeds' | 'dataCenterContacts'>
+
 export interface TestWorld {
   readonly test: TestCluster
   readonly time: TestTime
@@ -44,12 +46,12 @@ export class TestProcess {
   readonly #clock: ProcessClock
   readonly #setUp = new Deferred<void>()
 
-  constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, seeds: readonly Address[]) {
+  constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, others: Others) {
     this.machine = machine
     this.options = options
     this.#network = world.network
     this.#clock = new ProcessClock(world.time)
-    this.joined = this.#join(world, seeds)
+    this.joined = this.#join(world, others)
     this.setUpEnded = Promise.race([this.#setUp.promise, this.joined.catch(() => {})])
   }
 
@@ -80,7 +82,7 @@ export class TestProcess {
     await this.node?.close()
   }
 
-  async #join(world: TestWorld, seeds: readonly Address[]): Promise<Cluster> {
+  async #join(world: TestWorld, others: Others): Promise<Cluster> {
     const { disk } = this.machine
     const { dataDir } = this.options
     try {
@@ -88,7 +90,7 @@ export class TestProcess {
       const keeper = dataDir === undefined ? undefined : disk.keeperOf(this)
       const storage = dataDir === undefined ? undefined : disk.storageOf(this, dataDir)
       const made = (node: Cluster): void => this.#made(node)
-      const node = await joinRemembering(this.#joinOptions(world, seeds), keeper, made, this.#clock, storage)
+      const node = await joinRemembering(this.#joinOptions(world, others), keeper, made, this.#clock, storage)
       this.hasJoined = true
       return node
     } catch (error) {
@@ -97,13 +99,13 @@ export class TestProcess {
     }
   }
 
-  #joinOptions({ test, network, bucket }: TestWorld, seeds: readonly Address[]): JoinOptions {
+  #joinOptions({ test, network, bucket }: TestWorld, others: Others): JoinOptions {
     const { name = 'test', setup = () => {}, dataDir: _, ...given } = this.options
     callable()(setup, 'setup')
     return {
       name,
       nodeId: `node-${this.machine.index}`,
-      seeds,
+      ...others,
       downing: keepMajority(),
       snapshots: objectSnapshots(bucket.storeOf(this)),
       ...given,

@@ -138,12 +138,17 @@ export class VirtualCluster implements TestCluster {
     return machine
   }
 
-  /** Only who finds nobody running is a seed itself, and may found a cluster. */
+  /** Only who finds nobody running in its data centre is a seed itself, and may found a cluster. */
   #start(machine: TestMachine, options: TestNodeOptions): TestProcess {
     if (this.#closing !== undefined) throw disposedError()
-    const others = this.#processes.filter(({ hasEnded }) => !hasEnded).slice(0, CORE_LIMITS.seedsMax)
-    const seeds = others.length === 0 ? [machine.address] : others.map((other) => other.machine.address)
-    const started = new TestProcess(this.#world, machine, options, seeds)
+    const running = (isHere: boolean) =>
+      this.#processes
+        .filter((other) => !other.hasEnded && (other.options.dataCenter === options.dataCenter) === isHere)
+        .slice(0, CORE_LIMITS.seedsMax)
+        .map((other) => other.machine.address)
+    const seeds = running(true).length === 0 ? [machine.address] : running(true)
+    const dataCenterContacts = options.dataCenter === undefined ? [] : running(false)
+    const started = new TestProcess(this.#world, machine, options, { seeds, dataCenterContacts })
     this.#processes.push(started)
     return started
   }

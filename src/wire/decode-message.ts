@@ -5,6 +5,7 @@
  */
 
 import { ByteBuffer } from 'flatbuffers'
+import { CENTER_WORDS } from '../core/centers/data-center.js'
 import { CORE_LIMITS } from '../core/limits.js'
 import type { ClusterCard, IdentityProof, JoinRequest, Message } from '../core/model.js'
 import { readAddresses, readDigest, readLineage, readUid, readUidOrNone } from './decode-agreement.js'
@@ -108,8 +109,20 @@ function readMessage(root: Root): Message {
       }
     case MessageKind.systemAck:
       return { type: 'systemAck', number: sequence(root.number(), 'number') }
+    case MessageKind.dataCenter:
+      return readDataCenter(root, new DecodeTables(root))
     default:
       return malformed(`kind: ${kind}`)
+  }
+}
+
+function readDataCenter(root: Root, tables: DecodeTables): Message {
+  if (root.textsLength() !== 1) malformed(`texts: ${root.textsLength()} names of a data centre`)
+  return {
+    type: 'dataCenter',
+    name: tables.string(root.texts(0) as number, CORE_LIMITS.siteNameBytesMax, 'texts'),
+    word: CENTER_WORDS[root.number() - 1] ?? malformed(`number: ${root.number()}`),
+    delta: readDelta(root, tables),
   }
 }
 

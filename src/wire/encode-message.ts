@@ -6,6 +6,7 @@
 
 import { Builder, type Offset } from 'flatbuffers'
 import { NO_UID, type Uid } from '../core/address.js'
+import { CENTER_WORDS, type DataCenterMessage } from '../core/centers/data-center.js'
 import { CORE_LIMITS } from '../core/limits.js'
 import type {
   ClusterCard,
@@ -102,6 +103,8 @@ function encode(message: Message): Uint8Array {
       return finish(builder, message.type, () => Root.addPending(builder, PendingReason[message.reason]))
     case 'gossip':
       return encodeDelta(builder, tables, message.type, message.delta, message.answers === true)
+    case 'dataCenter':
+      return encodeDataCenter(builder, tables, message)
     case 'vector':
       return encodeVector(builder, tables, message)
     case 'digest': {
@@ -137,6 +140,18 @@ function encode(message: Message): Uint8Array {
       )
   }
   return finish(builder, message.type, () => {})
+}
+
+function encodeDataCenter(
+  builder: Builder,
+  tables: EncodeTables,
+  { type, name, word, delta }: DataCenterMessage,
+): Uint8Array {
+  const texts = Root.createTextsVector(builder, [tables.string(name, CORE_LIMITS.siteNameBytesMax)])
+  return encodeDelta(builder, tables, type, delta, false, () => {
+    Root.addTexts(builder, texts)
+    Root.addNumber(builder, CENTER_WORDS.indexOf(word) + 1)
+  })
 }
 
 function encodeVector(
@@ -227,6 +242,7 @@ function encodeDelta(
   type: Message['type'],
   delta: Delta,
   answers: boolean,
+  further?: () => void,
 ): Uint8Array {
   const members = writeMembers(builder, tables, delta.members)
   const rows = writeRows(builder, tables, delta.rows)
@@ -238,6 +254,7 @@ function encodeDelta(
   return finishWith(builder, tables.write(builder), type, () => {
     words()
     agreement()
+    further?.()
     Root.addReply(builder, answers)
     Root.addMembers(builder, members)
     Root.addRows(builder, rows)

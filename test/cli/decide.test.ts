@@ -39,7 +39,7 @@ describe('skein decide', () => {
   it('prints one line for each situation, and one for each tick that acts', async () => {
     const skein = new SkeinProcess(['decide', '--vectors', VECTORS, '--json'])
     expect(await skein.ended).toBe(0)
-    expect(skein.json.filter((line) => !('skipped' in line)).every((line) => 'decision' in line)).toBe(true)
+    expect(skein.json.every((line) => 'decision' in line)).toBe(true)
     const first = skein.json[0] ?? {}
     expect(Object.keys(first)).toEqual(['id', 'decision', 'down', 'evidence'])
     expect(first).toMatchObject({ id: 'SQ-01a', decision: 'DownUnreachable', down: ['B', 'D'] })

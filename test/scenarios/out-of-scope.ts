@@ -3,15 +3,11 @@
  * are played nowhere under their number, and why.
  */
 export const OUT_OF_SCOPE: Readonly<Record<number, string>> = {
-  11: 'several data centres',
-  12: 'several data centres',
+  12: 'a new data centre is founded like a cluster, and waits for no other one',
   22: 'heartbeats are asked for by the observer: test/contract/watch-contract.ts',
-  25: 'several data centres',
+  25: 'no gossip crosses data centres: each node follows one member of each',
   28: 'the detector: test/detectors/phi-akka.test.ts',
   29: 'the live node has no deadline detector',
-  74: 'several data centres',
-  75: 'several data centres',
-  76: 'several data centres',
   77: 'the handshake: test/contract/dialling-contract.ts',
   78: 'the handshake: test/contract/refusal-contract.ts',
   79: 'the handshake: test/contract/link-contract.ts',

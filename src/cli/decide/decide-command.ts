@@ -74,7 +74,6 @@ function decideAndPrint(vectors: string, json: boolean): number {
 
 function sentence(line: DecideLine): string {
   if ('error' in line) return `${line.id}: wrong: ${line.error}`
-  if ('skipped' in line) return `${line.id}: left out: ${line.skipped}`
   const { decision, down, evidence } = line
   const at = evidence['t'] === undefined ? '' : ` at ${evidence['t']} ms`
   const whom = down.length === 0 ? 'nobody goes down' : `down ${down.join(', ')}`

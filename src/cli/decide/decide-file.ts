@@ -4,13 +4,12 @@ import { spellingOf } from '../../options/spelling.js'
 import { BadText, parseJson } from '../../options/text-file.js'
 import type { Answer } from './answer.js'
 import { decideMoment } from './moment.js'
-import { fields, id, list, OutOfScope, readMoment } from './situation.js'
+import { fields, id, list, readMoment } from './situation.js'
 import { playTimeline } from './timeline.js'
 
 export type DecideLine = { readonly id: string } & (
   | Answer
   /** Not decided on, and why that is no mistake. */
-  | { readonly skipped: string }
   /** The place in the file, and what is wrong there. */
   | { readonly error: string }
 )
@@ -43,8 +42,7 @@ function* decideOne(value: unknown, path: string, decider: Decider): Generator<D
     name = id(source['id'], `${path}.id`)
     for (const answer of decider(source, path)) yield { id: name, ...answer }
   } catch (error) {
-    if (error instanceof OutOfScope) yield { id: name, skipped: error.message }
-    else if (error instanceof InvalidOptionError) yield { id: name, error: faultText(error) }
+    if (error instanceof InvalidOptionError) yield { id: name, error: faultText(error) }
     else throw error
   }
 }

@@ -26,6 +26,8 @@ export interface Situation {
   readonly leader: Uid | undefined
   /** Ordered by address. */
   readonly members: readonly SituationMember[]
+  /** Those of other data centres than that of `self`: no strategy is shown them, nor what is said by or of them. */
+  readonly abroad: readonly SituationMember[]
   readonly strategy: DowningStrategy
 }
 
@@ -42,9 +44,6 @@ export interface Moment extends Situation {
   readonly unreachable: readonly Uid[]
   readonly quarantinedBy: QuarantineNotice | undefined
 }
-
-/** Members of several data centres: none of them is decided on. */
-export class OutOfScope extends Error {}
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -169,33 +168,37 @@ export const quarantineNotice: Check<QuarantineNotice> = (value, path) => {
 export function readSituation(source: Fields, path: string): Situation {
   situationSpelling(source, `${path}.`)
   const read = list(member)(source['members'], `${path}.members`)
-  const centres = new Set(read.map((m) => m.centre))
-  if (centres.size > 1) throw new OutOfScope(`its members are in ${centres.size} data centres`)
-  const members = read
-    .map(({ centre: _, ...rest }) => rest)
-    .sort((a, b) => compareAddress(a.address, b.address))
-  const double = members.find((m, i) => members.findIndex((other) => other.uid === m.uid) !== i)
+  const double = read.find((m, i) => read.findIndex((other) => other.uid === m.uid) !== i)
   if (double !== undefined)
     throw new InvalidOptionError(`${path}.members`, double.uid, 'an id of its own for each member')
-  const known = idOf(members)
+  const self = idOf(read)(source['self'], `${path}.self`)
+  const own = read.find(({ uid }) => uid === self)?.centre
+  const members = read
+    .filter(({ centre }) => centre === own)
+    .map(({ centre: _, ...rest }) => rest)
+    .sort((a, b) => compareAddress(a.address, b.address))
   return {
-    self: known(source['self'], `${path}.self`),
-    leader: given(source, 'leader', path, known),
+    self,
+    leader: given(source, 'leader', path, idOf(members)),
     members,
+    abroad: read.filter(({ centre }) => centre !== own),
     strategy: strategy(source, path, members),
   }
 }
 
 export function readMoment(source: Fields, path: string): Moment {
   const situation = readSituation(source, path)
-  const known = idOf(situation.members)
+  const known = idOf([...situation.members, ...situation.abroad])
+  const isHere = (uid: Uid) => situation.members.some((member) => member.uid === uid)
   const event = given(source, 'event', path, fields)
   return {
     ...situation,
-    accusations: given(source, 'unreachableRecords', path, list(accusation(known))) ?? [],
-    seenBy: given(source, 'seenBy', path, list(known)) ?? [],
+    accusations: (given(source, 'unreachableRecords', path, list(accusation(known))) ?? []).filter(
+      ({ observer, subject }) => isHere(observer) && isHere(subject),
+    ),
+    seenBy: (given(source, 'seenBy', path, list(known)) ?? []).filter(isHere),
     unreachable: [
-      ...(given(source, 'unreachable', path, list(known)) ?? []),
+      ...(given(source, 'unreachable', path, list(known)) ?? []).filter(isHere),
       ...situation.members.filter((m) => m.isUnreachable).map((m) => m.uid),
     ],
     quarantinedBy: event && quarantineNotice(event['remote'], `${path}.event.remote`),
@@ -221,7 +224,7 @@ function member(value: unknown, path: string): SituationMember & { readonly cent
     status: STATUSES[status] as MemberStatus,
     upNumber: upNumber === NEVER_UP ? 0 : upNumber,
     roles: given(source, 'roles', path, list(id)) ?? [],
-    centre: given(source, 'dc', path, id) ?? '',
+    centre: given(source, 'dataCenter', path, id) ?? given(source, 'dc', path, id) ?? '',
   }
 }
 

@@ -13,7 +13,7 @@ export type Fact = readonly [heading: string, sentences: readonly string[]]
 export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   const { cluster, self, phase, members, badLinks, admissions, quarantined } = explanation
   // An agent of an older release knows of none.
-  const { otherClusters = [], shortages = [], snapshots, lanes, zones = [] } = explanation
+  const { otherClusters = [], shortages = [], snapshots, lanes, zones = [], dataCenters = [] } = explanation
   const told = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
   const well = `${members.length - told.length} of ${members.length} are up and reachable`
   const observer = members.find((m) => m.uid === self)
@@ -26,6 +26,7 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
     ['leader', [explanation.leadership.why]],
     ['downing', [explanation.downing.why]],
     ['detection', [explanation.detection.why, ...detectionFigures(explanation.detection)]],
+    ['data centres', dataCenters.map(({ name, why }) => `${name}: ${why}`)],
     ['zones', zones.map(({ name, why }) => `${name}: ${why}`)],
     ['members', [well, ...told.map((m) => `${nodeText(m)}: ${m.why}`)]],
     ['bad links', badLinks.map(({ why }) => why)],
@@ -48,6 +49,7 @@ export function memberFacts(explanation: ClusterExplanation, member: Explained<M
   return [
     ['member', [`${nodeText(member)}, uid ${uid}`]],
     ['state', [member.why]],
+    ['data centre', member.dataCenter === undefined ? [] : [member.dataCenter]],
     ['zone', member.zone === undefined ? [] : [member.zone]],
     ['host', member.host === undefined ? [] : [member.host]],
     ['roles', roles.length === 0 ? [] : [roles.join(', ')]],

@@ -18,6 +18,8 @@ import { OneOwner } from './rules/one-owner.js'
 import { type Rule, Violation, violationOf } from './rules/rule.js'
 import { VerdictsAreTrue } from './rules/verdicts.js'
 import { type SimNode, Simulation } from './simulation.js'
+import { siteSettings } from './sites/layout.js'
+import { Sites } from './sites/sites.js'
 import { Truth } from './truth.js'
 
 /** As in a live node (`cluster/incarnations.ts`). */
@@ -86,6 +88,7 @@ export class Run {
   private readonly injector: Injector
   private readonly rules: Rule[]
   private readonly units: OneOwner | undefined
+  private readonly sites: Sites | undefined
 
   constructor(private readonly plan: Plan) {
     const { settings, seed } = plan
@@ -95,6 +98,7 @@ export class Run {
       latency: { minMs: settings.latencyMinMs, maxMs: settings.latencyMaxMs },
       driftPpmMax: settings.driftPpmMax,
       seeds: settings.seeds,
+      settingsOf: (nodeId) => siteSettings(settings, 0, nodeId),
       downing: strategyOf({
         name: settings.strategy,
         stableAfterMs: settings.stableAfterMs,
@@ -124,6 +128,7 @@ export class Run {
     const faultOf = (from: SimNode, to: SimNode) => this.injector.faultOf(from, to)
     this.oneCluster = new OneCluster(sim, this.truth, settings, fleet)
     if (settings.shards > 0) this.units = new OneOwner(sim, this.truth, plan, this.oneCluster, faultOf, fleet)
+    if (settings.zones + settings.otherCenters > 0) this.sites = new Sites(sim, plan)
     this.rules = [
       this.injector.fleet.acquaintance,
       verdicts,
@@ -139,6 +144,7 @@ export class Run {
       new LeavingIsNoFault(sim, settings.tombstoneKeepMs / 2),
       new ForgetsTheKnown(sim),
       ...(this.units === undefined ? [] : [this.units]),
+      ...(this.sites?.rules ?? []),
       {
         name: 'triggers',
         step: ({ node, events }) => {
@@ -172,6 +178,7 @@ export class Run {
     const { sim, plan } = this
     this.tick()
     this.injector.start()
+    this.sites?.start()
     await sim.pace.runFor(plan.faultsMs)
     this.injector.healAll()
     const withinMs = restWithinMs(plan.settings)
@@ -185,6 +192,7 @@ export class Run {
         'liveness',
       )
     await this.units?.settle()
+    await this.sites?.settle()
     await sim.pace.runFor(REST_MS)
     if (!this.isWhole() || !(await sim.pace.runUntil(() => this.isAtRest(), REPORTED_WITHIN_MS)))
       throw new Violation('comesToRest', `came to rest, and did not stay so\n${sim.describe()}`, 'liveness')

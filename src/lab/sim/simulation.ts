@@ -42,6 +42,11 @@ export interface SimulationOptions {
   readonly driftPpmMax?: number
   readonly downing?: DowningStrategy
   readonly settings?: Partial<MachineSettings>
+  /** Of each node; before those of the simulation. */
+  readonly settingsOf?: (nodeId: string) => Partial<MachineSettings>
+  /** It shares clock and network with that one, and has its nodes on another `host`. */
+  readonly beside?: Simulation
+  readonly host?: string
   /** So many of the first ports are asked for admission. Default 3. */
   readonly seeds?: number
   /** Besides the defaults. */
@@ -87,8 +92,8 @@ export const FAREWELL_MS = 300
 export class Simulation {
   /** Part of a run's name: a seed repeats itself on the same engine only. */
   readonly engine: EngineKind
-  readonly clock = new VirtualClock()
-  readonly pace = new Pace(this.clock)
+  readonly clock: VirtualClock
+  readonly pace: Pace
   readonly network: MemoryNetwork
   readonly nodes: SimNode[] = []
   /** Where nodes ask for admission. */
@@ -111,19 +116,23 @@ export class Simulation {
 
   constructor(options: SimulationOptions) {
     this.options = options
-    const { seeds = 3 } = options
-    this.seeds = Array.from({ length: seeds }, (_, i) => ({ host: HOST, port: FIRST_PORT + i }))
+    this.clock = options.beside?.clock ?? new VirtualClock()
+    this.pace = new Pace(this.clock)
+    const { seeds = 3, host = HOST } = options
+    this.seeds = Array.from({ length: seeds }, (_, i) => ({ host, port: FIRST_PORT + i }))
     this.engine = options.engine ?? (nativeAvailable() ? 'native' : 'typescript')
     this.codec =
       options.encoded === false ? new References() : { encode: encodeMessage, decode: decodeMessage }
     this.random = createRandom(options.seed)
     this.lease = new SimulatedLease(options.lease)
-    this.network = new MemoryNetwork({
-      clock: this.clock,
-      seed: options.seed,
-      engine: this.engine,
-      ...(options.latency === undefined ? {} : { latency: options.latency }),
-    })
+    this.network =
+      options.beside?.network ??
+      new MemoryNetwork({
+        clock: this.clock,
+        seed: options.seed,
+        engine: this.engine,
+        ...(options.latency === undefined ? {} : { latency: options.latency }),
+      })
   }
 
   get downing(): DowningStrategy {
@@ -166,7 +175,7 @@ export class Simulation {
   /** A node that listens, and has not been told to join. */
   private create(options: NodeOptions): SimNode {
     const port = options.port ?? FIRST_PORT + this.nodes.length
-    const address = { host: options.host ?? HOST, port }
+    const address = { host: options.host ?? this.options.host ?? HOST, port }
     const nodeId = options.nodeId ?? `n${this.nodes.length + 1}`
     const { epochMs = EPOCH_MS } = this.options
     const startedMs = epochMs + Math.floor(this.nowMs)
@@ -194,6 +203,7 @@ export class Simulation {
       assertInvariants: watched,
       random: forkRandom(this.random),
       ...this.options.settings,
+      ...this.options.settingsOf?.(nodeId),
       ...options.settings,
     })
     const node = new SimNode(nodeId, uid, address, machine, transport, clock)

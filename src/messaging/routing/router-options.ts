@@ -33,9 +33,12 @@ export interface RouterOptions {
   readonly preferZone?: boolean | undefined
   /** With so many unanswered requests of this router a member has no room. 1 to 1_000_000. Default 16. */
   readonly zoneInFlightMax?: number | undefined
+  /** The data centre whose members are chosen from. Default: the own one. */
+  readonly dataCenter?: string | undefined
 }
 
-export type ResolvedRouterOptions = Resolved<RouterOptions> & { readonly role: string }
+export type ResolvedRouterOptions = Resolved<Omit<RouterOptions, 'dataCenter'>> &
+  Pick<RouterOptions, 'dataCenter'> & { readonly role: string }
 
 export interface RouterSendOptions extends SendOptions {
   /** With `rendezvous`: what decides. Required there, ignored elsewhere. */
@@ -59,6 +62,7 @@ const KNOWN = namesOf<RouterOptions>({
   retryRatio: true,
   retryPerSecondMin: true,
   setAsideMs: true,
+  dataCenter: true,
   preferZone: true,
   zoneInFlightMax: true,
 })
@@ -85,6 +89,7 @@ export function resolveRouterOptions(roleName: string, options: RouterOptions): 
       LIMITS.retryPerSecondMin,
     ),
     setAsideMs: reader.optional('setAsideMs', integer(0, LIMITS.setAsideCeilingMs), LIMITS.setAsideMs),
+    dataCenter: reader.optional('dataCenter', text(CORE_LIMITS.siteNameBytesMax), undefined),
     preferZone: reader.optional('preferZone', flag, true),
     zoneInFlightMax: reader.optional(
       'zoneInFlightMax',

@@ -91,8 +91,12 @@ export function createRouter(options: ResolvedRouterOptions, ports: RouterPorts)
 function strategyOf(options: ResolvedRouterOptions, ports: RouterPorts): RoutingStrategy {
   const make = () => routingStrategy(options.strategy, () => ports.random())
   const plain = make()
-  const zone = options.preferZone && !plain.keyed ? ports.state().self.zone : undefined
-  return zone === undefined ? plain : new OwnZoneFirst(make, zone, options.zoneInFlightMax)
+  if (!options.preferZone || plain.keyed) return plain
+  const { zone, dataCenter } = ports.state().self
+  // Zones of another centre are far away, whatever their names.
+  return zone === undefined || (options.dataCenter ?? dataCenter) !== dataCenter
+    ? plain
+    : new OwnZoneFirst(make, zone, options.zoneInFlightMax)
 }
 
 class RoleRouter implements Router {
@@ -207,10 +211,12 @@ class RoleRouter implements Router {
     const pool = this.#pool()
     if (pool.length > 0) return this.#strategy.choose(pool, key ?? '')
     this.#counters.withoutMember += 1
+    const { dataCenter } = this.#options
+    const where = dataCenter === undefined ? '' : ` in data centre ${dataCenter}`
     const why = this.#routees.why(this.#ports.state())
     const error = new SkeinError(
       'ERR_SKEIN_UNREACHABLE',
-      `${JSON.stringify(topic)}: nobody with the role ${JSON.stringify(this.role)} can be sent to: ${why}. Nothing was sent; try again when one is up and reachable`,
+      `${JSON.stringify(topic)}: nobody with the role ${JSON.stringify(this.role)}${where} can be sent to: ${why}. Nothing was sent; try again when one is up and reachable`,
       { retryable: true },
     )
     throw about(error, undefined, topic, false)

@@ -64,6 +64,17 @@ const MEMBERSHIP: readonly Metric[] = [
     },
     ({ state }) => byZone(state, ({ reachability }) => Number(reachability === 'unreachable')),
   ),
+  gauge(
+    'data_center_unreachable',
+    {
+      label: 'center',
+      help: '1 while this node hears no member of that other data centre; absent without centres',
+    },
+    ({ state: { dataCenters = [] } }) =>
+      Object.fromEntries(
+        dataCenters.map(({ name, reachability }) => [name, Number(reachability === 'unreachable')]),
+      ),
+  ),
   gauge('converged', { help: '1 while all members are known to agree' }, ({ state }) =>
     Number(state.converged),
   ),

@@ -16,5 +16,6 @@ export enum MessageKind {
   systemAck = 12,
   follow = 13,
   unfollow = 14,
-  report = 15
+  report = 15,
+  dataCenter = 16
 }

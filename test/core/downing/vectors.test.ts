@@ -27,9 +27,6 @@ const TEXT = readFileSync(new URL('./vectors.json', import.meta.url), 'utf8')
 const FILE = JSON.parse(TEXT) as { vectors: readonly Vector[]; timelines: readonly Timeline[] }
 const LINES = [...decideFile(TEXT)]
 
-/** Members in several data centres: a cluster is one zone for now. */
-const OUT_OF_SCOPE = ['KM-36', 'KM-37', 'KO-19', 'DA-03']
-
 /** Where the source does what nobody can want, and what is done instead. */
 const DEVIATIONS: Readonly<Record<string, { why: string; decision: string | null; down: string[] }>> = {
   'KM-42b': {
@@ -68,12 +65,6 @@ describe('#72 situations', () => {
     expect(LINES.filter((line) => 'error' in line)).toEqual([])
   })
 
-  it('are out of scope exactly where members are in several data centres', () => {
-    const several = FILE.vectors.filter((v) => new Set(v.members.map((m) => m.dc)).size > 1)
-    expect(several.map((v) => v.id)).toEqual(OUT_OF_SCOPE)
-    expect(LINES.filter((line) => 'skipped' in line).map((line) => line.id)).toEqual(OUT_OF_SCOPE)
-  })
-
   it('are decided otherwise only where the source is marked as doing something odd', () => {
     const odd = FILE.vectors.filter((v) => v.quirk).map((v) => v.id)
     expect(Object.keys(DEVIATIONS).filter((id) => !odd.includes(id))).toEqual([])
@@ -82,8 +73,7 @@ describe('#72 situations', () => {
   for (const vector of FILE.vectors) {
     const { id, expected, note } = vector
     const deviation = DEVIATIONS[id]
-    if (OUT_OF_SCOPE.includes(id)) it.skip(`${id}: out of scope, several data centres`, () => {})
-    else if (deviation !== undefined)
+    if (deviation !== undefined)
       it(`${id}: ${deviation.why}`, () => {
         const { decision, down } = deviation
         expect(answerTo(vector)).toEqual({ decision, down })

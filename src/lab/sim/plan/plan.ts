@@ -52,6 +52,12 @@ export interface PlanSettings {
   readonly clockErrorMaxMs: number
   /** All nodes offer units: a singleton, so many shards, and two that have a home. 0: none. */
   readonly shards: number
+  /** Nodes are in so many zones, by turns. 0: in none. */
+  readonly zones: number
+  /** So many more data centres stand beside that of the plan's nodes, with three nodes each and faults of their own. */
+  readonly otherCenters: number
+  /** What the way between zones, and between centres, takes longer. */
+  readonly distanceMs: number
 }
 
 /** How nodes have the list of seeds: all the same, each seed with itself first, or each node in an order of its own. */
@@ -113,6 +119,7 @@ export type TriggerEvent = (typeof TRIGGER_EVENTS)[number]
 export const PLAN_LIMITS = {
   nodesMax: 10_000,
   seedsMax: 5,
+  otherCentersMax: 8,
   /** More than a swarm draws for the longest time. */
   faultsMax: 20_000,
   /** Six hours of virtual time. */

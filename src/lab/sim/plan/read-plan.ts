@@ -64,6 +64,8 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
       'settings: tombstoneKeepMs must be longer than joinTimeoutMs, and latencyMaxMs not below latencyMinMs',
     )
   whole(settings.seeds, 'settings.seeds', 1, PLAN_LIMITS.seedsMax)
+  whole(settings.zones, 'settings.zones', 0, PLAN_LIMITS.nodesMax)
+  whole(settings.otherCenters, 'settings.otherCenters', 0, PLAN_LIMITS.otherCentersMax)
   return settings
 }
 

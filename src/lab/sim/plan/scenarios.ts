@@ -6,6 +6,7 @@ import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
+import { withZones } from './zones.js'
 
 export interface Scenario {
   /** One line for a list of them. */
@@ -37,6 +38,9 @@ export const PLAN_DEFAULTS: PlanSettings = {
   foundAloneAfterMs: 120_000,
   clockErrorMaxMs: 0,
   shards: 0,
+  zones: 0,
+  otherCenters: 0,
+  distanceMs: 0,
 }
 
 /** So that what a plan draws is not what its run draws. */
@@ -62,6 +66,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ambush: {
     description: 'one fault, and up to three more in the instants in which the cluster acts on it',
     draw: drawAmbush,
+  },
+  zones: {
+    description: 'a swarm in zones that fail as a whole, beside other data centres',
+    draw: (options) => withZones(drawSwarm(options)),
   },
   quiet: scenario('a cluster forms, and nothing happens', () => []),
   partition: scenario('every 90 s a part is cut off for 20 to 45 s', (random, nodes, faultsMs) =>

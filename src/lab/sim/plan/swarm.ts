@@ -94,6 +94,9 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     foundAloneAfterMs: pick(random, [0, 120_000]),
     clockErrorMaxMs: pick(random, [0, 0, 60_000, 6 * 3_600_000]),
     shards: 0,
+    zones: 0,
+    otherCenters: 0,
+    distanceMs: 0,
   }
 }
 

@@ -64,6 +64,7 @@ function factsOf(desk: Desk, member: Member, nowMs: number): Fact[] {
     ['Address', formatAddress(address)],
     ['Started', `${durationText(Math.max(0, nowMs - startOf(uid)))} ago`],
     ['Incarnation', element('code', {}, uid)],
+    ['Data centre', member.dataCenter ?? ''],
     ['Zone', member.zone ?? ''],
     ['Host', member.host ?? ''],
     ['Roles', roles.join(', ')],

@@ -24,6 +24,7 @@ export function findings(view: ClusterView): readonly Finding[] {
   if (explanation === undefined) return []
   return [
     ...ofZones(explanation),
+    ...ofDataCenters(explanation),
     ...ofCluster(explanation),
     ...ofNode(explanation),
     ...ofMembers(view),
@@ -62,6 +63,12 @@ function ofZones({ zones = [] }: ClusterExplanation): Finding[] {
       about: `Zone ${name}`,
       why,
     }))
+}
+
+function ofDataCenters({ dataCenters = [] }: ClusterExplanation): Finding[] {
+  return dataCenters
+    .filter(({ reachability }) => reachability === 'unreachable')
+    .map(({ name, why }) => ({ gravity: 'warning', about: `Data centre ${name}`, why }))
 }
 
 /** Of the node that serves the page: the others tell on their own pages. */

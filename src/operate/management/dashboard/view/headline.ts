@@ -36,6 +36,7 @@ export function headline(view: ClusterView, nowMs: number): Headline {
     cutOff(view, nowMs) ??
     wanting(view) ??
     unwell(view, nowMs) ??
+    abroad(view) ??
     inMotion(view) ??
     settled(view)
   )
@@ -120,6 +121,16 @@ function unwell(view: ClusterView, nowMs: number): Headline | undefined {
   if (down.length > 0)
     return plain('warning', `${names(down)} ${down.length === 1 ? 'is' : 'are'} down, and will be removed`)
   return undefined
+}
+
+function abroad({ explanation }: ClusterView): Headline | undefined {
+  const lost = (explanation?.dataCenters ?? []).filter(({ reachability }) => reachability === 'unreachable')
+  if (lost.length === 0) return undefined
+  const named = names(lost.map(({ name }) => ({ nodeId: name })))
+  return plain(
+    'warning',
+    `Data centre${lost.length === 1 ? '' : 's'} ${named} cannot be reached; this one goes on`,
+  )
 }
 
 function inMotion({ members, formed, shutdown, explanation }: ClusterView): Headline | undefined {

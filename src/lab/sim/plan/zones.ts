@@ -1,0 +1,38 @@
+/** A swarm's plan laid out over zones and data centres, with faults that strike a zone as a whole. */
+import { createRandom, pick, randomInteger } from '../../../time/random.js'
+import type { Fault, Plan } from './plan.js'
+
+/** So that the swarm draws what it draws without. */
+const SALT = 0x20e5
+const FORMED_MS = 15_000
+const BETWEEN_MS = [20_000, 60_000] as const
+
+export function withZones(plan: Plan): Plan {
+  const random = createRandom(plan.seed ^ SALT)
+  const zones = randomInteger(random, 2, 4)
+  const settings = {
+    ...plan.settings,
+    zones,
+    distanceMs: pick(random, [0, 5, 40]),
+    otherCenters: randomInteger(random, 0, 2),
+  }
+  const joiners = plan.faults.flatMap(({ kind, nodes }) => (kind === 'join' ? nodes : []))
+  const numbers = [...Array.from({ length: plan.nodes }, (_, i) => i + 1), ...joiners]
+  const inZone = (zone: number) => numbers.filter((number) => (number - 1) % zones === zone % zones)
+  const faults: Fault[] = []
+  const gapMs = () => randomInteger(random, ...BETWEEN_MS)
+  for (let atMs = FORMED_MS + gapMs() / 4; atMs < plan.faultsMs; atMs += gapMs()) {
+    const zone = randomInteger(random, 0, Math.min(zones, plan.nodes) - 1)
+    const kind = pick(random, ['cut', 'cut', 'cut', 'crash', 'deaf'] as const)
+    // From one other zone only, or from all.
+    const others = kind !== 'crash' && random() < 0.3 ? inZone(zone + 1) : []
+    faults.push({
+      kind,
+      atMs: Math.floor(atMs),
+      forMs: randomInteger(random, 2000, 60_000),
+      nodes: inZone(zone),
+      others,
+    })
+  }
+  return { ...plan, settings, faults: [...plan.faults, ...faults].sort((a, b) => a.atMs - b.atMs) }
+}

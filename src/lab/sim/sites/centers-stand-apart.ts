@@ -1,0 +1,107 @@
+/**
+ * Data centres know of each other, and decide nothing of each other. No node has a member of another centre among its own, and none ends but by a fault
+ * of its own centre. A centre that is cut off is told as unreachable, and one that is there and in reach never is. In the end all know who is where.
+ */
+import type { Member } from '../../../core/model.js'
+import { type Rule, type Step, Violation } from '../rules/rule.js'
+import type { SimNode } from '../simulation.js'
+import { isAwake } from '../truth.js'
+import { centerName } from './layout.js'
+import type { OtherCenters } from './other-centers.js'
+
+/** The detector, which is more patient after trouble of its own, and a search of 3 s. */
+const MISSED_WITHIN_MS = 16_000
+
+/** What was silent in a cut is found so a little later, and dialled anew. */
+const HEALED_WITHIN_MS = 15_000
+
+export const KNOWN_WITHIN_MS = 30_000
+
+export class CentersStandApart implements Rule {
+  readonly name = 'centersStandApart'
+  /** Since when each node has run without a stop. */
+  private readonly awakeMs = new Map<SimNode, number>()
+
+  constructor(private readonly world: OtherCenters) {}
+
+  step({ node, events, effects, before, after }: Step): void {
+    const { centers, struck } = this.world
+    const own = centers.findIndex(({ nodes }) => nodes.includes(node))
+    const stranger =
+      after === before ? undefined : after.members.find((m) => m.dataCenter !== centerName(own))
+    if (stranger !== undefined)
+      this.fail(node, `has ${stranger.nodeId} of ${stranger.dataCenter} as a member`)
+    if (own > 0 && !struck.has(node) && effects.some(({ type }) => type === 'terminate'))
+      this.fail(node, 'has ended, and nothing has happened to it')
+    for (const event of events) {
+      if (event.type !== 'dataCenterUnreachable') continue
+      const other = numberOf(event.dataCenter)
+      const { isCut, sinceMs } = this.world.between(own, other)
+      // The plan's own centre may well be gone as a whole.
+      if (other > 0 && !isCut && (sinceMs === 0 || this.nowMs > sinceMs + HEALED_WITHIN_MS))
+        this.fail(node, `misses ${event.dataCenter}, which is there and in reach`)
+    }
+  }
+
+  tick(): void {
+    for (const [own, { nodes }] of this.world.centers.entries())
+      for (const node of nodes) {
+        if (isAwake(node)) this.checkCuts(node, own)
+        else this.awakeMs.delete(node)
+      }
+  }
+
+  /** What some member has wrong of another centre; undefined where all is known. Where a centre is several clusters, any of them will do. */
+  mistake(): string | undefined {
+    const members = this.world.centers.map(({ running }) =>
+      running.filter(({ state }) => state.self.upNumber > 0),
+    )
+    for (const [own, nodes] of members.entries())
+      for (const [other, there] of members.entries())
+        for (const node of own === other ? [] : nodes) {
+          const seen = node.state.dataCenters?.find(({ name }) => name === centerName(other))
+          const told = seen?.reachability === 'reachable' ? listOf(seen.members) : undefined
+          const isRight =
+            there.length === 0
+              ? told === undefined
+              : there.some(({ state }) => listOf(state.members) === told)
+          if (!isRight)
+            return `${nameOf(node)} has ${centerName(other)} as ${told ?? 'out of reach'}; there: ${listOf(there[0]?.state.members ?? [])}`
+        }
+    return undefined
+  }
+
+  private get nowMs(): number {
+    return this.world.centers[0]?.nowMs ?? 0
+  }
+
+  private checkCuts(node: SimNode, own: number): void {
+    const awakeMs = this.awakeMs.get(node) ?? this.nowMs
+    this.awakeMs.set(node, awakeMs)
+    for (const { name, reachability } of node.state.dataCenters ?? []) {
+      const { isCut, sinceMs } = this.world.between(own, numberOf(name))
+      if (isCut && reachability === 'reachable' && this.nowMs > Math.max(sinceMs, awakeMs) + MISSED_WITHIN_MS)
+        this.fail(
+          node,
+          `calls ${name} reachable, which has been cut off for ${Math.round(this.nowMs - sinceMs)} ms`,
+        )
+    }
+  }
+
+  private fail(node: SimNode, what: string): never {
+    throw new Violation(this.name, `${nameOf(node)} ${what}`)
+  }
+}
+
+function numberOf(center: string): number {
+  return Number(center.slice(2))
+}
+
+function nameOf({ nodeId, state }: SimNode): string {
+  return `${nodeId} of ${state.self.dataCenter}`
+}
+
+function listOf(members: readonly Member[]): string {
+  const up = members.filter(({ upNumber }) => upNumber > 0)
+  return `[${up.map(({ nodeId, uid, status, reachability }) => `${nodeId}/${uid.slice(-4)}:${status}:${reachability}`).join(' ')}]`
+}

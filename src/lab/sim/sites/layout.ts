@@ -1,0 +1,34 @@
+/** Where the nodes of a plan are, where it has zones or other data centres. */
+import type { Address } from '../../../core/address.js'
+import type { MachineSettings } from '../../../core/settings.js'
+import { siteOf } from '../../../core/site.js'
+import type { PlanSettings } from '../plan/plan.js'
+
+/** The centre of the plan's own nodes is number 0. */
+export function centerName(center: number): string {
+  return `dc${center}`
+}
+
+export function centerHost(center: number): string {
+  return `10.${center}.0.1`
+}
+
+/** Nodes take turns: number 1 is in the first zone. */
+export function zoneOf(number: number, zones: number): string | undefined {
+  return zones === 0 ? undefined : `z${((number - 1) % zones) + 1}`
+}
+
+/** Of the node `n<number>` in that centre. */
+export function siteSettings(
+  { zones, otherCenters }: PlanSettings,
+  center: number,
+  nodeId: string,
+): Partial<MachineSettings> {
+  const dataCenter = otherCenters === 0 ? undefined : centerName(center)
+  const site = siteOf({ zone: zoneOf(Number(nodeId.slice(1)), zones), dataCenter })
+  if (site === undefined) return {}
+  // Each centre knows of the next one alone, and has to hear of the rest.
+  const host = centerHost(center === otherCenters ? Math.max(1, center - 1) : center + 1)
+  const dataCenterContacts: Address[] = [7000, 7001].map((port) => ({ host, port }))
+  return dataCenter === undefined ? { site } : { site, dataCenterContacts }
+}

@@ -1,0 +1,106 @@
+/**
+ * Data centres beside that of a plan, on the same network and clock. Their nodes are killed, leave and are replaced, and the ways between centres are cut,
+ * all by the plan's seed. No rule on the plan's own nodes is told of any of it: whatever it changed there would be found as a fault without a cause.
+ */
+import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
+import type { Plan } from '../plan/plan.js'
+import { type SimNode, Simulation } from '../simulation.js'
+import { centerHost, siteSettings } from './layout.js'
+
+/** So that they draw nothing of what the rest of the run draws. */
+const SALT = 0xdc
+const NODES = 3
+const FORMED_MS = 15_000
+/** Enough for a centre to be whole again before the next of its nodes goes. */
+const BETWEEN_MS = [20_000, 30_000] as const
+const AWAY_MS = 2000
+const CUT_MS = [2000, 70_000] as const
+
+export class OtherCenters {
+  /** The plan's own first. */
+  readonly centers: readonly Simulation[]
+  /** Nodes that were meant to end. */
+  readonly struck = new Set<SimNode>()
+  private readonly random: Random
+  /** By pairs of centres: whether they are cut, and since when that is so. */
+  private readonly ways = new Map<string, { readonly isCut: boolean; readonly sinceMs: number }>()
+
+  constructor(
+    private readonly home: Simulation,
+    private readonly plan: Plan,
+  ) {
+    const { seed, settings } = plan
+    this.random = createRandom(seed ^ SALT)
+    const others = Array.from({ length: settings.otherCenters }, (_, i) => {
+      const settingsOf = (nodeId: string) => siteSettings(settings, i + 1, nodeId)
+      const own = randomInteger(this.random, 0, 2 ** 30)
+      return new Simulation({
+        seed: own,
+        engine: home.engine,
+        beside: home,
+        host: centerHost(i + 1),
+        settingsOf,
+      })
+    })
+    this.centers = [home, ...others]
+  }
+
+  start(): void {
+    const { clock } = this.home
+    for (const center of this.centers.slice(1)) {
+      for (let i = 0; i < NODES; i++) center.start()
+      const gapMs = () => randomInteger(this.random, ...BETWEEN_MS)
+      for (let atMs = gapMs(); atMs < this.plan.faultsMs; atMs += gapMs())
+        clock.schedule(atMs, () => this.replace(center))
+    }
+    for (let a = 0; a < this.centers.length; a++)
+      for (let b = a + 1; b < this.centers.length; b++) this.planCuts(a, b)
+  }
+
+  between(a: number, b: number): { readonly isCut: boolean; readonly sinceMs: number } {
+    return this.ways.get(keyOf(a, b)) ?? { isCut: false, sinceMs: 0 }
+  }
+
+  /** Ways are of addresses, and the plan's own faults set them all anew. */
+  renewWays(): void {
+    this.eachWay((one, other, a, b) => {
+      if (this.between(a, b).isCut) this.home.cut(one, other)
+    })
+  }
+
+  private planCuts(a: number, b: number): void {
+    const { faultsMs } = this.plan
+    const lengthMs = () => randomInteger(this.random, ...CUT_MS)
+    for (let atMs = FORMED_MS + lengthMs(); atMs < faultsMs; atMs += lengthMs()) {
+      this.home.clock.schedule(atMs, () => this.setCut(a, b, true))
+      atMs = Math.min(faultsMs, atMs + lengthMs())
+      this.home.clock.schedule(atMs, () => this.setCut(a, b, false))
+    }
+  }
+
+  private setCut(a: number, b: number, isCut: boolean): void {
+    this.ways.set(keyOf(a, b), { isCut, sinceMs: this.home.nowMs })
+    this.eachWay((one, other, from, to) => {
+      if (from === a && to === b && !isCut) this.home.heal(one, other)
+    })
+    this.renewWays()
+  }
+
+  private eachWay(visit: (one: SimNode, other: SimNode, a: number, b: number) => void): void {
+    for (const [a, here] of this.centers.entries())
+      for (const [b, there] of this.centers.entries())
+        if (a < b) for (const one of here.nodes) for (const other of there.nodes) visit(one, other, a, b)
+  }
+
+  private replace(center: Simulation): void {
+    const node = pick(this.random, center.running)
+    this.struck.add(node)
+    if (this.random() < 0.5) center.crash(node)
+    else center.command(node, { type: 'leave', uid: node.uid })
+    center.clock.schedule(AWAY_MS, () => center.start({ nodeId: node.nodeId, ...node.address }))
+  }
+}
+
+function keyOf(a: number, b: number): string {
+  return `${Math.min(a, b)} ${Math.max(a, b)}`
+}
