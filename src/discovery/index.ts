@@ -15,4 +15,5 @@ export {
 export { type DnsDiscoveryOptions, dnsDiscovery } from './dns.js'
 export { type FileDiscoveryOptions, fileDiscovery } from './file.js'
 export { type KubernetesDiscoveryOptions, kubernetesDiscovery } from './kubernetes.js'
+export { type KubernetesSite, type KubernetesSiteOptions, kubernetesSite } from './kubernetes-site.js'
 export { staticDiscovery } from './static.js'

@@ -14,7 +14,9 @@ interface SliceEndpoint {
   readonly addresses: readonly string[]
   readonly conditions?: { readonly terminating?: boolean | null }
   /** Slices that were written by hand may have none. */
-  readonly targetRef?: { readonly kind?: string; readonly uid?: string } | null
+  readonly targetRef?: { readonly kind?: string; readonly uid?: string; readonly name?: string } | null
+  readonly nodeName?: unknown
+  readonly zone?: unknown
 }
 
 /** `next` is what the next page is asked for with; undefined after the last one. */

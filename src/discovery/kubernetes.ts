@@ -10,19 +10,28 @@ import { contactPointsOf, type EndpointSlice, readPage } from './kubernetes-slic
 import { DISCOVERY_LIMITS } from './limits.js'
 import { readWhole } from './read-whole.js'
 
-export interface KubernetesDiscoveryOptions {
+export interface KubernetesServiceOptions {
   /** Name of the service whose pods are meant, a headless one as a rule. */
   readonly service: string
   /** Default: that of this pod. */
   readonly namespace?: string | undefined
-  /** Name of the service's port that leads to the management endpoints. Default: none, and the port is that of who asks. */
-  readonly portName?: string | undefined
-  /** Which address is taken of a pod that has both: one that its management server listens on. Default `'IPv4'`. */
-  readonly family?: 'IPv4' | 'IPv6' | undefined
   /** The Kubernetes API as `'host:port'`. Default: as each pod is told, by `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`. */
   readonly server?: string | undefined
   /** Folder with `token`, `ca.crt` and `namespace`. Default: where they are mounted into each pod. */
   readonly accountFolder?: string | undefined
+}
+
+export interface KubernetesDiscoveryOptions extends KubernetesServiceOptions {
+  /** Name of the service's port that leads to the management endpoints. Default: none, and the port is that of who asks. */
+  readonly portName?: string | undefined
+  /** Which address is taken of a pod that has both: one that its management server listens on. Default `'IPv4'`. */
+  readonly family?: 'IPv4' | 'IPv6' | undefined
+}
+
+/** A service, and the way to ask the API about it. */
+export interface Service {
+  readonly name: string
+  slices(signal: AbortSignal): Promise<readonly EndpointSlice[]>
 }
 
 const ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount'
@@ -48,10 +57,19 @@ const label: Check<string> = (value, path) => {
  */
 export function kubernetesDiscovery(options: KubernetesDiscoveryOptions): Discovery {
   const reader = new Reader(options, '', KNOWN, new Map())
-  const service = reader.required('service', label)
-  const givenNamespace = reader.optional('namespace', label, undefined)
+  const { name, slices } = serviceOf(reader)
   const portName = reader.optional('portName', label, undefined)
   const family = reader.optional('family', oneOf(['IPv4', 'IPv6'] as const), 'IPv4')
+  return {
+    name,
+    lookup: async (signal) =>
+      distinct(name, contactPointsOf(name, await slices(signal), { portName, family })),
+  }
+}
+
+export function serviceOf(reader: Reader): Service {
+  const service = reader.required('service', label)
+  const givenNamespace = reader.optional('namespace', label, undefined)
   const server = reader.optional('server', endpoint, undefined)
   const folder = reader.optional('accountFolder', text(DISCOVERY_LIMITS.pathBytesMax), ACCOUNT_FOLDER)
   const name = `kubernetes ${givenNamespace === undefined ? '' : `${givenNamespace}/`}${service}`
@@ -59,7 +77,7 @@ export function kubernetesDiscovery(options: KubernetesDiscoveryOptions): Discov
 
   return {
     name,
-    lookup: async (signal) => {
+    slices: async (signal) => {
       const { host, port = 443 } = server ?? serverOfPod(name)
       const mounted = (file: string): Promise<string> => readCredential(name, join(folder, file), signal)
       // Tokens are replaced while the pod runs, within the hour as a rule.
@@ -69,10 +87,7 @@ export function kubernetesDiscovery(options: KubernetesDiscoveryOptions): Discov
       const agent = new Agent({ ca, keepAlive: true, maxSockets: 1 })
       try {
         const api: Api = { discovery: name, host, port, agent, token, namespace, respite }
-        return distinct(
-          name,
-          contactPointsOf(name, await slicesOf(api, service, signal), { portName, family }),
-        )
+        return await slicesOf(api, service, signal)
       } finally {
         agent.destroy()
       }

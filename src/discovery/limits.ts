@@ -28,4 +28,6 @@ export const DISCOVERY_LIMITS = {
   aggregatePartsMax: 16,
   /** Default of `keepMs`: how long an answer stands in for those that fail after it. */
   aggregateKeepMs: 60_000,
+  /** Of a zone and of a machine, as members take them. */
+  siteNameBytesMax: 63,
 } as const

@@ -1,7 +1,12 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { type KubernetesDiscoveryOptions, kubernetesDiscovery } from '../../src/discovery/index.js'
+import { CORE_LIMITS } from '../../src/core/limits.js'
+import {
+  type KubernetesDiscoveryOptions,
+  kubernetesDiscovery,
+  kubernetesSite,
+} from '../../src/discovery/index.js'
 import { DISCOVERY_LIMITS } from '../../src/discovery/limits.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { HAS_IPV6, KubernetesApi, NAMESPACE } from './kubernetes-api.js'
@@ -39,6 +44,48 @@ const slice = (
   addressType,
   endpoints,
   ports,
+})
+
+describe('the site of a pod', () => {
+  const site = (timeoutMs = 60_000) =>
+    kubernetesSite({
+      service: 'orders',
+      server: api.address,
+      accountFolder: api.account,
+      pod: 'orders-1',
+      timeoutMs,
+    })
+  const pod = (name: string, where: object, terminating = false) => ({
+    ...endpoint('10.0.0.1', { ready: false, terminating }),
+    targetRef: { kind: 'Pod', name },
+    ...where,
+  })
+
+  test('is waited for until the service lists it, and not taken from the pod that it replaces', async () => {
+    const others = [
+      pod('orders-0', { zone: 'a', nodeName: 'm0' }),
+      pod('orders-1', { zone: 'b', nodeName: 'm1' }, true),
+    ]
+    api.slices.set('orders', [slice(others)])
+    await expect(site(50)).rejects.toMatchObject({
+      code: 'ERR_SKEIN_DISCOVERY',
+      message: expect.stringContaining('pod orders-1 is not known'),
+    })
+    const found = site()
+    api.slices.set('orders', [slice([...others, pod('orders-1', { zone: 'c', nodeName: 'm2' })])])
+    expect(await found).toEqual({ zone: 'c', host: 'm2' })
+  })
+
+  test('has no zone where its node has none, and a name that a member can have', async () => {
+    const hosts = new Set<string | undefined>()
+    for (const end of ['1', '2']) {
+      api.slices.set('orders', [slice([pod('orders-1', { nodeName: 'm'.repeat(200) + end })])])
+      const { zone, host } = await site()
+      expect([zone, host?.length]).toEqual([undefined, CORE_LIMITS.siteNameBytesMax])
+      hosts.add(host)
+    }
+    expect(hosts.size).toBe(2)
+  })
 })
 
 describe('the pods of a service', () => {
