@@ -17,7 +17,7 @@ export async function hostLost(run) {
         host: `host-${i >> 2}`,
         listen,
         seeds: addresses,
-        minMembers: 8,
+        minMembers: 4,
         ledgers,
         stableAfterMs: 3000,
       })
@@ -33,7 +33,9 @@ export async function hostLost(run) {
     const startMs = performance.now()
     await Promise.all(nodes.all.filter(({ host }) => host === lost).map((node) => node.destroy()))
     const survivor = nodes.all.find(({ host }) => host !== lost)
-    const found = await Promise.all(names.map((name) => survivor.order('ask', { name }).catch(String)))
+    const askAll = () => Promise.all(names.map((name) => survivor.order('ask', { name }).catch(String)))
+    // Twice: what answered at once may have been stopped and restored since.
+    const found = await askAll().then(askAll)
     const wrong = names.flatMap((name, i) =>
       found[i] === words(name) ? [] : `${name}: ${JSON.stringify(found[i])}`,
     )

@@ -56,7 +56,7 @@ async function tell(cluster) {
   }
 }
 
-const pings = { sent: 0, failed: 0 }
+const pings = { sent: 0, failed: [] }
 const orders = {
   ask: async ({ name, words = '' }) =>
     text(
@@ -67,9 +67,9 @@ const orders = {
   pingMate: ({ mate }) =>
     void setInterval(() => {
       pings.sent += 1
-      node.request(mate, 'ping', '', { timeoutMs: 3000 }).catch(() => {
-        pings.failed += 1
-      })
+      node
+        .request(mate, 'ping', '', { timeoutMs: 3000 })
+        .catch(({ code }) => pings.failed.push({ atMs: Date.now(), code }))
     }, 100),
   pings: () => pings,
   roundTripMs: async ({ to }) => {

@@ -32,12 +32,13 @@ export function zoneCut(cutMs) {
     await sleep(TOLD_MS)
     const found = await Promise.all(names.map((name) => first.order('ask', { name }).catch(String)))
     const pings = await Promise.all(staying.map((node) => node.order('pings')))
-    const sum = (key) => pings.reduce((all, one) => all + one[key], 0)
+    const sent = pings.reduce((sum, one) => sum + one.sent, 0)
+    const failed = pings.flatMap((one) => one.failed)
     const faults = [
       ...nodes.all.flatMap(faultsOf),
       ...(stopped.length === 0 ? [] : [`${stopped.length} units stopped in a or b`]),
       ...(wholeMs === undefined ? ['not whole again'] : []),
-      ...(sum('failed') === 0 ? [] : ['requests within a zone failed']),
+      ...failed.map(({ atMs, code }) => `${code} ${seconds(atMs - cutAtMs)} after the cut began`),
       ...names.flatMap((name, i) => (found[i] === name ? [] : `${name} is ${found[i]}`)),
     ]
     const lastOf = (type) =>
@@ -45,7 +46,7 @@ export function zoneCut(cutMs) {
     const text =
       `round trip ${roundTripMs.toFixed(0)} ms, shards ${shards.join('/')}; told after ${seconds(lastOf('zoneUnreachable') - cutAtMs)}, ` +
       `c removed after ${seconds(lastOf('memberRemoved') - cutAtMs)}, whole ${seconds(wholeMs)} after the cut's end; ` +
-      `${sum('failed')} of ${sum('sent')} requests within a and b failed`
+      `${failed.length} of ${sent} requests within a and b failed`
     return { met: faults.length === 0, text: [text, ...faults.slice(0, 5)].join('; ') }
   })
 }

@@ -113,7 +113,7 @@ export class MemberMessaging implements Reach {
       send: (to, topic, bytes, options) => this.linkTo(to).send(topic, bytes, options),
       request: (to, topic, bytes, options) => this.linkTo(to).request(topic, bytes, options),
     }
-    const resolved = resolveRouterOptions(role, options)
+    const resolved = resolveRouterOptions(role, options, true)
     return createRouter(resolved, {
       state: resolved.dataCenter === undefined ? this.#state : stateIn(resolved.dataCenter, this.#state),
       nowMs: () => this.#endpoint.plane.nowMs(),

@@ -145,3 +145,19 @@ describe('data centres', () => {
     )
   })
 })
+
+it('a running cluster is given the name of its centre node by node', async () => {
+  await using test = await testCluster(3, { downing })
+  await expect(test.add({ dataCenter: 'a', seeds: [test.nodes[0].self.address] })).rejects.toThrow(
+    /dataCenter=a/,
+  )
+  const seeds = test.running.map(({ self }) => self.address)
+  for (const node of test.running) {
+    await test.advanceUntil(node.leave())
+    await test.restart(node, { dataCenter: 'a', compatibilityCheck: 'warn', seeds })
+    expect(test.running.map(({ state }) => state.members.length)).toEqual([3, 3, 3])
+  }
+  await test.add({ dataCenter: 'b' })
+  await test.advance(2000)
+  expectWhole(test)
+})

@@ -11,7 +11,7 @@ import { Routee } from './routee.js'
 
 /** The cluster as far as a router reads it. `self` need not be a member. */
 export interface RoutedState {
-  readonly self: Pick<Member, 'uid' | 'zone'>
+  readonly self: Pick<Member, 'uid' | 'zone' | 'dataCenter'>
   readonly members: readonly Member[]
 }
 

@@ -1,6 +1,8 @@
 /** What can be set about a router and about one request through it. Times in milliseconds. */
+
 import { CORE_LIMITS } from '../../core/limits.js'
-import { flag, integer, oneOf, real, text } from '../../options/checks.js'
+import { type Check, flag, integer, oneOf, real, text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { Resolved } from '../../options/types.js'
@@ -74,8 +76,16 @@ export const checkRouterRequest = callCheck(
 
 const role = text(CORE_LIMITS.roleBytesMax)
 
+const noCenter: Check<string> = (value, path) => {
+  throw new InvalidOptionError(path, value, 'nothing: only `cluster.router` knows of other data centres')
+}
+
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */
-export function resolveRouterOptions(roleName: string, options: RouterOptions): ResolvedRouterOptions {
+export function resolveRouterOptions(
+  roleName: string,
+  options: RouterOptions,
+  knowsCenters = false,
+): ResolvedRouterOptions {
   const reader = new Reader(options, '', KNOWN, new Map())
   return {
     role: role(roleName, 'role'),
@@ -89,7 +99,11 @@ export function resolveRouterOptions(roleName: string, options: RouterOptions): 
       LIMITS.retryPerSecondMin,
     ),
     setAsideMs: reader.optional('setAsideMs', integer(0, LIMITS.setAsideCeilingMs), LIMITS.setAsideMs),
-    dataCenter: reader.optional('dataCenter', text(CORE_LIMITS.siteNameBytesMax), undefined),
+    dataCenter: reader.optional(
+      'dataCenter',
+      knowsCenters ? text(CORE_LIMITS.siteNameBytesMax) : noCenter,
+      undefined,
+    ),
     preferZone: reader.optional('preferZone', flag, true),
     zoneInFlightMax: reader.optional(
       'zoneInFlightMax',
