@@ -255,7 +255,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   work: {
     files:
-      /^src\/services\/units\/(?!(machine|keeper|shares|runner|known-member|refused-members|latest-date|placement|offer|fence|work-io|limits)\.ts)/,
+      /^src\/services\/units\/(?!(machine|keeper|shares|zone-quotas|runner|known-member|refused-members|latest-date|placement|offer|fence|work-io|limits)\.ts)/,
     may: [
       WORK_MACHINE,
       ADDRESS,

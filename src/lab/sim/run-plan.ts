@@ -2,6 +2,7 @@
 
 import { formatAddress, type Uid } from '../../core/address.js'
 import { strategyOf } from '../../core/downing/choice.js'
+import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { Injector } from './injector.js'
 import { Operator } from './operator.js'
 import type { Fault, Plan, PlanSettings } from './plan/plan.js'
@@ -99,13 +100,7 @@ export class Run {
       driftPpmMax: settings.driftPpmMax,
       seeds: settings.seeds,
       settingsOf: (nodeId) => siteSettings(settings, 0, nodeId),
-      downing: strategyOf({
-        name: settings.strategy,
-        stableAfterMs: settings.stableAfterMs,
-        downAllWhenUnstableMs: settings.downAllWhenUnstableMs,
-        quorumSize: quorumOf(plan.nodes),
-        referee: formatAddress(REFEREE),
-      }),
+      downing: downingOf(plan),
       settings: {
         aggregation: settings.aggregation,
         observersMax: settings.observersMax,
@@ -244,6 +239,16 @@ export class Run {
     }
     return views
   }
+}
+
+function downingOf({ settings, nodes }: Plan): DowningStrategy {
+  return strategyOf({
+    name: settings.strategy,
+    stableAfterMs: settings.stableAfterMs,
+    downAllWhenUnstableMs: settings.downAllWhenUnstableMs,
+    quorumSize: quorumOf(nodes),
+    referee: formatAddress(REFEREE),
+  })
 }
 
 function isInside({ state }: SimNode): boolean {

@@ -38,7 +38,8 @@ export class MeteredNode {
     const { cluster: name, self } = cluster.state
     this.cluster = cluster
     this.labels = {
-      [`skein${separator}cluster`]: name,
+      // Each centre has a leader, and all else that rules about one cluster count.
+      [`skein${separator}cluster`]: self.dataCenter === undefined ? name : `${name}/${self.dataCenter}`,
       [`skein${separator}node`]: formatAddress(self.address),
     }
     void cluster.closed.then(() => {
