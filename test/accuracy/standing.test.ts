@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { detectionFigures } from '../../src/lab/accuracy/figures.js'
 import type { AccuracyResult } from '../../src/lab/accuracy/result.js'
 import { timeAtRate } from '../../src/lab/accuracy/summary/curve.js'
 import { panelsOf } from '../../src/lab/accuracy/summary/panel.js'
@@ -64,6 +65,19 @@ describe('whole protocols', () => {
   it('do not win by few mistakes if they leave faults undetected', () => {
     expect(star(played('a', Number.NaN, 0, { undetected: 9 }), played('b', 200, 100))).toBeUndefined()
     expect(star(played('a', Number.NaN, 0, { undetected: 9 }), played('b', 200))).toBe('b')
+  })
+
+  it('beat one that detects only some faults if they are faster than its fastest detection', () => {
+    const some = (ms: number) =>
+      result({
+        engine: 'B',
+        detector: 'b',
+        mistakes: 0,
+        isAtBudget: true,
+        ...detectionFigures([[ms], [Infinity], [Infinity]]),
+      })
+    expect(star(played('a', 100), some(200))).toBe('a')
+    expect(star(played('a', 100), some(50))).toBeUndefined()
   })
 
   it('are compared at equal messages only, with all their tunings', () => {

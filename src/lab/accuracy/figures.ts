@@ -38,6 +38,7 @@ export function detectionFigures(runs: readonly (readonly number[])[]): Detectio
           tdMeanLowerMs: Math.min(...intervals.map(({ lower }) => lower)),
           tdMeanUpperMs: Math.max(...intervals.map(({ upper }) => upper)),
         }),
+    ...(undetected > 0 && undetected < sorted.length ? { tdMeanLowerMs: sorted[0]! } : {}),
     faults: sorted.length,
     undetected,
     tdQuantilesMs: Array.from({ length: 101 }, (_, i) => quantile(sorted, i / 100)),

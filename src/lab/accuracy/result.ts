@@ -37,7 +37,10 @@ export interface AccuracyResult {
   /** So many mistakes one cause can make at once: one for each link of an observer, or for each view of a cluster. */
   readonly mistakesPerCause?: number
   readonly tdMeanMs?: number
-  /** Each holds with 95 % confidence. Of simulated and live faults, if they were three at least and all were detected. */
+  /**
+   * Each holds with 95 % confidence. Of simulated and live faults, if they were three at least. Where some were never detected there is no
+   * upper end, and the lower one is the fastest detection.
+   */
   readonly tdMeanLowerMs?: number
   readonly tdMeanUpperMs?: number
   /** Simulated or live faults that were to be detected, and those of them that never were. */

@@ -5,8 +5,8 @@ import type { Panel, Series } from './panel.js'
 
 /** Intervals must be so far apart: a smaller difference is of no use to anybody, however sure it is. */
 const APART = 1.03
-/** Of faults that were never detected: fewer may be bad luck. */
-const UNDETECTED_MIN = 3
+/** That each of three times is longer than each of three others happens by chance once in 20. Fewer faults tell nothing. */
+const FAULTS_MIN = 3
 const NEVER = Number.POSITIVE_INFINITY
 
 /** One replayed detector at the rate of its panel. */
@@ -75,9 +75,10 @@ export function settingShown(panel: Panel, series: Series): AccuracyResult | und
 }
 
 /** Of the mean detection time of a protocol; as wide as can be where nothing is known. */
-export function detectionInterval(result: AccuracyResult): readonly [lowerMs: number, upperMs: number] {
-  const { undetected = 0, tdMeanLowerMs = 0, tdMeanUpperMs = NEVER } = result
-  return undetected >= UNDETECTED_MIN ? [NEVER, NEVER] : [tdMeanLowerMs, tdMeanUpperMs]
+function detectionInterval(result: AccuracyResult): readonly [lowerMs: number, upperMs: number] {
+  const { faults = 0, undetected = 0, tdMeanLowerMs = 0, tdMeanUpperMs = NEVER } = result
+  if (faults < FAULTS_MIN) return [0, NEVER]
+  return undetected === faults ? [NEVER, NEVER] : [tdMeanLowerMs, tdMeanUpperMs]
 }
 
 function allAtBudget({ settings, variants }: Series): AccuracyResult[] {

@@ -42,7 +42,9 @@ export class RapidNode implements Process<RapidMessage> {
   private cuts: CutDetector
   private watches = new Map<number, Watch>()
   private alerts: number[] = []
-  private votes = new Map<number, readonly number[]>()
+  private voters = new Set<number>()
+  /** Votes for each cut, by its members with commas between them. */
+  private tally = new Map<string, number>()
   private undecidedSinceMs: number | undefined
 
   constructor(
@@ -122,7 +124,7 @@ export class RapidNode implements Process<RapidMessage> {
     for (const subject of subjects) this.cuts.accuse(subject, observer)
     const cut = this.cuts.cut()
     const { number } = this.configuration
-    if (cut.length === 0 || this.votes.has(this.port.self)) return
+    if (cut.length === 0 || this.voters.has(this.port.self)) return
     this.broadcast({ kind: 'vote', view: number, cut }, cut.length)
     this.port.after(RECOVER_AFTER_MS, () => this.recover(number))
     this.onVote(this.port.self, cut)
@@ -139,20 +141,19 @@ export class RapidNode implements Process<RapidMessage> {
   // --- views
 
   private onVote(from: number, cut: readonly number[]): void {
-    this.votes.set(from, cut)
-    const same = [...this.votes.values()].filter((other) => other.join() === cut.join()).length
+    this.voters.add(from)
+    const same = (this.tally.get(cut.join()) ?? 0) + 1
+    this.tally.set(cut.join(), same)
     if (same * 4 >= this.configuration.members.length * 3) this.enter(this.configuration.without(cut))
   }
 
   /** Three quarters have not agreed in time: the first member that votes decides for what most have seen, if it has heard most of them. */
   private recover(number: number): void {
-    const { configuration, port, votes } = this
+    const { configuration, port, voters } = this
     if (configuration.number !== number) return
     port.after(RECOVER_AFTER_MS, () => this.recover(number))
-    if (votes.size * 2 <= configuration.members.length || Math.min(...votes.keys()) !== port.self) return
-    const counts = new Map<string, number>()
-    for (const cut of votes.values()) counts.set(cut.join(), (counts.get(cut.join()) ?? 0) + 1)
-    const [most] = [...counts].sort(([a, m], [b, n]) => n - m || a.localeCompare(b))[0]!
+    if (voters.size * 2 <= configuration.members.length || Math.min(...voters) !== port.self) return
+    const [most] = [...this.tally].sort(([a, m], [b, n]) => n - m || a.localeCompare(b))[0]!
     const next = configuration.without(most.split(',').map(Number))
     this.broadcast({ kind: 'decision', view: number, next }, next.members.length)
     this.enter(next)
@@ -165,7 +166,8 @@ export class RapidNode implements Process<RapidMessage> {
     this.configuration = next
     this.cuts = new CutDetector(next, this.tuning.low)
     this.alerts = []
-    this.votes = new Map()
+    this.voters = new Set()
+    this.tally = new Map()
     this.undecidedSinceMs = undefined
     this.watchSubjects()
   }

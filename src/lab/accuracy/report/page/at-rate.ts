@@ -16,7 +16,7 @@ import { classOf, lookOf } from './series.js'
 
 const ROW_HEIGHT = 19
 const CHARACTER_WIDTH = 6.4
-const FIGURES_WIDTH = 66
+const FIGURES_WIDTH = 88
 
 interface Row {
   readonly name: string
@@ -101,12 +101,12 @@ function marksOf({ name, detector, time, defaultMs }: Row, inside: (ms: number) 
 /** As it comes; and at its best, where other settings are faster. */
 function rowsOf({ series, usual, best, bestCurve, isWinner }: Standing): Row[] {
   const { detector, standard, settings } = series
-  const row = (name: string, time: TimeAtRate, curve: typeof settings, isStarred: boolean): Row => ({
+  const row = (name: string, time: TimeAtRate, curve: typeof settings, isBest: boolean): Row => ({
     name,
     detector,
     time,
     defaultMs: curve === settings ? detectionMs(standard) : Number.NaN,
-    text: `${isStarred ? '★ ' : ''}${atRateText(time).replace('<=', '≤')}`,
+    text: `${isBest ? 'best: ' : ''}${atRateText(time).replace('<=', '≤')}`,
     title: [
       [detector, settingsText(curve[0]!)].filter(Boolean).join(', '),
       `${atRateText(time)}; with confidence: ${withinText(time)}`,
@@ -114,5 +114,5 @@ function rowsOf({ series, usual, best, bestCurve, isWinner }: Standing): Row[] {
     ].join('\n'),
   })
   if (bestCurve === settings) return [row(detector, usual, settings, isWinner)]
-  return [row(detector, usual, settings, false), row(`${detector}, best`, best, bestCurve, isWinner)]
+  return [row(detector, usual, settings, false), row(`${detector}, tuned`, best, bestCurve, isWinner)]
 }

@@ -32,12 +32,12 @@ type SettingOf = (series: Series) => AccuracyResult | undefined
 
 /** At equal cost first: whoever asks more often is faster. A view has no row and no protocol that was not played as it says. */
 function rankings(panels: readonly Panel[]): Drawing[] {
-  const view = (name: string, settingOf: SettingOf, hasStars = false): Case[] => {
+  const view = (name: string, settingOf: SettingOf, namesBest = false): Case[] => {
     const shown = panels.filter(({ series }) => series.some((own) => settingOf(own) !== undefined))
     const names = shown.map((panel) => {
-      const winner = hasStars ? winnerOf(panel) : undefined
-      const star = winner === undefined ? '' : `  ★ ${winner.detector}`
-      return { name: titleOf(panel) + star, detail: conditionsText(panel) }
+      const winner = namesBest ? winnerOf(panel) : undefined
+      const best = winner === undefined ? '' : ` (best: ${winner.detector})`
+      return { name: titleOf(panel) + best, detail: conditionsText(panel) }
     })
     const figures = rankingsAt(shown, settingOf)
     return shown.length === 0 ? [] : [{ name, draw: (width) => drawRankings(names, figures, width) }]
