@@ -77,8 +77,8 @@ describe('a module', () => {
 describe('a scenario', () => {
   const scenario = (content: object) =>
     readScenarioFile(fileOf('json', JSON.stringify({ name: 'own', ...content })))
-  const cluster = (faults: readonly object[]) => ({
-    clusters: [{ name: 'a', size: 5, durationMs: 15_000, faults }],
+  const cluster = (faults: readonly object[], size = 5) => ({
+    clusters: [{ name: 'a', size, durationMs: 15_000, faults }],
   })
 
   it('of links has the loss and the outages that it says, and as many replicates as are asked for', async () => {
@@ -98,7 +98,7 @@ describe('a scenario', () => {
   })
 
   it('of clusters is played at the budget, tuned, and as published', async () => {
-    const own = scenario(cluster([{ do: 'crash', nodes: [1], atMs: 1000 }]))
+    const own = scenario(cluster([{ do: 'crash', nodes: [1], atMs: 1000 }], 11))
     const results = (await run(protocolEngine, { own, detectors: ['swim'] })).filter(
       ({ level }) => level === 'cluster',
     )
@@ -124,6 +124,7 @@ describe('a scenario', () => {
       ]),
     )
     const results = await run(protocolEngine, { own, quick: true, detectors: ['skein', 'swim'] })
+    expect(results.some(({ isAtBudget }) => isAtBudget)).toBe(false)
     expect(results.map(({ faults, undetected }) => [faults, undetected])).toEqual(new Array(4).fill([1, 0]))
   })
 

@@ -25,7 +25,6 @@ export function ownPlays({ name: scenario, clusters }: OwnScenario, quick: boole
 
 /** Faults may overlap: one that ends does not end the others. */
 class Stage {
-  private readonly condemned = new Set<number>()
   private readonly dead = new Set<number>()
   private readonly ofWays = new Set<Fault>()
   /** By kind and node, until when it stands still. */
@@ -39,10 +38,7 @@ class Stage {
       for (const node of fault.nodes) this.end(node, fault.do === 'kill' ? 'killed' : 'silent')
       return
     }
-    for (const node of fault.faulty.filter((one) => !this.condemned.has(one))) {
-      this.condemned.add(node)
-      meter.condemn(node)
-    }
+    for (const node of fault.faulty) meter.condemn(node)
     const forMs = fault.forMs ?? Number.MAX_SAFE_INTEGER
     if (fault.do === 'cut' || fault.do === 'lose') this.spoil(fault, forMs)
     else for (const node of fault.nodes) this.stop(fault.do, node, clock.nowMs() + forMs)
@@ -52,7 +48,6 @@ class Stage {
   private end(node: number, how: 'killed' | 'silent'): void {
     if (this.dead.has(node)) return
     this.dead.add(node)
-    this.condemned.add(node)
     this.arena.crash(node, how)
     if (how === 'silent') this.ofWays.add({ ...SILENCE, from: [node] }).add({ ...SILENCE, to: [node] })
   }

@@ -49,6 +49,8 @@ export interface Setting {
 
 /** Everybody has been heard by then, and the news of the start have gone. */
 const SETTLE_MS = 5000
+/** In a smaller cluster skein has fewer than ten observers, and sends less than the budget. */
+const BUDGET_SIZE_MIN = 11
 const DAY_MS = 86_400_000
 
 /** What was seen at one level, in all runs. */
@@ -133,7 +135,7 @@ function resultOf(
     viewChanges: run.viewChanges,
     replicates: sum.detectedMs.length,
     isDefault: intervalMs === protocol.intervalMs && tuning === undefined,
-    isAtBudget: intervalMs === protocol.budgetIntervalMs,
+    isAtBudget: intervalMs === protocol.budgetIntervalMs && size >= BUDGET_SIZE_MIN,
     ...(tuning === undefined ? {} : { settings: tuning }),
     ...(Object.keys(parameters).length === 0 ? {} : { parameters }),
   }
