@@ -2,6 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import cluster from 'node:cluster'
 import { once } from 'node:events'
+import { readdirSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../transport/free-port.mjs'
@@ -67,6 +68,23 @@ export async function startWorker(module) {
       worker.send({ asks: id, name, given })
     })
   return { ask, kill: () => worker.process.kill('SIGKILL') }
+}
+
+/** Those that run, but for those in `before`. */
+export const processesSince = (before = []) => [...running].filter((child) => !before.includes(child))
+
+/** Processor time of `processes` and of this one, which carries for the cluster adapter: in µs for each of the things that `work` counts. */
+export async function processorTimeOf(processes, work) {
+  const nanoseconds = () => {
+    let sum = 0
+    for (const { pid } of [process, ...processes])
+      for (const task of readdirSync(`/proc/${pid}/task`))
+        sum += Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), 10)
+    return sum
+  }
+  const before = nanoseconds()
+  const { count } = await work()
+  return (nanoseconds() - before) / 1000 / count
 }
 
 export async function endAll() {

@@ -24,7 +24,7 @@ export async function latencyOf(call, forMs) {
   return 1000 * taken.sort((a, b) => a - b)[taken.length >> 1]
 }
 
-/** Calls a second, `atOnce` at a time. */
+/** `atOnce` calls at a time. */
 export async function rateOf(call, forMs, atOnce) {
   const startMs = performance.now()
   let count = 0
@@ -32,7 +32,7 @@ export async function rateOf(call, forMs, atOnce) {
     for (; performance.now() < startMs + forMs; count += 1) await call()
   }
   await Promise.all(Array.from({ length: atOnce }, loop))
-  return (1000 * count) / (performance.now() - startMs)
+  return { count, perSecond: (1000 * count) / (performance.now() - startMs) }
 }
 
 /** Begins calls at a pace, whatever becomes of earlier ones. Each must settle by itself. */

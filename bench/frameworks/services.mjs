@@ -1,7 +1,7 @@
 // NestJS and moleculer: a caller and an instance of a service for each transport; then a second instance, which is blocked and then killed.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../transport/free-port.mjs'
-import { available, endAll, startBroker, startWorker } from './crew.mjs'
+import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './crew.mjs'
 import { compare, outcomeText, printTable } from './tables.mjs'
 
 const PER_SECOND = 500
@@ -11,6 +11,7 @@ const FAULT_AT_MS = 500
 const CROWDS = [12, 24, 48]
 
 async function setUp(module, kind) {
+  const before = processesSince()
   const setup = { kind, brokerPort: await startBroker(kind), ports: [] }
   while (setup.ports.length < 3) setup.ports.push(await freePort())
   const start = async (index) => {
@@ -21,7 +22,7 @@ async function setUp(module, kind) {
   const caller = await start(0)
   await start(1)
   await caller.ask('awaitInstances', 1)
-  return { kind, caller, start }
+  return { kind, caller, start, processes: processesSince(before) }
 }
 
 async function faults({ kind, caller, start }) {
@@ -42,7 +43,9 @@ async function run(module, kinds, { rounds, turnMs }) {
   for (const kind of kinds) setups.push(await setUp(module, kind))
   const measures = {
     'a call and its answer, µs': ({ caller }) => caller.ask('latency', turnMs),
-    'calls a second, 64 at once': ({ caller }) => caller.ask('rate', turnMs),
+    'calls a second, 64 at once': async ({ caller }) => (await caller.ask('rate', turnMs)).perSecond,
+    'processor time of all for one of these, µs': ({ caller, processes }) =>
+      processorTimeOf(processes, () => caller.ask('rate', turnMs)),
   }
   await compare(setups, measures, rounds)
   const outcomes = []

@@ -49,7 +49,8 @@ export async function rate(room, forMs) {
     for (let sent = 1; sent < BATCH; sent++) io.to(room).emit('news', PAYLOAD)
     return io.to(room).timeout(60_000).emitWithAck('ask', PAYLOAD)
   }
-  return BATCH * (await rateOf(batch, forMs, 2))
+  const { count, perSecond } = await rateOf(batch, forMs, 2)
+  return { count: BATCH * count, perSecond: BATCH * perSecond }
 }
 
 export async function load({ forMs, broadcastsPerSecond }) {

@@ -2,12 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setupPrimary } from '@socket.io/cluster-adapter'
 import { freePort } from '../transport/free-port.mjs'
-import { available, endAll, startBroker, startWorker } from './crew.mjs'
+import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './crew.mjs'
 import { compare, outcomeText, printTable } from './tables.mjs'
 
 const KILL = { forMs: 3000, atMs: 1000, broadcastsPerSecond: 2000 }
 
 async function setUp(kind) {
+  const before = processesSince()
   const brokerPort = await startBroker(kind)
   const ports = [await freePort(), await freePort(), await freePort()]
   const servers = await Promise.all(ports.map(() => startWorker('socket-io-server.mjs')))
@@ -17,7 +18,7 @@ async function setUp(kind) {
   const clients = await startWorker('socket-io-clients.mjs')
   await clients.ask('start', urls)
   for (const { ask } of servers) await ask('awaitOthers')
-  return { kind, servers, clients, first: servers[0] }
+  return { kind, servers, clients, first: servers[0], processes: processesSince(before) }
 }
 
 async function killOne({ kind, servers, clients, first }) {
@@ -38,8 +39,12 @@ export async function runSocketIo({ rounds, turnMs }) {
     'client to client by two servers, µs': ({ clients }) => clients.ask('latency', turnMs),
     '`serverSideEmitWithAck`, µs': ({ first }) => first.ask('latency', 'serverSideEmitWithAck', turnMs),
     '`fetchSockets`, µs': ({ first }) => first.ask('latency', 'fetchSockets', turnMs),
-    'broadcasts a second, to a client at each server': ({ first }) => first.ask('rate', 'all', turnMs),
-    'broadcasts a second, to an empty room': ({ first }) => first.ask('rate', 'empty', turnMs),
+    'broadcasts a second, to a client at each server': async ({ first }) =>
+      (await first.ask('rate', 'all', turnMs)).perSecond,
+    'broadcasts a second, to an empty room': async ({ first }) =>
+      (await first.ask('rate', 'empty', turnMs)).perSecond,
+    'processor time of all for one of these, µs': ({ first, processes }) =>
+      processorTimeOf(processes, () => first.ask('rate', 'empty', turnMs)),
   }
   await compare(setups, measures, rounds)
   const kills = []

@@ -7,12 +7,12 @@ export function printTable(head, rows) {
 
 const shown = (value) => Number(value.toPrecision(3)).toLocaleString('en')
 
-/** `measures` are functions of a setup, by their title. The setups take turns; the first round warms up. */
+/** `measures` are functions of a setup, by their title. The setups take turns; two rounds warm up. */
 export async function compare(setups, measures, rounds) {
   const rows = []
   for (const [title, measure] of Object.entries(measures)) {
     const samples = setups.map(() => [])
-    for (let round = 0; round <= rounds; round++) {
+    for (let round = -1; round <= rounds; round++) {
       for (const [index, setup] of setups.entries()) {
         const value = await measure(setup)
         if (round > 0) samples[index].push(value)
