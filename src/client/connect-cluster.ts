@@ -69,7 +69,7 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
   try {
     await new Promise<void>((resolve, reject) => {
       const fail = (what: string, retryable: boolean) => {
-        const why = `${what} (${[diary, client.fault].filter(Boolean).join('; ')}). Nothing is connected`
+        const why = `${what} (${[client.fault, diary].filter(Boolean).join('; ')}). Nothing is connected`
         reject(new SkeinError('ERR_SKEIN_UNREACHABLE', why, { retryable }))
       }
       giveUp = () =>

@@ -221,7 +221,9 @@ export class Incarnations {
   #note(event: ClusterEvent): void {
     this.#staying.noted(event)
     // Of who comes up quickly, and of those that a newcomer finds, nothing earlier is told.
-    if (COMES_OR_GOES.has(event.type)) this.#memory.changed(this.#membersNow)
+    // Not only at its end: a node that is marked as down by then has no members to remember.
+    const isNeeded = this.#parts.lastMembers !== undefined || this.#options.rejoin
+    if (isNeeded && COMES_OR_GOES.has(event.type)) this.#memory.changed(this.#membersNow)
   }
 
   readonly #membersNow = (): readonly LastMember[] | undefined =>

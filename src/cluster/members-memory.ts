@@ -45,7 +45,6 @@ export class MembersMemory {
 
   /** Looks in a moment. */
   changed(look: Look): void {
-    if (this.#keeper === undefined) return
     this.#timer ??= this.#clock.schedule(SETTLE_MS, () => this.settle(look))
   }
 

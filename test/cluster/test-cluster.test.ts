@@ -244,3 +244,13 @@ describe('its end', () => {
     await expect(test.add()).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
   })
 })
+
+it('has a seed that comes back without a dataDir found no second cluster behind a cut', async () => {
+  await using test = await testCluster(3, { rejoin: true })
+  const [seed, b] = test.nodes
+  test.cut(seed)
+  await test.advance(60_000)
+  expect([seed.state.members.length, b.state.members.length]).toEqual([0, 2])
+  test.heal()
+  await test.advanceUntil(() => seed.state.members.length === 3)
+})
