@@ -61,7 +61,14 @@ async function settle(hosts) {
   }
 }
 
-async function ask(what) {
+/** Processor time of these processes so far. */
+async function usedBy(hosts) {
+  const each = await Promise.all(hosts.map((host) => host.ask({ cmd: 'look' }, WAIT_MS)))
+  return each.reduce((a, b) => a + b)
+}
+
+/** `usedMs`: by the hosts until a moment before. */
+async function ask(what, hosts, usedMs) {
   const [startedMs, usage] = [performance.now(), process.cpuUsage()]
   const answers = asker.requestAll('who', '', {
     timeoutMs: 30_000,
@@ -74,6 +81,7 @@ async function ask(what) {
   }
   const endMs = performance.now() - startedMs
   const { user, system } = process.cpuUsage(usage)
+  const othersMs = (await usedBy(hosts)) - usedMs
   const reasons = answers.silent.map(({ reason }) => reason)
   const told = [...new Set(reasons)].map(
     (reason) => `${reasons.filter((one) => one === reason).length} ${reason}`,
@@ -82,7 +90,7 @@ async function ask(what) {
   const ms = (value) => `${Math.round(value)} ms`
   console.log(
     `${what.padEnd(16)} ${times.length} answers, half after ${ms(times[times.length >> 1])}, all after ${ms(times.at(-1))}; ` +
-      `silent: ${told.join(', ') || 'none'}; ended after ${ms(endMs)}; asker: ${ms((user + system) / 1000)} of processor, lanes to ${lanes}`,
+      `silent: ${told.join(', ') || 'none'}; ended after ${ms(endMs)}; asker: ${ms((user + system) / 1000)} of processor, lanes to ${lanes}; others: ${ms(othersMs)} of processor`,
   )
   return (
     times.length === count - killed &&
@@ -100,12 +108,13 @@ try {
   for (let round = 0; round < rounds; round++) {
     const [hosts, victim] = await Promise.all([forming, start('victim', doomed)])
     await settle([...hosts, victim])
-    await ask(round === 0 ? 'first ever' : 'all alive')
+    await ask(round === 0 ? 'first ever' : 'all alive', hosts, await usedBy(hosts))
     await settle([...hosts, victim])
+    const usedMs = await usedBy(hosts)
     victim.signal('SIGKILL')
     await victim.ended
     await sleep(afterMs)
-    if (await ask(`${killed} killed`)) met += 1
+    if (await ask(`${killed} killed`, hosts, usedMs)) met += 1
   }
   console.log(
     `${count - killed} answers within ${BAR_MS} ms, and ${killed} reasons: in ${met} of ${rounds} rounds`,

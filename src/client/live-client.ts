@@ -9,8 +9,8 @@ import { SkeinError } from '../errors.js'
 import { Callees } from '../messaging/callees.js'
 import { timeoutCheck } from '../messaging/check-options.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import { AllMembers } from '../messaging/everybody/all-members.js'
 import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'
-import { Everybody } from '../messaging/everybody/everybody.js'
 import { peerText } from '../messaging/failures.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import { LiveEndpoint } from '../messaging/live-endpoint.js'
@@ -48,7 +48,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
   readonly #callees: Callees
-  readonly #everybody: Everybody
+  readonly #everybody: AllMembers
   readonly #follower: Follower
   readonly #linked = new Map<Uid, Sender>()
   readonly #listeners = new Set<(event: ClientEvent) => void>()
@@ -81,7 +81,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     this.#endpoint = endpoint
     this.#callees = new Callees(endpoint, transport, dial)
     const linkTo = (member: Sender) => this.#linkTo(member)
-    this.#everybody = new Everybody(
+    this.#everybody = new AllMembers(
       { endpoint, state: () => ({ members: this.members, quarantined: [] }), linkTo },
       false,
     )

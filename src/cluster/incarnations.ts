@@ -109,7 +109,7 @@ export class Incarnations {
     this.#parts = parts
     this.#staying = staying
     this.#tls = options.tls
-    this.#memory = new MembersMemory(parts.lastMembers, parts.clock, options.logger)
+    this.#memory = new MembersMemory(parts.lastMembers, parts.clock, options.logger, options.rejoin)
     this.#comebacks = new Comebacks(options.rejoin, parts.random)
     this.#holder = this.#makeHolder()
     this.#current = new Incarnation(options, identity, parts, this.#holder)
@@ -221,9 +221,7 @@ export class Incarnations {
   #note(event: ClusterEvent): void {
     this.#staying.noted(event)
     // Of who comes up quickly, and of those that a newcomer finds, nothing earlier is told.
-    // Not only at its end: a node that is marked as down by then has no members to remember.
-    const isNeeded = this.#parts.lastMembers !== undefined || this.#options.rejoin
-    if (isNeeded && COMES_OR_GOES.has(event.type)) this.#memory.changed(this.#membersNow)
+    if (COMES_OR_GOES.has(event.type)) this.#memory.changed(this.#membersNow)
   }
 
   readonly #membersNow = (): readonly LastMember[] | undefined =>

@@ -7,8 +7,8 @@ import { isSkeinError, type SkeinError } from '../errors.js'
 import type { Payload } from '../messaging/bytes.js'
 import { Detours } from '../messaging/detours/detours.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
+import { AllMembers } from '../messaging/everybody/all-members.js'
 import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'
-import { Everybody } from '../messaging/everybody/everybody.js'
 import { encodeHeaders } from '../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import type { DeadLetterReason, SendOptions } from '../messaging/messaging.js'
@@ -27,7 +27,7 @@ import type { SendToAllOptions } from './membership.js'
 export class MemberMessaging implements Reach {
   version = 0
   #detours: Detours
-  #everybody: Everybody
+  #everybody: AllMembers
   readonly #logger: Logger
   #endpoint: MessagingEndpoint
   #self: Uid
@@ -50,7 +50,7 @@ export class MemberMessaging implements Reach {
     this.#random = random
     this.#logger = logger
     this.#detours = this.#makeDetours()
-    this.#everybody = new Everybody({ endpoint, state }, true)
+    this.#everybody = new AllMembers({ endpoint, state }, true)
   }
 
   get isClear(): boolean {
@@ -69,8 +69,13 @@ export class MemberMessaging implements Reach {
     this.#detours.close()
     this.#detours = this.#makeDetours()
     this.#everybody.close()
-    this.#everybody = new Everybody({ endpoint, state: this.#state }, true)
+    this.#everybody = new AllMembers({ endpoint, state: this.#state }, true)
     this.version += 1
+  }
+
+  /** This incarnation has ended. */
+  stop(): void {
+    this.#everybody.stop()
   }
 
   /** The peer meant. Throws `ERR_SKEIN_NOT_MEMBER`. */

@@ -361,7 +361,10 @@ export class MemberNode extends NodeEvents implements Membership {
         if (event.type === 'terminated') this.#watches.fired(event.node, event.cause)
       },
       finishWork: (done) => this.#exitTasks.run(SHELL_LIMITS.exitTasksTimeoutMs, done),
-      stopWork: () => this.stopWork(),
+      stopWork: () => {
+        this.#members.stop()
+        this.stopWork()
+      },
       moveTo: ({ endpoint, identity, transport }) => {
         this.#members.moveTo(endpoint, identity.uid)
         this.#beats.moveTo(transport)

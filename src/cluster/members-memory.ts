@@ -12,13 +12,16 @@ type Look = () => readonly LastMember[] | undefined
 
 export class MembersMemory {
   readonly #keeper: LastMembersKeeper | undefined
+  readonly #comesBack: boolean
   readonly #clock: ShellClock
   readonly #logger: Logger
   #members: readonly LastMember[] = []
   #written = '[]'
   #timer: { cancel(): void } | undefined
 
-  constructor(keeper: LastMembersKeeper | undefined, clock: ShellClock, logger: Logger) {
+  /** `comesBack`: in this process. To look at the end would be too late then: a node that is marked as down has no members to remember. */
+  constructor(keeper: LastMembersKeeper | undefined, clock: ShellClock, logger: Logger, comesBack = false) {
+    this.#comesBack = comesBack
     this.#keeper = keeper
     this.#clock = clock
     this.#logger = logger
@@ -45,6 +48,7 @@ export class MembersMemory {
 
   /** Looks in a moment. */
   changed(look: Look): void {
+    if (this.#keeper === undefined && !this.#comesBack) return
     this.#timer ??= this.#clock.schedule(SETTLE_MS, () => this.settle(look))
   }
 

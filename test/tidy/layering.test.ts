@@ -371,7 +371,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       DETECTORS,
       /^src\/(join-cluster|skein-node|(bootstrap|operate\/management)\/options)\.ts$/,
       /^src\/describe-join-options\.ts$/,
-      /^src\/services\//,
+      /^src\/(services|client)\//,
       /^src\/transport\/transport\.ts$/,
       ERRORS,
     ],

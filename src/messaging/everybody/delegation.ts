@@ -20,7 +20,7 @@ import { type AskingPorts, linkTo, memberOf } from './ports.js'
 import { type Pass, pack, REPLY, unpackReplies } from './words.js'
 
 /** What one node keeps from one question to the next. */
-export class Ledger {
+export class Numbering {
   /** Members of a release that knows no delegates. */
   readonly earlier = new Set<Uid>()
   /** Of each delegation under way a number below all of its own; the lowest first. */
@@ -88,17 +88,17 @@ export class Delegation {
   /** `count`: how many will be asked. */
   constructor(
     private readonly ports: AskingPorts,
-    private readonly ledger: Ledger,
+    private readonly numbering: Numbering,
     private readonly asked: Asked,
     count: number,
   ) {
     // A power of two, so that groups stay while members come and go.
     this.groups = 2 ** Math.round(Math.log2(count) / 2)
     this.thirdLooks = Math.max(this.leftMs / 3, LIMITS.holdMs + LIMITS.lookMs) / LIMITS.lookMs
-    const first = ledger.next()
-    ledger.open.add(first)
+    const first = numbering.next()
+    numbering.open.add(first)
     asked.signal.addEventListener('abort', () => {
-      ledger.open.delete(first)
+      numbering.open.delete(first)
       this.end()
     })
   }
@@ -108,7 +108,7 @@ export class Delegation {
     return new Promise((resolve, reject) => {
       encodeHeaders(headers)
       if (this.asked.signal.aborted) throw abortedError(this.asked.topic)
-      const errand = { member, number: this.ledger.next(), headers: { ...headers }, resolve, reject }
+      const errand = { member, number: this.numbering.next(), headers: { ...headers }, resolve, reject }
       this.open.add(errand)
       if (this.unsent.push(errand) === 1) queueMicrotask(() => this.flush())
     })
@@ -148,7 +148,7 @@ export class Delegation {
       return
     }
     const mandate = {
-      id: this.ledger.next(),
+      id: this.numbering.next(),
       link,
       errands,
       tried: [...tried, link.sender.uid],
@@ -209,7 +209,7 @@ export class Delegation {
   }
 
   private terms() {
-    return { topic: this.asked.topic, timeoutMs: this.leftMs, floor: this.ledger.floor }
+    return { topic: this.asked.topic, timeoutMs: this.leftMs, floor: this.numbering.floor }
   }
 
   private replace(mandate: Mandate): void {
@@ -258,7 +258,7 @@ export class Delegation {
       )
     }
     // It knows nothing of delegates, so none has had it handled there.
-    this.ledger.earlier.add(member.uid)
+    this.numbering.earlier.add(member.uid)
     if (!this.open.delete(errand)) return
     errand.link.requests
       .ask(topic, bytes, { ...this.requestOptions, headers })

@@ -14,7 +14,7 @@ import { type RequestTrace, requestChannel } from '../request-tracing.js'
 import { ASK_TOPIC, RESERVED_TOPICS } from '../topics.js'
 import type { Answers, RequestAllOptions } from './answers.js'
 import { Delegate } from './delegate.js'
-import { type Asked, Delegation, Ledger } from './delegation.js'
+import { type Asked, Delegation, Numbering } from './delegation.js'
 import { Gathering } from './gathering.js'
 import { ASKING_LIMITS } from './limits.js'
 import { type AskingPorts, linkTo, memberOf } from './ports.js'
@@ -32,9 +32,9 @@ const checkNames = spellingOf<RequestAllOptions>({
   directMax: true,
 })
 
-export class Everybody {
+export class AllMembers {
   private readonly gatherings = new Set<Gathering<unknown>>()
-  private readonly ledger = new Ledger()
+  private readonly numbering = new Numbering()
   private readonly respondent: Respondent
   private readonly delegate: Delegate
   private readonly takeBack: (() => void) | undefined
@@ -52,6 +52,10 @@ export class Everybody {
   /** The topics outlive an incarnation. */
   close(): void {
     this.takeBack?.()
+  }
+
+  /** This node is no member any more: handlers are told that nobody waits for them. */
+  stop(): void {
     this.respondent.close()
   }
 
@@ -61,7 +65,7 @@ export class Everybody {
 
   /** It is no member any more. */
   forget(uid: Uid): void {
-    this.ledger.earlier.delete(uid)
+    this.numbering.earlier.delete(uid)
     this.respondent.forget(uid)
     this.delegate.forget(uid)
   }
@@ -119,11 +123,11 @@ export class Everybody {
     const { relay, messageBytesMax } = this.ports.endpoint.options
     const fits = asked.bytes.length <= messageBytesMax / 2
     if (!this.isMember || !relay || !fits || asked.topic.startsWith(RESERVED_TOPICS)) return undefined
-    return new Delegation(this.ports, this.ledger, { ...asked, bytes: new Uint8Array(asked.bytes) }, count)
+    return new Delegation(this.ports, this.numbering, { ...asked, bytes: new Uint8Array(asked.bytes) }, count)
   }
 
   private mayDelegate(uid: Uid): boolean {
-    if (uid === this.ports.endpoint.self?.uid || this.ledger.earlier.has(uid)) return false
+    if (uid === this.ports.endpoint.self?.uid || this.numbering.earlier.has(uid)) return false
     return this.ports.state().quarantined.every((node) => node.uid !== uid)
   }
 
