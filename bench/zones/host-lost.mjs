@@ -19,7 +19,7 @@ export async function hostLost(run) {
         seeds: addresses,
         minMembers: 4,
         ledgers,
-        stableAfterMs: 3000,
+        stableAfterMs: 7000,
       })
     await nodes.settle()
     const names = [
@@ -41,7 +41,12 @@ export async function hostLost(run) {
     )
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
     const text = `${lost} lost: ${names.length - wrong.length} of ${names.length} units and entities restored after ${seconds} s`
-    return { met: wrong.length === 0, text: [text, ...wrong.slice(0, 3)].join('; ') }
+    return {
+      met: wrong.length === 0,
+      text: [text, ...wrong.slice(0, 3), ...(wrong.length > 0 ? [nodes.troubles()] : [])].join('; '),
+    }
+  } catch (error) {
+    return { met: false, text: `before the host was lost: ${error.message}; ${nodes.troubles()}` }
   } finally {
     await nodes.close()
   }

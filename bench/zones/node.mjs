@@ -49,10 +49,10 @@ const node = await joinCluster({
 })
 
 async function tell(cluster) {
-  for await (const { type, zones, members, member, unit } of cluster.events()) {
+  for await (const { type, zones, members, member, unit, error } of cluster.events()) {
     if (!TOLD.test(type)) continue
     const of = (members ?? [member]).flatMap((one) => one?.nodeId ?? [])
-    process.send({ event: { atMs: Date.now(), type, zones, of, unit } })
+    process.send({ event: { atMs: Date.now(), type, zones, of, unit, error } })
   }
 }
 

@@ -71,6 +71,16 @@ export class Nodes {
     for (let turn = 0; turn < 300 && (turn < 10 || Date.now() < lastMs() + 2000); turn += 1) await sleep(200)
   }
 
+  /** What the nodes have told of going wrong, for a run that has. */
+  troubles() {
+    const told = this.all.flatMap(({ nodeId, events }) =>
+      events.flatMap(({ type, error = '' }) =>
+        /^(rejoin|unitFailed|snapshot)/.test(type) ? `${nodeId} ${type} ${error}` : [],
+      ),
+    )
+    return [...new Set(told)].slice(0, 20).join(', ')
+  }
+
   async close() {
     await Promise.all(this.all.map((node) => node.destroy()))
     rmSync(this.#folder, { recursive: true, force: true })
