@@ -1,5 +1,5 @@
 // An auction for `skein load --program`: each lot is an entity that keeps its price, and people look at lots and bid for them.
-//   npx skein load --nodes 12 --program examples/load/auction.mjs --data-dir /tmp --scenario crash:2,rolling-restart:3
+//   npx skein load --nodes 12 --program examples/load/auction.mjs --data-dir . --scenario crash:2,rolling-restart:3
 import { dispatch, keepMajority, message, on } from 'skein'
 
 const look = message('lot.look')
@@ -32,10 +32,10 @@ export function setup(cluster, { count }) {
   count('pricesFallen', 0)
 }
 
-/** One call in forty is a bid. */
+/** One call in a hundred is a bid. */
 export const traffic = ({ options: { perSecond = 2000 } }) => ({
-  look: { perSecond: (39 * perSecond) / 40, call: (cluster, context) => ask(cluster, context, look, null) },
-  bid: { perSecond: perSecond / 40, call: (cluster, context) => ask(cluster, context, bid, 1) },
+  look: { perSecond: (99 * perSecond) / 100, call: (cluster, context) => ask(cluster, context, look, null) },
+  bid: { perSecond: perSecond / 100, call: (cluster, context) => ask(cluster, context, bid, 1) },
 })
 
 /** A price that is lower than one that was told before the question is a bid that was lost. */

@@ -55,6 +55,8 @@ describe('agreement', () => {
     see(A, 1400, told('unreachable', C))
     see(B, 1500, told('unreachable', C))
     see(A, 5000, { type: 'memberDowned', member: member(C), reason: 'strategy' })
+    observer.sample(5500)
+    expect(observer.observed(5500).sizes).toEqual([{ atMs: 5500, members: 2, nodes: 2 }])
     see(A, 6000, removed(C))
     expect(observer.observed(7000)).toMatchObject({ agreedMs: [1400, 1500], disagreeing: 0 })
   })

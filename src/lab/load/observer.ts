@@ -96,6 +96,8 @@ interface NodeView {
   unreachable: number
   digest: number
   changedMs: number
+  /** Up, and not unreachable. */
+  reached: number
   reachedDigest: number
   /** `reachedDigest` as it was last looked at, and since when it is that. */
   settledDigest: number
@@ -223,8 +225,7 @@ export class Observer {
   /** Keeps for how many nodes the cluster has which size now. */
   sample(nowMs: number): void {
     const nodesOf = new Map<number, number>()
-    for (const { up, unreachable } of this.nodes.values())
-      nodesOf.set(up - unreachable, (nodesOf.get(up - unreachable) ?? 0) + 1)
+    for (const { reached } of this.nodes.values()) nodesOf.set(reached, (nodesOf.get(reached) ?? 0) + 1)
     for (const [members, nodes] of nodesOf)
       if (this.sizes.length < SIZES_MAX) this.sizes.push({ atMs: nowMs, members, nodes })
   }
@@ -287,8 +288,10 @@ export class Observer {
     if (((was & flag) !== 0) === on) return
     node.flags[number] = was ^ flag
     node.digest = (node.digest ^ mix(hash + flag)) >>> 0
-    if (isReached(was) !== isReached(was ^ flag))
+    if (isReached(was) !== isReached(was ^ flag)) {
+      node.reached += isReached(was) ? -1 : 1
       node.reachedDigest = (node.reachedDigest ^ mix(hash + UP)) >>> 0
+    }
     const change = on ? 1 : -1
     if (flag === UP) node.up += change
     else node.unreachable += change
@@ -334,7 +337,7 @@ export class Observer {
 
 function newView(uid: Uid, nodeId: string, disagreesSinceMs: number): NodeView {
   const empty = { flags: new Uint8Array(), up: 0, unreachable: 0, digest: 0, changedMs: 0 }
-  const reached = { reachedDigest: 0, settledDigest: 0, reachedChangedMs: 0 }
+  const reached = { reached: 0, reachedDigest: 0, settledDigest: 0, reachedChangedMs: 0 }
   return { uid, nodeId, ...empty, ...reached, agrees: false, disagreesSinceMs }
 }
 

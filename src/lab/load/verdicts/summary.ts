@@ -24,12 +24,14 @@ export function summaryOf(measured: Measured): Summary {
     results.length === 0
       ? []
       : [noticed(results, nameOf), suspected(results, nameOf), cost(results, nameOf), reach(measured)]
+  const verdict =
+    faults.length === 0
+      ? `Passed: every scenario ended in one view, and ${held}`
+      : `Failed: ${faults.join('; ')}`
+  const late = results.filter(({ advice }) => advice !== undefined).map(nameOf)
   return {
     hasPassed: faults.length === 0,
-    verdict:
-      faults.length === 0
-        ? `Passed: every scenario ended in one view, and ${held}`
-        : `Failed: ${faults.join('; ')}`,
+    verdict: late.length === 0 ? verdict : `${verdict}. The machine was overloaded in ${namesText(late)}`,
     answers: answers.map((answer) => ({ ...answer, details: fewer(answer.details) })),
   }
 }

@@ -3,7 +3,7 @@
 import { countText, timeText } from '../../../../page/words.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { HostFacts, LoadLine, LoadResult } from '../../result.js'
-import { settingText } from '../../verdicts/words.js'
+import { counted, settingText } from '../../verdicts/words.js'
 import type { LoadReport } from '../report-data.js'
 import { numbers, table } from './table.js'
 
@@ -51,7 +51,7 @@ export function costsTable(results: readonly LoadResult[]): HTMLElement[] {
       text: ({ advice }) =>
         advice === undefined
           ? ''
-          : `answers for about ${advice.nodesMax} nodes; this takes ${advice.coresNeeded} cores`,
+          : `answers for about ${advice.nodesMax} nodes; this takes ${counted(advice.coresNeeded, 'core')}`,
     },
   ])
 }
