@@ -130,7 +130,6 @@ function whyText({ why, duplicates, disordered }: CallFigures): string {
 }
 
 export function downedTables(results: readonly LoadResult[]): HTMLElement[] {
-  const scenario = { heading: 'Scenario', text: ({ name }: { name: string }) => name }
   const rowsOf = <T>(of: (result: LoadResult) => readonly T[]) =>
     results.flatMap((result) => of(result).map((row) => ({ ...row, name: nameOf(result, results) })))
   const decisions = rowsOf(({ decisions }) => grouped(decisions, ({ decision }) => decision))
@@ -144,7 +143,7 @@ export function downedTables(results: readonly LoadResult[]): HTMLElement[] {
     Math.max(...rows.map((row) => row[key] ?? Number.NaN))
   return [
     ...table('Downed, timed from the beginning of the scenario', downed, [
-      scenario,
+      { heading: 'Scenario', text: ({ name }) => name },
       { heading: 'Who', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
       { heading: 'By', text: ({ all }) => all[0]!.by.join(', ') || 'no strategy' },
       numbers('First downed', ({ all }) => first(all), timeText),
@@ -152,14 +151,14 @@ export function downedTables(results: readonly LoadResult[]): HTMLElement[] {
       numbers('Last back', ({ all }) => last(all, 'backAfterMs'), timeText),
     ]),
     ...table('What the strategy decided', decisions, [
-      scenario,
+      { heading: 'Scenario', text: ({ name }) => name },
       { heading: 'On', text: ({ all }) => namesText([...new Set(all.map(({ by }) => by))]) },
       numbers('After', ({ all }) => first(all), timeText),
       { heading: 'Decision', text: ({ all }) => all[0]!.decision },
       { heading: 'Why', text: ({ all }) => all[0]!.why },
     ]),
     ...table('Called unreachable by mistake', suspected, [
-      scenario,
+      { heading: 'Scenario', text: ({ name }) => name },
       { heading: 'Who', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
       numbers('Reports', ({ all }) => all.reduce((sum, { reports }) => sum + reports, 0)),
     ]),
