@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest'
+import { CENTER_WORDS, NO_NEWS } from '../../src/core/centers/data-center.js'
+import type { MemberEntry, Message } from '../../src/core/model.js'
+import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
+
+const uid = '62f3f95a000975ba'
+const member: MemberEntry = {
+  uid,
+  nodeId: 'a',
+  address: { host: '10.0.0.1', port: 1 },
+  roles: ['zone=a', 'api'],
+  appVersion: '',
+  site: { host: 'é'.repeat(31), zone: 'z'.repeat(63), dataCenter: 'eu' },
+  status: 'up',
+  upNumber: 1,
+  cause: 'none',
+  downReason: 'none',
+  origin: uid,
+  seq: 2,
+}
+
+it.each(CENTER_WORDS)(
+  'the word %s of a data centre comes back as it went, with the sites of its members',
+  (word) => {
+    const message: Message = {
+      type: 'dataCenter',
+      name: 'eu',
+      word,
+      delta: { ...NO_NEWS, members: [member] },
+    }
+    expect(decodeMessage(encodeMessage(message))).toEqual({ ok: true, message })
+  },
+)
+
+it('a word that no data centre says is malformed', () => {
+  const bytes = encodeMessage({ type: 'dataCenter', name: 'eu', word: 'shout' as 'hello', delta: NO_NEWS })
+  expect(decodeMessage(bytes)).toMatchObject({ ok: false, detail: 'number: 0' })
+})
