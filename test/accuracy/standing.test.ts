@@ -41,6 +41,15 @@ describe('the star of a replayed detector', () => {
     expect(stars(fixed)).toEqual([])
   })
 
+  it('must hold at the other rate, too, where chance may have chosen the rate', () => {
+    const other = curve([10_000, 50, 50, 50, 1], 1000, { detector: 'b' })
+    const never = curve([10_000, 50], 1000, { detector: 'c' })
+    expect(stars(curve([10_000, 1]), other, never)).toEqual(['fixed'])
+    expect(stars(curve([10_000, 1]), curve([10_000, 50, 50, 50, 9], 1000, { detector: 'b' }), never)).toEqual(
+      [],
+    )
+  })
+
   it('goes by the best of its other settings', () => {
     const usual = curve([1000, 1], 3000, { detector: 'b', settings: { window: 1 } })
     const tuned = curve([1000, 1], 300, { detector: 'b', settings: { window: 2 }, isDefault: false })

@@ -23,9 +23,9 @@ export function detectionMs({ tdMeanMs, tdP50Ms }: AccuracyResult): number {
  * The mistakes a node and day at which detectors are compared: 1, which most can live with, or the first power of ten that half of them
  * reach, where the faults are too many for less, or the time was too short to show it.
  */
-export function rateCompared(detectors: readonly Settings[]): number {
+export function rateCompared(detectors: readonly Settings[], rateOf = rateShown): number {
   const lowest = detectors
-    .map((settings) => Math.min(...trusting(settings).map(rateShown)))
+    .map((settings) => Math.min(...trusting(settings).map(rateOf)))
     .filter(Number.isFinite)
     .sort((a, b) => a - b)
   const middle = lowest[Math.floor((lowest.length - 1) / 2)] ?? 1

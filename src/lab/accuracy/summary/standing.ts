@@ -24,9 +24,24 @@ export function rateOf({ series }: Panel): number {
   return rateCompared(series.map(({ settings }) => settings))
 }
 
-/** Of replayed detectors. One wins if it is surely faster than each of the others can be, on any of their curves. */
+/**
+ * Of replayed detectors. One wins if it is surely faster than each of the others can be, on any of their curves. The rate of a panel is
+ * chosen by its mistakes, so another seed may choose another: a winner wins at each that their intervals allow for.
+ */
 export function standingsOf(panel: Panel): Standing[] {
-  const rate = rateOf(panel)
+  const curves = panel.series.map(({ settings }) => settings)
+  const least = rateCompared(curves, (one) =>
+    one.mistakesPerNodeDay > 0 ? (one.mistakesLower95 ?? 0) : one.mistakesUpper95,
+  )
+  const most = rateCompared(curves, ({ mistakesUpper95 }) => mistakesUpper95)
+  const others = [least, most].map((rate) => standingsAt(panel, rate))
+  return standingsAt(panel, rateOf(panel)).map((own, i) => ({
+    ...own,
+    isWinner: own.isWinner && others.every((standings) => standings[i]!.isWinner),
+  }))
+}
+
+function standingsAt(panel: Panel, rate: number): Standing[] {
   const all = panel.series.map((series) => {
     const curves = [series.settings, ...series.variants]
     const times = curves.map((curve) => timeAtRate(curve, rate))
