@@ -6,6 +6,7 @@
 #include <netinet/ip.h>
 #include <poll.h>
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -23,6 +24,8 @@ using Clock = std::chrono::steady_clock;
 
 // Beyond it packets are dropped, as by a switch.
 constexpr size_t kHeldMax = 100'000;
+// So many are read before those that are due go on.
+constexpr int kBatch = 64;
 constexpr int kSendBufferBytes = 16 << 20;
 
 struct Packet {
@@ -69,14 +72,19 @@ int main(int count, char** words) {
   const std::chrono::microseconds delay(std::atol(words[1]));
   const int device = OpenDevice();
   const int exit = OpenExit();
+  // A wire does not wait for the nodes to let go of the processor. Without the right to this it does.
+  setpriority(PRIO_PROCESS, 0, -10);
   std::puts("ready");
   std::fflush(stdout);
   std::deque<Packet> held;
   pollfd watched[] = {{device, POLLIN, 0}, {STDIN_FILENO, POLLIN, 0}};
   static char room[65536];
   while (watched[1].revents == 0) {
-    for (ssize_t size; (size = read(device, room, sizeof room)) >= static_cast<ssize_t>(sizeof(iphdr));)
+    for (int i = 0; i < kBatch; i++) {
+      const ssize_t size = read(device, room, sizeof room);
+      if (size < static_cast<ssize_t>(sizeof(iphdr))) break;
       if (held.size() < kHeldMax) held.push_back({Clock::now() + delay, {room, room + size}});
+    }
     for (; !held.empty() && held.front().due <= Clock::now(); held.pop_front()) PassOn(exit, held.front());
     const auto left = held.empty() ? Clock::duration{} : std::max(held.front().due - Clock::now(), Clock::duration{});
     const long ns = std::chrono::nanoseconds(left).count();

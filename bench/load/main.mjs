@@ -90,7 +90,8 @@ if (file === undefined) wrong('the load test has left no results')
 const { results, verdicts, hosts } = JSON.parse(readFileSync(join(out, file), 'utf8'))
 
 const rates = results.flatMap(({ users }) => users?.after.perSecond ?? [])
-const failed = verdicts.filter(({ holds }) => !holds).map(({ limit }) => limit)
+const failed = [...new Set(verdicts.filter(({ holds }) => !holds).map(({ limit }) => limit))]
+const isMeasured = verdicts.every(({ value }) => value !== null)
 const others = failed.filter((limit) => !MUST_FAIL.includes(limit))
 const downed = results[2]?.downed.filter(({ endedAfterMs }) => endedAfterMs !== null).length
 const wrongMs = hosts.map(({ clockOffsetMs }, i) => Math.abs(clockOffsetMs + 1000 * aheadSeconds(HOSTS[i])))
@@ -98,12 +99,12 @@ process.stdout.write('\n')
 judge('all four scenarios end in one view', results.length === 4 && results.every(({ line }) => line.ok))
 judge(
   `calls a second, within 1 % of ${perSecond}: ${rates.join(', ')}`,
-  rates.every((rate) => Math.abs(rate - perSecond) <= perSecond / 100),
+  rates.length > 0 && rates.every((rate) => Math.abs(rate - perSecond) <= perSecond / 100),
 )
 judge(`the cut downs the ${lot} nodes of one machine: ${downed}`, downed === lot)
 judge(
   'the limits that cannot hold fail, and the exit code says so',
-  code === 1 && MUST_FAIL.every((limit) => failed.includes(limit)),
+  code === 1 && isMeasured && MUST_FAIL.every((limit) => failed.includes(limit)),
 )
 judge(
   `the limits of the auction hold${others.length === 0 ? '' : `, but for ${others.join(', ')}`}`,
