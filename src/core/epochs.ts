@@ -4,6 +4,7 @@
  * (`agreement.ts`), the leader acts on the entries that the cut covers, and only on those: a stream of joins after the cut cannot starve it.
  */
 import { compareAddress, type Uid } from './address.js'
+import { sameView } from './agreement.js'
 import { standingOf } from './downing/counting.js'
 import { type Env, nextAfter } from './env.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from './model.js'
@@ -151,6 +152,15 @@ export class Epochs {
       reportLeader: self,
       view: agreement.view(),
     })
+  }
+
+  /** A leader may cut a while after it has removed somebody: until then the last epoch is the highest, and says nothing of who knows. */
+  areRemovalsKnown(): boolean {
+    const { agreement, state } = this.env
+    if (agreement.recentlyRemoved().length === 0 || !agreement.asksSettled()) return true
+    const epoch = this.highest()
+    const view = state.presences.get(epoch.leader)?.view
+    return this.isConcluded(epoch) && (view === undefined || sameView(view, agreement.view()))
   }
 
   private isConcluded(epoch: Epoch): boolean {

@@ -279,7 +279,7 @@ export class View {
     // Newcomers that are not to come up yet keep nobody from agreeing.
     const mayWait = !formed || shutdown !== 'none'
     const settled = mayWait ? env.count('up', 'joining') : env.count('up')
-    const agreed = env.isMember && !isBlocked && epoch.leader === leader
+    const agreed = env.isMember && !isBlocked && epoch.leader === leader && this.epochs.areRemovalsKnown()
     return {
       leader,
       roleLeaders: this.roleLeaders(),

@@ -296,4 +296,12 @@ export const RELAPSES: readonly Bug[] = [
     "downReason === 'replaced'",
     'false',
   ),
+  relapse(
+    'removal-comes-before-the-next-cut',
+    'oneCluster',
+    1,
+    'core/view.ts',
+    'this.epochs.areRemovalsKnown()',
+    'true',
+  ),
 ]
