@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
 import { type Growth, growthOf } from '../../lab/load/growth.js'
 import { describeLoad, type LoadListener, runLoad } from '../../lab/load/load.js'
-import { Coordinator } from '../../lab/load/machines/coordinator.js'
+import { HostCoordinator } from '../../lab/load/machines/coordinator.js'
 import { THIS_MACHINE } from '../../lab/load/machines/this-machine.js'
 import { loadReport } from '../../lab/load/report/load-report.js'
 import type { LoadReport, Measured } from '../../lab/load/report/report-data.js'
@@ -75,7 +75,7 @@ class Telling {
     for (const plan of plans) described.push(await describeLoad(plan, signal))
     this.facts = described[0]!
     this.limits = limitsOf(this.wishes, this.facts)
-    const coordinator = wanted && (await Coordinator.gather(wanted, (line) => this.remark(line), signal))
+    const coordinator = wanted && (await HostCoordinator.gather(wanted, (line) => this.remark(line), signal))
     try {
       if (!this.output.json)
         this.print([...setupLines(this.facts), ...(coordinator?.facts().map(hostLine) ?? [])])

@@ -23,7 +23,7 @@ export interface CoordinatorWishes {
   readonly timeoutMs: number
 }
 
-export class Coordinator implements Machines {
+export class HostCoordinator implements Machines {
   private readonly hosts: RemoteHost[] = []
   private readonly watched: Promise<void>[] = []
   private readonly complete = new Deferred<void>()
@@ -44,10 +44,10 @@ export class Coordinator implements Machines {
     { listen, hosts, secret, timeoutMs }: CoordinatorWishes,
     tell: (line: string) => void,
     signal: AbortSignal,
-  ): Promise<Coordinator> {
+  ): Promise<HostCoordinator> {
     const own = { ...listen, host: (await lookup(listen.host)).address }
     const transport = await createTransport({ name: NETWORK_NAME, listen: own, secret })
-    const coordinator = new Coordinator(transport, hosts, tell)
+    const coordinator = new HostCoordinator(transport, hosts, tell)
     const { failure, complete } = coordinator
     const command = `skein load --host ${formatAddress(transport.address)}`
     tell(`waiting for ${hosts} hosts; on each of them run: ${command}${secret ? ' --secret-file FILE' : ''}`)
