@@ -55,7 +55,7 @@ function keeping(nodeIds = 'ab') {
 }
 
 describe('a keeper asks', () => {
-  test('the silent again and again, and at once when somebody comes or has not listened', () => {
+  test('the silent again and again, and at once whoever comes or has not listened, but nobody else', () => {
     const { node, keeper, pass, report } = keeping()
     const earlier = { term: { number: 4, keeper: uidOf('f') } }
     report('a')
@@ -64,7 +64,8 @@ describe('a keeper asks', () => {
     expect(report('b', JOB, { term: { ...earlier.term, number: 5 } })).toEqual([])
     expect(report('b', JOB, earlier)).toEqual(['ask b'])
     node.members.push(member('c'))
-    expect(pass()).toEqual(['ask b', 'ask c'])
+    expect(pass()).toEqual(['ask c'])
+    expect(report('b', JOB, earlier)).toEqual(['ask b'])
     expect([...'ab'].map((one) => keeper.unitsOf(uidOf(one)))).toEqual([new Set(), undefined])
     keeper.end()
     expect([keeper.unitsOf(uidOf('a')), keeper.nextDeadline(), pass(500)]).toEqual([undefined, NEVER, []])

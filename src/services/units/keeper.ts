@@ -36,7 +36,8 @@ export class Keeper {
   readonly #mourning: ReadonlyMap<Uid, Mourning>
   #term: Term | undefined
   #peers = new Map<Uid, KnownMember>()
-  #askedMs = Number.NEGATIVE_INFINITY
+  /** When those were asked last that have not answered. Each has its own time: else every newcomer would have all of them asked again. */
+  readonly #askedMs = new WeakMap<KnownMember, number>()
   /** When somebody has come or gone last. */
   #changedMs = Number.NEGATIVE_INFINITY
   /** Since when each unit has been free. */
@@ -87,7 +88,6 @@ export class Keeper {
     this.#term = { number: isFirst ? today.number : latest + 1, keeper: this.#self }
     this.#giftsBefore = isFirst ? today.gifts : 0
     this.#peers = new Map()
-    this.#askedMs = Number.NEGATIVE_INFINITY
     this.#freeSince.clear()
     this.#lastSeen.clear()
     this.#gifts.clear()
@@ -106,7 +106,7 @@ export class Keeper {
     if (term === undefined || peer === undefined) return
     if (isSameTerm(report.term, term)) peer.hear(report, nowMs)
     // It was asked before it knew that it is up, and has not listened.
-    else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs = Number.NEGATIVE_INFINITY
+    else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs.delete(peer)
   }
 
   settle({ members }: ClusterState, nowMs: number): void {
@@ -140,18 +140,20 @@ export class Keeper {
     for (const { uid, nodeId, address } of living.values()) {
       if (this.#peers.has(uid)) continue
       this.#peers.set(uid, new KnownMember(uid, nodeId, address.host))
-      this.#askedMs = Number.NEGATIVE_INFINITY
       this.#changedMs = nowMs
     }
   }
 
   #ask(term: Term, silent: readonly KnownMember[], nowMs: number): void {
-    if (silent.length === 0) return
-    if (nowMs >= this.#askedMs + WORK_LIMITS.repeatMs) {
-      this.#askedMs = nowMs
-      for (const { uid } of silent) this.#emit({ type: 'send', to: uid, message: { type: 'ask', term } })
+    for (const peer of silent) {
+      let dueMs = (this.#askedMs.get(peer) ?? Number.NEGATIVE_INFINITY) + WORK_LIMITS.repeatMs
+      if (nowMs >= dueMs) {
+        this.#askedMs.set(peer, nowMs)
+        this.#emit({ type: 'send', to: peer.uid, message: { type: 'ask', term } })
+        dueMs = nowMs + WORK_LIMITS.repeatMs
+      }
+      this.#wakeAt(dueMs)
     }
-    this.#wakeAt(this.#askedMs + WORK_LIMITS.repeatMs)
   }
 
   #allocate(living: ReadonlyMap<Uid, Member>, hasHeardAll: boolean, nowMs: number): void {
