@@ -140,6 +140,16 @@ describe('a comparison', () => {
     expect([replica.nextDeadline(), at(1, JOINED)]).toEqual([undefined, ['a compare?']])
   })
 
+  it('in a large cluster leads to one exchange a second, however many differ', () => {
+    const others = Array.from({ length: 20 }, (_, i) => uidOf(i + 2))
+    const [first, second] = others as [string, string]
+    const { at } = replicaAfter(KEPT, FOUNDED, members(...others))
+    const asks = (nowMs: number, uid: string) => at(nowMs, from(uid, compare(7n))).includes(`${uid} buckets?`)
+    expect(asks(10, first)).toBe(true)
+    at(20, from(first, records([carried('other', 1)], 'last')))
+    expect([asks(30, first), asks(1009, second), asks(1010, second)]).toEqual([false, false, true])
+  })
+
   it('of another neighbour waits a second for the one that fills', () => {
     const { at } = replicaAfter(JOINED, from('a', compare(7n)))
     expect(

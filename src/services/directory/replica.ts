@@ -24,7 +24,10 @@ export interface ReplicaSettings {
 const GATHER_MS = 1
 /** Whoever has something to tell a newcomer has tried more than once by then. */
 const WHOLE_AFTER_MS = 5000
-/** One neighbour at a time fills a map that lacks much; after this another may. */
+/**
+ * One neighbour at a time fills a map that lacks much; after this another may. In a large cluster none does sooner: while many write, digests always
+ * differ, and one exchange after the other would leave no time for the news that makes them equal.
+ */
 const FILL_MS = 1000
 
 type RecordsMessage = Extract<DirectoryMessage, { readonly type: 'records' }>
@@ -157,7 +160,7 @@ export class Replica {
       return
     }
     const isBusy = this.#filling !== undefined && this.#filling.untilMs > this.#nowMs
-    if (isBusy && this.#filling?.from !== from) return
+    if (isBusy && (this.#passesOn || this.#filling?.from !== from)) return
     this.#filling = { from, untilMs: this.#nowMs + FILL_MS }
     this.#send(from, { type: 'buckets', buckets: this.#buckets(), isAnswer: false })
   }
@@ -193,7 +196,7 @@ export class Replica {
       if (isNews && this.#passesOn) this.#noteNews(entry.record.key, from)
     }
     if (changes > 0) this.#changed(isNews)
-    if (part === 'last' && this.#filling?.from === from) this.#filling = undefined
+    if (part === 'last' && this.#filling?.from === from && !this.#passesOn) this.#filling = undefined
     if (digest !== this.digest) return
     this.#agree(from)
     // Its answer says whether there is more to be heard.
