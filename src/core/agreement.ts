@@ -196,14 +196,23 @@ export class Agreement {
 
   /**
    * Whether those that are out are a majority, which founds a cluster when its processes are back. Nobody then goes on without them: it would be a
-   * second one. Whom a strategy has marked or has just removed votes there like the others; only an operator answers for whom he sends off.
+   * second one. Unless all of them were sent off, those that a strategy has marked or just removed vote there like the others.
    */
   private couldFound(members: readonly MemberEntry[], isOut: (member: MemberEntry) => boolean): boolean {
+    if (members.every((member) => !isOut(member) || this.isSentOff(member))) return false
     const voters = [...members, ...this.removedBeside(members)]
     const others = new Set<Uid>()
     for (const member of members)
       if (member.downReason === 'operator' || !isOut(member)) others.add(member.uid)
     return others.size * 2 < voters.length && !this.isQuorum(voters, others)
+  }
+
+  /** Marked by somebody else, who meant to go on without it, and aware of that. */
+  private isSentOff(member: MemberEntry): boolean {
+    const { uid, origin, downReason } = member
+    if (downReason === 'operator') return true
+    if (!this.isOver(member)) return false
+    return downReason === 'strategy' && origin !== uid && this.state.living(origin)?.status !== 'down'
   }
 
   private digest(): Digest {

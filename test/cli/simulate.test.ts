@@ -98,7 +98,7 @@ describe('skein simulate', () => {
   it.each([
     [['--nodes', '9..3'], /expected N or MIN\.\.MAX, from 1 to 10000/],
     [['--duration', '10'], /expected a time like 90s, 10m or 1h/],
-    [['--scenario', 'calm'], /Allowed choices are swarm, units, quiet/],
+    [['--scenario', 'calm'], /Allowed choices are swarm, units, .*quiet/],
     [['--seeds', '0'], /expected at least 1/],
     [['--seed', '1', '--seeds', '3'], /cannot be used with option/],
     [['--plan', '{}', '--nodes', '3'], /cannot be used with option/],

@@ -240,6 +240,8 @@ describe('options', () => {
   it('have these defaults', () => {
     expect(resolveRouterOptions('db', {})).toEqual({
       role: 'db',
+      preferZone: true,
+      zoneInFlightMax: 16,
       strategy: 'powerOfTwoChoices',
       includeSelf: false,
       attemptsMax: 3,
