@@ -67,6 +67,8 @@ export class RollCall {
   private newestSinceMs = Number.NEGATIVE_INFINITY
   /** The oldest suspicion of this node that no call has followed yet, and when one may. */
   private awaited: { readonly sinceMs: number; callMs: number } | undefined
+  /** No call has followed the last suspicion of this node. */
+  private isUncalled = false
   private readonly debts = new Map<Uid, Debt>()
   private memberSinceMs: number | undefined
   private trackedVersion = -1
@@ -94,6 +96,7 @@ export class RollCall {
     const { state, nowMs } = this.env
     // Where many stall, machines are short of time. Whom these watch is found out when they go on, or are given up.
     if (cause === 'stall' && this.env.isLarge) return state.newest.rollCall
+    this.isUncalled = true
     if (!this.mayHideOthers(accused)) return state.newest.rollCall
     const intervalMs = cause === 'stall' ? this.env.pauseMs(PACE.stallTellMs) : this.intervalMs()
     const callMs =
@@ -200,7 +203,7 @@ export class RollCall {
   private passesForAlive(uid: Uid): boolean {
     const { settings, verdicts } = this.env
     if (settings.aggregation !== 'any') return !verdicts.status.has(uid)
-    return !this.debts.has(uid) && verdicts.culprits.has(this.env.self)
+    return this.isUncalled && !this.debts.has(uid) && verdicts.culprits.has(this.env.self)
   }
 
   /**
@@ -321,6 +324,7 @@ export class RollCall {
   private noteCall(): void {
     const { nowMs } = this.env
     this.newestSinceMs = nowMs
+    this.isUncalled = false
     if (this.awaited === undefined) return
     if (nowMs >= this.awaited.sinceMs + SPREAD_MS) this.awaited = undefined
     else this.awaited.callMs = Math.max(this.awaited.callMs, nowMs + this.intervalMs())
