@@ -57,6 +57,7 @@ function setUp(count = 4, setup: Setup = {}) {
   return {
     s,
     ...parts,
+    epochs,
     quarantine,
     fence,
     meeting,
@@ -326,11 +327,15 @@ it('explains roll calls, accusers, quarantines and why a newcomer leads', () => 
   })
 })
 
-it('takes removals for known to all once it has converged', () => {
-  const { s, step } = setUp()
+it('takes removals for known to all once an epoch that has them has converged', () => {
+  const { s, step, epochs } = setUp()
   s.move(4, 'removed', { cause: 'downed', downReason: 'strategy' })
   s.misses([3])
   expect(step().env.agreement.recentlyRemoved()).toHaveLength(1)
   s.misses([])
+  expect(step().env.agreement.recentlyRemoved()).toHaveLength(1)
+  s.time(1000)
+  epochs.cutAfter(1000)
+  epochs.conclude()
   expect(step().env.agreement.recentlyRemoved()).toEqual([])
 })

@@ -179,8 +179,9 @@ export class Run {
     const withinMs = restWithinMs(plan.settings)
     if (plan.settings.strategy === 'manual') new Operator(sim).start()
     // What a cut has held back has yet to arrive: until then nothing is at rest.
-    await sim.pace.runFor(TICK_MS)
-    if (!(await sim.pace.runUntil(() => this.isAtRest(), withinMs - TICK_MS)))
+    const { latencyMaxMs } = plan.settings
+    await sim.pace.runFor(latencyMaxMs)
+    if (!(await sim.pace.runUntil(() => this.isAtRest(), withinMs - latencyMaxMs)))
       throw new Violation(
         'comesToRest',
         `not within ${withinMs} ms after the last fault\n${sim.describe()}`,

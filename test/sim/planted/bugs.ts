@@ -197,8 +197,8 @@ export const BUGS: readonly Bug[] = [
   {
     title: 'what a downed member held is given away at once',
     file: 'services/units/machine.ts',
-    find: 'untilMs: nowMs + marginMs, units',
-    replace: 'untilMs: nowMs, units',
+    find: 'untilMs: nowMs + marginMs,',
+    replace: 'untilMs: nowMs,',
     rule: 'oneOwner',
     from: 11,
     aim: withUnits,

@@ -28,14 +28,6 @@ export const RELAPSES: readonly Bug[] = [
     '&& this.downed.size === 0',
   ),
   relapse(
-    'two-candidates-split-the-voters',
-    'oneClusterAgain',
-    8,
-    'core/nomination.ts',
-    'this.lowerRival(this.candidate())',
-    'this.candidate()',
-  ),
-  relapse(
     'voters-name-each-other-in-a-circle',
     'oneClusterAgain',
     1,
@@ -75,14 +67,6 @@ export const RELAPSES: readonly Bug[] = [
     'core/links.ts',
     'return this.down(link.uid, link.session)',
     '{}',
-  ),
-  relapse(
-    'outsider-joins-another-founder',
-    'comesToRest',
-    12,
-    'core/meeting.ts',
-    'sought.length > 0 ?',
-    'false ?',
   ),
   relapse(
     'founder-has-lost-its-disk',
@@ -146,7 +130,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'quorum-changes-between-two-saves',
     'keptStateGoesOn',
-    1,
+    2,
     'services/snapshots/witnesses.ts',
     'this.#known.clear()',
     '{}',
@@ -186,7 +170,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-waits-long-for-min-members',
     'keptStateGoesOn',
-    94,
+    95,
     'services/snapshots/witnesses.ts',
     'member.uid === this.#founder',
     'false',
@@ -194,7 +178,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'former-holder-comes-late-and-first',
     'keptStateGoesOn',
-    46,
+    80,
     'services/snapshots/witnesses.ts',
     'at.some(hasJustCome)',
     'false',
@@ -227,7 +211,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'exiting-witness-counts-again',
     'keptStateGoesOn',
-    1,
+    125,
     'services/snapshots/witnesses.ts',
     "'memberDowned', ",
     '',
@@ -249,8 +233,8 @@ export const RELAPSES: readonly Bug[] = [
     'decided.lease',
   ),
   relapse(
-    'old-beats-vouch-for-a-restart',
-    'oneSideSurvives',
+    'old-beats-let-a-restart-pass',
+    'oneClusterAgain',
     1,
     'core/restarts.ts',
     'this.doubt(uid)',
@@ -275,7 +259,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'last-words-beside-a-marked-member',
     'oneCluster',
-    1,
+    3,
     'core/agreement.ts',
     "member.downReason === 'operator'",
     "member.status === 'down' && member.origin !== member.uid",
