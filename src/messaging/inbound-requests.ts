@@ -9,7 +9,7 @@ import { MESSAGING_LIMITS } from './limits.js'
 import { InboundContext } from './message-context.js'
 import type { BorrowedBytes, Handler } from './messaging.js'
 import type { PeerLink } from './peer-link.js'
-import { ASK_TOPIC, RESERVED_TOPICS, type Topic, UNIT_TOPIC } from './topics.js'
+import { ASK_TOPIC, RELAY_TOPIC, RESERVED_TOPICS, type Topic, UNIT_TOPIC } from './topics.js'
 
 export const POISON = 0xdb
 const NO_BYTES = new Uint8Array(0)
@@ -145,7 +145,9 @@ export class InboundRequests {
     }
     result.then(
       (bytes) => {
-        if (settled()) link.answer(correlation, context.topic, bytes ?? NO_BYTES)
+        if (!settled()) return
+        if (context.topic === RELAY_TOPIC) this.answerProbe(correlation, bytes ?? NO_BYTES)
+        else link.answer(correlation, context.topic, bytes ?? NO_BYTES)
       },
       (error) => {
         const isWaitedFor = settled()
@@ -153,6 +155,12 @@ export class InboundRequests {
         if (isWaitedFor) link.fail(correlation, code, failureText(error))
       },
     )
+  }
+
+  /** The answer to a search for a way is a probe as well: on a slow link it would else begin the next search. */
+  private answerProbe(correlation: number, bytes: Payload): void {
+    const { link } = this
+    link.lane('ordinary').asProbe(() => link.answer(correlation, RELAY_TOPIC, bytes))
   }
 }
 
