@@ -125,6 +125,7 @@ describe.each(PAIRS)('TLS with a node that cannot prove who it is, %s and %s', (
       ownCertificate: fault,
     })
     expect(eventsOf(a, 'gated')[0]).toMatchObject({ reason: 'handshake' })
+    await harness.waitFor(() => badInputs(b).length > 0, 'the acceptor to say why')
     expect(eventsOf(b, 'badInput')[0]).toMatchObject({ reason: 'unauthenticated', certificate: fault })
     expect(eventsOf(b, 'badInput')[0]!.remote).toMatch(/^127\.0\.0\.1:\d+$/)
     expect(counter(b, 'badInput.unauthenticated')).toBeGreaterThan(0)
