@@ -459,6 +459,9 @@ export class Machine {
     const entry = this.env.state.living(by)
     if (entry === undefined || !endsByQuarantine(this.env.selfEntry?.status, entry.status)) return
     const { uid, nodeId, address } = entry
+    // Whoever let this newcomer in may have gone before it told anybody: then it is taken for removed, and never was.
+    if (reason === 'removedAfterDown' && this.env.selfEntry?.status === 'joining')
+      return this.joining.removed(address)
     this.env.publish({ type: 'thisNodeQuarantined', by: { uid, nodeId, address }, reason })
     this.end('quarantined', `${nodeId} has quarantined this incarnation: ${reason}`)
   }

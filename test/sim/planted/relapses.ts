@@ -288,4 +288,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.epochs.areRemovalsKnown()',
     'true',
   ),
+  relapse(
+    'newcomer-is-forgotten-before-it-is-known',
+    'endsHaveCauses',
+    1,
+    'core/machine.ts',
+    "reason === 'removedAfterDown' &&",
+    'false &&',
+  ),
 ]
