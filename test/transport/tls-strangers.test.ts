@@ -139,6 +139,7 @@ describe.each(KINDS)('TLS that does not come to an end, on %s', (kind) => {
     const half = plainTo(a.address)
     half.write(Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]))
     await harness.waitFor(() => silent.isOver && half.isOver, 'both to be closed')
+    await harness.waitFor(() => badInputs(a).length >= 2, 'both to be told')
     expect(badInputs(a)).toEqual(['handshakeTimeout', 'handshakeTimeout'])
     await expectUndisturbed(harness, a, b)
   })
@@ -153,6 +154,7 @@ describe.each(KINDS)('TLS that does not come to an end, on %s', (kind) => {
     await harness.waitFor(() => counter(a, 'accepts') >= pending.length, 'all of them')
     const excess = plainTo(a.address)
     await harness.waitFor(() => excess.isOver, 'the excess to be closed')
+    await harness.waitFor(() => badInputs(a).length > 0, 'the excess to be told')
     expect(badInputs(a)).toEqual(['tooManyConnections'])
     for (const socket of pending) socket.destroy()
     // Somebody who hangs up gives room, and is nobody's fault.
