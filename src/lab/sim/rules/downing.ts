@@ -148,11 +148,11 @@ export class EndsHaveCauses implements Rule {
     for (const effect of effects) {
       if (effect.type !== 'terminate' || this.condemned.has(node.uid)) continue
       if (effect.reason === 'joinRefused' || effect.reason === 'joinTimeout') continue
-      // With all who are members by then: also with those that have just let it in.
+      // With all who are members by then: also with those among whom it has just been welcomed.
       const hosts = inputs.flatMap((input) =>
-        input.type === 'message' && input.message.type === 'welcome' ? input.from : [],
+        input.type === 'message' && input.message.type === 'welcome' ? input.message.state.members : [],
       )
-      const companions = [...before.members.map(({ uid }) => uid), ...hosts]
+      const companions = [...before.members, ...hosts].map(({ uid }) => uid)
       if (effect.reason === 'yielded' && companions.some((uid) => this.yielding.has(uid))) continue
       // Where a user's choice makes two clusters, both can let in whoever has asked at both, and one of them gives it up again.
       if (effect.reason === 'quarantined' && this.isExcused(node, events)) continue
