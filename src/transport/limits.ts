@@ -125,6 +125,8 @@ export const DATA_LIMITS = {
   /** Back-off of a lane whose dial failed or that ended at once, while its control link stands; full jitter. */
   reopenMinMs: 20,
   reopenMaxMs: 1000,
+  /** A timer that fires so much after its time shows that this process is busy, or stood still. */
+  lateMs: 100,
   /** Peers of which something is remembered. One more closes the one idle for longest, or is refused when all are busy. */
   associationsMax: 16_384,
 } as const

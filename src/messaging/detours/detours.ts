@@ -38,6 +38,9 @@ export class Detours implements WayKeeper<PeerLink> {
   private readonly deadline = new Deadline(() => this.lookAtAll())
   private readonly lostDeadline = new Deadline(() => this.probeLost())
   private readonly relay: Relay
+  /** How late this process had been in all at the last look, and for how many more looks it counts as busy. */
+  private lateMs = 0
+  private busyLooks = 0
 
   constructor(
     private readonly endpoint: MessagingEndpoint,
@@ -110,6 +113,8 @@ export class Detours implements WayKeeper<PeerLink> {
   }
 
   private patienceWith(link: PeerLink): number {
+    // The silence may be this process's own, and each search opens more lanes.
+    if (this.busyLooks > 0) return LIMITS.searchLooksMax
     const grown = this.patience.get(link)
     return grown !== undefined && grown.untilMs > this.endpoint.plane.nowMs()
       ? grown.looks
@@ -123,6 +128,8 @@ export class Detours implements WayKeeper<PeerLink> {
 
   private lookAtAll(): void {
     const { plane } = this.endpoint
+    this.busyLooks = plane.lateMs > this.lateMs ? LIMITS.busyLooks : Math.max(0, this.busyLooks - 1)
+    this.lateMs = plane.lateMs
     // Whoever reads nothing hears nobody.
     if (!plane.isClosing && !plane.isHeld) for (const way of [...this.ways.values()]) this.look(way)
     if (this.ways.size > 0) this.lookLater()

@@ -9,6 +9,8 @@ export const DETOUR_LIMITS = {
   searchLooksMax: 20,
   /** So long that is remembered. */
   slowKeptMs: 30_000,
+  /** For so many looks after it was late itself, a process has the most patience with everybody. */
+  busyLooks: 5,
   /** Twice as many, too, for each change of the way after which nothing was acknowledged: on a slow one a frame takes long. */
   switchLooksMax: 160,
   /** A peer that was only busy answers both ways at once. Its own word has so long to come after that of another member. */

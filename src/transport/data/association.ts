@@ -34,6 +34,8 @@ export class Association<T, C> {
   opening: Lane<T> | undefined
   /** Lane dials and sockets that came to nothing in a row. */
   failures = 0
+  /** How late this process had been in all when the wait for a socket began; infinite once what came on top has been made up for. */
+  lateMs = 0
   /** Made when they are first set: most associations never need them. */
   private retryMade: Deadline | undefined
   private lostMade: Deadline | undefined

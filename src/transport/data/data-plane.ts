@@ -10,7 +10,7 @@
  * are full would wait for each other for ever. Outboxes are bounded at the sender, streams by credit, requests by a count that answers `busy`.
  */
 import { type Address, addressKey, type Uid } from '../../core/address.js'
-import { type Deadline, DeadlineHeap } from '../../time/deadlines.js'
+import type { Deadline } from '../../time/deadlines.js'
 import type { LaneEnd } from '../lane-socket.js'
 import { DATA_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { DataLane, PeerHello, TransportEvent } from '../transport.js'
@@ -27,6 +27,7 @@ import type {
 import { Lane, type LaneFault, type LaneOwner } from './lane.js'
 import { LaneUpkeep } from './lane-upkeep.js'
 import { goneForGood, tooManyPeers } from './peer-errors.js'
+import { PlaneTimer } from './plane-timer.js'
 import { SegmentPool } from './segments.js'
 
 export type * from './data-plane-ports.js'
@@ -46,12 +47,17 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
   keeper: WayKeeper<C> | undefined
   private readonly table = new AssociationTable<T, C>()
-  private readonly deadlines = new DeadlineHeap()
+  private readonly timer = new PlaneTimer((atMs) => this.ports.arm(atMs))
   private readonly pool = new SegmentPool()
   private readonly owner: LaneOwner<T>
   private readonly onRetry = (association: Association<T, C>) => this.reopen(association)
   private readonly onLost = (association: Association<T, C>) => {
-    if (!association.isOnlyProbed) this.end(association, 'unreachable')
+    if (association.isOnlyProbed) return
+    // A process that is late would give up on peers whose answers it has not read yet, and have the same work once more.
+    const ownMs = Math.min(this.timer.lateMs - association.lateMs, this.options.unreachableTimeoutMs)
+    association.lateMs = Number.POSITIVE_INFINITY
+    if (ownMs > 0) this.set(association.lost, this.turnMs + ownMs)
+    else this.end(association, 'unreachable')
   }
   private dirty: Lane<T>[] = []
   private flushPosted = false
@@ -60,7 +66,6 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   private openLanes = 0
   private dialsMade = 0
   private nextEpoch = 1
-  private armedMs: number | undefined
   private turnMs = 0
   private closing = false
   private held = false
@@ -102,6 +107,11 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   /** Nothing new is begun. */
   get isClosing(): boolean {
     return this.closing
+  }
+
+  /** How late this process has been for its deadlines, in all. */
+  get lateMs(): number {
+    return this.timer.lateMs
   }
 
   get isHeld(): boolean {
@@ -174,8 +184,8 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (association.ended !== undefined) return
     association.ended = reason
     this.counters.associationsEnded += 1
-    if (association.isRetrying) this.deadlines.clear(association.retry)
-    if (association.isLost) this.deadlines.clear(association.lost)
+    if (association.isRetrying) this.timer.clear(association.retry)
+    if (association.isLost) this.timer.clear(association.lost)
     this.table.remove(association)
     // Before anybody hears of it, and may want the same address again.
     this.giveUpLink(association)
@@ -231,20 +241,13 @@ export class DataPlane<T, C extends AssociationClient<T>> {
   }
 
   onDeadline(): void {
-    this.armedMs = undefined
-    const nowMs = this.ports.nowMs()
-    this.turnMs = nowMs
-    for (let left = this.deadlines.size; left > 0; left -= 1) {
-      const due = this.deadlines.popDue(nowMs)
-      if (due === undefined) break
-      due.run()
-    }
-    this.rearm()
+    this.turnMs = this.ports.nowMs()
+    this.timer.fire(this.turnMs)
   }
 
   /** Takes back a deadline. */
   clear(deadline: Deadline): void {
-    this.deadlines.clear(deadline)
+    this.timer.clear(deadline)
   }
 
   /** Sends what is queued and waits for its acknowledgement; calls back when all is out, and nothing more comes in. */
@@ -377,7 +380,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
     if (this.held) event.socket.setReading(false)
     if (!had) this.openLanes += 1
     lane.usedAtMs = this.turnMs
-    if (association.isRetrying) this.deadlines.clear(association.retry)
+    if (association.isRetrying) this.timer.clear(association.retry)
     this.upkeep.onOpened(this.turnMs)
     if (this.openLanes > this.options.lanesMax) {
       const oldest = table.laneUsedLeastRecently()
@@ -422,6 +425,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   private startLost(association: Association<T, C>): void {
     if (association.isLost || association.hasSocket || association.uid === this.selfUid) return
+    association.lateMs = this.timer.lateMs
     this.set(association.lost, this.turnMs + this.options.unreachableTimeoutMs)
   }
 
@@ -459,7 +463,7 @@ export class DataPlane<T, C extends AssociationClient<T>> {
       },
       onGreeted: (lane) => {
         const association = this.associationOf(lane)
-        if (association.isLost) this.deadlines.clear(association.lost)
+        if (association.isLost) this.timer.clear(association.lost)
       },
       onAcknowledged: (lane) => {
         this.associationOf(lane).failures = 0
@@ -581,15 +585,6 @@ export class DataPlane<T, C extends AssociationClient<T>> {
 
   /** Sets a deadline, one of this layer or of the layer above. */
   set(deadline: Deadline, atMs: number): void {
-    this.deadlines.set(deadline, atMs)
-    if (this.armedMs === undefined || atMs < this.armedMs) this.rearm()
-  }
-
-  private rearm(): void {
-    const firstMs = this.deadlines.firstMs
-    const wanted = firstMs === Number.POSITIVE_INFINITY ? undefined : firstMs
-    if (wanted === this.armedMs) return
-    this.armedMs = wanted
-    this.ports.arm(wanted)
+    this.timer.set(deadline, atMs)
   }
 }

@@ -1,0 +1,42 @@
+/** All deadlines of a data plane behind one timer, and how late this process has been for them. */
+import { type Deadline, DeadlineHeap } from '../../time/deadlines.js'
+import { DATA_LIMITS } from '../limits.js'
+
+export class PlaneTimer {
+  /** In all. Whoever waits for a peer takes this off the time that it has waited. */
+  lateMs = 0
+  private readonly deadlines = new DeadlineHeap()
+  private armedMs: number | undefined
+
+  constructor(private readonly arm: (atMs: number | undefined) => void) {}
+
+  set(deadline: Deadline, atMs: number): void {
+    this.deadlines.set(deadline, atMs)
+    if (this.armedMs === undefined || atMs < this.armedMs) this.rearm()
+  }
+
+  clear(deadline: Deadline): void {
+    this.deadlines.clear(deadline)
+  }
+
+  /** The timer has fired: runs what is due. */
+  fire(nowMs: number): void {
+    const lateMs = nowMs - (this.armedMs ?? nowMs)
+    if (lateMs >= DATA_LIMITS.lateMs) this.lateMs += lateMs
+    this.armedMs = undefined
+    for (let left = this.deadlines.size; left > 0; left -= 1) {
+      const due = this.deadlines.popDue(nowMs)
+      if (due === undefined) break
+      due.run()
+    }
+    this.rearm()
+  }
+
+  private rearm(): void {
+    const firstMs = this.deadlines.firstMs
+    const wanted = firstMs === Number.POSITIVE_INFINITY ? undefined : firstMs
+    if (wanted === this.armedMs) return
+    this.armedMs = wanted
+    this.arm(wanted)
+  }
+}
