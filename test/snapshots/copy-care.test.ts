@@ -327,3 +327,45 @@ describe('a member that leaves', () => {
     expect(await outcome(handed)).toBeUndefined()
   })
 })
+
+describe('among many members', () => {
+  const MANY = 'abcdefghijkl'
+  const asked = (all: readonly LinkedNode[]) =>
+    all.flatMap(({ heard, nodeId }) => (heard.splice(0).length > 0 ? nodeId : [])).join('')
+
+  test('only the holders are asked while they have it', async () => {
+    const { a, b, all, having } = await holding(MANY, 'abc')
+    for (const _ of [1, 2]) {
+      await round(a)
+      expect(asked(all)).toBe('bc')
+      await round(b)
+      expect([asked(all), having()]).toEqual(['ac', 'abc'])
+    }
+  })
+
+  test('whoever has an older one leaves it to the holders, and goes without giving it away', async () => {
+    const { d, all } = await holding(MANY, 'abc', markOf('a', 2))
+    await d.disk.add('job', markOf('d'))
+    await round(d)
+    expect([await outcome(d.store.handOver()), asked(all)]).toEqual([undefined, 'abc'])
+  })
+
+  test.each<[string, (nodes: ReturnType<typeof linked>) => void, number]>([
+    ['has lost its disk', ({ c }) => c.disk.records.clear(), 3],
+    ['is missed', ({ a }) => a.change('c', { reachability: 'unreachable' }), 4],
+    ['is silent', ({ c }) => Object.assign(c.instead, { newest: LATE }), 4],
+  ])('all are asked, and one is given a copy, where a holder %s', async (_, happen, count) => {
+    const nodes = await holding(MANY, 'abc')
+    happen(nodes)
+    await round(nodes.a)
+    expect(asked(nodes.all)).toMatch(/defghijkl$/)
+    expect(nodes.having()).toHaveLength(count)
+  })
+
+  test('a holder that leaves gives it to another', async () => {
+    const { b, having } = await holding(MANY, 'abc')
+    b.change('b', { status: 'leaving' })
+    await b.store.handOver()
+    expect(having()).toHaveLength(4)
+  })
+})

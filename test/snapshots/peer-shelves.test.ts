@@ -51,6 +51,19 @@ describe('another member', () => {
     expect(peers.others).toHaveLength(2)
   })
 
+  test.each([
+    ['abcdefghi', 2000],
+    ['abcdefghijkl', 2150],
+  ])('among %s is waited for %i ms', async (nodeIds, waitMs) => {
+    const { a, b } = linked(nodeIds)
+    b.instead = { look: 'silence' }
+    const answers = new PeerShelves(a.runtime).askAll(LOOK)
+    await a.pass(waitMs - 1)
+    expect(await outcome(answers)).toBe('pending')
+    await a.pass(1)
+    expect(await answers).toHaveLength(nodeIds.length - 2)
+  })
+
   test('that fails is left out, and asked again the next time', async () => {
     const { b, peers } = pair()
     b.instead = { look: failure('ERR_SKEIN_REMOTE_ERROR'), holders: failure('ERR_SKEIN_REMOTE_ERROR') }

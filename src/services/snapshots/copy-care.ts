@@ -137,8 +137,9 @@ export class CopyCare {
   async #lookAtAll(isLeaving: boolean): Promise<boolean> {
     const { disk, peers } = this.#parts
     if (peers.places.length === 0) return true
-    const units = await disk.units()
-    const { careUnits } = SNAPSHOT_LIMITS
+    const { careUnits, fewMembers } = SNAPSHOT_LIMITS
+    const kept = await disk.units()
+    const units = peers.places.length > fewMembers ? await this.#inDoubt(kept, isLeaving) : kept
     let isWell = true
     for (let at = 0; at < units.length && !this.#isOver; at += careUnits) {
       const some = units.slice(at, at + careUnits)
@@ -151,6 +152,36 @@ export class CopyCare {
       if ((await Promise.all(restored)).includes(false)) isWell = false
     }
     return isWell
+  }
+
+  /** Those that everybody is to be asked about. Else each member that comes would have all who keep a copy open a lane to all others. */
+  async #inDoubt(units: readonly string[], isLeaving: boolean): Promise<readonly string[]> {
+    const { careUnits } = SNAPSHOT_LIMITS
+    const doubted: string[] = []
+    for (let at = 0; at < units.length && !this.#isOver; at += careUnits) {
+      const some = units.slice(at, at + careUnits)
+      const areWell = await Promise.all(some.map((unit) => this.#isWellByItsHolders(unit, isLeaving)))
+      doubted.push(...some.filter((_, i) => !areWell[i]))
+    }
+    return doubted
+  }
+
+  /** Those who are noted to have it show that this member has nothing to do, whatever the rest would say. */
+  async #isWellByItsHolders(unit: string, isLeaving: boolean): Promise<boolean> {
+    const { disk, peers, holders, runtime, copies } = this.#parts
+    const [mark] = (await disk.look(unit)).snapshots
+    if (mark === undefined) return true
+    const { at = [] } = holders.of(unit) ?? {}
+    const noted = peers.places.filter(({ nodeId }) => at.includes(nodeId))
+    const known = await Promise.all(noted.map((member) => this.#ask(member, [unit])))
+    const compared = known.flatMap((one) => (one === undefined ? [] : compare(one, 0, mark)))
+    if (compared.some(({ order }) => order < 0)) return true
+    const having = compared.filter(({ order }) => order === 0)
+    const { self } = runtime.cluster.state
+    if (!isLeaving && !isOnDuty(self, mark, having)) return true
+    if (having.length < noted.length || !(isLeaving || at.includes(self.nodeId))) return false
+    const own = isLeaving ? [] : [self]
+    return copiesMissing([...noted, ...own], [...peers.places, ...own], copies + 1) === 0
   }
 
   async #ask(member: Member, units: readonly string[]): Promise<Known | undefined> {
@@ -170,10 +201,7 @@ export class CopyCare {
     const { disk, runtime, copies } = this.#parts
     const [mark] = (await disk.look(unit)).snapshots
     if (mark === undefined) return true
-    const compared = there.map((one) => {
-      const theirs = one.newest[at]
-      return { ...one, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
-    })
+    const compared = there.map((one) => compare(one, at, mark))
     // Whoever has a newer one sees to that.
     if (compared.some(({ order }) => order < 0)) return true
     const holders = compared.filter(({ order }) => order === 0)
@@ -251,6 +279,12 @@ export class CopyCare {
       lacking.filter(({ cares }) => cares).map(({ member }) => member.nodeId),
     )
   }
+}
+
+/** `order`: below 0 where that member has a newer one than `mark`, above where it has an older one or none. */
+function compare(one: Known, at: number, mark: SnapshotMark): Known & { readonly order: number } {
+  const theirs = one.newest[at]
+  return { ...one, order: theirs === undefined ? 1 : newestFirst(theirs, mark) }
 }
 
 /** Whoever has written it looks after it while it has it and is there; else the one of the lowest uid that does so at all. */

@@ -29,6 +29,10 @@ export const SNAPSHOT_LIMITS = {
   incomingBytesMax: 1024 * 1024 * 1024 + 4096,
   /** For the word of another member on a unit. Who does not give it in time is gone on without. */
   answerTimeoutMs: 2000,
+  /** So many others are all asked about copies. Each one beyond them adds to the time for an answer, up to a most: lanes to all are opened at once. */
+  fewMembers: 8,
+  answerEachMs: 50,
+  answerTimeoutMaxMs: 15_000,
   /** Where too few members answer they are asked again so soon, for so much longer than the quiet time of the downing strategy. */
   witnessesAgainMs: 200,
   witnessesMs: 10_000,

@@ -153,7 +153,7 @@ export class PeerShelves {
 
   async #ask(uid: Uid, question: Question, topic = WIRE_TOPICS.ask): Promise<unknown> {
     const control = new AbortController()
-    const options = { timeoutMs: SNAPSHOT_LIMITS.answerTimeoutMs, signal: control.signal }
+    const options = { timeoutMs: patienceAmong(this.#cluster.state.members.length), signal: control.signal }
     this.#calls.set(control, uid)
     try {
       return parseJson(await this.#cluster.request({ uid }, topic, json(question), options))
@@ -209,6 +209,12 @@ export class PeerShelves {
 function isRefusal(error: unknown, ...codes: readonly SkeinError['code'][]): boolean {
   if (!isSkeinError(error)) throw error
   return codes.includes(error.code)
+}
+
+/** Whoever gave up on a crowd that is still answering would ask it again, and never be done. */
+function patienceAmong(members: number): number {
+  const { answerTimeoutMs, answerEachMs, answerTimeoutMaxMs, fewMembers } = SNAPSHOT_LIMITS
+  return Math.min(answerTimeoutMaxMs, answerTimeoutMs + answerEachMs * Math.max(0, members - 1 - fewMembers))
 }
 
 function timeoutFor(bytes: number): number {
