@@ -227,6 +227,19 @@ describe('records are handed over', () => {
       expect(at(1)).toEqual(isPassedOn ? rest.map((uid) => `${uid} news k`) : [])
     },
   )
+
+  it.each([
+    [8, 2],
+    [9, 51],
+  ])('among %i others, when it has just told of something, after %i ms', (count, atMs) => {
+    const others = Array.from({ length: count }, (_, at) => uidOf(at + 2))
+    const { at } = replicaAfter(FOUNDED, members(...others), write('j', 1))
+    const news = (said: readonly string[]) => said.filter((one) => one.includes('news'))
+    expect(news(at(1))).not.toEqual([])
+    at(1, write('k', 1), write('l', 1))
+    expect(news(at(atMs - 1))).toEqual([])
+    expect(news(at(atMs))[0]).toMatch(/news k,l$/)
+  })
 })
 
 it('a removal keeps its age on the way, and is forgotten a day after it was made', () => {

@@ -22,6 +22,8 @@ export interface ReplicaSettings {
 
 /** What changes within it travels together. */
 const GATHER_MS = 1
+/** In a large cluster each record passes every pair of neighbours: when many write at once, what follows the first news waits for company. */
+const APART_MS = 50
 /** Whoever has something to tell a newcomer has tried more than once by then. */
 const WHOLE_AFTER_MS = 5000
 /**
@@ -40,6 +42,7 @@ export class Replica {
   /** Keys to tell the neighbours of, with who told this node. */
   readonly #news = new Map<string, Uid | undefined>()
   #newsAtMs = 0
+  #toldMs = Number.NEGATIVE_INFINITY
   /** In a small cluster whoever writes tells everybody. */
   #passesOn = false
   #filling: { readonly from: Uid; readonly untilMs: number } | undefined
@@ -252,7 +255,8 @@ export class Replica {
   }
 
   #noteNews(key: string, from: Uid | undefined): void {
-    if (this.#news.size === 0) this.#newsAtMs = this.#nowMs + GATHER_MS
+    if (this.#news.size === 0)
+      this.#newsAtMs = Math.max(this.#nowMs + GATHER_MS, this.#passesOn ? this.#toldMs + APART_MS : 0)
     this.#news.set(key, from)
   }
 
@@ -263,6 +267,7 @@ export class Replica {
       if (entries.length > 0) this.#sendRecords(to, entries, 'news')
     }
     this.#news.clear()
+    this.#toldMs = this.#nowMs
   }
 
   #sendRecords(to: Uid, entries: readonly Entry[], end: 'news' | 'last'): void {
