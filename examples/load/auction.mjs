@@ -5,8 +5,11 @@ import { dispatch, keepMajority, message, on } from 'skein'
 const look = message('lot.look')
 const bid = message('lot.bid')
 
-/** As in production. */
-export const options = { downing: keepMajority({ stableAfterMs: 20_000 }) }
+/** As in production. Without `minMembers` the first nodes that are up would get all shards. */
+export const options = ({ nodes }) => ({
+  downing: keepMajority({ stableAfterMs: 20_000 }),
+  minMembers: nodes,
+})
 
 const lotsOf = new WeakMap()
 /** The highest price of each lot that anybody in this process was told. */
