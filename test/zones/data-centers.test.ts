@@ -103,6 +103,16 @@ describe('data centres', () => {
     expectWhole(test)
   })
 
+  it('are found again where others have come before the loss of all was noticed', async () => {
+    await using test = await start('aab')
+    const [lost] = inCenter(test, 'b') as [Cluster]
+    test.cut(lost)
+    test.crash(lost)
+    await test.add({ dataCenter: 'b' })
+    await test.advance(15_000)
+    expectWhole(test)
+  })
+
   it('are sent to by name and by role, with live metadata, and each runs its own singleton', async () => {
     await using test = await start('aabb', {
       setup: (node) => {

@@ -225,11 +225,14 @@ export class DataCenters {
     this.send(uid, 'hello', { ...NO_NEWS, members })
   }
 
-  /** An answer that came at the wrong moment was not taken. */
-  private askAgain({ name }: OtherCenter): void {
+  /** An answer that came at the wrong moment was not taken; nor was a stranger noted that came while the centre still had a source. */
+  private askAgain(center: OtherCenter): void {
     this.isTouched = true
-    for (const [uid, link] of this.links)
-      if (link.center === name && !this.silent.has(uid)) link.isAsked = false
+    for (const [uid, link] of this.links) {
+      if (link.center !== center.name || this.silent.has(uid)) continue
+      link.isAsked = false
+      if (!center.knows(uid)) center.hint(link.peer)
+    }
   }
 
   private repeat(): void {

@@ -79,6 +79,11 @@ export class OtherCenter {
     return [source, better, search?.last, ...(search?.tried ?? [])].filter((one) => one !== undefined)
   }
 
+  /** It was a member there when this node last heard. */
+  knows(uid: Uid): boolean {
+    return this.members.get(uid) !== undefined
+  }
+
   /** False: it is known already, or not needed. */
   hint({ uid, nodeId, address }: UniqueAddress): boolean {
     const { search, hints } = this
