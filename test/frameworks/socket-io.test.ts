@@ -188,6 +188,16 @@ test('when a server is killed the others answer with what there is, and have it 
   expect(await a.io.fetchSockets()).toHaveLength(3)
 })
 
+test('a fetched socket whose server is gone has not acknowledged, also where no other server is left', async () => {
+  const nodes = await nodesOf(2, { downing: manual() })
+  const [a, b] = [await serve(nodes.nodes[0]), await serve(nodes.nodes[1])]
+  await nodes.advance(1000)
+  const [remote] = await a.io.in(b.socket.id).fetchSockets()
+  nodes.crash(b.node)
+  await nodes.advanceUntil(a.node.once('unreachable'))
+  await expect(remote!.timeout(1).emitWithAck('ask')).rejects.toThrow('timed out')
+})
+
 test('a server that closes leaves nothing at its node, and another takes its key', async () => {
   const { nodes, a, c } = await three()
   expect(() => new Server({ adapter: createAdapter(c.node) })).toThrow(

@@ -15,6 +15,8 @@ import type { AdapterMessage, GroupAdapter, ServerGroup } from './server-group.j
 
 type Answer = NonNullable<AdapterMessage['data']>
 
+type AckFlags = { readonly timeout?: number; readonly expectSingleResponse?: true }
+
 /** A request to all other servers. */
 interface Gathering {
   /** True when that server has said all. */
@@ -119,7 +121,13 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   ): void {
     if (options.flags?.local) for (const _ of this.#group.answering) onCount(0)
     else this.#gatherAcks(packet, options, onCount, ack)
-    super.broadcastWithAck(packet, locally(options), onCount, ack)
+    // With no other server there is no count of theirs to withhold from who asks one client, so the own one is.
+    const { expectSingleResponse } = (options.flags ?? {}) as AckFlags
+    const needsClient = expectSingleResponse && this.#group.answering.size === 0
+    const onOwnCount = (count: number) => {
+      if (count > 0 || !needsClient) onCount(count)
+    }
+    super.broadcastWithAck(packet, locally(options), onOwnCount, ack)
   }
 
   receive({ type, data }: AdapterMessage, from: Uid): void {
@@ -164,10 +172,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     onCount: (clientCount: number) => void,
     ack: (response: unknown) => void,
   ): void {
-    const { timeout, expectSingleResponse } = options.flags as {
-      timeout?: number
-      expectSingleResponse?: true
-    }
+    const { timeout, expectSingleResponse } = options.flags as AckFlags
     const expected = new Map<Uid, number>()
     const received = new Map<Uid, number>()
     // Who asks one client must not take silence for its answer: without this count the time runs out.
