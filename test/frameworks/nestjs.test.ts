@@ -1,5 +1,12 @@
 /** Real NestJS applications, each on a node of its own. */
-import { Controller, Module, ParseIntPipe, UseGuards } from '@nestjs/common'
+import {
+  type CallHandler,
+  Controller,
+  Module,
+  ParseIntPipe,
+  UseGuards,
+  UseInterceptors,
+} from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import {
   ClientsModule,
@@ -77,6 +84,14 @@ async function serve(cluster: Cluster, options: Partial<NestServerOptions> = {})
     }
     @EventPattern('news') news(value: unknown) {
       seen.events.push(value)
+    }
+    @EventPattern('work') work(_: unknown) {
+      return firstValueFrom(feed)
+    }
+    @UseInterceptors({ intercept: (_: unknown, next: CallHandler) => next.handle() })
+    @EventPattern('intercepted work')
+    interceptedWork(_: unknown) {
+      return firstValueFrom(feed)
     }
   }
   @Module({ controllers: [Handlers] })
@@ -261,6 +276,27 @@ test('an instance that closes finishes its calls, loses no event, and another ca
   await expect.poll(() => streams.every(({ heard }) => heard.length === 1), SOON).toBe(true)
   expect(new Set(streams.flatMap(({ heard }) => heard))).toEqual(new Set(['complete', 'ERR_SKEIN_CLOSED']))
   await expect.poll(() => front.registry.find('nestjs/math'), SOON).toEqual([])
+})
+
+test.each([
+  ['closes', 'work'],
+  ['closes', 'intercepted work'],
+  ['leaves', 'work'],
+  ['leaves', 'intercepted work'],
+])('an instance that %s finishes its event: %s', async (how, pattern) => {
+  const nodes = await nodesOf(2)
+  const [front, back] = nodes.nodes
+  const { strategy, feed } = await serve(back, { gracePeriodMs: 600_000 })
+  await nodes.advance(1000)
+  clientOf(front).client.emit(pattern, 0)
+  await expect.poll(() => feed.observed, SOON).toBe(true)
+  const order: string[] = []
+  const ended = (how === 'closes' ? strategy.close() : back.leave()).then(() => order.push('ended'))
+  await nodes.advance(5000)
+  order.push('finished')
+  feed.next('done')
+  await nodes.advanceUntil(ended)
+  expect(order).toEqual(['finished', 'ended'])
 })
 
 test('ClientsModule makes a client of the promise of a node; serializers, hooks and status work', async () => {

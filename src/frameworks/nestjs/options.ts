@@ -18,7 +18,7 @@ interface NestOptions {
 }
 
 export interface NestServerOptions extends NestOptions {
-  /** How long `close` waits for the calls that run, before it ends them with an error. Default 10_000. */
+  /** How long `close` waits for the calls and events that run, before it ends the calls with an error. Default 10_000. */
   readonly gracePeriodMs?: number | undefined
 }
 

@@ -62,7 +62,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
   /** Takes nothing new, so that clients ask another instance, and finishes what it has taken. The node stays. */
   async close(): Promise<void> {
     this.#binding.close()
-    const running = [...this.#events, ...[...this.#replies].map(({ answer }) => answer)]
+    const running = [this.#finishEvents(), ...[...this.#replies].map(({ answer }) => answer)]
     await withinGrace(Promise.all(running), this.#gracePeriodMs)
     const why = `an instance of ${JSON.stringify(this.#service)} has closed before a call had ended; call again`
     for (const reply of this.#replies) reply.fail(new SkeinError('ERR_SKEIN_CLOSED', why))
@@ -95,9 +95,18 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
       cluster.handle(failuresTopic(this.#service), (bytes, { from }) => {
         this.#giveUp(from.uid, new Set(decodeFrame<number[]>(bytes)))
       }),
+      // A node that leaves waits for open requests, and that of an event is answered when it arrives.
+      cluster.beforeExit(() => withinGrace(this.#finishEvents(), this.#gracePeriodMs)),
       // Else a stream to a client that was killed would run until somebody downs its node.
       cluster.on('deadLetter', (letter) => isOfLostValues(letter) && this.#giveUp(letter.peer.uid), {}),
     ]
+  }
+
+  /** Behind an interceptor a handler is an Observable, which `handleEvent` does not wait for. NestJS counts those from 12 on. */
+  async #finishEvents(): Promise<void> {
+    const untilMs = performance.now() + this.#gracePeriodMs
+    await Promise.all(this.#events)
+    await this.waitForHandlersInFlight?.(Math.max(0, untilMs - performance.now()))
   }
 
   #giveUp(client: Uid, calls?: ReadonlySet<number>): void {
