@@ -299,6 +299,16 @@ test.each([
   expect(order).toEqual(['finished', 'ended'])
 })
 
+test('a hook that fails ends its call, and not the process', async () => {
+  const { a, ask } = await service(1)
+  a.strategy.setOnProcessingEndHook(() => {
+    throw new Error('no span')
+  })
+  expect(await ask('who')).toEqual(['node-1'])
+  a.strategy.setOnProcessingStartHook(() => Promise.reject(new Error('no tracer')))
+  await expect(ask('who')).rejects.toEqual({ status: 'error', message: 'Internal server error' })
+})
+
 test('ClientsModule makes a client of the promise of a node; serializers, hooks and status work', async () => {
   const nodes = await nodesOf(1)
   const [node] = nodes.nodes

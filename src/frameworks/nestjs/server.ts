@@ -136,7 +136,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
     }
     this.#replies.add(reply)
     try {
-      this.onProcessingStartHook(this.transportId, context, async () => {
+      const processed: unknown = this.onProcessingStartHook(this.transportId, context, async () => {
         try {
           reply.follow(this.transformToObservable(await handler(packet.data, context)))
         } catch (error) {
@@ -144,6 +144,11 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
         }
         await reply.answer
         this.onProcessingEndHook?.(this.transportId, context)
+      })
+      // Hooks are the user's: the one at the end fails when the call is answered already.
+      Promise.resolve(processed).catch((error) => {
+        this.logger.error(error)
+        reply.giveUp()
       })
       return await reply.answer
     } finally {
