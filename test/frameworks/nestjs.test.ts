@@ -217,6 +217,16 @@ test('instances share calls and events; with emitTo all, each has every event', 
   expect([a.seen.events, b.seen.events]).toEqual([['all'], ['all']])
 })
 
+test('an event for all fails where the last instance has closed a moment before', async () => {
+  const { front, a } = await service(1)
+  const { client } = clientOf(front, { emitTo: 'all', waitMs: 0 })
+  await client.connect()
+  const closed = a.strategy.close()
+  await expect(lastValueFrom(client.emit('news', 1))).rejects.toMatchObject({ maybeHandled: false })
+  await closed
+  expect(a.seen.events).toEqual([])
+})
+
 test('a blocked instance gets nothing new, keeps what it has, and takes its share again', async () => {
   const { nodes, front, client, a, b, askMany } = await service(2)
   const streams = Array.from({ length: 20 }, () => watch(client.send('feed', 0)))

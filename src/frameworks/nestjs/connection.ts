@@ -134,14 +134,17 @@ export class ServiceConnection {
     }
   }
 
-  #emitToAll(bytes: Uint8Array): Promise<unknown> {
+  async #emitToAll(bytes: Uint8Array): Promise<unknown> {
     // The router says why there is nobody.
     if (this.#router.members().length === 0) return this.#router.request(this.#eventsTopic, bytes)
     const offers = this.#cluster.registry.find(this.#callsTopic).filter(({ member }) => canAnswer(member))
+    let refusals = 0
     const asked = offers.map(({ member }) =>
       this.#cluster.request(member, this.#eventsTopic, bytes, WITHOUT_END).catch((error) => {
-        // One that has just closed is no instance any more.
         if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') throw error
+        // One that has just closed is no instance any more; but where all have, nobody has the event.
+        refusals += 1
+        if (refusals === offers.length) throw error
       }),
     )
     return Promise.all(asked)
