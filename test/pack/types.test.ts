@@ -9,6 +9,7 @@ import { getTools, type Tools } from './tools.js'
 const CONSUMER = `
   import { type Cluster, joinCluster, keepMajority, SkeinError, type StreamItem } from 'skein'
   import { staticDiscovery } from 'skein/discovery'
+  import type { LoadProgram } from 'skein/load'
   import { serveManagement } from 'skein/management'
   import type { Operator, Troubles } from 'skein/operator'
   import { diskSnapshots } from 'skein/snapshots'
@@ -29,6 +30,13 @@ const CONSUMER = `
   }
   // @ts-expect-error a misspelt option is an error
   export const wrong = joinCluster({ name: 'typed', listen: '127.0.0.1:0', sedes: [] })
+  export const program: LoadProgram<{ lots: number }> = {
+    options: ({ index }) => ({ roles: [String(index)], downing: keepMajority() }),
+    setup: (cluster, { count, options }) => count(cluster.self.nodeId, options.lots),
+    traffic: ({ nodes }) => ({ own: { perSecond: nodes, call: (_, { signal }) => signal.aborted }, plain: 'send:1/s' }),
+  }
+  // @ts-expect-error a flow has a rate
+  export const traffic: LoadProgram['traffic'] = { own: { call: () => {} } }
   export const reasonOf = (error: unknown): string | undefined => error instanceof SkeinError ? error.code : undefined
   export { diskSnapshots, memoryNetwork, serveManagement, staticDiscovery }
 `

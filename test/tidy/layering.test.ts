@@ -102,7 +102,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       OPTIONS,
       MESSAGING,
       CLUSTER,
-      /^src\/(index|skein-node)\.ts$/,
+      /^src\/(index|load|skein-node)\.ts$/,
       LIVE,
       REPORT,
       REPORT_WORDS,
@@ -361,7 +361,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   index: {
-    files: /^src\/(index|detectors|operator|transport|moved-types)\.ts$/,
+    files: /^src\/(index|detectors|load|operator|transport|moved-types)\.ts$/,
     may: [
       CORE,
       CLUSTER,

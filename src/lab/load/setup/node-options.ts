@@ -5,10 +5,11 @@ import { parseAddress } from '../../../core/address.js'
 import { DOWNING_NAMES, strategyOf } from '../../../core/downing/choice.js'
 import type { DowningStrategy } from '../../../core/downing/strategy.js'
 import type * as Skein from '../../../index.js'
+import type { ProgramNode } from '../../../load.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../../options/invalid-option.js'
 import type { JoinTerms, NodePlace } from '../host-protocol.js'
 import { type NamedDowning, PROFILES, type SetupFacts } from './node-setup.js'
-import type { Brought, NodeFacts, Options } from './program.js'
+import type { Brought, Options } from './program.js'
 
 /** As long as a node may take: the test gives up first, and has figures then. */
 const JOIN_TIMEOUT_MS = 3_600_000
@@ -23,7 +24,7 @@ export function importSkein(): Promise<typeof Skein> {
   return import(new URL('../../../entries/index.js', import.meta.url).href)
 }
 
-export function factsOf({ nodeId }: NodePlace, { nodes, host, seeds, setup }: JoinTerms): NodeFacts {
+export function factsOf({ nodeId }: NodePlace, { nodes, host, seeds, setup }: JoinTerms): ProgramNode {
   const index = Number(nodeId.slice('node-'.length))
   return { nodeId, index, nodes, host, seeds, options: setup.programOptions ?? {} }
 }

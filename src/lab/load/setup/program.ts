@@ -2,46 +2,22 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
-import type { Cluster } from '../../../skein-node.js'
+import type { ProgramNode, ProgramStep } from '../../../load.js'
 import { checkFlows, type Flow, flowOfProgram, readFlow } from '../work/flows.js'
 import type { NodeSetup } from './node-setup.js'
 
-/** What `options` of a program, and settings, may depend on. */
-export interface NodeFacts {
-  readonly nodeId: string
-  /** From 0. */
-  readonly index: number
-  /** Of the cluster as it is formed. */
-  readonly nodes: number
-  /** Its machine, from 0. */
-  readonly host: number
-  readonly seeds: readonly string[]
-  /** What `--program-options` says. */
-  readonly options: unknown
-}
-
-export interface ProgramContext extends NodeFacts {
-  /** Is aborted when the node has ended. */
-  readonly signal: AbortSignal
-  /** Times a call that the program makes by itself, and comes to what that comes to. */
-  measure<T>(name: string, call: () => T): Promise<Awaited<T>>
-  /** Adds to a figure of the program's own, for which there may be a limit. */
-  count(name: string, by?: number): void
-}
-
-export type Step = (cluster: Cluster, context: ProgramContext) => unknown
 export type Options = Readonly<Record<string, unknown>>
 
 export interface Brought {
   /** Before the node joins, and awaited. */
-  readonly setup: Step | undefined
+  readonly setup: ProgramStep | undefined
   /** When it has joined, for as long as it likes. */
-  readonly run: Step | undefined
+  readonly run: ProgramStep | undefined
   readonly flows: readonly Flow[]
   /** Of the flows that are functions of the program, by their names. */
-  readonly calls: ReadonlyMap<string, Step>
+  readonly calls: ReadonlyMap<string, ProgramStep>
   /** Those of the program, then the settings. */
-  optionsOf(node: NodeFacts): readonly Options[]
+  optionsOf(node: ProgramNode): readonly Options[]
   readonly digest: string
 }
 
@@ -67,10 +43,10 @@ export async function loadBrought(given: NodeSetup, nodes: number): Promise<Brou
   const hash = createHash('sha256')
   for (const file of [path, settings]) if (typeof file === 'string') hash.update(readFileSync(file))
   return {
-    setup: setup as Step | undefined,
-    run: run as Step | undefined,
+    setup: setup as ProgramStep | undefined,
+    run: run as ProgramStep | undefined,
     flows,
-    calls: new Map(entries.map(([name, flow]) => [name, (flow as { call: Step }).call])),
+    calls: new Map(entries.map(([name, flow]) => [name, (flow as { call: ProgramStep }).call])),
     optionsOf: (node) => [options, chosen].map((some) => optionsFor(node, some)),
     digest: hash.digest('hex'),
   }
@@ -98,7 +74,7 @@ async function settingsIn(path: string): Promise<unknown> {
   return options
 }
 
-function optionsFor(node: NodeFacts, given: unknown = {}): Options {
+function optionsFor(node: ProgramNode, given: unknown = {}): Options {
   const options: unknown = typeof given === 'function' ? given(node) : given
   if (isRecord(options) && !(options instanceof Promise)) return options
   throw new Error('options must be those of joinCluster, or a function that returns them at once')
