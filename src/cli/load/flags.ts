@@ -104,10 +104,11 @@ export function settingsIn(file: string): NodeSetup['settings'] {
   return settings as Record<string, unknown>
 }
 
-export function limitsIn(file: string): readonly WrittenLimit[] {
+/** `before`: those of the files that were named earlier. */
+export function limitsIn(file: string, before: readonly WrittenLimit[] = []): readonly WrittenLimit[] {
   const lines = limitLines(readTextFile(file, LOAD_BOUNDS.fileBytesMax))
   if (lines.length === 0) throw new Error('there is no limit in it')
-  return lines.map(([line, text]) => ({ text, place: `${file}, line ${line}` }))
+  return [...before, ...lines.map(([line, text]) => ({ text, place: `${file}, line ${line}` }))]
 }
 
 function wrongHostFlag(flags: LoadFlags): string | undefined {

@@ -10,7 +10,15 @@ import { exitHelp } from '../exit.js'
 import { expectFolder } from '../expect-folder.js'
 import { clusterSecretsIn } from '../secret-file.js'
 import { whole } from '../whole.js'
-import { address, hostWishesOf, type LoadFlags, limitsIn, settingsIn, wishesOf } from './flags.js'
+import {
+  address,
+  hostWishesOf,
+  type LoadFlags,
+  limitsIn,
+  settingsIn,
+  type WrittenLimit,
+  wishesOf,
+} from './flags.js'
 import { host } from './host.js'
 import { load } from './load.js'
 
@@ -55,7 +63,7 @@ function addTestFlags(command: Command): void {
       counts,
     )
     .option('--expect <limit>', `what must hold, as '${LIMIT_USAGE}'; may be repeated`, more)
-    .option('--limits <file>', 'the same, one a line', orUsageError(limitsIn))
+    .option('--limits <file>', 'the same, one a line; may be repeated', moreLimits)
     .option('--json', 'one JSON object a line: each scenario', false)
     .option('--report <file.html>', 'write a page with plots, which needs no network')
     .option('--results <folder>', 'keep everything that was measured there, in a file named after the date')
@@ -130,6 +138,10 @@ function orUsageError<T>(read: (text: string) => T): (text: string) => T {
 
 function more(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text]
+}
+
+function moreLimits(file: string, before?: readonly WrittenLimit[]): readonly WrittenLimit[] {
+  return orUsageError((named) => limitsIn(named, before))(file)
 }
 
 function flows(text: string, before?: readonly string[]): readonly string[] {

@@ -1,0 +1,30 @@
+/** What `skein load` makes of its flags before anything is started. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it } from 'vitest'
+import { type LoadFlags, type LoadWishes, wishesOf } from '../../src/cli/load/flags.js'
+import { loadCommand } from '../../src/cli/load/load-command.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'skein-load-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+function file(name: string, content: string): string {
+  writeFileSync(join(folder, name), content)
+  return join(folder, name)
+}
+
+/** Throws what the command would end with. */
+function wishes(...words: string[]): LoadWishes {
+  const command = loadCommand()
+    .exitOverride()
+    .configureOutput({ writeErr: () => {} })
+    .action(() => {})
+  return wishesOf(command, command.parse(words, { from: 'user' }).opts<LoadFlags>())
+}
+
+it('takes the limits of every file', () => {
+  const [ours, theirs] = [file('ours.txt', '*.downed==0'), file('theirs.txt', '*.flaps==0')]
+  const { limits } = wishes('--limits', ours, '--limits', theirs)
+  expect(limits.map(({ text }) => text)).toEqual(['*.downed==0', '*.flaps==0'])
+})
