@@ -28,3 +28,11 @@ it('takes the limits of every file', () => {
   const { limits } = wishes('--limits', ours, '--limits', theirs)
   expect(limits.map(({ text }) => text)).toEqual(['*.downed==0', '*.flaps==0'])
 })
+
+it('refuses a place that could not keep what is measured', () => {
+  const taken = file('results.json', '')
+  expect(() => wishes('--results', taken)).toThrow(`${taken} is a file`)
+  expect(() => wishes('--results', join(taken, 'below'))).toThrow(`${taken} is a file`)
+  expect(() => wishes('--report', folder)).toThrow('is a folder')
+  expect(() => wishes('--results', join(folder, 'not', 'yet'))).not.toThrow()
+})

@@ -1,4 +1,6 @@
 /** The flags of `skein load`, and what they ask for together. */
+import { accessSync, constants, existsSync, statSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Address, parseAddress } from '../../core/address.js'
 import { LOAD_BOUNDS } from '../../lab/load/bounds.js'
@@ -61,6 +63,7 @@ export function wishesOf(command: Command, flags: LoadFlags): LoadWishes {
   const wrong =
     misplacedFlag(flags) ??
     wrongHostFlag(flags) ??
+    wrongOutput(flags) ??
     (flags.programOptions !== undefined && flags.program === undefined
       ? '--program-options goes with --program'
       : undefined) ??
@@ -109,6 +112,23 @@ export function limitsIn(file: string, before: readonly WrittenLimit[] = []): re
   const lines = limitLines(readTextFile(file, LOAD_BOUNDS.fileBytesMax))
   if (lines.length === 0) throw new Error('there is no limit in it')
   return [...before, ...lines.map(([line, text]) => ({ text, place: `${file}, line ${line}` }))]
+}
+
+/** Before a long run, not after it. */
+function wrongOutput({ report, results }: LoadFlags): string | undefined {
+  if (report !== undefined && existsSync(report) && statSync(report).isDirectory())
+    return `the report cannot be written: ${report} is a folder; name a file, as load.html`
+  if (results === undefined) return undefined
+  // What is missing of it is made at the end.
+  let folder = resolve(results)
+  while (!existsSync(folder) && dirname(folder) !== folder) folder = dirname(folder)
+  try {
+    accessSync(folder, constants.W_OK)
+    if (statSync(folder).isDirectory()) return undefined
+    return `the results cannot be written: ${folder} is a file, and --results takes a folder`
+  } catch (error) {
+    return `the results cannot be written: ${(error as Error).message}`
+  }
 }
 
 function wrongHostFlag(flags: LoadFlags): string | undefined {
