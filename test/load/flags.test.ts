@@ -36,3 +36,14 @@ it('refuses a place that could not keep what is measured', () => {
   expect(() => wishes('--report', folder)).toThrow('is a folder')
   expect(() => wishes('--results', join(folder, 'not', 'yet'))).not.toThrow()
 })
+
+it.each([
+  ['--timeout', '9999999', 'up to 604800'],
+  ['--rest', '9999999', 'up to 604800'],
+  ['--scenario', 'quiet:9999999s', 'it may last 604800 s'],
+  ['--scenario', 'flap:0', 'one node at least'],
+  ['--scenario', 'hogs:100000', 'there may be 1024'],
+  ['--scenario', 'loss:150%', 'no more than 100 %'],
+])('refuses %s %s', (flag, value, why) => {
+  expect(() => wishes(flag, value)).toThrow(why)
+})

@@ -68,6 +68,7 @@ export function wishesOf(command: Command, flags: LoadFlags): LoadWishes {
       ? '--program-options goes with --program'
       : undefined) ??
     (flags.rest < 1 || flags.lateMs < 1 ? '--rest and --late-ms must be 1 or more' : undefined) ??
+    wrongSeconds(flags) ??
     (limits.length > LOAD_BOUNDS.limitsMax ? `there may be ${LOAD_BOUNDS.limitsMax} limits` : undefined)
   if (wrong !== undefined) command.error(`error: ${wrong}`)
   const { hosts, listen, secretFile: secret, timeout } = flags
@@ -112,6 +113,12 @@ export function limitsIn(file: string, before: readonly WrittenLimit[] = []): re
   const lines = limitLines(readTextFile(file, LOAD_BOUNDS.fileBytesMax))
   if (lines.length === 0) throw new Error('there is no limit in it')
   return [...before, ...lines.map(([line, text]) => ({ text, place: `${file}, line ${line}` }))]
+}
+
+function wrongSeconds({ timeout, rest }: LoadFlags): string | undefined {
+  const { secondsMax } = LOAD_BOUNDS
+  if (Math.max(timeout, rest) <= secondsMax) return undefined
+  return `--timeout and --rest are in seconds, up to ${secondsMax}`
 }
 
 /** Before a long run, not after it. */

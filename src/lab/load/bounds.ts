@@ -12,6 +12,10 @@ export const LOAD_BOUNDS = {
   /** Kinds of failure of one flow that a process tells apart; further ones are `other`. */
   reasonsMax: 32,
   limitsMax: 1000,
+  /** Of a scenario, of its timeout and of its rest, each: a week. A timer for more than 24 days would fire at once. */
+  secondsMax: 604_800,
+  /** Each is a process. */
+  hogsMax: 1024,
   /** Of settings as JSON, and of limits. */
   fileBytesMax: 2 ** 20,
 } as const

@@ -1,4 +1,5 @@
 /** What can happen to the cluster of a load test, and how it is written on the command line. */
+import { LOAD_BOUNDS } from './bounds.js'
 
 export type Scenario =
   /** All nodes start at once and join by three seeds. Always first. */
@@ -100,12 +101,25 @@ export function readScenarios(text: string): readonly NamedScenario[] {
 function readScenario(word: string): Scenario {
   for (const { pattern, make } of Object.values(FORMS)) {
     const found = pattern.exec(word)
-    if (found !== null) return make(...found.slice(1))
+    if (found === null) continue
+    const scenario = make(...found.slice(1))
+    const wrong = wrongAmount(scenario)
+    if (wrong === undefined) return scenario
+    throw new Error(`no scenario '${word}': ${wrong}`)
   }
   const kind = /^[a-z-]+/.exec(word)?.[0] ?? ''
   const known = Object.hasOwn(FORMS, kind) ? FORMS[kind as Scenario['kind']] : undefined
   const hint = known === undefined ? `there are ${SCENARIO_USAGES.join(', ')}` : `write it as ${known.usage}`
   throw new Error(`no scenario '${word}': ${hint}`)
+}
+
+function wrongAmount(scenario: Scenario): string | undefined {
+  const { secondsMax, hogsMax } = LOAD_BOUNDS
+  if ('forMs' in scenario && scenario.forMs > 1000 * secondsMax) return `it may last ${secondsMax} s`
+  if ('count' in scenario && scenario.count === 0) return 'it takes one node at least'
+  if (scenario.kind === 'hogs' && scenario.count > hogsMax) return `there may be ${hogsMax} of them`
+  if (scenario.kind === 'loss' && scenario.share > 1) return 'no more than 100 % can be lost'
+  return undefined
 }
 
 /** How many nodes it is done to. */
