@@ -1,5 +1,6 @@
 /** Scenarios in which nothing breaks: nodes come and go, or send messages, or do nothing. */
 import type { Uid } from '../../core/address.js'
+import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'
@@ -8,6 +9,8 @@ import type { Scenario } from './scenarios.js'
 import { PARTNERS_AT } from './work/own-calls.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
+
+const SPARED = 'seeds and the nodes that faults are done to are spared'
 
 /** Timed from when the last of them was started. */
 export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewResult> {
@@ -54,18 +57,14 @@ export async function traffic(test: LoadTest, { perSecond, forMs }: Of<'traffic'
 /** All at once. */
 export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<ViewResult> {
   const { cluster } = test
-  const leaving = new Set(
-    steadyNodes(test)
-      .slice(0, count)
-      .map(({ uid }) => uid),
-  )
+  const leaving = new Set(someOf(test, 'leave', count).map(({ uid }) => uid))
   return test.measure(async () => {
     const going = cluster.hosts.map((host) => ({ host, uids: host.uids.filter((uid) => leaving.has(uid)) }))
     for (const host of cluster.hosts) host.uids = host.uids.filter((uid) => !leaving.has(uid))
     await cluster.expect(() => allUp(cluster.uids))
     const atMs = sharedClockMs()
     await Promise.all(going.map(({ host, uids }) => cluster.ask(host, { cmd: 'leave', uids })))
-    return { atMs }
+    return { atMs, remark: leaving.size < count ? fewerText(leaving.size, count, 'have left') : '' }
   })
 }
 
@@ -74,9 +73,12 @@ export function rollingRestart(test: LoadTest, { count }: Of<'rolling-restart'>)
   return test.measure(async () => {
     const startedMs = sharedClockMs()
     let atMs = startedMs
-    for (const node of steadyNodes(test).slice(0, count)) atMs = await replace(test, node, 'leave')
+    const nodes = someOf(test, 'rolling-restart', count)
+    for (const node of nodes) atMs = await replace(test, node, 'leave')
     await test.cluster.expect(() => allUp(test.cluster.uids))
-    return { atMs, remark: `${((atMs - startedMs) / count / 1000).toFixed(1)} s for each` }
+    const each = `${((atMs - startedMs) / nodes.length / 1000).toFixed(1)} s for each`
+    if (nodes.length === count) return { atMs, remark: each }
+    return { atMs, remark: `${each}; ${fewerText(nodes.length, count, 'were restarted')}` }
   })
 }
 
@@ -86,7 +88,8 @@ export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): P
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids))
     const everyMs = 60_000 / (sharePerMinute * cluster.uids.length)
-    const nodes = steadyNodes(test).slice(0, Math.floor(forMs / everyMs))
+    const count = Math.floor(forMs / everyMs)
+    const nodes = someOf(test, 'churn', count)
     const replaced = nodes.map(async (node, i) => {
       await test.sleep(i * everyMs)
       if (i % 2 === 0) return replace(test, node, 'leave')
@@ -95,7 +98,9 @@ export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): P
     })
     const times = await Promise.all(replaced)
     await cluster.expect(() => allUp(cluster.uids))
-    return { atMs: Math.max(sharedClockMs(), ...times), remark: `${nodes.length} nodes replaced` }
+    const remark =
+      nodes.length < count ? fewerText(nodes.length, count, 'were replaced') : `${count} nodes replaced`
+    return { atMs: Math.max(sharedClockMs(), ...times), remark }
   })
 }
 
@@ -110,6 +115,18 @@ function steadyNodes({ cluster }: LoadTest): readonly SteadyNode[] {
     .filter(({ victimsOf }) => victimsOf === undefined)
     .flatMap((host) => host.uids.slice(host.seeds).map((uid, place) => ({ host, uid, place })))
     .sort((a, b) => a.place - b.place)
+}
+
+/** As many as there are, up to `count`. A scenario that is done to nobody must not pass. */
+function someOf(test: LoadTest, kind: Scenario['kind'], count: number): readonly SteadyNode[] {
+  const nodes = steadyNodes(test).slice(0, count)
+  if (nodes.length === 0 && count > 0)
+    throw new LiveFailure(`nobody is left for ${kind}: ${SPARED}. Take more --nodes`)
+  return nodes
+}
+
+function fewerText(done: number, count: number, what: string): string {
+  return `only ${done} of ${count} ${what}: no node is taken twice, and ${SPARED}`
 }
 
 async function replace(test: LoadTest, { host, uid }: SteadyNode, end: 'leave' | 'close'): Promise<number> {
