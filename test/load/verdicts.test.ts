@@ -1,6 +1,7 @@
 /** Limits hold only where they were measured to, and the summary says what decides. */
 import { describe, expect, it } from 'vitest'
 import { adviceFor } from '../../src/lab/load/capacity.js'
+import { byMachine } from '../../src/lab/load/machines/shared-cores.js'
 import { readScenarios } from '../../src/lab/load/scenarios.js'
 import { judge, limitLines, readLimit } from '../../src/lab/load/verdicts/limits.js'
 import { summaryOf } from '../../src/lab/load/verdicts/summary.js'
@@ -85,5 +86,18 @@ describe('the summary', () => {
     })
     const { answers } = summaryOf(measured([result({ nodes: 200 }), { ...late, advice }]))
     expect(answers.at(-1)!.answer).toBe('Between 200 and 1,000 nodes')
+  })
+
+  it('counts cores that hosts share once', () => {
+    const host = (id: string, own: number, cores: number) => ({
+      capacity: { descriptors: 1, memoryMiB: 1, cores: own },
+      hardware: { id, cores },
+    })
+    const shared = byMachine(new Array(4).fill(host('a', 2, 2)))
+    expect(adviceFor(result({ nodes: 1000, loopLagP99Ms: 2000 }), 500, shared)?.text).toContain(
+      '2 cores answer for about 500 nodes; 1000 take about 8 cores, on 4 such machines',
+    )
+    const apart = byMachine([host('a', 2, 16), host('b', 4, 4), host('a', 2, 16)])
+    expect(apart.map(({ cores }) => cores)).toEqual([4, 4])
   })
 })

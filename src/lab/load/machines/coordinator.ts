@@ -14,6 +14,7 @@ import { dropsPackets, type Scenario } from '../scenarios.js'
 import type { Ground, Machines } from './ground.js'
 import { type Hello, NETWORK_NAME, TOPIC, VERSION, type Welcome } from './orders.js'
 import { RemoteHost } from './remote-host.js'
+import { byMachine } from './shared-cores.js'
 
 export interface CoordinatorWishes {
   readonly listen: Address
@@ -76,6 +77,10 @@ export class HostCoordinator implements Machines {
 
   capacities(): readonly Capacity[] {
     return this.hosts.map(({ hello }) => hello.capacity)
+  }
+
+  distinct(): readonly Capacity[] {
+    return byMachine(this.hosts.map(({ hello }) => hello))
   }
 
   async open(layout: Layout, scenarios: readonly Scenario[]): Promise<Ground> {

@@ -16,8 +16,10 @@ export interface NodeProcess {
 }
 
 export interface Machines {
-  /** One for each machine, as it is now. */
+  /** One for each host, as it is now. */
   capacities(): readonly Capacity[]
+  /** One for each machine: cores that several hosts share count once. */
+  distinct(): readonly Capacity[]
   /** Rejects with `ERR_SKEIN_CAPACITY` where a scenario cannot be played here. */
   open(layout: Layout, scenarios: readonly Scenario[]): Promise<Ground>
 }

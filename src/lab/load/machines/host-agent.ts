@@ -26,6 +26,7 @@ import {
   type Welcome,
 } from './orders.js'
 import { OwnProcesses } from './own-processes.js'
+import { hardwareHere } from './shared-cores.js'
 
 const HELLO_AGAIN_MS = 250
 const HELLO_TIMEOUT_MS = 5000
@@ -91,7 +92,13 @@ class HostAgent {
     const noCuts = allowsCuts ? noPortFilter() : 'it was started without --allow-cuts'
     this.allowsCuts = noCuts === undefined
     const machine = machineText(describeMachine())
-    const hello: Hello = { version: VERSION, machine, capacity: capacityOfMachine(), noCuts }
+    const hello: Hello = {
+      version: VERSION,
+      machine,
+      capacity: capacityOfMachine(),
+      hardware: hardwareHere(),
+      noCuts,
+    }
     const { refusal } = await this.ask(hello, sharedClockMs() + timeoutMs, signal)
     if (refusal !== undefined) throw this.notJoined(refusal)
     const lost = `nothing was heard of the coordinator for ${SILENCE_MAX_MS / 1000} s: the nodes here are ended`

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module'
 import type { PacketRule } from '../../live/port-filter.js'
 import type { Capacity } from '../capacity.js'
 import type { HostCommand } from '../host-protocol.js'
+import type { Hardware } from './shared-cores.js'
 
 export const NETWORK_NAME = 'skein-load'
 export const TOPIC = { hello: 'load.hello', order: 'load.order', ended: 'load.ended' } as const
@@ -18,6 +19,7 @@ export interface Hello {
   readonly version: string
   readonly machine: string
   readonly capacity: Capacity
+  readonly hardware: Hardware
   /** Why it drops no packets; absent where it does. */
   readonly noCuts?: string | undefined
 }

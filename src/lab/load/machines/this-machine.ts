@@ -10,6 +10,7 @@ import { OwnProcesses } from './own-processes.js'
 
 export const THIS_MACHINE: Machines = {
   capacities: () => [capacityOfMachine()],
+  distinct: () => [capacityOfMachine()],
 
   async open({ sides, processes }, scenarios) {
     if (scenarios.some(({ kind }) => kind === 'quota')) requireQuota()
