@@ -150,7 +150,8 @@ it.skipIf(process.platform !== 'linux')(
     )
     process.kill(hosts[0]!, 'SIGKILL')
     expect(await run.ended).toBe(1)
-    expect(run.stderr.join('\n')).toContain('process 0 has ended by itself')
+    // The order of pids is not that of the start, and an order that is under way may find it gone before its exit is told.
+    expect(run.stderr.join('\n')).toMatch(/process \d+( has ended by itself|: \w+: the process has ended)/)
     await untilGone(hosts)
   },
   120_000,
