@@ -68,6 +68,7 @@ test.each([
   ['a cell too few', `${HEADING}1,20\n`, 'line 2: it has 2 cell(s)'],
   ['an open quote', `${HEADING}1,2,3\n2,"3,4\n`, 'a quote is never closed'],
   ['two links', 'peer,seq,send_us,recv_us\na,1,0,5\nb,1,3,9\n', 'seq 1 is sent at two times'],
+  ['numbers that begin again', `${HEADING}1,0,5\n2,10,15\n1,90,95\n`, 'seq 1 is sent at two times'],
   ['a spreadsheet', 'PK\x03\x04', 'it is a zip archive'],
 ])('%s is refused with the cause and the file, with gzip too', async (_, text, cause) => {
   for (const content of [text, gzipSync(text)]) {
@@ -128,6 +129,16 @@ test('the answers of ping are beats, also where their numbers begin again', asyn
     'run it with -D',
   )
   await expect(read('PING a\n')).rejects.toThrow('no answer or packet is in it')
+})
+
+test('each run of ping in a file is a link', async () => {
+  const run = (second: number) =>
+    `PING a\n${[1, 2].map((seq) => `[${second + seq}.0] 64 bytes from a: icmp_seq=${seq} ttl=64 time=1 ms\n`).join('')}`
+  const links = await linksOf(run(10) + run(50))
+  expect(links.map(({ arrivedMs }) => [...arrivedMs])).toEqual([
+    [11_000, 12_000],
+    [51_000, 52_000],
+  ])
 })
 
 test('the packets that tshark prints are beats, of a link for each pair of addresses', async () => {

@@ -64,15 +64,8 @@ export class TraceDecoder {
     const links = this.columns.map(({ observer, builder }) =>
       builder.finish(Float64Array.from(this.pausesMs.get(observer) ?? [])),
     )
-    const twice =
-      this.csv?.hasOtherColumns === true
-        ? this.columns.map(({ builder }) => builder.sentTwice).find(Number.isFinite)
-        : undefined
-    if (twice !== undefined)
-      throw noTrace(
-        `seq ${twice} is sent at two times. Tell the links of one file apart by a column named link, observer or subject`,
-      )
     if (this.format === 'skein') return { title: this.title, links }
+    this.refuseSentTwice()
     return {
       title: '',
       links: withCommonIntervals(links),
@@ -83,6 +76,15 @@ export class TraceDecoder {
   /** Beats read so far. */
   get beats(): number {
     return this.beatCount
+  }
+
+  /** Of two beats with one number only one is played: where numbers begin again, the rest of the file would be dropped. */
+  private refuseSentTwice(): void {
+    const twice = this.columns.map(({ builder }) => builder.sentTwice).find(Number.isFinite)
+    if (this.csv === undefined || twice === undefined) return
+    throw noTrace(
+      `seq ${twice} is sent at two times. Tell the links of one file, and the runs of a sender that was started again, apart by a column named link, observer or subject`,
+    )
   }
 
   private readLines(bytesOf: () => Uint8Array): void {
@@ -210,8 +212,8 @@ export class TraceDecoder {
   private readTool(tool: ToolRows, line: string): void {
     const beat = tool.read(line)
     if (beat === undefined) return
-    const { observer, subject, sequence, sentUs, arrivedUs } = beat
-    this.add(this.columnOf({ link: '', observer, subject, intervalMs: 0 }, true), sequence, sentUs, arrivedUs)
+    const { link = '', observer, subject, sequence, sentUs, arrivedUs } = beat
+    this.add(this.columnOf({ link, observer, subject, intervalMs: 0 }, true), sequence, sentUs, arrivedUs)
   }
 
   /** Its first row adds a link. */

@@ -4,6 +4,8 @@ import { quoted } from './csv-rows.js'
 
 /** Times in microseconds. */
 export interface ToolBeat {
+  /** Tells apart the runs of a tool that are in one file. */
+  readonly link?: string
   readonly observer: string
   readonly subject: string
   readonly sequence: number
@@ -33,15 +35,22 @@ export function toolRowsUnder(line: string): ToolRows | undefined {
 /** An answer is a beat that was sent with its question: so it is to a detector that asks. */
 class PingRows implements ToolRows {
   readonly timing = 'round trips'
-  private readonly numbers = new Numbers()
+  private numbers = new Numbers()
+  private runs = 0
 
   read(line: string): ToolBeat | undefined {
+    // Each run counts from 1.
+    if (PING_TITLE.test(line)) {
+      this.runs += 1
+      this.numbers = new Numbers()
+    }
     const [, time, subject, sequence, roundTripMs] = PING_ANSWER.exec(line) ?? []
     if (subject === undefined) return undefined
     if (time === undefined) throw new BadText('the answers of ping have no times: run it with -D')
     const arrivedUs = microseconds(time)
     const sentUs = arrivedUs - Math.round(microseconds(roundTripMs!) / 1000)
     return {
+      link: `${this.runs}`,
       observer: 'ping',
       subject,
       sequence: this.numbers.next(subject, Number(sequence)),
