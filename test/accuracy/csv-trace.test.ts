@@ -78,6 +78,11 @@ test.each([
   }
 })
 
+test('beats that are only missing count against the bound, over all links', async () => {
+  const rows = Array.from({ length: 101 }, (_, link) => `${link},1,0,5\n${link},1000000,10,15\n`)
+  await expect(read(`link,${HEADING}${rows.join('')}`)).rejects.toThrow('it has 101000000 beats')
+})
+
 test('an error early in a long gzipped file keeps its message', async () => {
   const text = `${HEADING}1,x,3\n${'2,3,4\n'.repeat(100_000)}`
   await expect(read(gzipSync(text))).rejects.toThrow('line 2: send_us is "x"')

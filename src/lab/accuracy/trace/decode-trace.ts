@@ -61,6 +61,7 @@ export class TraceDecoder {
     if (this.csv?.isWithinQuotes === true && !isCut) throw this.damaged('a quote is never closed')
     if (this.format === 'csv' && this.beatCount === 0) throw noTrace('it has a heading, and no beat below it')
     if (this.format === 'tool' && this.beatCount === 0) throw noTrace('no answer or packet is in it')
+    this.refuseTooManyLost()
     const links = this.columns.map(({ observer, builder }) =>
       builder.finish(Float64Array.from(this.pausesMs.get(observer) ?? [])),
     )
@@ -76,6 +77,16 @@ export class TraceDecoder {
   /** Beats read so far. */
   get beats(): number {
     return this.beatCount
+  }
+
+  /** Before there is room made for them: two rows can stand for a million beats. */
+  private refuseTooManyLost(): void {
+    const { beatsMax } = TRACE_LIMITS
+    const beats = this.columns.reduce((sum, { builder }) => sum + builder.span, 0)
+    if (beats <= beatsMax) return
+    throw noTrace(
+      `with the numbers that are missing, which count as lost, it has ${beats} beats, and ${beatsMax} may be: that is no loss. Number the beats of each link, and of each incarnation, one by one`,
+    )
   }
 
   /** Of two beats with one number only one is played: where numbers begin again, the rest of the file would be dropped. */

@@ -61,6 +61,16 @@ export class LinkBuilder {
     this.count += 1
   }
 
+  /** How many beats `finish` will give, lost ones included. */
+  get span(): number {
+    let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
+    for (let row = 0; row < this.count; row += 1) {
+      least = Math.min(least, this.sequences[row]!)
+      most = Math.max(most, this.sequences[row]!)
+    }
+    return this.count === 0 ? 0 : most - least + 1
+  }
+
   /**
    * Numbers that are missing stand for lost beats, sent evenly between their neighbours. Of two beats with one number the
    * first to arrive counts. Throws `ERR_SKEIN_TRACE` for a gap that no loss explains.
