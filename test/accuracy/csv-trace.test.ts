@@ -1,9 +1,11 @@
 /** Traces as spreadsheets and other programs write them. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { constants, gzipSync } from 'node:zlib'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { traceCsv } from '../../src/lab/accuracy/trace/trace-csv.js'
 import { readTraceFile } from '../../src/lab/accuracy/trace/trace-file.js'
 
@@ -81,6 +83,18 @@ test.each([
 test('beats that are only missing count against the bound, over all links', async () => {
   const rows = Array.from({ length: 101 }, (_, link) => `${link},1,0,5\n${link},1000000,10,15\n`)
   await expect(read(`link,${HEADING}${rows.join('')}`)).rejects.toThrow('it has 101000000 beats')
+})
+
+test.skipIf(process.platform === 'win32')('a pipe is read like a file, with gzip too', async () => {
+  const pipe = join(folder, 'pipe')
+  execFileSync('mkfifo', [pipe])
+  // Not by rmSync: after the stat of a pipe Node.js follows no links to modules, and the next file in this process would meet that.
+  onTestFinished(() => unlinkSync(pipe))
+  const text = `${HEADING}1,0,5000\n`
+  for (const content of [text, gzipSync(text)]) {
+    const [{ links }] = await Promise.all([readTraceFile(pipe), writeFile(pipe, content)])
+    expect([...links[0]!.arrivedMs]).toEqual([5])
+  }
 })
 
 test('an error early in a long gzipped file keeps its message', async () => {

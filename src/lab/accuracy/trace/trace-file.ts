@@ -1,7 +1,6 @@
 /** Trace files on a disk: written while beats arrive, read as a stream. */
-import { createReadStream } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
-import { pipeline } from 'node:stream'
+import { pipeline, type Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { createGunzip, gzip } from 'node:zlib'
 import { SkeinError } from '../../../errors.js'
@@ -146,13 +145,14 @@ function onOneClock(link: LinkTrace): LinkTrace {
 
 async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace> {
   const decoder = new TraceDecoder()
-  const head = await headOf(path)
-  if (CAPTURE_HEAD.test(head))
+  const { head, input } = await opened(path)
+  if (CAPTURE_HEAD.test(head)) {
+    input.destroy()
     throw new Error(
       'it is a capture: make text of its beats with tshark -r <file> -Y <filter> -T fields -E header=y -e frame.time_epoch -e ip.src -e ip.dst',
     )
+  }
   const isCompressed = GZIP_HEAD.test(head)
-  const input = createReadStream(path)
   // The decoder is no stage of the pipeline, which would tell of its own abort in the place of the decoder's error.
   const source = isCompressed ? pipeline(input, createGunzip(), () => {}) : input
   try {
@@ -168,13 +168,23 @@ async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace>
   return decoder.finish(allowTruncated)
 }
 
-async function headOf(path: string): Promise<string> {
+/** The first bytes, and all bytes. The file is opened once and nothing is sought in it, so that it may be a pipe. */
+async function opened(path: string): Promise<{ readonly head: string; readonly input: Readable }> {
   const file = await open(path)
   try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0)
-    return buffer.toString('hex', 0, bytesRead)
-  } finally {
+    const head = Buffer.alloc(HEAD_BYTES)
+    let length = 0
+    while (length < HEAD_BYTES) {
+      const { bytesRead } = await file.read(head, length, HEAD_BYTES - length, null)
+      if (bytesRead === 0) break
+      length += bytesRead
+    }
+    const input = file.createReadStream()
+    input.unshift(head.subarray(0, length))
+    return { head: head.toString('hex', 0, length), input }
+  } catch (error) {
     await file.close()
+    throw error
   }
 }
 
