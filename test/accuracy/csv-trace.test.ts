@@ -104,6 +104,7 @@ test('an error early in a long gzipped file keeps its message', async () => {
 
 test('a number that the end of a cut gzip has torn is not taken', async () => {
   const cut = gzipSync(`${HEADING}1,0,1000\n2,20000,21`, { finishFlush: constants.Z_SYNC_FLUSH })
+  await expect(read(cut)).rejects.toThrow('can be read with --allow-truncated')
   expect(await read(cut, true)).toEqual([1, [0], [1]])
 })
 

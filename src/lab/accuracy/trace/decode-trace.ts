@@ -292,7 +292,7 @@ function noTrace(why: string): SkeinError {
 export function truncated(beats: number, cause?: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_TRACE',
-    `The trace was cut short after ${beats} beats. They can be read with allowTruncated.`,
+    `The trace was cut short after ${beats} beats. They can be read with --allow-truncated.`,
     {
       cause,
     },
