@@ -110,7 +110,7 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
       listener.result({
         ...result,
         size: nodes,
-        advice: isStarved ? undefined : adviceFor(result, lagMaxMs, capacities),
+        advice: isStarved ? undefined : adviceFor(result, lagMaxMs, machines.distinct()),
       })
       if (isFirst && !result.line.ok && plan.scenarios.length > 1)
         throw new LiveFailure('the cluster has not formed: nothing else can be measured on it')
