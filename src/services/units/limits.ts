@@ -33,6 +33,9 @@ export const WORK_LIMITS = {
   wordMs: 2000,
   /** What was not answered is said again after this. */
   repeatMs: 500,
+  /** Among more members it is not while it is still under way, which may take as long once more for each so many, up to the second. */
+  repeatMembers: 10,
+  underWayMsMax: 10_000,
   /** What fails to start is tried again after this, then after twice as long each time, up to the second. */
   retryMs: 500,
   retryMaxMs: 30_000,

@@ -3,7 +3,7 @@ import type { ShellEventType, UnitStopReason } from '../../cluster/events.js'
 import type { NodeIdentity } from '../../cluster/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
-import { isSkeinError, SkeinError } from '../../errors.js'
+import { SkeinError } from '../../errors.js'
 import type { Payload } from '../../messaging/bytes.js'
 import { GivenUp, isGivenUp, NotTaken } from '../../messaging/failures.js'
 import type { MessageContext } from '../../messaging/messaging.js'
@@ -21,11 +21,11 @@ import { Tenancy } from './tenancy.js'
 import type { UnitProgram } from './unit.js'
 import { UnitLife } from './unit-life.js'
 import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './whereabouts.js'
-import { decodeWork, encodeWork } from './work-codec.js'
-import type { WorkEffect, WorkInput, WorkMessage } from './work-io.js'
+import { decodeWork } from './work-codec.js'
+import type { WorkEffect, WorkInput } from './work-io.js'
+import { WORK_TOPIC, WorkPost } from './work-post.js'
 
 /** Reserved for it. */
-const TOPIC = 'skein:work'
 const UNIT_TOPIC = 'skein:unit'
 
 /** Each can change who is to run what. */
@@ -69,6 +69,7 @@ export class LiveWork {
   #self: NodeIdentity
   #machine: WorkMachine
   readonly #timer: OneTimer
+  readonly #post: WorkPost
   readonly #assurance: Assurance
   readonly #groups = new Map<string, Group>()
   readonly #lives = new Map<string, UnitLife>()
@@ -92,6 +93,7 @@ export class LiveWork {
     this.#self = self
     this.#machine = new WorkMachine(self.uid, clock.nowMs())
     this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
+    this.#post = new WorkPost(cluster, (from, message) => this.#submit([{ type: 'message', from, message }]))
     this.#assurance = new Assurance(given.runtime, given.removalMarginMs ?? 0, () => this.#stopAll('fenced'))
     this.tenancy = new Tenancy({
       runtime: given.runtime,
@@ -105,7 +107,7 @@ export class LiveWork {
     cluster.beforeExit(() => this.#release())
     // Whoever has never run anything still answers, and knows who was removed, should it become the oldest.
     cluster.on('memberRemoved', (event) => this.#learn({ type: 'event', event }))
-    cluster.handle(TOPIC, (bytes, { from }) => {
+    cluster.handle(WORK_TOPIC, (bytes, { from }) => {
       const message = decodeWork(bytes)
       const isMember = cluster.state.members.some(({ uid }) => uid === from.uid)
       if (message === undefined || !isMember) return
@@ -302,7 +304,7 @@ export class LiveWork {
   }
 
   #apply(effect: WorkEffect): void {
-    if (effect.type === 'send') return this.#send(effect.to, effect.message)
+    if (effect.type === 'send') return this.#post.send(effect.to, effect.message)
     if (effect.type === 'differs') return this.#tellOfDifference(effect.group)
     const { unit } = effect
     if (effect.type === 'stop') return this.#lives.get(unit)?.stop(effect.reason)
@@ -385,22 +387,6 @@ export class LiveWork {
       this.#groups.delete(group)
       for (const resolve of gone) resolve()
     }
-  }
-
-  /** What does not arrive is said again; whoever cannot be reached is told later. */
-  #send(to: Uid, message: WorkMessage): void {
-    const { cluster } = this.#given.runtime
-    const member = cluster.state.members.find(({ uid }) => uid === to)
-    if (member === undefined || member.reachability === 'unreachable') return
-    const bytes = encodeWork(message)
-    const options = { timeoutMs: WORK_LIMITS.repeatMs }
-    cluster.request({ uid: to }, TOPIC, bytes, options).catch((error) => {
-      if (message.type !== 'ask' || !isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return
-      // It knows nothing of units, and so has none.
-      const nothing = { number: 1, order: 0, offers: [], holds: [], mourned: [] }
-      const report = { type: 'report', term: message.term, ...nothing } as const
-      this.#submit([{ type: 'message', from: to, message: report }])
-    })
   }
 
   async #handle(bytes: Uint8Array, context: MessageContext): Promise<Payload | undefined> {
