@@ -197,6 +197,33 @@ describe('witnesses', () => {
     expect(await outcome(saved)).toBe(1)
   })
 
+  test('that know it are not told again when members change, and those that do not are', async () => {
+    const { a, c, all } = linked('abcde', { downing: most, copies: 0 })
+    c.instead['holders'] = LATE
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    c.instead = {}
+    for (const _ of [1, 2]) {
+      a.emit('memberUp', { member: c.self })
+      await claim.save(BYTES)
+      expect(all.map(told)).toEqual([0, 1, 2, 1, 1])
+    }
+  })
+
+  test('that have known it and are gone do not stand for those that are left', async () => {
+    const { a, b, c, d, all } = linked('abcde', { downing: most, copies: 0 })
+    for (const node of all.slice(3)) node.instead['holders'] = LATE
+    const claim = await a.claim()
+    await claim.save(BYTES)
+    a.members = a.members.filter(({ nodeId }) => nodeId !== b.nodeId && nodeId !== c.nodeId)
+    a.emit('memberRemoved', { member: c.self })
+    const saved = claim.save(BYTES)
+    expect(await outcome(saved)).toBe('pending')
+    d.instead = {}
+    await a.pass(200)
+    expect(await saved).toBe(2)
+  })
+
   test.each([LATE, json(false)])(
     'that do not take the record are asked until the time is up, for the next save too (%#)',
     async (answer) => {

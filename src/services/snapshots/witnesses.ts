@@ -16,6 +16,9 @@ import { SNAPSHOT_LIMITS } from './limits.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
 import type { SnapshotPlace } from './shelf.js'
 
+/** How often it is looked whether enough have been told, before all have answered. */
+const LOOKS_MAX = 16
+
 export interface WitnessParts {
   readonly runtime: ServiceRuntime
   readonly peers: PeerShelves
@@ -32,6 +35,8 @@ export class Witnesses {
   readonly #isEnough: DowningStrategy['isEnough']
   /** Of each unit the record of its holders that enough members have, by its version. */
   readonly #known = new Map<string, number | undefined>()
+  /** Who has it on disk. Else each member that comes or goes would cost a request to everybody for each unit. */
+  readonly #told = new Map<string, { readonly version: number | undefined; readonly uids: readonly Uid[] }>()
   /** Since this node has come up in a cluster that it has founded, and for which it waits for somebody. Nobody can come in while it stands still. */
   readonly #founded: AwakeTime
   /** The incarnation of this node that has founded one. */
@@ -172,14 +177,25 @@ export class Witnesses {
   /** Where the strategy has no quorum, all that can be reached are waited for. */
   #spread(unit: string): Promise<boolean> {
     const record = this.#holders.record(unit)
-    const told: Uid[] = []
-    let isKnown = false
+    const { witnesses } = this.#peers
+    const version = this.#holders.versionOf(unit)
+    const before = this.#told.get(unit)
+    const knowing = new Set(before?.version === version ? before?.uids : [])
+    const told = witnesses.flatMap(({ uid }) => (knowing.has(uid) ? uid : []))
+    this.#told.set(unit, { version, uids: told })
+    forgetFirst(this.#told)
+    let isKnown = told.length > 0 && this.#isEnough !== undefined && this.#areEnough(told)
     return new Promise((resolve, reject) => {
-      const all = this.#peers.witnesses.map(async (member) => {
-        if (await this.#peers.tellHolders(member, unit, record)) told.push(member.uid)
-        isKnown ||= this.#isEnough !== undefined && this.#areEnough(told)
-        if (isKnown) resolve(true)
-      })
+      if (isKnown) resolve(true)
+      const all = witnesses
+        .filter(({ uid }) => !knowing.has(uid))
+        .map(async (member) => {
+          if (await this.#peers.tellHolders(member, unit, record)) told.push(member.uid)
+          // Each look goes through all members: of a crowd's answers not each one is worth it.
+          const isDue = told.length % Math.ceil(witnesses.length / LOOKS_MAX) === 0
+          isKnown ||= isDue && this.#isEnough !== undefined && this.#areEnough(told)
+          if (isKnown) resolve(true)
+        })
       Promise.all(all).then(() => resolve(this.#areEnough(told)), reject)
     })
   }
