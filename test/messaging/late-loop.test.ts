@@ -1,13 +1,26 @@
-/** A process that is late itself does not blame its peers for that, and makes itself no more work. */
+/** A process that is late itself does not blame its peers for that, and a process among slow ones makes nobody more work. */
 import { expect, it } from 'vitest'
 import type { Member } from '../../src/core/model.js'
 import { Detours } from '../../src/messaging/detours/detours.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { Logger } from '../../src/options/types.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
-import { addEndpoint, eventsOf, pattern } from './endpoint-world.js'
+import { addEndpoint, type EndpointNode, eventsOf, pattern, textOf } from './endpoint-world.js'
 
 const { unreachableTimeoutMs } = MESSAGING_LIMITS
+
+/** Only the first one looks for ways around. */
+function withDetours(world: LaneWorld, count: number) {
+  const nodes = Array.from({ length: count }, (_, index) => addEndpoint(world, index))
+  const [a, ...others] = nodes as [EndpointNode, ...EndpointNode[]]
+  const members = nodes.map(
+    ({ node }) => ({ ...node.hello, status: 'up', reachability: 'reachable' }) as unknown as Member,
+  )
+  const logger = { info() {}, warn() {} } as unknown as Logger
+  new Detours(a.endpoint, { members: () => members, random: () => 0, logger, changed() {} })
+  for (const { endpoint } of others) endpoint.topics.handle('t', () => {})
+  return { a, others }
+}
 
 it.each([
   [0, 0],
@@ -36,17 +49,11 @@ it.each([
 
 it.each([
   [0, 5],
-  [150, 20],
+  [150, 50],
 ])('whose timers are %i ms late asks others about a silent peer after %i looks', async (lateMs, looks) => {
   const world = new LaneWorld()
-  const nodes = [0, 1, 2].map((index) => addEndpoint(world, index))
-  const [a, b, c] = nodes as [(typeof nodes)[0], (typeof nodes)[0], (typeof nodes)[0]]
-  const members = nodes.map(
-    ({ node }) => ({ ...node.hello, status: 'up', reachability: 'reachable' }) as unknown as Member,
-  )
-  const logger = { info() {}, warn() {} } as unknown as Logger
-  new Detours(a.endpoint, { members: () => members, random: () => 0, logger, changed() {} })
-  b.endpoint.topics.handle('t', () => {})
+  const { a, others } = withDetours(world, 3)
+  const [b, c] = others as [EndpointNode, EndpointNode]
   a.to(b).send('t', pattern(5))
   await world.pass(1000)
   b.endpoint.plane.hold(true)
@@ -57,4 +64,25 @@ it.each([
   expect(hasAsked()).toBe(false)
   await world.pass(100)
   expect(hasAsked()).toBe(true)
+})
+
+it('asks about two silent peers at a time, and then about the next', async () => {
+  const world = new LaneWorld()
+  const { a, others } = withDetours(world, 5)
+  const [via, ...silent] = others.toReversed() as [EndpointNode, ...EndpointNode[]]
+  const asked = new Set<string>()
+  via.endpoint.topics.handle('skein:relay', (bytes) => {
+    asked.add(textOf(bytes))
+    return new Promise(() => {})
+  })
+  for (const peer of others) a.to(peer).send('t', pattern(5))
+  await world.pass(1000)
+  for (const peer of silent) {
+    peer.endpoint.plane.hold(true)
+    a.to(peer).send('t', pattern(5))
+  }
+  await world.pass(2000)
+  expect(asked.size).toBe(2)
+  await world.pass(2000)
+  expect(asked.size).toBe(3)
 })

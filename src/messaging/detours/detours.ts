@@ -41,6 +41,8 @@ export class Detours implements WayKeeper<PeerLink> {
   /** How late this process had been in all at the last look, and for how many more looks it counts as busy. */
   private lateMs = 0
   private busyLooks = 0
+  /** Under way, with somebody to ask. */
+  private searches = 0
 
   constructor(
     private readonly endpoint: MessagingEndpoint,
@@ -114,7 +116,7 @@ export class Detours implements WayKeeper<PeerLink> {
 
   private patienceWith(link: PeerLink): number {
     // The silence may be this process's own, and each search opens more lanes.
-    if (this.busyLooks > 0) return LIMITS.searchLooksMax
+    if (this.busyLooks > 0) return LIMITS.searchLooksBusy
     const grown = this.patience.get(link)
     return grown !== undefined && grown.untilMs > this.endpoint.plane.nowMs()
       ? grown.looks
@@ -144,7 +146,8 @@ export class Detours implements WayKeeper<PeerLink> {
     const isHeard = way.quiet === 0 && association.hasSocket
     if (isHeard) this.onHeard(way)
     if (way.finding !== undefined) this.conclude(way, way.finding)
-    if (way.quiet > 0 && way.isDue(this.patienceWith(link))) void this.search(way)
+    const maySearch = way.quiet > 0 && this.searches < LIMITS.searchesMax
+    if (maySearch && way.isDue(this.patienceWith(link))) void this.search(way)
     if (isHeard || this.distances.get(association.uid) !== DISTANCE.lost)
       this.note(association.uid, way.measure())
     if (way.isSettled) this.end(way)
@@ -258,6 +261,8 @@ export class Detours implements WayKeeper<PeerLink> {
     const asked = this.member(uid)?.reachability === 'reachable' ? this.draw(way) : []
     let best: Word = WORD.no
     way.onSearch()
+    const cost = Math.min(1, asked.length)
+    this.searches += cost
     const answers = asked.map(async (via) => {
       const word = await this.relay.ask(via, uid)
       if (word === WORD.carries) return via
@@ -266,6 +271,7 @@ export class Detours implements WayKeeper<PeerLink> {
     })
     const via = await Promise.any(answers).catch(() => undefined)
     way.isSearching = false
+    this.searches -= cost
     if (this.ways.get(way.link) !== way || this.endpoint.plane.isClosing) return
     way.finding = { word: via === undefined ? best : WORD.carries, via, looks: 0 }
     this.conclude(way, way.finding)

@@ -9,8 +9,9 @@ export const DETOUR_LIMITS = {
   searchLooksMax: 20,
   /** So long that is remembered. */
   slowKeptMs: 30_000,
-  /** For so many looks after it was late itself, a process has the most patience with everybody. */
-  busyLooks: 5,
+  /** For so many looks after it was late itself, a process asks others only after the second. */
+  busyLooks: 10,
+  searchLooksBusy: 50,
   /** Twice as many, too, for each change of the way after which nothing was acknowledged: on a slow one a frame takes long. */
   switchLooksMax: 160,
   /** A peer that was only busy answers both ways at once. Its own word has so long to come after that of another member. */
@@ -33,6 +34,8 @@ export const DETOUR_LIMITS = {
   directLooksMax: 80,
   /** The log tells of a detour that has outlasted the first of these tries: a peer that was busy is back by then. */
   toldLooks: 20,
+  /** At once. Where many peers fall silent together a cut has struck them, and each search would have others dial across it. */
+  searchesMax: 2,
   /** Members that one search asks, and how long it waits for them. */
   askedMax: 3,
   askTimeoutMs: 2500,
