@@ -1,5 +1,6 @@
 // Holds back what a network namespace sends: delay-line MICROSECONDS. For kernels without netem.
-// Packets that are routed to the device `slow` leave by `eth0` so much later, in their order. It ends with its standard input.
+// Packets that are routed to the device `slow` leave by `eth0` so much later, or up to a millisecond more, in their order.
+// It ends with its standard input.
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
@@ -25,7 +26,9 @@ using Clock = std::chrono::steady_clock;
 // Beyond it packets are dropped, as by a switch.
 constexpr size_t kHeldMax = 100'000;
 // So many are read before those that are due go on.
-constexpr int kBatch = 64;
+constexpr int kBatch = 1024;
+// While packets are held it looks so often: woken for each one, four such lines took a fifth of the machine from the nodes.
+constexpr std::chrono::microseconds kTick(1000);
 constexpr int kSendBufferBytes = 16 << 20;
 
 struct Packet {
@@ -80,15 +83,18 @@ int main(int count, char** words) {
   pollfd watched[] = {{device, POLLIN, 0}, {STDIN_FILENO, POLLIN, 0}};
   static char room[65536];
   while (watched[1].revents == 0) {
+    const size_t before = held.size();
     for (int i = 0; i < kBatch; i++) {
       const ssize_t size = read(device, room, sizeof room);
       if (size < static_cast<ssize_t>(sizeof(iphdr))) break;
-      if (held.size() < kHeldMax) held.push_back({Clock::now() + delay, {room, room + size}});
+      if (held.size() < kHeldMax) held.push_back({{}, {room, room + size}});
     }
+    const auto due = Clock::now() + delay;
+    for (size_t i = before; i < held.size(); i++) held[i].due = due;
     for (; !held.empty() && held.front().due <= Clock::now(); held.pop_front()) PassOn(exit, held.front());
     const auto left = held.empty() ? Clock::duration{} : std::max(held.front().due - Clock::now(), Clock::duration{});
-    const long ns = std::chrono::nanoseconds(left).count();
-    const timespec wait{ns / 1'000'000'000, ns % 1'000'000'000};
+    const timespec wait{0, std::chrono::nanoseconds(std::min<Clock::duration>(left, kTick)).count()};
+    watched[0].events = held.empty() ? POLLIN : 0;
     ppoll(watched, 2, held.empty() ? nullptr : &wait, nullptr);
   }
 }
