@@ -27,6 +27,7 @@ describe('a line of JSON', () => {
   })
 
   it('is short, and loses no nines', () => {
+    expect(resultJson({ ...result({ mistakes: 1 }), threshold: 0.93 })).toContain('"threshold":0.93,')
     const line = JSON.parse(resultJson(result({ mistakes: 1, pA: 0.999999876543, tdP50Ms: 1234.56789 })))
     expect(line).toMatchObject({ pA: 0.99999987654, tdP50Ms: 1234.6 })
   })

@@ -3,6 +3,8 @@ import type { AccuracyResult } from './result.js'
 
 /** Nobody measures more exactly. */
 const DIGITS = 5
+/** Beyond them a difference has the noise of binary fractions. */
+const EXACT_DIGITS = 15
 
 /** On one line; NaN becomes null. */
 export function resultJson(result: AccuracyResult): string {
@@ -26,6 +28,6 @@ function inOrder(result: AccuracyResult): AccuracyResult {
 function rounded(value: number): number {
   if (Number.isInteger(value)) return value
   return value > 0.9 && value < 1
-    ? 1 - Number((1 - value).toPrecision(DIGITS))
+    ? Number((1 - Number((1 - value).toPrecision(DIGITS))).toPrecision(EXACT_DIGITS))
     : Number(value.toPrecision(DIGITS))
 }
