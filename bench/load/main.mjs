@@ -15,6 +15,8 @@ const SKEIN = [process.execPath, join(ROOT, 'dist/cli/main.js'), 'load']
 const HOSTS = [1, 2, 3, 4]
 /** The smaller side of a cut that outlasts the quiet time is downed, and whoever asks its lots waits. */
 const MUST_FAIL = ['partition.downed==0', 'partition.noticedMs<5000', 'partition.during.failed==0']
+/** So long nodes that are short of time may take to agree on who is behind a cut: only then does the quiet time begin. */
+const SETTLES_SECONDS = 30
 const HELP = `usage: npm run bench:load [-- options]
 
   --nodes <n>           a multiple of 4 (default: 200)
@@ -53,7 +55,7 @@ writeFileSync(secret[1], randomBytes(24).toString('hex'), { mode: 0o600 })
 const machines = await openMachines(1 + HOSTS.length, delayMs)
 const listen = `${machines.address(0)}:7400`
 const [lot, few] = [nodes / HOSTS.length, Math.ceil(nodes / 20)]
-const cut = `partition:${nodes - lot}|${lot}:${Math.ceil(stableAfterMs / 1000) + 10}s`
+const cut = `partition:${nodes - lot}|${lot}:${Math.ceil(stableAfterMs / 1000) + SETTLES_SECONDS}s`
 const test = [
   ...['--nodes', `${nodes}`, '--hosts', `${HOSTS.length}`, '--listen', listen, ...secret],
   // The four share the cores of one.
