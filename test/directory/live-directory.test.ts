@@ -46,23 +46,28 @@ describe('members', () => {
     expect([runFor(0), runFor(1000)]).toEqual([['n2 compare'], ['n2 compare']])
   })
 
-  it.each(['memberJoined', 'memberUp', 'memberDowned', 'memberRemoved', 'reachable', 'unreachable'])(
-    'are looked at after %s, together and each time',
-    (type) => {
-      const { directory, cluster, clock, runFor, hear } = staged()
-      expect(clock.nextEventMs()).toBeUndefined()
-      directory.put('k', 1)
-      runFor(1)
-      for (const member of [memberOf(4), memberOf(5)]) {
-        cluster.change({ members: [...cluster.state.members, member] })
-        hear(records([]))
-        expect(runFor(0)).toEqual([])
-        const before = clock.eventCount
-        for (const _ of [1, 2]) cluster.emit(type, { member })
-        expect([runFor(0), clock.eventCount - before]).toEqual([[`${member.nodeId} compare`], 1])
-      }
-    },
-  )
+  it.each([
+    'memberJoined',
+    'memberUp',
+    'memberDowned',
+    'memberRemoved',
+    'reachable',
+    'unreachable',
+    'recovered',
+  ])('are looked at after %s, together and each time', (type) => {
+    const { directory, cluster, clock, runFor, hear } = staged()
+    expect(clock.nextEventMs()).toBeUndefined()
+    directory.put('k', 1)
+    runFor(1)
+    for (const member of [memberOf(4), memberOf(5)]) {
+      cluster.change({ members: [...cluster.state.members, member] })
+      hear(records([]))
+      expect(runFor(0)).toEqual([])
+      const before = clock.eventCount
+      for (const _ of [1, 2]) cluster.emit(type, { member })
+      expect([runFor(0), clock.eventCount - before]).toEqual([[`${member.nodeId} compare`], 1])
+    }
+  })
 
   it.each([
     ['memberJoined', 1],

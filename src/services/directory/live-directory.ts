@@ -67,7 +67,7 @@ export class LiveDirectory implements HandedDirectory {
     })
     for (const type of ['memberJoined', 'memberUp', 'memberDowned', 'memberRemoved'] as const)
       cluster.on(type, onMembers)
-    for (const type of ['reachable', 'unreachable'] as const) cluster.on(type, onMembers)
+    for (const type of ['reachable', 'unreachable', 'recovered'] as const) cluster.on(type, onMembers)
     for (const type of ['memberJoined', 'memberUp'] as const)
       cluster.on(type, ({ member }) => {
         if (member.uid === cluster.self.uid)

@@ -296,4 +296,12 @@ export const RELAPSES: readonly Bug[] = [
     "reason === 'removedAfterDown' &&",
     'false &&',
   ),
+  relapse(
+    'stalled-while-a-member-is-removed',
+    'everyUnitHasAnOwner',
+    1,
+    'services/directory/live-directory.ts',
+    "'unreachable', 'recovered']",
+    "'unreachable']",
+  ),
 ]
