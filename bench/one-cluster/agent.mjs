@@ -1,26 +1,27 @@
 // One node of bench:one-cluster: `node agent.mjs '{"nodeId":..}'`. Says in lines of JSON whom it sees as members, and when it owns the singleton.
 import { joinCluster, keepMajority } from '../../dist/index.js'
 
-const { stableAfterMs = 5000, ...options } = JSON.parse(process.argv[2])
+const options = JSON.parse(process.argv[2])
 const say = (type, facts = {}) =>
   process.stdout.write(`${JSON.stringify({ atMs: Date.now(), type, ...facts })}\n`)
 
 const cluster = await joinCluster({
   name: 'one',
-  downing: keepMajority({ stableAfterMs }),
+  downing: keepMajority(),
   rejoin: true,
   ...options,
 })
 let seen = ''
 const tell = () => {
-  const up = cluster.state.members.filter((m) => m.status === 'up' && m.reachability === 'reachable')
-  const now = up
-    .map((m) => m.nodeId)
-    .sort()
-    .join()
+  const members = cluster.state.members.map(({ nodeId, uid, status, reachability }) => ({
+    nodeId,
+    uid,
+    isWell: status === 'up' && reachability === 'reachable',
+  }))
+  const now = JSON.stringify(members)
   if (now === seen) return
   seen = now
-  say('sees', { members: now })
+  say('sees', { members })
 }
 setInterval(tell, 50)
 cluster.on('otherCluster', ({ outcome, why }) => say('otherCluster', { outcome, why }))
@@ -28,6 +29,8 @@ cluster.singleton('owner', ({ fence }) => {
   say('owns', { fence })
   return { stop: () => say('rests', { fence }) }
 })
+// An operator's word.
+process.on('SIGUSR2', () => cluster.goOnWithout(cluster.state.unreachable))
 process.on('SIGTERM', () => void cluster.leave().catch(() => process.exit(1)))
 const { reason } = await cluster.closed
 say('closed', { reason })

@@ -29,7 +29,7 @@ export class Fleet {
       options,
       hasDisk,
       isWanted: true,
-      members: '',
+      members: [],
       owned: [],
       told: [],
     }
@@ -56,7 +56,7 @@ export class Fleet {
     node.process = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
     createInterface({ input: node.process.stdout }).on('line', (line) => note(node, JSON.parse(line)))
     node.ended = once(node.process, 'exit').then(async () => {
-      node.members = ''
+      node.members = []
       closeOwned(node, Date.now())
       if (!node.isWanted) return
       await sleep(RESTART_MS)
@@ -64,13 +64,23 @@ export class Fleet {
     })
   }
 
-  /** Whether all of these, and nobody else, see one another. */
+  /** Whether these have the same members, incarnation for incarnation: themselves, up and reachable. Whoever is only missed is a member still. */
   isOne(nodes = this.nodes) {
-    const all = nodes
-      .map(({ options }) => options.nodeId)
-      .sort()
-      .join()
-    return nodes.every(({ members }) => members === all)
+    const listOf = (values) => values.sort().join()
+    const [{ members: first }] = nodes
+    const uids = listOf(first.map(({ uid }) => uid))
+    return (
+      listOf(first.map(({ nodeId }) => nodeId)) === listOf(nodes.map(({ options }) => options.nodeId)) &&
+      nodes.every(
+        ({ members }) =>
+          members.every(({ isWell }) => isWell) && listOf(members.map(({ uid }) => uid)) === uids,
+      )
+    )
+  }
+
+  /** Whether the singleton runs. */
+  hasOwner() {
+    return this.nodes.some(({ owned }) => owned.some(({ toMs }) => toMs === undefined))
   }
 
   /** Milliseconds until it is so; undefined when it is not within `maxMs`. */

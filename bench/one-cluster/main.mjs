@@ -17,6 +17,7 @@ const CASES = {
   together: (run) => together(2 + (run % 6)),
   'majority-dead': () => majorityDead(),
   'majority-silent': () => majoritySilent(),
+  'majority-silent-by-word': () => majoritySilent(true),
 }
 
 const HELP = `usage: npm run bench:one-cluster [-- options]
@@ -38,19 +39,32 @@ const runs = number('runs', flags.runs, 1, 1000, true)
 const PORT = 7355
 const FORM_MS = 30_000
 const CUT_MS = 45_000
+/** Twice the removal margin, and the time that units allow on top of it. */
+const OWNED_MS = 60_000
 
 if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
 let isMet = true
 for (const name of list('cases', flags.cases, Object.keys(CASES))) {
   for (let run = 1; run <= runs; run += 1) {
     const { barMs, ms, fleet, ...more } = await CASES[name](run)
+    // A second owner shows only when there is one again.
+    const ownedMs = await fleet.until(() => fleet.hasOwner(), OWNED_MS)
     const owners = fleet.doubleOwners()
     await fleet.close()
     more.network?.close()
     delete more.network
-    const met = ms !== undefined && ms <= barMs && owners.length === 0
+    const met = ms !== undefined && ms <= barMs && ownedMs !== undefined && owners.length === 0
     isMet &&= met
-    print({ case: name, run, ms: ms ?? null, barMs, doubleOwners: owners, ...more, met })
+    print({
+      case: name,
+      run,
+      ms: ms ?? null,
+      barMs,
+      ownedMs: ownedMs ?? null,
+      doubleOwners: owners,
+      ...more,
+      met,
+    })
   }
 }
 process.exit(isMet ? 0 : 1)
@@ -108,17 +122,19 @@ async function majorityDead() {
   return { fleet, barMs: 60_000, ms: await fleet.until(() => fleet.isOne(fleet.nodes.slice(3)), 90_000) }
 }
 
-/** Their hosts vanish: nobody answers for them. The survivors wait for the stated time before they found a cluster. */
-async function majoritySilent() {
+/** Their hosts vanish: nobody answers for them. The survivors wait for the stated time before they found a cluster, or for an operator's word. */
+async function majoritySilent(isByWord = false) {
   const { network, fleet } = await hosts(5)
   network.cut([0, 1, 2], [3, 4])
   await Promise.all(fleet.nodes.slice(0, 3).map((node) => fleet.crash(node)))
-  return {
-    network,
-    fleet,
-    barMs: 150_000,
-    ms: await fleet.until(() => fleet.isOne(fleet.nodes.slice(3)), 170_000),
+  const rest = fleet.nodes.slice(3)
+  if (isByWord) {
+    const hasMissed = ({ members }) => members.filter(({ isWell }) => !isWell).length === 3
+    await fleet.until(() => rest.every(hasMissed), 15_000)
+    rest[0].process.kill('SIGUSR2')
   }
+  const barMs = isByWord ? 5000 : 150_000
+  return { network, fleet, barMs, ms: await fleet.until(() => fleet.isOne(rest), barMs + 20_000) }
 }
 
 async function form(fleet) {
@@ -130,11 +146,12 @@ async function form(fleet) {
 
 function print(result) {
   if (flags.json) return void process.stdout.write(`${JSON.stringify(result)}\n`)
-  const { case: name, run, ms, barMs, doubleOwners, met } = result
+  const { case: name, run, ms, barMs, ownedMs, doubleOwners, met } = result
   const time = ms === null ? 'never one cluster' : `one cluster after ${(ms / 1000).toFixed(1)} s`
+  const owned = ownedMs === null ? 'no owner' : `an owner ${(ownedMs / 1000).toFixed(1)} s later`
   const owners =
     doubleOwners.length === 0 ? 'never two owners' : `two owners: ${JSON.stringify(doubleOwners)}`
   process.stdout.write(
-    `${name} ${run}: ${time} (<= ${barMs / 1000} s), ${owners}: ${met ? 'met' : 'NOT MET'}\n`,
+    `${name} ${run}: ${time} (<= ${barMs / 1000} s), ${owned}, ${owners}: ${met ? 'met' : 'NOT MET'}\n`,
   )
 }
