@@ -1,7 +1,8 @@
-// Whether another seed takes a star back. Runs the benchmark twice, with any flags of `skein accuracy`, or reads what two runs printed:
+// Whether another seed takes a star back. Runs the benchmark with two fresh seeds, and any flags of `skein accuracy`, or reads what two runs printed:
 //   node bench/accuracy/two-seeds.mjs --engines A,B
 //   node bench/accuracy/two-seeds.mjs first.jsonl second.jsonl
 import { execFileSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { conditionsText, panelsOf } from '../../dist/lab/accuracy/summary/panel.js'
@@ -16,7 +17,10 @@ const run = (seed) =>
     stdio: ['ignore', 'pipe', 'inherit'],
   })
 const isRead = words.length === 2 && !words[0].startsWith('-')
-const [first, second] = (isRead ? words.map((file) => readFileSync(file, 'utf8')) : ['1', '2'].map(run)).map(
+// Not the same two each time: a rule that was made while looking at them would pass.
+const seeds = [randomInt(1, 50_000), randomInt(50_000, 100_000)].map(String)
+if (!isRead) console.log(`seeds ${seeds.join(' and ')}`)
+const [first, second] = (isRead ? words.map((file) => readFileSync(file, 'utf8')) : seeds.map(run)).map(
   panelsIn,
 )
 
