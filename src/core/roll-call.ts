@@ -184,7 +184,8 @@ export class RollCall {
     const { env } = this
     const { own } = this.accusations()
     const subjects = [...own].filter((uid) => env.state.living(uid) !== undefined && this.passesForAlive(uid))
-    if (subjects.length === 0 || !this.mayHideOthers(own.size)) {
+    const isLeftToThis = subjects.some((uid) => this.watchesAlone(uid))
+    if (subjects.length === 0 || !(isLeftToThis || this.mayHideOthers(own.size))) {
       this.doubt = undefined
       return
     }
@@ -197,6 +198,12 @@ export class RollCall {
     this.doubt.waitMs = Math.min(DOUBT_MS_MAX, 2 * this.doubt.waitMs)
     this.doubt.dueMs = env.nowMs + this.doubt.waitMs
     this.callAgain()
+  }
+
+  /** Rings may give a member one observer only. Its word alone convicts nobody who has answered the newest call, however old that is. */
+  private watchesAlone(uid: Uid): boolean {
+    const { overlay, verdicts, self } = this.env
+    return overlay.observersOf(uid).every((observer) => observer === self || verdicts.status.has(observer))
   }
 
   /** Under `any` an answer clears nobody, but whoever accuses two that have answered passes for deaf: also where they died after the last call. */

@@ -304,4 +304,5 @@ export const RELAPSES: readonly Bug[] = [
     "'unreachable', 'recovered']",
     "'unreachable']",
   ),
+  relapse('only-observer-is-a-newcomer', 'verdictsAreTrue', 1, 'core/roll-call.ts', 'isLeftToThis ||', ''),
 ]
