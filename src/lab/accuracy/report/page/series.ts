@@ -3,7 +3,8 @@
  * shape alone has to tell them apart. The colours are set in `page.css`, for light and for dark.
  */
 type Family = 'skein' | 'deadline' | 'expected' | 'phi' | 'distribution' | 'swim' | 'other' | 'own'
-type Mark = 'circle' | 'square' | 'diamond' | 'triangle' | 'star' | 'cross' | 'wye'
+/** No star: that stands for the best. */
+type Mark = 'circle' | 'square' | 'diamond' | 'triangle' | 'cross' | 'wye'
 
 export interface Look {
   readonly colour: string
@@ -17,7 +18,7 @@ const DOTTED = '1.5 3'
 const DASH_DOT = '8 3 1.5 3'
 
 const LOOKS: Readonly<Record<string, readonly [Family, Mark, string]>> = {
-  skein: ['skein', 'star', SOLID],
+  skein: ['skein', 'cross', SOLID],
   fixed: ['deadline', 'square', SOLID],
   chen: ['expected', 'circle', SOLID],
   bertier: ['expected', 'triangle', DASHED],

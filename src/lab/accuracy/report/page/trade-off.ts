@@ -39,6 +39,9 @@ export const DISTRUST: Measure = {
   bounds: [1e-8, 1],
 }
 
+/** Of a label at the axis. */
+const LETTER_PX = 7
+
 interface Point {
   readonly result: AccuracyResult
   readonly detector: string
@@ -67,11 +70,12 @@ export function drawTradeOff(panel: Panel, measure: Measure, axis: LogAxis, widt
     curves.flat().map((point) => point.x),
     width,
   )
-  const isInside = (point: Point): boolean => point.x <= x.domain[1] && point.y <= axis.domain[1]
+  const isInside = (point: Point): boolean =>
+    point.x <= x.domain[1] && point.y >= axis.domain[0] && point.y <= axis.domain[1]
   return Plot.plot({
     width,
     height: Math.round(Math.min(300, Math.max(230, width * 0.7))),
-    marginLeft: 54,
+    marginLeft: Math.max(54, 10 + LETTER_PX * measure.tick(axis.domain[0]).length),
     marginTop: 26,
     marginBottom: 34,
     ariaLabel: `${panel.scenario.title}: ${measure.label}, against mean detection time`,
