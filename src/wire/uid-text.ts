@@ -13,7 +13,7 @@ const texts: Uid[] = new Array(PLACES).fill('')
 
 /** Sixteen hex digits for two unsigned halves. */
 export function uidText(high: number, low: number): Uid {
-  const first = (low ^ (low >>> 16) ^ high) & (PLACES - 1)
+  const first = (Math.imul(low ^ Math.imul(high, 0x85ebca6b), 0x9e3779b1) >>> 16) & (PLACES - 1)
   if (holds(first, high, low)) return texts[first] as Uid
   const second = first ^ 1
   if (holds(second, high, low)) return texts[second] as Uid
