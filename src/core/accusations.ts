@@ -1,19 +1,22 @@
 /** Who says of whom that it is silent, read from the rows once for each change of them. */
 import type { Uid } from './address.js'
-import type { Env } from './env.js'
+import type { Env, ToldStatus } from './env.js'
 
 /** Of the peers that are watched, silent from so large a share on it may be a cut. */
 const CUT_SHARE = 0.15
 
+const NOBODY: ReadonlySet<Uid> = new Set()
+
 export class Accusations {
   /** `rowsVersion` that they were read from. */
   readonly version: number
-  /** Members of whom anybody says that they are unreachable. */
-  readonly silent = new Set<Uid>()
+  /** Members of whom anybody says that they are unreachable, with the number of those who do. */
+  readonly silent = new Map<Uid, number>()
   /** Whoever says it of this node, and of whom this node says it. */
   readonly accusers: Uid[] = []
   readonly own = new Set<Uid>()
   readonly isCutOff: boolean
+  private untold: { readonly told: ToldStatus; readonly suspects: ReadonlyMap<Uid, number> } | undefined
   private deafSet: { readonly basis: readonly number[]; readonly uids: ReadonlySet<Uid> } | undefined
 
   constructor(private readonly env: Env) {
@@ -22,7 +25,7 @@ export class Accusations {
     for (const { observer, rows } of state.rows.values()) {
       for (const { subject, status } of rows) {
         if (status !== 'unreachable') continue
-        this.silent.add(subject)
+        this.silent.set(subject, (this.silent.get(subject) ?? 0) + 1)
         if (observer === self) this.own.add(subject)
         if (subject !== self) continue
         const accuser = state.living(observer)
@@ -33,15 +36,26 @@ export class Accusations {
     this.isCutOff = this.own.size > Math.max(0, watched) * CUT_SHARE
   }
 
+  /** Those of `silent` of whom users have not been told. */
+  suspects(): ReadonlyMap<Uid, number> {
+    const { told } = this.env
+    if (told.size === 0) return this.silent
+    if (this.untold?.told !== told) {
+      const suspects = new Map([...this.silent].filter(([uid]) => told.get(uid) !== 'unreachable'))
+      this.untold = { told, suspects }
+    }
+    return this.untold.suspects
+  }
+
   /** Those that do not hear somebody who has answered the newest roll call, or this node. */
   deaf(): ReadonlySet<Uid> {
     const { state, self } = this.env
-    if (this.silent.size === 0) return this.silent
+    if (this.silent.size === 0) return NOBODY
     const { rollCall } = state.newest
     const basis = [state.rollCallVersion, state.membersVersion, rollCall]
     if (this.deafSet?.basis.every((value, i) => value === basis[i])) return this.deafSet.uids
     const living = new Set<Uid>()
-    for (const uid of this.silent)
+    for (const uid of this.silent.keys())
       if (uid === self || (state.presences.get(uid)?.rollCall ?? 0) >= rollCall) living.add(uid)
     const uids = new Set<Uid>()
     if (living.size > 0)

@@ -99,8 +99,9 @@ export class Admission {
     this.env.send(from, { type: 'initJoinNack', reason: 'notJoined', named: NO_UID })
   }
 
-  /** This node has become a member: whoever asked in vain may come in now. */
-  opened(): void {
+  /** This node has become a member: whoever asked in vain may come in now. So may other outsiders, whose links close before their questions come. */
+  opened(linked: readonly UniqueAddress[]): void {
+    for (const { uid } of linked) if (!this.env.state.members.has(uid)) this.asked.add(uid)
     for (const uid of [...this.asked].sort()) this.callIn(uid)
     this.asked.clear()
   }

@@ -27,7 +27,11 @@ export class BadLinks {
   private isStale = false
   private toldList: readonly BadLink[] | undefined
 
-  constructor(env: Env) {
+  /** `isInFlux`: who is behind a cut, or back from it, is not known yet. */
+  constructor(
+    env: Env,
+    private readonly isInFlux: () => boolean,
+  ) {
     this.env = env
   }
 
@@ -68,8 +72,11 @@ export class BadLinks {
 
   private look(viewOf: (uid: Uid) => Member | undefined): void {
     const { state, verdicts, nowMs } = this.env
-    this.isStale = false
     this.lookedMs = nowMs
+    // In a large cluster that may take longer than a link has to be bad.
+    if (this.env.isLarge && state.rowCount > this.env.settings.observersMax && this.isInFlux())
+      return this.forgetUntold()
+    this.isStale = false
     const found = new Set<string>()
     for (const [observer, subject] of degradedLinks(state, verdicts)) {
       const key = observer + subject
@@ -81,6 +88,10 @@ export class BadLinks {
       this.links.delete(key)
       if (link.told) this.tell('linkRestored', link, viewOf)
     }
+  }
+
+  private forgetUntold(): void {
+    for (const [key, { told }] of this.links) if (!told) this.links.delete(key)
   }
 
   private tell(

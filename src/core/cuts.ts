@@ -5,6 +5,7 @@
  * other, and for a moment it may stand accused again. Leader choice, convergence and downing do not wait for that.
  */
 import type { Uid } from './address.js'
+import { HOPS } from './answer-time.js'
 import type { Env, ToldStatus } from './env.js'
 import { PACE } from './pace.js'
 import type { RollCall } from './roll-call.js'
@@ -50,7 +51,7 @@ export class Cuts {
     else this.heldSinceMs ??= this.env.nowMs
     if (news.length > this.newsCount) this.newsSinceMs = this.env.nowMs
     this.newsCount = news.length
-    this.gatheredMs = this.newsSinceMs + (this.areAccused(news) ? this.gatherMs() : SEARCH_MS)
+    this.gatheredMs = this.newsSinceMs + (this.areAccused(news) ? this.gatherMs() : this.searchMs())
     if (
       this.heldSinceMs === undefined ||
       this.isOver(this.heldSinceMs) ||
@@ -107,6 +108,11 @@ export class Cuts {
     return !this.rollCall.isOpen() && !(isAnybodyInDoubt && nowMs < heldSinceMs + SEARCH_MS)
   }
 
+  private searchMs(): number {
+    const { env } = this
+    return SEARCH_MS + (env.isLarge ? env.withinPatience(env.worstLagMs * HOPS) : 0)
+  }
+
   private gatherMs(): number {
     return GATHER_MS + this.env.living().length * PACE.gatherCutMs
   }
@@ -117,6 +123,6 @@ export class Cuts {
   }
 
   private overMs(heldSinceMs: number): number {
-    return heldSinceMs + this.env.settings.rollCallTimeoutMs + SEARCH_MS
+    return this.rollCall.answersDueMs(heldSinceMs) + this.searchMs()
   }
 }

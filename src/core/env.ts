@@ -19,7 +19,7 @@ import type {
   TerminationReason,
 } from './model.js'
 import { Overlay } from './overlay.js'
-import { LARGE_FROM_MEMBERS } from './pace.js'
+import { LARGE_FROM_MEMBERS, PACE } from './pace.js'
 import type { Verdicts } from './reachability.js'
 import type { MachineSettings } from './settings.js'
 import { ReplicatedState } from './state.js'
@@ -34,6 +34,13 @@ const LAG_HALF_LIFE_MS = 5000
 
 /** Where turns come so late, pauses are twice as long. */
 const SLOW_LAG_MS = 500
+
+/** Where turns come late, so many go by between two looks at many accusations: gossip makes a hop in each. */
+const TURNS_A_LOOK = 2
+
+/** Of the quiet time: both sides of a cut have to know of it long before either decides. */
+const PATIENCE_SHARE = 0.25
+const PATIENCE_MS_MAX = 6000
 
 /** Whom users are told not to be reachable. */
 export type ToldStatus = ReadonlyMap<Uid, Exclude<RowStatus, 'reachable'>>
@@ -113,6 +120,20 @@ export class Env {
    */
   pauseMs(eachMs: number): number {
     return this.living().length * eachMs * (1 + this.worstLagMs / SLOW_LAG_MS)
+  }
+
+  /** A cut through a large cluster makes thousands of accusations, and most rules read them all whenever one changes. */
+  rowsPauseMs(): number {
+    const { rowCount } = this.state
+    if (rowCount === 0 || !this.isLarge) return 0
+    const turnsMs = Math.min(1, rowCount / this.living().length) * TURNS_A_LOOK * this.worstLagMs
+    return this.withinPatience(rowCount * PACE.rowMs + turnsMs)
+  }
+
+  /** No more of it than finding out about a cut may be put off. */
+  withinPatience(waitMs: number): number {
+    const { stableAfterMs } = this.settings.downing
+    return Math.min(waitMs, PATIENCE_MS_MAX, stableAfterMs > 0 ? stableAfterMs * PATIENCE_SHARE : waitMs)
   }
 
   /** Living members, ordered by uid: a defined order for everything that iterates. The same array until one changes. */

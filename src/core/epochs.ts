@@ -125,12 +125,13 @@ export class Epochs {
     state.putPresence({ ...own, reportNumber: highest.number, reportLeader: highest.leader, view })
   }
 
-  /** Takes note of a new epoch, before others report it here. */
-  heed(): void {
+  /** Takes note of a new epoch, before others report it here. True where it is new. */
+  heed(): boolean {
     const highest = this.highest()
-    if (highest.number === 0 || compareEpochs(highest, this.heeded) === 0) return
+    if (highest.number === 0 || compareEpochs(highest, this.heeded) === 0) return false
     this.heeded = highest
     this.reports.begin(highest, this.env.state.newestCutFrom, this.goesByTree())
+    return true
   }
 
   /** The leader's word that all have reported its cut, which it then need not ask for again; and so who is settled. */

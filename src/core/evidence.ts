@@ -56,6 +56,7 @@ export class Evidence {
   private readonly witnesses: Uint8Array
   private readonly unheard: Uint8Array
   private readonly unsettled: Uint8Array
+  private readonly stalled: Uint8Array
   /** Somebody is heard by members that it does not hear, and answers no call. */
   private readonly isAnybodyDeaf: boolean
   readonly confirmed: ConfirmedMembers
@@ -76,6 +77,7 @@ export class Evidence {
     this.witnesses = new Uint8Array(count)
     this.unheard = new Uint8Array(count)
     this.unsettled = new Uint8Array(count)
+    this.stalled = new Uint8Array(count)
     this.confirmed = new ConfirmedMembers(topology)
     this.collectWords(state)
     const { rollCall } = state.newest
@@ -107,7 +109,8 @@ export class Evidence {
   }
 
   wordOf(observer: number, subject: number): BadStatus | undefined {
-    return this.words[subject]?.find((word) => word.observer === observer)?.status
+    for (const word of this.wordsOn(subject)) if (word.observer === observer) return word.status
+    return undefined
   }
 
   accuses(observer: number, subject: number): boolean {
@@ -210,7 +213,7 @@ export class Evidence {
 
   /** Its loop stands still, and what it says is of the time before. */
   isStalled(place: number): boolean {
-    return this.words[place]?.some((word) => word.status === 'stalled') ?? false
+    return this.stalled[place] === 1
   }
 
   /** Whoever says that a loop does not turn hears the process: also a newcomer, and who has no duty to watch it. */
@@ -236,6 +239,7 @@ export class Evidence {
       for (const { subject, status } of entry.rows) {
         const place = topology.placeOf(subject)
         if (place === undefined) continue
+        if (status === 'stalled') this.stalled[place] = 1
         const known = words[place]
         if (known === undefined) words[place] = [{ observer, status }]
         else known.push({ observer, status })
@@ -260,17 +264,15 @@ export class Evidence {
     for (let next = 0; next < queue.length && queue.length < count; next++) {
       const observer = queue[next] as number
       if (!this.isWitness(observer)) continue
-      for (const subject of topology.subjectsOf(observer))
-        if (
-          !confirmed.hasPlace(subject) &&
-          !this.accuses(observer, subject) &&
-          !this.isDeaf(subject) &&
-          this.isContent(observer, subject)
-        )
-          add(subject)
+      for (let ring = 0; ring < topology.degree; ring++) {
+        const subject = topology.subjectOn(observer, ring)
+        if (confirmed.hasPlace(subject) || this.accuses(observer, subject) || this.isDeaf(subject)) continue
+        if (this.isContent(observer, subject)) add(subject)
+      }
     }
     for (let place = 0; place < count; place++)
-      if (!confirmed.hasPlace(place) && this.isHeardStalled(place)) confirmed.add(place)
+      if (this.isStalled(place) && !confirmed.hasPlace(place) && this.isHeardStalled(place))
+        confirmed.add(place)
   }
 }
 

@@ -88,9 +88,11 @@ export class Founding {
     return heard
   }
 
-  /** The nodeIds of those outside that were in a cluster before. */
+  /** The nodeIds of those outside that were in a cluster before; or may have been let into the one that this node has heard of, without knowing. */
   returning(): readonly string[] {
-    return this.outsiders.thatRemember().map(({ nodeId }) => nodeId)
+    const wasCluster = this.clusterAt !== undefined || this.env.settings.clusterAt.length > 0
+    const peers = [...this.outsiders.thatRemember(), ...(wasCluster ? this.heardVoters() : [])]
+    return [...new Set(peers.map(({ nodeId }) => nodeId))]
   }
 
   /** True while it may come to this node to found a cluster: the time to join does not run out meanwhile. */
@@ -157,13 +159,13 @@ export class Founding {
     this.ordered = true
   }
 
-  /** Whom this node names to whoever asks; `NO_UID` where that is nobody. */
-  tell(): { readonly named: Uid; readonly remembers?: boolean } {
+  /** Whom this node names to whoever asks; `NO_UID` where that is nobody. `hearsMember`: a cluster is there to be joined. */
+  tell(hearsMember: boolean): { readonly named: Uid; readonly remembers?: boolean } {
     const remembers = this.env.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
       ? { remembers: true }
       : {}
     const choice = this.nomination.choose()
-    if (choice === undefined || this.clustersExpectedAt().length > 0 || !this.consents())
+    if (choice === undefined || hearsMember || this.clustersExpectedAt().length > 0 || !this.consents())
       return { named: NO_UID, ...remembers }
     this.nomination.name(choice)
     return { named: choice.uid, ...remembers }

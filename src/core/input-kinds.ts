@@ -12,6 +12,11 @@ export function isPatient(input: Input): boolean {
   return PATIENT.has(input.type === 'message' ? input.message.type : input.type)
 }
 
+/** A word of the transport on a peer that is watched. In a cut every node has them by the dozen. */
+export function isSighting({ type }: Input): boolean {
+  return type === 'suspicion' || type === 'stalled'
+}
+
 /** Words of this node's own user or operator. */
 export type Command = Extract<
   Input,

@@ -41,6 +41,9 @@ interface Link {
 /** In a row, since there was news. */
 const COMPARISONS_SKIPPED_MAX = 10
 
+/** After so many comparisons without news a large cluster compares so many times as seldom: they are all that its loops wake for. */
+const RESTING_INTERVALS = 5
+
 /** Members that are told the whole state by one that goes: it grows with the cluster. */
 const TOLD_WHOLE_MAX = 3
 
@@ -69,6 +72,8 @@ export class Links {
   /** Where the learn log ended when digests were to be compared last. */
   private comparedEnd = 0
   private comparisonsSkipped = 0
+  /** Comparisons in a row with nothing new between them. */
+  private restingCount = 0
   /** When a difference has last led to an exchange of vectors. */
   private comparedMs = Number.NEGATIVE_INFINITY
 
@@ -139,6 +144,7 @@ export class Links {
   sendFailed(uid: Uid): void {
     const link = this.links.get(uid)
     if (link !== undefined) link.cursor = undefined
+    this.wake()
   }
 
   /**
@@ -162,6 +168,7 @@ export class Links {
     if (!this.mayTalk(from) || !this.env.isMember) {
       if (!link.vectorOwed) link.owedSinceMs = this.env.nowMs
       link.vectorOwed = true
+      this.wake()
       return
     }
     const known = new Map(vector)
@@ -251,7 +258,12 @@ export class Links {
     const { settings, state } = this.env
     if (state.log.end === this.pushedEnd) return undefined
     const paceMs = state.log.urgentEnd > this.pushedEnd ? PACE.pushMs : PACE.answerMs
-    return this.lastPushMs + settings.pushIntervalMinMs + state.members.size * paceMs
+    return (
+      this.lastPushMs +
+      settings.pushIntervalMinMs +
+      state.members.size * paceMs +
+      (this.env.isLarge ? state.rowCount * PACE.rowPushMs : 0)
+    )
   }
 
   /**
@@ -329,8 +341,8 @@ export class Links {
   private compareDigests(): void {
     const { nowMs, settings, state } = this.env
     this.nextDigestMs ??= nowMs + settings.digestIntervalMs * (0.5 + settings.random())
+    if (this.isTouched || state.log.end !== this.comparedEnd) this.wake()
     if (nowMs < this.nextDigestMs) return
-    this.nextDigestMs = nowMs + settings.digestIntervalMs
     this.answerStrangers()
     const ready = [...this.links.values()].filter((link) => state.living(link.uid) !== undefined)
     const unanswered = (link: Link): boolean =>
@@ -340,6 +352,22 @@ export class Links {
       if (unanswered(link) && nowMs >= link.vectorMs + patienceMs) this.sendVector(link, true)
     const link = ready[Math.floor(settings.random() * ready.length)]
     if (link !== undefined && !unanswered(link) && this.isQuiet()) this.env.send(link.uid, this.ownDigest())
+    const isOwed = [...this.links.values()].some(
+      (one) => one.vectorOwed || (ready.includes(one) && unanswered(one)),
+    )
+    this.restingCount = isOwed ? 0 : this.restingCount + 1
+    const rests = this.env.isLarge && this.restingCount > RESTING_INTERVALS
+    this.nextDigestMs = nowMs + settings.digestIntervalMs * (rests ? RESTING_INTERVALS : 1)
+  }
+
+  private wake(): void {
+    const { nowMs, settings } = this.env
+    const rested = this.restingCount > RESTING_INTERVALS
+    this.restingCount = 0
+    if (!rested || this.nextDigestMs === undefined) return
+    // All hear the same news at once, and are not to compare at once afterwards.
+    while (this.nextDigestMs > nowMs + settings.digestIntervalMs)
+      this.nextDigestMs -= settings.digestIntervalMs
   }
 
   /** What this node's own rules and all links have been told need not be found again. */

@@ -20,7 +20,7 @@ import { Epochs } from './epochs.js'
 import { type ClusterFacts, explain } from './explain.js'
 import { Fence } from './fence.js'
 import { Formation } from './formation.js'
-import { isPatient, type MemberMessage } from './input-kinds.js'
+import { isPatient, isSighting, type MemberMessage } from './input-kinds.js'
 import { checkInvariants, InvariantViolation } from './invariants.js'
 import { Joining } from './joining.js'
 import { Judgement } from './judgement.js'
@@ -40,7 +40,7 @@ import type {
   TerminationReason,
 } from './model.js'
 import { Observation } from './observation.js'
-import { PACE } from './pace.js'
+import { LATE_MS } from './pace.js'
 import { Parts } from './parts.js'
 import { isPlausible } from './plausible.js'
 import { Pruning } from './pruning.js'
@@ -51,6 +51,7 @@ import { Returns } from './returns.js'
 import { RollCall } from './roll-call.js'
 import { Seeking } from './seeking.js'
 import type { MachineSettings } from './settings.js'
+import { Settling } from './settling.js'
 import { attendShutdown } from './shutdown.js'
 import { SystemMessages } from './system-messages.js'
 import { type Troubles, troublesOf } from './troubles.js'
@@ -58,9 +59,6 @@ import { View } from './view.js'
 
 /** Rounds of consequences in one step; more would be a loop between the rules. */
 const SETTLE_ROUNDS_MAX = 32
-
-/** How late a deadline may fire before it counts as a pause of our own. */
-const LATE_MS = 500
 
 export class Machine {
   private readonly parts = new Parts()
@@ -91,18 +89,13 @@ export class Machine {
   private readonly formation: Formation
   private readonly view: View
   private readonly commands: Commands
+  private readonly settling: Settling
   private readonly centers: DataCenters | undefined
   private accusedVersion = -1
   private overlaid: readonly MemberEntry[] = []
   private wasMember = false
   /** Until when links to the seeds are kept. */
   private seedsUntilMs: number | undefined
-  private settledMs = Number.NEGATIVE_INFINITY
-  private settledVersion = -1
-  /** Where the learn log ended then. */
-  private settledEnd = 0
-  /** When a rule wants to be looked at again, as it stood after the last time. */
-  private ruleDeadline: number | undefined
   /** When this machine wants to be called again, as it stood after the last step. */
   private deadline: number | undefined
 
@@ -111,13 +104,15 @@ export class Machine {
     const { env, parts } = this
     this.links = new Links(env, (to) => env.send(to, { type: 'initJoinAck', ...this.meeting.card() }))
     this.quarantine = parts.add(new Quarantine(env))
-    this.rollCall = parts.add(new RollCall(env, { isLinked: (uid) => this.links.peer(uid) !== undefined }))
-    this.observation = parts.add(new Observation(env, this.quarantine, this.rollCall))
     this.returns = parts.add(new Returns(env))
+    const isLinked = (uid: Uid) => this.links.peer(uid) !== undefined
+    this.rollCall = parts.add(new RollCall(env, { isLinked, returns: this.returns }))
+    this.observation = parts.add(new Observation(env, this.quarantine, this.rollCall))
     this.judgement = parts.add(new Judgement(env, this.rollCall, this.returns))
     this.seeking = parts.add(new Seeking(env, this.rollCall))
     this.cuts = parts.add(new Cuts(env, this.rollCall))
     this.reports = new Reports(env, () => this.links.neighbours())
+    this.settling = new Settling(env, () => this.reports.version)
     this.epochs = parts.add(new Epochs(env, this.reports))
     this.joining = parts.add(new Joining(env))
     this.meeting = parts.add(
@@ -141,7 +136,7 @@ export class Machine {
     this.downing = parts.add(new DowningDriver(env, this.epochs, () => this.fence.isUp))
     this.system = parts.add(
       new SystemMessages(env, this.quarantine, {
-        isLinked: (uid) => this.links.peer(uid) !== undefined,
+        isLinked,
         deliver: (from, notice) => this.notified(from, notice),
       }),
     )
@@ -163,7 +158,8 @@ export class Machine {
       ),
     )
     this.formation = parts.add(new Formation(env, this.epochs))
-    this.view = parts.add(new View(env, this.epochs, this.quarantine, this.fence, this.meeting))
+    const isInFlux = () => this.rollCall.isOpen() || this.returns.areManyBack()
+    this.view = parts.add(new View(env, this.epochs, this.quarantine, this.fence, this.meeting, isInFlux))
     this.commands = new Commands(
       env,
       this.broadcasts,
@@ -190,10 +186,12 @@ export class Machine {
     for (const input of batch) {
       if (this.env.ended) break
       if (this.centers?.takes(input) === true) continue
-      isUrgent ||= !isPatient(input)
+      if (isSighting(input) && this.env.isLarge) this.settling.wantedBy(nowMs)
+      else isUrgent ||= !isPatient(input)
       this.take(input)
     }
-    if (!this.env.ended && (isUrgent || this.fence.isUrgent || nowMs >= this.settleAtMs())) this.proceed()
+    if (!this.env.ended && (isUrgent || this.fence.isUrgent || nowMs >= this.settling.dueMs())) this.proceed()
+    else if (!this.env.ended && this.env.isMember && this.settling.isPutOff) this.speak()
     if (!this.env.ended) {
       this.reports.flush()
       this.links.flush()
@@ -201,6 +199,12 @@ export class Machine {
     }
     this.deadline = this.findDeadline()
     return this.env.takeEffects()
+  }
+
+  /** What others wait for, and costs little. */
+  private speak(): void {
+    this.observation.updateRows()
+    this.rollCall.answer()
   }
 
   private proceed(): void {
@@ -212,10 +216,7 @@ export class Machine {
       this.departure.sayLastWord()
       this.end(ending.reason, ending.detail)
     }
-    this.settledMs = this.env.nowMs
-    this.settledVersion = this.env.state.version + this.reports.version
-    this.settledEnd = this.env.state.log.end
-    this.ruleDeadline = this.nextRuleDeadline()
+    this.settling.done(earliest(this.parts.nextDeadline(), this.seedsUntilMs), this.fence.nextDeadline())
   }
 
   /** When `handle` wants to be called with a `deadline` input at the latest; undefined when never. */
@@ -225,25 +226,15 @@ export class Machine {
 
   private findDeadline(): number | undefined {
     if (this.env.ended) return undefined
-    const settleAtMs = this.settleAtMs()
+    const settleAtMs = this.settling.dueMs()
     return earliest(
       settleAtMs === Number.POSITIVE_INFINITY ? undefined : settleAtMs,
+      this.env.isLarge ? this.observation.nextDeadline() : undefined,
+      this.rollCall.nextPulseMs(),
       this.reports.nextDeadline(),
       this.links.nextDeadline(),
       this.centers?.dueMs(),
     )
-  }
-
-  private settleAtMs(): number {
-    const ruleMs = this.ruleDeadline ?? Number.POSITIVE_INFINITY
-    if (this.env.state.version + this.reports.version === this.settledVersion) return ruleMs
-    const { log, members } = this.env.state
-    const paceMs = log.urgentEnd > this.settledEnd ? PACE.settleMs : PACE.answerMs
-    return Math.min(ruleMs, this.settledMs + members.size * paceMs)
-  }
-
-  private nextRuleDeadline(): number | undefined {
-    return earliest(this.parts.nextDeadline(), this.seedsUntilMs)
   }
 
   /** The cluster as this node sees it; the same object until something changes. */
@@ -360,7 +351,7 @@ export class Machine {
     this.meeting.linkUp(peer)
     if (this.meeting.isSought(peer)) {
       this.admission.initJoin(peer.uid)
-      this.ruleDeadline = earliest(this.ruleDeadline, this.meeting.nextDeadline())
+      this.settling.wantedBy(this.meeting.nextDeadline())
     } else this.admission.linkUp(peer)
     this.system.linkUp(peer.uid)
   }
@@ -427,7 +418,8 @@ export class Machine {
       case 'report':
         if (!this.env.isMember || entry === undefined) return this.env.drop(from, 'notMember')
         if (entry.status === 'down') return this.env.drop(from, 'senderDown')
-        this.epochs.heed()
+        // This node's own report goes along, and says that its users know as well.
+        if (this.epochs.heed()) this.settling.urge()
         return this.reports.receive(from, message)
       case 'gossip': {
         if (!this.env.isMember || entry === undefined) return this.env.drop(from, 'notMember')
@@ -568,7 +560,7 @@ export class Machine {
     if (!this.wasMember && env.isMember) {
       this.wasMember = true
       this.broadcasts.skip()
-      this.admission.opened()
+      this.admission.opened(this.links.peers())
       // Others hear of the newest epoch from this node, and report it by the way that it knows.
       this.seedsUntilMs = env.nowMs + (env.isLarge ? reportWaitMs(env) : 0)
     }

@@ -13,8 +13,13 @@ const MARGIN_MS_MIN = 3000
 /** Silence is found out within this time, however seldom the loop turns: a longer standstill fences by itself. */
 const BEHIND_MS_MAX = 15_000
 
+/** Of the margin. */
+const COUNT_AFTER_SHARE = 0.25
+
 export class Minority {
   private sinceMs: number | undefined
+  /** The first change since those in reach were counted: if they turn out to be too few, they are taken to be so since then. */
+  private uncountedMs: number | undefined
   /** How much this loop has fallen behind, as it was then. */
   private behind = { forMs: 0, atMs: 0 }
   private status: unknown
@@ -27,20 +32,29 @@ export class Minority {
   /** For how long, once others may be about to take over what runs here; else undefined. */
   overdueMs(): number | undefined {
     const { verdicts, agreement, nowMs } = this.env
-    if (
-      (this.sinceMs !== undefined && this.isFarBehind) ||
-      verdicts.status !== this.status ||
-      agreement.version !== this.version
-    ) {
+    const hasChanged = verdicts.status !== this.status || agreement.version !== this.version
+    if (hasChanged || (this.sinceMs !== undefined && this.isFarBehind)) {
       this.status = verdicts.status
       this.version = agreement.version
+      this.uncountedMs ??= nowMs - this.behindMs()
+    }
+    if (this.uncountedMs !== undefined && nowMs >= this.countAtMs(this.uncountedMs)) {
       this.isFarBehind = this.behindMs() >= this.limitMs()
-      this.sinceMs = this.isTooFew() ? (this.sinceMs ?? nowMs - this.behindMs()) : undefined
+      this.sinceMs = this.isTooFew() ? (this.sinceMs ?? this.uncountedMs) : undefined
+      this.uncountedMs = undefined
     }
     return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
   }
 
+  /** To count a large cluster takes as long as all else that a death leads to, and nothing follows from it for a quiet time. */
+  private countAtMs(changedMs: number): number {
+    const { isLarge, verdicts, settings } = this.env
+    const mayWait = isLarge && this.sinceMs === undefined && verdicts.status.size > 0
+    return changedMs + (mayWait ? (this.limitMs() - settings.downing.stableAfterMs) * COUNT_AFTER_SHARE : 0)
+  }
+
   nextDeadline(): number | undefined {
+    if (this.uncountedMs !== undefined) return this.countAtMs(this.uncountedMs)
     if (this.sinceMs === undefined) return undefined
     const atMs = this.sinceMs + this.limitMs()
     return atMs > this.env.nowMs ? atMs : undefined

@@ -42,6 +42,8 @@ export class Observation {
   /** When this node may next tell of more that it holds against others; and when of stalled loops alone. */
   private nextTaleMs = 0
   private nextStallTaleMs = 0
+  /** When it tells of those that it hears again, though others are still missing. */
+  private returnsMs: number | undefined
   private wanted: ReadonlySet<Uid> = new Set()
   /** What `wanted` was made from. */
   private wantedFor: readonly unknown[] = []
@@ -141,7 +143,8 @@ export class Observation {
     // A stalled member tells nothing of those that it watches. Where many are stalled machines are short of time, and more links would cost more.
     const areFew = status.size <= 2 * env.settings.observersMax
     const isPassed = (uid: Uid): boolean => (areFew ? status.has(uid) : env.isUnreachable(uid))
-    const subjects = env.isMember ? env.overlay.watchedBy(env.self, isPassed) : []
+    const way = areFew || !env.isLarge ? 'watchedBy' : 'watchedInCut'
+    const subjects = env.isMember ? env.overlay[way](env.self, isPassed) : []
     const ofZones = env.zoneObservers()?.subjectsOf(env.self) ?? []
     this.wanted = new Set([...subjects, ...ofZones].filter((uid) => !quarantine.has(uid)))
     this.wantedFor = basis
@@ -163,6 +166,7 @@ export class Observation {
     const worse = rows.filter(
       ({ subject, status }) => status !== before.get(subject) && before.get(subject) !== 'unreachable',
     )
+    if (this.gathersReturns(worse.length === 0 && rows.length > 0)) return
     const areGone = worse.every(({ subject }) => this.sees(subject) === 'gone')
     // In a cut half of the peers fall silent one after the other, at every node: each tells of them in a few lots.
     if (!areGone && nowMs < this.nextTaleMs) return
@@ -178,8 +182,20 @@ export class Observation {
     })
   }
 
+  /** When a cut heals its peers are heard one after the other, at every node: each tells of them when all are back, or in a few lots. */
+  private gathersReturns(areSomeBack: boolean): boolean {
+    const { env } = this
+    if (areSomeBack && env.isLarge) {
+      this.returnsMs ??= env.nowMs + env.pauseMs(PACE.taleMs)
+      if (env.nowMs < this.returnsMs) return true
+    }
+    this.returnsMs = undefined
+    return false
+  }
+
   nextDeadline(): number | undefined {
-    let deadline = nextAfter(this.env.nowMs, this.nextTaleMs, this.nextStallTaleMs)
+    const { nowMs } = this.env
+    let deadline = nextAfter(nowMs, nextAfter(nowMs, this.nextTaleMs, this.nextStallTaleMs), this.returnsMs)
     for (const { stalledSinceMs, heldUntilMs } of this.sightings.values()) {
       if (heldUntilMs !== undefined && heldUntilMs > this.env.nowMs)
         deadline = earliest(deadline, heldUntilMs)

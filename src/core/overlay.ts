@@ -12,6 +12,9 @@ let latest:
   | { readonly topology: Topology; readonly roster: Roster; readonly observersMax: number }
   | undefined
 
+/** Those that gossip takes (`following.ts`). */
+const RINGS_IN_CUT = 3
+
 export class Overlay {
   private readonly observersMax: number
   private roster = rosterOf([])
@@ -68,6 +71,21 @@ export class Overlay {
     for (let ring = 0; ring < observersMax; ring++)
       walk(roster, roster.positionsOn(ring), place, unreachable, chosen)
     return [...chosen]
+  }
+
+  /**
+   * The same where a large part is missing: its subjects as they were, and the next reachable member on a few rings, so that all of this side are
+   * watched and linked. The roll call tells of the others. To watch all on the way would double the accusations, and on a small side have
+   * everybody dial everybody.
+   */
+  watchedInCut(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
+    const { roster, observersMax } = this
+    const place = roster.placeOf(observer)
+    if (place === undefined) return []
+    const met = new Set<Uid>()
+    for (let ring = 0; ring < Math.min(observersMax, RINGS_IN_CUT); ring++)
+      walk(roster, roster.positionsOn(ring), place, unreachable, met)
+    return [...new Set([...this.subjectsOf(observer), ...[...met].filter((uid) => !unreachable(uid))])]
   }
 
   private named(places: Int32Array): readonly Uid[] {

@@ -6,12 +6,18 @@
 export const PACE = {
   /** Between two looks at what gossip leads to; it is passed on meanwhile. */
   settleMs: 0.05,
+  /** Between two looks of any kind, for each accusation that has to be read then. */
+  rowMs: 0.1,
   /** Between two pushes on one link, besides `pushIntervalMinMs`. */
   pushMs: 0.02,
+  /** And for each accusation: while a cut begins or ends there is more news all the time. */
+  rowPushMs: 0.01,
   /** The same for answers, of which there are as many as members. */
   answerMs: 0.1,
   /** Between two roll calls: everybody answers each. */
   rollCallMs: 4,
+  /** For the answers to a roll call, besides `rollCallTimeoutMs`: they pass several members, and wait for each other there. */
+  answersMs: 1,
   /** Between two tales by one node of peers that it does not hear. */
   taleMs: 0.5,
   /** Between the last conviction and the news of all of them. */
@@ -46,3 +52,6 @@ export const PACE = {
 
 /** From so many members on news takes several hops, and what everybody has to answer is dear. */
 export const LARGE_FROM_MEMBERS = 32
+
+/** How late a deadline may fire before it counts as a pause of our own. */
+export const LATE_MS = 500

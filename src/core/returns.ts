@@ -31,6 +31,11 @@ export class Returns {
     return this.unsettledSet
   }
 
+  /** A cut is healing: more have come back than a few that flap. */
+  areManyBack(): boolean {
+    return this.backMs.size > this.env.settings.observersMax
+  }
+
   /** Takes note of new verdicts: away is who cannot be reached and is not known to be alive. */
   judged(): void {
     const { verdicts, state, nowMs } = this.env

@@ -13,9 +13,11 @@
  */
 import { Accusations } from './accusations.js'
 import type { Uid } from './address.js'
+import { AnswerTime, HOPS } from './answer-time.js'
 import { type Env, earliest, nextAfter } from './env.js'
 import type { MemberEntry } from './model.js'
 import { PACE } from './pace.js'
+import type { Returns } from './returns.js'
 
 interface Debt {
   readonly uid: Uid
@@ -24,10 +26,13 @@ interface Debt {
   sinceMs: number
   /** It has been asked itself. */
   asked: boolean
+  /** Its time is up. In a large cluster it stays so, though that time grows when turns come late. */
+  isOverdue: boolean
 }
 
 export interface RollCallPorts {
   isLinked(uid: Uid): boolean
+  readonly returns: Pick<Returns, 'unsettled' | 'areManyBack'>
 }
 
 /** Part of its time after which a call is put to those themselves who have not answered and are linked: behind a cut news may have no other way. */
@@ -42,8 +47,7 @@ const GONE_WAIT_MS = 2 * SPREAD_MS
 /** Whoever is not accused by anybody has so many times as long to answer: less than strategies wait before they decide. */
 const SLOW_TIMES = 3
 
-/** In a large cluster a call and its answer pass so many nodes, each of which may be as late as this one. */
-const HOPS = 8
+const PULSE_MS = 250
 
 /** So many members may stay hidden in the mean. */
 const HIDDEN_MAX = 0.001
@@ -64,6 +68,7 @@ const DOUBT_MS_MAX = 60_000
 export class RollCall {
   private readonly env: Env
   private readonly ports: RollCallPorts
+  private readonly answerTime: AnswerTime
   private newestSinceMs = Number.NEGATIVE_INFINITY
   /** The oldest suspicion of this node that no call has followed yet, and when one may. */
   private awaited: { readonly sinceMs: number; callMs: number } | undefined
@@ -72,6 +77,7 @@ export class RollCall {
   private readonly debts = new Map<Uid, Debt>()
   private memberSinceMs: number | undefined
   private trackedVersion = -1
+  private notedCall = 0
   private trackedCall = 0
   private trackedMembers: readonly MemberEntry[] = []
   private unheardSet: ReadonlySet<Uid> = new Set()
@@ -85,6 +91,7 @@ export class RollCall {
   constructor(env: Env, ports: RollCallPorts) {
     this.env = env
     this.ports = ports
+    this.answerTime = new AnswerTime(env, this.debts)
   }
 
   /**
@@ -96,6 +103,7 @@ export class RollCall {
     const { state, nowMs } = this.env
     // Where many stall, machines are short of time. Whom these watch is found out when they go on, or are given up.
     if (cause === 'stall' && this.env.isLarge) return state.newest.rollCall
+    this.noteCallIfLarge()
     this.isUncalled = true
     if (!this.mayHideOthers(accused)) return state.newest.rollCall
     const intervalMs = cause === 'stall' ? this.env.pauseMs(PACE.stallTellMs) : this.intervalMs()
@@ -135,24 +143,37 @@ export class RollCall {
   attend(): void {
     const { state, nowMs } = this.env
     this.memberSinceMs ??= nowMs
+    this.noteCallIfLarge()
     if (this.awaited !== undefined && this.suspects().size > 1)
       this.awaited.callMs = Math.min(this.awaited.callMs, this.newestSinceMs + this.intervalMs())
     if (this.awaited !== undefined && nowMs >= this.awaited.callMs) {
       // It is known by now who is missing, or that nobody is, and where there are many a call is dear.
       const isSparse = this.env.living().length > this.env.settings.observersMax + 1
-      if (isSparse && this.suspects().size === 0) this.awaited = undefined
+      if (isSparse && !this.isAnySuspectUncalled()) this.awaited = undefined
       else this.callAgain()
     }
     this.challengeAccusers()
     this.doubtAnswers()
-    const newest = state.newest.rollCall
-    if (newest > this.trackedCall) this.noteCall()
-    const own = state.ownPresence
-    if (own.rollCall < newest) state.putPresence({ ...own, rollCall: newest })
-    this.track(newest)
-    const askedSinceMs = nowMs - ASK_AT * this.env.settings.rollCallTimeoutMs
+    this.answer()
+    this.track(state.newest.rollCall)
+    const askedSinceMs = nowMs - ASK_AT * this.answerTime.timeoutMs()
     for (const { uid, asked, sinceMs } of this.debts.values())
       if (!asked && sinceMs < askedSinceMs + 1) this.ask(uid)
+  }
+
+  private isAnySuspectUncalled(): boolean {
+    const suspects = [...this.suspects().keys()]
+    return this.env.isLarge ? suspects.some((uid) => this.mayHaveAnswered(uid)) : suspects.length > 0
+  }
+
+  /** That alone does not wait for a look at all accusations: the time of others runs. */
+  answer(): void {
+    const { state } = this.env
+    const { rollCall } = state.newest
+    this.noteCall()
+    const own = state.ownPresence
+    if (own.rollCall < rollCall) state.putPresence({ ...own, rollCall })
+    if (rollCall !== this.trackedCall) this.track(rollCall)
   }
 
   /** Whom this node hears, and who says that it does not hear this node, has to answer a call. */
@@ -162,7 +183,10 @@ export class RollCall {
     const { accusers, own } = this.accusations()
     if (accusers.length === 0 && this.challenged.size === 0 && this.challengeMs === undefined) return
     // What cannot be reached at all has nothing to answer, until it is heard again.
-    const heard = accusers.filter((uid) => !own.has(uid) && (!status.has(uid) || confirmed.has(uid)))
+    const isHeard = (uid: Uid): boolean => !own.has(uid) && (!status.has(uid) || confirmed.has(uid))
+    // Those that are just back take their words back, and where there are many each call is dear.
+    const justBack = env.isLarge ? this.ports.returns.unsettled() : undefined
+    const heard = accusers.filter((uid) => isHeard(uid) && justBack?.has(uid) !== true)
     const known = heard.filter((uid) => this.challenged.has(uid))
     if (known.length === heard.length || !this.mayHideOthers(0)) {
       this.challenged = new Set(known)
@@ -170,6 +194,7 @@ export class RollCall {
       return
     }
     this.challengeMs ??= Math.max(env.nowMs + TAKEN_BACK_MS, this.newestSinceMs + this.intervalMs())
+    if (env.nowMs >= this.challengeMs) this.challengeMs = this.putOffMs() ?? this.challengeMs
     if (env.nowMs < this.challengeMs) return
     this.challenged = new Set(heard)
     this.challengeMs = undefined
@@ -183,7 +208,7 @@ export class RollCall {
   private doubtAnswers(): void {
     const { env } = this
     const { own } = this.accusations()
-    const subjects = [...own].filter((uid) => env.state.living(uid) !== undefined && this.passesForAlive(uid))
+    const subjects = [...own].filter((uid) => this.mayHaveAnswered(uid) && this.passesForAlive(uid))
     const isLeftToThis = subjects.some((uid) => this.watchesAlone(uid))
     if (subjects.length === 0 || !(isLeftToThis || this.mayHideOthers(own.size))) {
       this.doubt = undefined
@@ -194,10 +219,27 @@ export class RollCall {
       const waitMs = Math.max(DOUBT_MS, this.intervalMs())
       this.doubt = { subjects: new Set(subjects), dueMs: env.nowMs + waitMs, waitMs }
     }
+    if (env.nowMs >= this.doubt.dueMs) this.doubt.dueMs = this.putOffMs() ?? this.doubt.dueMs
     if (env.nowMs < this.doubt.dueMs) return
     this.doubt.waitMs = Math.min(DOUBT_MS_MAX, 2 * this.doubt.waitMs)
     this.doubt.dueMs = env.nowMs + this.doubt.waitMs
     this.callAgain()
+  }
+
+  /** Whoever has yet to answer is found out by the call that is open; where there are many another one is too dear for it. */
+  private mayHaveAnswered(uid: Uid): boolean {
+    return this.env.state.living(uid) !== undefined && !(this.env.isLarge && this.debts.has(uid))
+  }
+
+  /**
+   * Until when a call that is about links waits in a large cluster: for the pause after the last one, by how late turns are now, and for a cut to heal.
+   * Undefined when it need not.
+   */
+  private putOffMs(): number | undefined {
+    const { nowMs, isLarge } = this.env
+    if (!isLarge) return undefined
+    const waits = nowMs < this.newestSinceMs + this.intervalMs() || this.ports.returns.areManyBack()
+    return waits ? nowMs + DOUBT_MS : undefined
   }
 
   /** Rings may give a member one observer only. Its word alone convicts nobody who has answered the newest call, however old that is. */
@@ -221,7 +263,7 @@ export class RollCall {
     const { env } = this
     if (env.told.get(uid) === 'unreachable') return
     const debt = this.debts.get(uid)
-    const isEarly = env.nowMs < (debt?.sinceMs ?? 0) + ASK_AT * env.settings.rollCallTimeoutMs
+    const isEarly = env.nowMs < (debt?.sinceMs ?? 0) + ASK_AT * this.answerTime.timeoutMs()
     if (debt === undefined || debt.asked || isEarly || !this.ports.isLinked(uid)) return
     debt.asked = true
     const { high, low } = env.state.digest
@@ -234,7 +276,11 @@ export class RollCall {
     if (this.debts.size + this.unheardSet.size === 0) return this.unheardSet
     const dueMs = this.dueTimes()
     const unheard: Uid[] = []
-    for (const debt of this.debts.values()) if (nowMs >= dueMs(debt)) unheard.push(debt.uid)
+    const { isLarge } = this.env
+    for (const debt of this.debts.values()) {
+      debt.isOverdue = nowMs >= dueMs(debt) || (isLarge && debt.isOverdue)
+      if (debt.isOverdue) unheard.push(debt.uid)
+    }
     if (unheard.length !== this.unheardSet.size || unheard.some((uid) => !this.unheardSet.has(uid)))
       this.unheardSet = new Set(unheard)
     return this.unheardSet
@@ -256,23 +302,29 @@ export class RollCall {
    * not behind a cut, by all that is known, but slow, as everybody is on machines that have too much to do.
    */
   private dueTimes(): (debt: Debt) => number {
-    const { rollCallTimeoutMs } = this.env.settings
+    const timeoutMs = this.answerTime.timeoutMs()
     const { silent } = this.accusations()
     const deaf = this.accusations().deaf()
     const slowMs = this.slowMs(deaf)
-    const hasDoubts = silent.size > 0 && slowMs !== rollCallTimeoutMs
+    const hasDoubts = silent.size > 0 && slowMs !== timeoutMs
+    const dueMs = this.answerTime.dueTimes()
     return ({ uid, sinceMs }) =>
-      sinceMs + (hasDoubts && (silent.has(uid) || deaf.has(uid)) ? rollCallTimeoutMs : slowMs)
+      Math.max(dueMs(sinceMs), hasDoubts && (silent.has(uid) || deaf.has(uid)) ? 0 : sinceMs + slowMs)
+  }
+
+  /** Until when answers to a call of this time are waited for at least. */
+  answersDueMs(sinceMs: number): number {
+    return this.answerTime.dueTimes()(sinceMs)
   }
 
   /** For members that nothing speaks against. */
   private slowMs(deaf: ReadonlySet<Uid>): number {
     const { nowMs, settings, isLarge, worstLagMs } = this.env
-    const patienceMs = settings.rollCallTimeoutMs
+    const patienceMs = this.answerTime.timeoutMs()
     if (this.accusations().isCutOff && !this.isNew()) return patienceMs
     for (const uid of deaf)
       if (nowMs >= (this.debts.get(uid)?.sinceMs ?? nowMs) + patienceMs) return patienceMs
-    return patienceMs * SLOW_TIMES + (isLarge ? worstLagMs * HOPS : 0)
+    return Math.max(patienceMs, settings.rollCallTimeoutMs * SLOW_TIMES + (isLarge ? worstLagMs * HOPS : 0))
   }
 
   private accusations(): Accusations {
@@ -282,54 +334,60 @@ export class RollCall {
 
   /** True while somebody who can be reached, and whose loop turns, has still to answer, and time to do so. */
   isOpen(): boolean {
-    const { nowMs, settings, verdicts } = this.env
+    const { nowMs, verdicts } = this.env
+    const dueMs = this.answerTime.dueTimes()
     for (const [uid, { sinceMs }] of this.debts) {
-      if (!verdicts.status.has(uid) && nowMs < sinceMs + settings.rollCallTimeoutMs) return true
+      if (!verdicts.status.has(uid) && nowMs < dueMs(sinceMs)) return true
     }
     return false
   }
 
   /** Members that are suspected and of whom users have not been told, with the number of those who say so. */
   suspects(): ReadonlyMap<Uid, number> {
-    const { state, told } = this.env
-    const suspects = new Map<Uid, number>()
-    for (const { rows } of state.rows.values()) {
-      for (const { subject, status } of rows)
-        if (status === 'unreachable' && told.get(subject) !== 'unreachable')
-          suspects.set(subject, (suspects.get(subject) ?? 0) + 1)
-    }
-    return suspects
+    return this.accusations().suspects()
   }
 
   /** Time that was not ours is not time that others were silent. */
   excuse(gapMs: number): void {
+    this.answerTime.excuse(gapMs)
     for (const debt of this.debts.values()) debt.sinceMs = Math.min(this.env.nowMs, debt.sinceMs + gapMs)
   }
 
   nextDeadline(): number | undefined {
     let deadline = earliest(this.awaited?.callMs, this.challengeMs, this.doubt?.dueMs)
-    const { nowMs, settings } = this.env
+    const { nowMs } = this.env
     if (this.debts.size === 0) return deadline
+    const openMs = this.answerTime.dueTimes()
+    const timeoutMs = this.answerTime.timeoutMs()
     const dueMs = this.dueTimes()
     for (const debt of this.debts.values()) {
       const { sinceMs, asked } = debt
-      const askMs = asked ? undefined : sinceMs + ASK_AT * settings.rollCallTimeoutMs
-      const atMs = nextAfter(
-        nowMs,
-        nextAfter(nowMs, askMs, sinceMs + settings.rollCallTimeoutMs),
-        dueMs(debt),
-      )
+      const askMs = asked ? undefined : sinceMs + ASK_AT * timeoutMs
+      const atMs = nextAfter(nowMs, nextAfter(nowMs, askMs, openMs(sinceMs)), dueMs(debt))
       if (atMs !== undefined && (deadline === undefined || atMs < deadline)) deadline = atMs
     }
     return deadline
+  }
+
+  /** A turn with nothing to do, while many have yet to answer: only a deadline shows that this loop is late. */
+  nextPulseMs(): number | undefined {
+    const { nowMs, isLarge } = this.env
+    return isLarge && this.debts.size > this.unheardSet.size ? nowMs + PULSE_MS : undefined
   }
 
   private intervalMs(): number {
     return this.env.pauseMs(PACE.rollCallMs)
   }
 
+  /** Where turns are rare, a call and a reason for the next one come in the same turn as a rule: each node on its way would raise it. */
+  private noteCallIfLarge(): void {
+    if (this.env.isLarge) this.noteCall()
+  }
+
   private noteCall(): void {
-    const { nowMs } = this.env
+    const { nowMs, state } = this.env
+    if (state.newest.rollCall <= this.notedCall) return
+    this.notedCall = state.newest.rollCall
     this.newestSinceMs = nowMs
     this.isUncalled = false
     if (this.awaited === undefined) return
@@ -355,6 +413,7 @@ export class RollCall {
       for (const uid of this.debts.keys()) this.reckon(uid, newest)
     }
     this.trackedCall = newest
+    this.notedCall = newest
     this.trackedMembers = living
     this.trackedVersion = state.rollCallVersion
   }
@@ -362,8 +421,9 @@ export class RollCall {
   private reckon(uid: Uid, newest: number): void {
     const { state, self, nowMs } = this.env
     const answered = state.presences.get(uid)?.rollCall ?? 0
-    if (uid === self || answered >= newest) this.debts.delete(uid)
-    else if (answered >= (this.debts.get(uid)?.call ?? 0))
-      this.debts.set(uid, { uid, call: newest, sinceMs: nowMs, asked: false })
+    if (uid === self || answered >= newest) {
+      if (this.debts.delete(uid)) this.answerTime.answered()
+    } else if (answered >= (this.debts.get(uid)?.call ?? 0))
+      this.debts.set(uid, { uid, call: newest, sinceMs: nowMs, asked: false, isOverdue: false })
   }
 }

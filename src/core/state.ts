@@ -137,6 +137,8 @@ export class ReplicatedState {
   membersVersion = 0
   /** Rises when a rows entry changes. */
   rowsVersion = 0
+  /** Of all observers together. */
+  rowCount = 0
   /** Rises when a member's metadata changes. */
   metadataVersion = 0
   /** Rises when a broadcast arrives. */
@@ -455,6 +457,7 @@ export class ReplicatedState {
     const isLiving = entry.status !== 'removed'
     if (wasLiving !== isLiving) this.note(place, this.vector.at(place), undefined)
     if (isLiving) return
+    this.rowCount -= this.rows.get(uid)?.rows.length ?? 0
     if (this.rows.delete(uid)) this.rowsVersion++
     this.presences.delete(uid)
     this.summary = undefined
@@ -481,6 +484,7 @@ export class ReplicatedState {
   }
 
   private storeRows(entry: RowsEntry, from: Uid | undefined): void {
+    this.rowCount += entry.rows.length - (this.rows.get(entry.observer)?.rows.length ?? 0)
     this.rows.set(entry.observer, entry)
     this.summary?.noteRows(entry)
     this.rowsVersion++

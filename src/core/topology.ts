@@ -9,7 +9,7 @@ import type { Roster } from './roster.js'
 export class Topology {
   private readonly roster: Roster
   /** How many each member watches. */
-  private readonly degree: number
+  readonly degree: number
   /** For each member the `degree` members that it watches, one after the other. */
   private readonly subjects: Int32Array
   /** Who watches each member, one after the other; those of member `i` begin at `starts[i]`. */
@@ -39,6 +39,10 @@ export class Topology {
   /** Whom `observer` watches, in the order of the rings. */
   subjectsOf(observer: number): Int32Array {
     return this.subjects.subarray(observer * this.degree, (observer + 1) * this.degree)
+  }
+
+  subjectOn(observer: number, ring: number): number {
+    return this.subjects[observer * this.degree + ring] as number
   }
 
   /** Ordered by uid. */

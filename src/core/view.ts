@@ -137,14 +137,21 @@ export class View {
   private blockedTold = ''
   private blockedToldMs = Number.NEGATIVE_INFINITY
 
-  constructor(env: Env, epochs: Epochs, quarantine: Quarantine, fence: Fence, meeting: Meeting) {
+  constructor(
+    env: Env,
+    epochs: Epochs,
+    quarantine: Quarantine,
+    fence: Fence,
+    meeting: Meeting,
+    isInFlux: () => boolean,
+  ) {
     this.env = env
     this.epochs = epochs
     this.quarantine = quarantine
     this.fence = fence
     this.meeting = meeting
     this.byUid = new PlaceMap(env.state.seats)
-    this.links = new BadLinks(env)
+    this.links = new BadLinks(env, isInFlux)
     this.zoneCuts = new ZoneCuts(env, {
       members: () => this.state().members,
       badLinks: () => this.links.told(),

@@ -38,8 +38,8 @@ it('calls in, once, whoever asked too early and is still linked', () => {
   expect(join(peer(5)).sent()).toEqual([{ type: 'initJoinNack', reason: 'notJoined' }])
   door.linkDown(uid(5))
   s.add(1)
-  door.opened()
-  door.opened()
+  door.opened([])
+  door.opened([])
   expect(s.did()).toEqual(['initJoinAck 4', 'initJoinAck 6'])
 })
 

@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest'
 import { Cuts } from '../../src/core/cuts.js'
+import { Returns } from '../../src/core/returns.js'
 import { RollCall } from '../../src/core/roll-call.js'
 import { numberOf, Scene, uid } from './scene.js'
 
 function setUp() {
   const s = new Scene(20)
-  const calls = new RollCall(s.env, { isLinked: () => false })
+  const calls = new RollCall(s.env, { isLinked: () => false, returns: new Returns(s.env) })
   const cuts = new Cuts(s.env, calls)
   const told = (ms: number) => {
     s.time(ms)

@@ -29,7 +29,7 @@ function setUp(setup: Setup = {}) {
   }
   const choice = (ms = s.env.nowMs) => {
     s.time(ms)
-    return Math.max(0, numberOf(founding.tell().named))
+    return Math.max(0, numberOf(founding.tell(false).named))
   }
   return { s, founding, answers, names, founds, choice }
 }
@@ -205,11 +205,13 @@ it('leaves it to a lower one to found alone', () => {
 
 it('names somebody only when enough of its last members are outside', () => {
   const { founding, names, choice } = setUp(remembering(3))
-  expect(founding.tell()).toEqual({ named: NO_UID, remembers: true })
+  expect(founding.tell(false)).toEqual({ named: NO_UID, remembers: true })
   names(2, 1)
   names(3, 1)
   expect([1999, 2000].map(choice)).toEqual([1, 0])
-  expect(setUp({ lastMembers: [{ ...peer(2), isFormer: true }] }).founding.tell().remembers).toBeUndefined()
+  expect(
+    setUp({ lastMembers: [{ ...peer(2), isFormer: true }] }).founding.tell(false).remembers,
+  ).toBeUndefined()
 })
 
 it('stands by whom it has named, until that one withdraws in a later answer', () => {

@@ -6,7 +6,7 @@ import { numberOf, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count: number, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const calls = new RollCall(s.env, { isLinked: () => false })
+  const calls = new RollCall(s.env, { isLinked: () => false, returns: new Returns(s.env) })
   const returns = new Returns(s.env)
   const judgement = new Judgement(s.env, calls, returns)
   return {

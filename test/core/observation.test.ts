@@ -2,13 +2,18 @@ import { expect, it } from 'vitest'
 import { FlapDamping } from '../../src/core/flap-damping.js'
 import { Observation } from '../../src/core/observation.js'
 import { Quarantine } from '../../src/core/quarantine.js'
+import { Returns } from '../../src/core/returns.js'
 import { RollCall } from '../../src/core/roll-call.js'
 import { numberOf, peer, range, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count = 5, setup: Setup = {}) {
   const s = new Scene(count, setup)
   const quarantine = new Quarantine(s.env)
-  const eyes = new Observation(s.env, quarantine, new RollCall(s.env, { isLinked: () => true }))
+  const eyes = new Observation(
+    s.env,
+    quarantine,
+    new RollCall(s.env, { isLinked: () => true, returns: new Returns(s.env) }),
+  )
   const step = s.stepper(() => {
     eyes.updateRows()
     eyes.reconcileWatches()
@@ -167,4 +172,18 @@ it('watches past stalled members while they are few', () => {
   s.misses([], [...first, ...rest.slice(0, 3)])
   step()
   expect(watched()).toEqual(first)
+})
+
+it('tells among many of those that it hears again in one word, or after a pause', () => {
+  const { s, eyes, rows, step } = setUp(100)
+  const [a, b, c] = s.env.overlay.subjectsOf(uid(1)).toSorted() as [string, string, string]
+  for (const subject of [a, b, c]) eyes.suspicion(subject, true, 'silence')
+  const all = rows(1000)
+  eyes.suspicion(a, false, 'silence')
+  expect(rows(2000)).toBe(all)
+  expect(eyes.nextDeadline()).toBe(2050)
+  eyes.suspicion(b, false, 'silence')
+  expect([2049, 2050].map(rows)).toEqual([all, `${numberOf(c)} unreachable`])
+  eyes.suspicion(c, false, 'silence')
+  expect(step().state.rowCount).toBe(0)
 })

@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest'
+import { keepMajority } from '../../src/core/downing/keep-majority.js'
+import { manual } from '../../src/core/downing/manual.js'
+import { Returns } from '../../src/core/returns.js'
 import { RollCall } from '../../src/core/roll-call.js'
 import { numberOf, range, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count = 5, setup: Setup = {}) {
   const s = new Scene(count, setup)
-  const calls = new RollCall(s.env, { isLinked: (to) => to !== uid(5) })
+  const calls = new RollCall(s.env, { isLinked: (to) => to !== uid(5), returns: new Returns(s.env) })
   const step = s.stepper(() => calls.attend())
   step()
   const unheard = (ms: number) => {
@@ -189,7 +192,7 @@ it('doubts nobody under any', () => {
 it.each([
   [20, [3], 1],
   [20, [3, 4], 18],
-  [110, [3, 4], 2],
+  [31, [3], 1],
 ])('among %i, missing %j itself, has %i unheard after one time', (count, missed, expected) => {
   const { s, step, unheard } = setUp(count)
   s.says(2, { rollCall: 1 })
@@ -218,17 +221,55 @@ it.each([
 })
 
 it.each([
-  [31, 3000],
-  [32, 11_000],
+  [31, 1000, 3000],
+  [32, 7000, 11_000],
 ])(
-  'among %i members a node that is late by a second waits %i ms for those that nobody accuses',
-  (count, ms) => {
-    const { s, step, unheard } = setUp(count)
+  'among %i members a node that is late by a second waits %i ms for the accused, and %i ms for others',
+  (count, accusedMs, ms) => {
+    const { s, step, unheard } = setUp(count, { downing: manual() })
     s.says(2, { rollCall: 1 })
     s.accuses(2, [3])
     step()
     s.env.worstLagMs = 1000
-    expect([1000, ms - 1].map(unheard)).toEqual([[3], [3]])
+    expect([accusedMs - 1, accusedMs, ms - 1].map(unheard)).toEqual([[], [3], [3]])
     expect(unheard(ms)).toHaveLength(count - 2)
   },
 )
+
+/** Of forty all have answered but 3, whose observers miss it, and the `late` ones. */
+function setUpAnswered(late: readonly number[], setup: Setup = { downing: manual() }) {
+  const scene = setUp(40, setup)
+  const { s, step } = scene
+  for (const n of range(2, 40)) if (n !== 3 && !late.includes(n)) s.says(n, { rollCall: 1 })
+  for (const observer of s.env.overlay.observersOf(uid(3))) s.accuses(numberOf(observer), [3])
+  step()
+  return scene
+}
+
+it('gives up among many whom nobody hears, and does not take it back when its own turns come late', () => {
+  const { s, calls, unheard } = setUpAnswered([])
+  expect(calls.nextPulseMs()).toBe(250)
+  expect([1040, 1042].map(unheard)).toEqual([[], [3]])
+  s.env.worstLagMs = 500
+  expect(unheard(1200)).toEqual([3])
+  expect(calls.nextPulseMs()).toBeUndefined()
+})
+
+it('waits among many while an answer is under way, and for one more time after the last', () => {
+  const { s, unheard } = setUpAnswered([4])
+  expect(unheard(2500)).toEqual([])
+  s.says(4, { rollCall: 1 })
+  expect([2500, 3540, 3542].map(unheard)).toEqual([[], [], [3]])
+})
+
+it('waits among many for a quarter of the quiet time more at most', () => {
+  const { unheard } = setUpAnswered([4], { downing: keepMajority({ stableAfterMs: 6000 }) })
+  expect([2499, 2500].map(unheard)).toEqual([[], [3]])
+})
+
+it('does not raise among many a call that it hears of in the turn in which it suspects somebody', () => {
+  const { s, calls, step } = setUp(40)
+  step(60_000)
+  s.says(2, { rollCall: 1 })
+  expect(calls.open('silence', 10)).toBe(1)
+})

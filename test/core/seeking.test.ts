@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { Returns } from '../../src/core/returns.js'
 import { RollCall } from '../../src/core/roll-call.js'
 import { Seeking } from '../../src/core/seeking.js'
 import { range, Scene, uid } from './scene.js'
@@ -6,7 +7,7 @@ import { range, Scene, uid } from './scene.js'
 /** All but the first two have left a call unanswered. */
 function setUp(count: number) {
   const s = new Scene(count, { observersMax: 2 })
-  const calls = new RollCall(s.env, { isLinked: () => false })
+  const calls = new RollCall(s.env, { isLinked: () => false, returns: new Returns(s.env) })
   const seeking = new Seeking(s.env, calls)
   s.says(2, { rollCall: 1 })
   calls.attend()

@@ -12,6 +12,7 @@ import { Meeting } from '../../src/core/meeting.js'
 import { Observation } from '../../src/core/observation.js'
 import { Quarantine } from '../../src/core/quarantine.js'
 import { Reports } from '../../src/core/reports.js'
+import { Returns } from '../../src/core/returns.js'
 import { RollCall } from '../../src/core/roll-call.js'
 import { prepareShutdown } from '../../src/core/shutdown.js'
 import { troublesOf } from '../../src/core/troubles.js'
@@ -31,8 +32,8 @@ function setUp(count = 4, setup: Setup = {}) {
     () => false,
     links,
   )
-  const view = new View(env, epochs, quarantine, fence, meeting)
-  const rollCall = new RollCall(env, { isLinked: () => false })
+  const view = new View(env, epochs, quarantine, fence, meeting, () => false)
+  const rollCall = new RollCall(env, { isLinked: () => false, returns: new Returns(env) })
   const admission = new Admission(env, {
     names: () => ({ named: NO_UID }),
     isLeftOver: () => false,

@@ -7,6 +7,7 @@ import { Observation } from '../../src/core/observation.js'
 import { Overlay } from '../../src/core/overlay.js'
 import { Quarantine } from '../../src/core/quarantine.js'
 import { computeVerdicts } from '../../src/core/reachability.js'
+import { Returns } from '../../src/core/returns.js'
 import { RollCall } from '../../src/core/roll-call.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { createRandom, pick, randomInteger } from '../../src/time/random.js'
@@ -23,7 +24,11 @@ const identity = (name: string): UniqueAddress => ({
 function observer() {
   const env = new Env(settingsOf(identity('b')))
   const quarantine = new Quarantine(env)
-  const observation = new Observation(env, quarantine, new RollCall(env, { isLinked: () => false }))
+  const observation = new Observation(
+    env,
+    quarantine,
+    new RollCall(env, { isLinked: () => false, returns: new Returns(env) }),
+  )
   const member = { roles: [], appVersion: '', status: 'up', cause: 'none', downReason: 'none' } as const
   for (const [i, name] of [...'abcde'].entries())
     env.state.addMember({ ...identity(name), ...member, upNumber: i + 1 })
@@ -90,7 +95,11 @@ it('#23 after any number of joins, deaths and recoveries a node watches living m
   const random = createRandom(23)
   const self = { uid: makeUid(1, 1), nodeId: 'n0', address: { host: 'h', port: 1 } }
   const env = new Env(settingsOf(self, { observersMax }))
-  const observation = new Observation(env, new Quarantine(env), new RollCall(env, { isLinked: () => false }))
+  const observation = new Observation(
+    env,
+    new Quarantine(env),
+    new RollCall(env, { isLinked: () => false, returns: new Returns(env) }),
+  )
   const member = { roles: [], appVersion: '', upNumber: 1, cause: 'none', downReason: 'none' } as const
   env.state.addMember({ ...self, ...member, status: 'up' })
   const watched = new Set<string>()

@@ -1,5 +1,5 @@
 /** What a cluster does otherwise when it is large: so that a change costs a node about as much among a thousand as among ten. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { LARGE_FROM_MEMBERS } from '../../src/core/pace.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
@@ -43,6 +43,22 @@ describe('a large cluster', () => {
     sim.runFor(100)
     for (const node of nodes.slice(5, 10)) sim.crash(node)
     sim.runUntil(() => sim.agree(SIZE - 4), 60_000, 'the dead are removed, and the newcomer is up')
+  })
+
+  it('compares digests a fifth as often while nothing happens, and as often as before after news', () => {
+    const sim = new Simulation({ seed: 4 })
+    const [node, other] = sim.startFormed(SIZE) as [SimNode, SimNode]
+    const comparisonsIn = (ms: number): number => {
+      const send = vi.spyOn(node.machine['env'], 'send')
+      sim.runFor(ms)
+      const count = send.mock.calls.filter(([, { type }]) => type === 'digest').length
+      send.mockRestore()
+      return count
+    }
+    sim.runFor(10_000)
+    expect(comparisonsIn(20_000)).toBe(4)
+    sim.crash(other)
+    expect(comparisonsIn(5000)).toBeGreaterThanOrEqual(3)
   })
 
   it('calls no roll for a few that die, since nobody can be missing unseen', () => {

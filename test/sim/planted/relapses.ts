@@ -305,4 +305,28 @@ export const RELAPSES: readonly Bug[] = [
     "'unreachable']",
   ),
   relapse('only-observer-is-a-newcomer', 'verdictsAreTrue', 1, 'core/roll-call.ts', 'isLeftToThis ||', ''),
+  relapse(
+    'names-a-founder-beside-a-deaf-member',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    '|| hearsMember ||',
+    '||',
+  ),
+  relapse(
+    'newcomer-hangs-up-on-a-lone-seed',
+    'oneCluster',
+    1,
+    'core/machine.ts',
+    '.opened(this.links.peers())',
+    '.opened([])',
+  ),
+  relapse(
+    'copy-on-a-newcomer-never-welcomed',
+    'keptStateGoesOn',
+    1,
+    'core/founding.ts',
+    'wasCluster ? this.heardVoters() : []',
+    '[]',
+  ),
 ]

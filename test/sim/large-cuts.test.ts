@@ -1,0 +1,110 @@
+/** A cut through a large cluster concerns everybody at once: what it costs must stay bounded, and what is told of it true. */
+import { describe, expect, it } from 'vitest'
+import { keepMajority } from '../../src/core/downing/keep-majority.js'
+import { manual } from '../../src/core/downing/manual.js'
+import { SharedLoops } from '../../src/lab/sim/shared-loops.js'
+import { type SimNode, Simulation, type SimulationOptions } from '../../src/lab/sim/simulation.js'
+
+const SIZE = 64
+const OBSERVERS = 10
+
+function formed(few: number, options: Partial<SimulationOptions> = {}) {
+  const sim = new Simulation({ seed: 1, watched: false, encoded: false, downing: manual(), ...options })
+  const nodes = sim.startFormed(SIZE)
+  sim.runFor(3000)
+  return { sim, nodes, most: nodes.slice(0, -few), rest: nodes.slice(-few) }
+}
+
+const stateOf = ({ machine }: SimNode) => machine['env'].state
+const uidsOf = (members: readonly { readonly uid: string }[]) => members.map(({ uid }) => uid).sort()
+const lostBy = (node: SimNode) => uidsOf(node.eventsOf('unreachable').flatMap(({ members }) => members))
+const newestCall = (nodes: readonly SimNode[]) => Math.max(...nodes.map((n) => stateOf(n).newest.rollCall))
+
+function expectEachOtherLost(most: readonly SimNode[], rest: readonly SimNode[]): void {
+  for (const node of most) expect(lostBy(node)).toEqual(uidsOf(rest))
+  for (const node of rest) expect(lostBy(node)).toEqual(uidsOf(most))
+}
+
+describe('a cut through a large cluster', () => {
+  it('has nobody accuse more than it watched, takes no call to heal, and is no bad link; also a second time', () => {
+    const { sim, nodes, most, rest } = formed(SIZE / 2)
+    for (const time of [1, 2]) {
+      sim.partition(most, rest)
+      sim.runFor(12_000)
+      if (time === 1) expectEachOtherLost(most, rest)
+      for (const node of nodes) {
+        expect(node.state.unreachable).toHaveLength(SIZE / 2)
+        expect(stateOf(node).rows.get(node.uid)?.rows.length ?? 0).toBeLessThanOrEqual(OBSERVERS)
+      }
+      const call = newestCall(nodes)
+      expect(call).toBeLessThanOrEqual(3 * time)
+      sim.network.healAll()
+      sim.runUntil(() => sim.agree(SIZE), 3000, 'there is one view again')
+      sim.runFor(8000)
+      expect(newestCall(nodes)).toBe(call)
+      expect(nodes.map((node) => stateOf(node).rowCount)).toEqual(nodes.map(() => 0))
+      // Links that fail twice are held for flapping.
+      if (time === 1) expect(nodes.flatMap((node) => node.eventsOf('linkDegraded'))).toEqual([])
+    }
+  })
+
+  it('has a small side find each other without dialling all the others', () => {
+    const { sim, most, rest } = formed(3)
+    sim.partition(most, rest)
+    sim.runFor(15_000)
+    for (const node of rest) {
+      expect(uidsOf(node.state.unreachable)).toEqual(uidsOf(most))
+      expect(stateOf(node).rows.get(node.uid)?.rows.length).toBeLessThanOrEqual(OBSERVERS)
+    }
+  })
+
+  it('leaves nobody unwatched whose observers are all on the other side', () => {
+    const { sim, nodes } = formed(1, { settings: { observersMax: 4 } })
+    const [witness, victim] = nodes as [SimNode, SimNode]
+    const observers = victim.machine['env'].overlay.observersOf(victim.uid)
+    const isOver = (node: SimNode, i: number) => node !== witness && (observers.includes(node.uid) || i > 40)
+    const over = nodes.filter(isOver)
+    sim.partition(
+      over,
+      nodes.filter((node) => !over.includes(node)),
+    )
+    sim.runFor(15_000)
+    expect(uidsOf(witness.state.unreachable)).toEqual(uidsOf(over))
+    sim.crash(victim)
+    sim.runUntil(() => witness.state.unreachable.length > over.length, 5000, 'the death is known')
+  })
+
+  it('makes nobody of the own side unreachable where all loops are late', () => {
+    const { sim, nodes, most, rest } = formed(SIZE / 2)
+    const loops = new SharedLoops(sim, nodes, 2, 1.5)
+    let longestMs = 0
+    const until = (isSo: () => boolean, what: string): void => {
+      const look = (): boolean => {
+        longestMs = Math.max(longestMs, ...loops.turnsMs)
+        return isSo()
+      }
+      sim.runUntil(look, 90_000, what)
+    }
+    sim.partition(most, rest)
+    until(() => nodes.every(({ state }) => state.unreachable.length >= SIZE / 2), 'the cut is known')
+    sim.network.healAll()
+    until(() => sim.agree(SIZE), 'there is one view again')
+    expect(longestMs).toBeGreaterThan(400)
+    expectEachOtherLost(most, rest)
+  })
+
+  it('has the smaller side hold its work in time, though it is never quiet', () => {
+    const downing = keepMajority({ stableAfterMs: 10_000, downAllWhenUnstableMs: false })
+    const { sim, most, rest } = formed(12, { downing })
+    const [witness, ...others] = rest as [SimNode, ...SimNode[]]
+    sim.partition(most, rest)
+    sim.runUntil(() => witness.state.unreachable.length === most.length, 10_000, 'the cut is known')
+    for (const node of others.slice(0, 3)) {
+      sim.runFor(6000)
+      sim.crash(node)
+    }
+    sim.runFor(2000)
+    expect(witness.eventsOf('selfFenced').map(({ cause }) => cause)).toEqual(['tooFew'])
+    expect(most.flatMap((node) => node.eventsOf('selfFenced'))).toEqual([])
+  })
+})
