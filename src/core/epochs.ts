@@ -119,7 +119,7 @@ export class Epochs {
     const own = state.ownPresence
     if (highest.leader === self || compareEpochs(highest, reportOf(own)) <= 0) return
     // While somebody is missing nobody can say that all have reported, and there is nothing to make up for.
-    const isAwaited = this.isConcluded(highest) || !this.reports.isOverdue || this.isAnybodyMissing()
+    const isAwaited = !this.reports.isOverdue || this.needsNoReports(highest) || this.isAnybodyMissing()
     if (this.goesByTree() && isAwaited) return
     const view = this.env.agreement.view()
     state.putPresence({ ...own, reportNumber: highest.number, reportLeader: highest.leader, view })
@@ -162,6 +162,12 @@ export class Epochs {
     const epoch = this.highest()
     const view = state.presences.get(epoch.leader)?.view
     return this.isConcluded(epoch) && (view === undefined || sameView(view, agreement.view()))
+  }
+
+  /** A founder concludes alone, and still needs those of the first members to bring them up. */
+  private needsNoReports(epoch: Epoch): boolean {
+    const { env } = this
+    return this.isConcluded(epoch) && (env.formed || !env.isEnough(env.living()))
   }
 
   private isConcluded(epoch: Epoch): boolean {

@@ -5,7 +5,7 @@
 import { type Address, compareAddress, NO_UID, sameAddress } from './address.js'
 import type { Env } from './env.js'
 import type { Outsider } from './outsiders.js'
-import type { Voter } from './voters.js'
+import { VOTERS_MAX, type Voter } from './voters.js'
 
 /** Before silence is told of, and before anybody founds who has not heard all others: they may be members. */
 export const LISTEN_MS = 1000
@@ -38,13 +38,26 @@ export class FoundingQuorum {
   isMet(others: readonly Voter[], isFor: (voter: Voter) => boolean, startedMs: number): boolean {
     const share = this.shareOf(others, isFor)
     if (share === undefined) return false
-    return this.env.nowMs >= startedMs + this.silentMs(share, others) || this.areOutside(share, others)
+    const { nowMs } = this.env
+    return (
+      nowMs >= startedMs + this.silentMs(share, others, this.voterCount) || this.areOutside(share, others)
+    )
+  }
+
+  /**
+   * The voters of a large cluster say little of where most of its members are: the smaller side of a cut may have most of them. So the same has to hold
+   * of `all` members that may be there, of `count` besides this node. Undefined where it does; else after how long it would, whoever is silent.
+   */
+  restWaitMs(all: readonly Voter[], count: number, startedMs: number): number | undefined {
+    if (this.areOutside('most', all)) return undefined
+    const silentMs = this.silentMs('most', all, count)
+    return this.env.nowMs >= startedMs + silentMs ? undefined : silentMs
   }
 
   /** After which they would be, whoever is silent; infinite where that does not help. */
   waitMs(others: readonly Voter[], isFor: (voter: Voter) => boolean): number {
     const share = this.shareOf(others, isFor)
-    return share === undefined ? Number.POSITIVE_INFINITY : this.silentMs(share, others)
+    return share === undefined ? Number.POSITIVE_INFINITY : this.silentMs(share, others, this.voterCount)
   }
 
   /**
@@ -88,9 +101,9 @@ export class FoundingQuorum {
    * How long silent voters are waited for. They may be members that go on: of the last cluster until their quiet time is over, and longer
    * where the others are not enough by its strategy to end them, or are only half, whose last words may have left it to them.
    */
-  private silentMs(share: Share, others: readonly Voter[]): number {
+  private silentMs(share: Share, others: readonly Voter[], count: number): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
-    if (!this.areMostHeard(others) && !this.hasTheOne(others)) return Number.POSITIVE_INFINITY
+    if (!this.areMostHeard(others, count) && !this.hasTheOne(others)) return Number.POSITIVE_INFINITY
     if (lastMembers.length === 0) return share === 'most' ? LISTEN_MS : seedNodeTimeoutMs
     const doEnd = this.mayEndSilent(others) || this.mustSilentEnd(others)
     if (share === 'half' || !doEnd) return Number.POSITIVE_INFINITY
@@ -98,10 +111,10 @@ export class FoundingQuorum {
   }
 
   /** Of all voters: those that have gone may have been in a cluster with the silent ones until they did. */
-  private areMostHeard(others: readonly Voter[]): boolean {
+  private areMostHeard(others: readonly Voter[], count: number): boolean {
     const own = this.hasLeft ? 0 : 1
     const heard = others.filter((voter) => this.isSurelyHeard(voter)).length
-    return (heard + own) * 2 > this.voterCount + own
+    return (heard + own) * 2 > count + own
   }
 
   /** Whoever speaks from another address may be a second process of that name, while the remembered one goes on with the silent. */
@@ -157,7 +170,10 @@ export class FoundingQuorum {
       .map((member) => ({ status: 'up' as const, roles: [], upNumber: 2, reachable: true, ...member }))
       .sort((a, b) => compareAddress(a.address, b.address))
     const reached = new Set((isMeant(true) ? [...meant, self] : meant).map(({ uid }) => uid))
-    const verdicts = members.map((oldest) =>
+    // Among many it matters on which side the oldest is, not who it is.
+    const oneOf = (isReached: boolean) => members.find(({ uid }) => reached.has(uid) === isReached) ?? []
+    const candidates = members.length > VOTERS_MAX ? [true, false].flatMap(oneOf) : members
+    const verdicts = candidates.map((oldest) =>
       downing.isEnough?.(
         members.map((member) => (member === oldest ? { ...member, upNumber: 1 } : member)),
         reached,

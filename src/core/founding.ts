@@ -14,7 +14,7 @@ import { Nomination, WORD_HOLDS_MS } from './nomination.js'
 import { type Outsider, Outsiders } from './outsiders.js'
 import { Refusals } from './refusals.js'
 import { SilentCallees } from './silent-callees.js'
-import { calleesOf, type Electorate, electorateOf, type Voter } from './voters.js'
+import { calleesOf, differing, type Electorate, electorateOf, VOTERS_MAX, type Voter } from './voters.js'
 
 /** An address must refuse for so long where a process that is starting again is expected there. */
 const REMEMBERED_REFUSES_MS = 15_000
@@ -30,8 +30,11 @@ export class Founding {
   private readonly silent: SilentCallees
   /** Other names of this node. */
   private readonly ownAddresses: Address[]
-  private electorate: Electorate = { others: [], isVoter: false, hasLeft: false }
+  private electorate: Electorate = { others: [], rest: [], isVoter: false, hasLeft: false }
   private called: readonly Address[] = []
+  /** How many were voters, and are gone. */
+  private passed = 0
+  private areRestCalled = false
   private startedMs = 0
   /** Since when enough agree, also as `turn`; and whether they are to be asked once more. */
   private agreedTurn: number | undefined
@@ -97,7 +100,8 @@ export class Founding {
 
   /** True while it may come to this node to found a cluster: the time to join does not run out meanwhile. */
   get mayFound(): boolean {
-    return this.electorate.isVoter
+    const { isVoter, others, rest } = this.electorate
+    return isVoter || (rest.length > 0 && others.every(({ address }) => this.refusals.has(address)))
   }
 
   /** This node would found the cluster itself, if enough others agreed. */
@@ -174,7 +178,9 @@ export class Founding {
   /** Why this node founds a cluster now; undefined while it does not. `hearsMember`: a cluster is there to be joined. */
   decide(hearsMember: boolean): string | undefined {
     if (this.ordered) return 'an operator has told it to'
-    if (hearsMember || !this.electorate.isVoter) return undefined
+    if (hearsMember) return undefined
+    this.replaceGoneVoters()
+    if (!this.electorate.isVoter) return undefined
     this.silent.callIfDue()
     if (this.silent.oneWillSpeak) return undefined
     const expected = this.clustersExpectedAt()
@@ -192,7 +198,7 @@ export class Founding {
     }
     if (others.length > 0) this.nomination.alone = undefined
     else if (this.nomination.mayBeForestalled()) return undefined
-    else
+    else if (this.areRestOut())
       return this.electorate.others.length === 0
         ? 'there is nobody to ask'
         : 'no process answers where the others were'
@@ -204,8 +210,42 @@ export class Founding {
       return `the others were silent for ${foundAloneAfterMs} ms`
     const missing = others.filter((voter) => this.heard(voter) === undefined)
     const heard = others.filter((voter) => !missing.includes(voter))
-    this.tellOfWaiting(addressesOf(heard), addressesOf(missing), () => this.foundsInMs(others))
+    const further = this.areRestCalled ? silent.slice(0, VOTERS_MAX) : []
+    this.tellOfWaiting(addressesOf(heard), differing([...addressesOf(missing), ...further]), () =>
+      this.foundsInMs(others),
+    )
     return undefined
+  }
+
+  /** Where no process is left of all voters, the next members of the last cluster take their places, alike for everybody. */
+  private replaceGoneVoters(): void {
+    const { isVoter, others, rest } = this.electorate
+    if (isVoter || rest.length === 0 || this.standing().length > 0) return
+    this.passed += others.length
+    this.chooseVoters()
+    this.call(this.electorate.others)
+  }
+
+  /** Whether the members of the last cluster that have no vote are outside as well, or must have ended. They are called when it comes to that. */
+  private areRestOut(): boolean {
+    if (this.electorate.rest.length === 0) return true
+    if (!this.areRestCalled) {
+      this.areRestCalled = true
+      this.call(this.electorate.rest)
+      this.silent.calledMore()
+    }
+    return !this.silent.mayAnswer && this.restWaitMs() === undefined
+  }
+
+  private restWaitMs(): number | undefined {
+    const { others, rest } = this.electorate
+    const all = [...others, ...rest]
+    return this.quorum.restWaitMs(this.standing(all), all.length, this.startedMs)
+  }
+
+  private call(voters: readonly Voter[]): void {
+    this.called = differing([...this.called, ...addressesOf(voters)])
+    for (const { address } of voters) this.env.calls.connect('joining', address)
   }
 
   /**
@@ -275,8 +315,9 @@ export class Founding {
   }
 
   private chooseVoters(): void {
-    this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn)
-    this.called = calleesOf(this.env.settings, this.env.seeds, this.isOwn)
+    this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn, this.passed)
+    const known = this.called.filter((address) => !this.isOwn(address))
+    this.called = differing([...calleesOf(this.env.settings, this.env.seeds, this.isOwn), ...known])
     this.quorum.voterCount = this.electorate.others.length
     this.quorum.hasLeft = this.electorate.hasLeft
   }
@@ -285,10 +326,8 @@ export class Founding {
     this.ownAddresses.some((own) => sameAddress(own, address))
 
   /** Voters besides this node whose processes may be there. */
-  private standing(): readonly Voter[] {
-    return this.electorate.others.filter(
-      (voter) => this.heard(voter) !== undefined || !this.refusals.isGone(voter.address),
-    )
+  private standing(voters = this.electorate.others): readonly Voter[] {
+    return voters.filter((voter) => this.heard(voter) !== undefined || !this.refusals.isGone(voter.address))
   }
 
   private refusesMs(): number {
@@ -307,7 +346,7 @@ export class Founding {
    */
   private isAgreed(others: readonly Voter[]): boolean {
     const isFor = (voter: Voter): boolean => this.supports(voter)
-    if (!this.quorum.isMet(others, isFor, this.startedMs)) {
+    if (!this.quorum.isMet(others, isFor, this.startedMs) || !this.areRestOut()) {
       this.agreedTurn = undefined
       return false
     }
@@ -390,10 +429,14 @@ export class Founding {
   private foundsInMs(others: readonly Voter[]): number | undefined {
     const { nowMs, settings } = this.env
     const gone = others.flatMap(({ address }) => this.refusals.goneAtMs(address) ?? [])
-    const ends = gone.length === others.length ? [Math.max(...gone)] : []
+    const restMs = this.areRestCalled ? (this.restWaitMs() ?? 0) : 0
+    const ends = gone.length === others.length && restMs === 0 ? [Math.max(...gone)] : []
     if (settings.foundAloneAfterMs > 0) ends.push(this.startedMs + settings.foundAloneAfterMs)
     const silentMs = this.isCandidate
-      ? this.quorum.waitMs(others, (voter) => this.supports(voter))
+      ? Math.max(
+          restMs,
+          this.quorum.waitMs(others, (voter) => this.supports(voter)),
+        )
       : Number.POSITIVE_INFINITY
     if (Number.isFinite(silentMs)) ends.push(this.startedMs + silentMs)
     return ends.length === 0 ? undefined : Math.max(0, Math.min(...ends) - nowMs)

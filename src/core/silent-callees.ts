@@ -43,6 +43,11 @@ export class SilentCallees {
     this.call(this.addresses().filter((address) => !sameAddress(address, linked)))
   }
 
+  /** Further addresses have just been called for the first time. */
+  calledMore(): void {
+    this.signMs = this.env.nowMs
+  }
+
   oneAnswers(): void {
     this.answeredMs = this.env.nowMs
   }

@@ -1,12 +1,12 @@
 /**
  * Who decides whether a cluster is founded: the members of the last one where this node remembers some, else its seeds. Those of a large
- * cluster can neither all be called, nor all be waited for: some decide for them.
+ * cluster cannot all call each other: some choose the founder for them, and that one alone calls the rest, before it founds anything.
  */
 import { type Address, formatAddress, type Uid } from './address.js'
 import { mix } from './hash.js'
 import type { LastMember, MachineSettings } from './settings.js'
 
-const VOTERS_MAX = 15
+export const VOTERS_MAX = 15
 
 export interface Voter {
   readonly address: Address
@@ -17,6 +17,8 @@ export interface Voter {
 export interface Electorate {
   /** Besides this node. */
   readonly others: readonly Voter[]
+  /** Further members of the last cluster. They have no vote, but may go on with it. */
+  readonly rest: readonly Voter[]
   readonly isVoter: boolean
   /** It has left the others, who decide without it: it founds a cluster only where they name it, or are gone. */
   readonly hasLeft: boolean
@@ -24,25 +26,29 @@ export interface Electorate {
 
 type Settings = Pick<MachineSettings, 'self' | 'lastMembers'>
 
-/** `isOwn`: whether an address is this node's, by any of its names. */
+/** `isOwn`: whether an address is this node's, by any of its names. `passed`: so many were voters before, and are gone. */
 export function electorateOf(
   { self, lastMembers }: Settings,
   seeds: readonly Address[],
   isOwn: (address: Address) => boolean,
+  passed = 0,
 ): Electorate {
   const members = lastMembers.filter(({ isFormer }) => isFormer !== true)
   if (members.length === 0) {
     const others = differing(seeds.filter((seed) => !isOwn(seed)))
     return {
       others: others.map((address) => ({ address, nodeId: undefined })),
+      rest: [],
       isVoter: seeds.some(isOwn),
       hasLeft: false,
     }
   }
   const { nodeId, address } = self
-  const all = sample([...othersIn(members, self, isOwn), { nodeId, address }])
+  const others = othersIn(members, self, isOwn)
+  const all = sample([...others, { nodeId, address }], passed)
   return {
     others: all.filter((voter) => voter.nodeId !== nodeId),
+    rest: others.filter((member) => !all.includes(member)),
     isVoter: all.some((voter) => voter.nodeId === nodeId),
     hasLeft: !members.some((member) => member.nodeId === nodeId),
   }
@@ -78,16 +84,16 @@ function othersIn(
   return members.filter((member) => member.nodeId !== nodeId && !isOwn(member.address))
 }
 
-function differing(addresses: readonly Address[]): readonly Address[] {
+export function differing(addresses: readonly Address[]): readonly Address[] {
   return [...new Map(addresses.map((address) => [formatAddress(address), address])).values()]
 }
 
 /** As many as can be asked, chosen alike by everybody and not by their addresses: what is lost together often stands together. */
-function sample<T extends Voter>(voters: readonly T[]): readonly T[] {
+function sample<T extends Voter>(voters: readonly T[], passed = 0): readonly T[] {
   if (voters.length <= VOTERS_MAX) return voters
   const keys = new Map(voters.map((voter) => [voter, keyOf(voter.nodeId ?? formatAddress(voter.address))]))
   const byKey = (a: T, b: T) => (keys.get(a) as number) - (keys.get(b) as number)
-  return voters.toSorted(byKey).slice(0, VOTERS_MAX)
+  return voters.toSorted(byKey).slice(passed, passed + VOTERS_MAX)
 }
 
 function keyOf(name: string): number {

@@ -149,7 +149,7 @@ it('counts nobody twice, nor whoever had its name or its address', () => {
   const isOwn = ({ port }: Address) => port === 1
   expect(
     electorateOf({ self: peer(1), lastMembers: [{ ...peer(5), isFormer: true }] }, [2, 2].map(at), isOwn),
-  ).toEqual({ others: [{ address: at(2) }], isVoter: false, hasLeft: false })
+  ).toEqual({ others: [{ address: at(2) }], rest: [], isVoter: false, hasLeft: false })
   expect(
     calleesOf({ self: peer(1), lastMembers: [peer(1, 1, 5), peer(2, 2, 1), peer(3)] }, [], isOwn),
   ).toEqual([at(3)])

@@ -23,6 +23,12 @@ describe('a large cluster', () => {
     }
   })
 
+  it('brings up its first members though their reports are lost on the way to the founder', () => {
+    const sim = new Simulation({ seed: 1, settings: { minMembers: SIZE } })
+    for (let i = 0; i < SIZE; i++) vi.spyOn(sim.start().machine['reports'], 'flush').mockReturnValue()
+    sim.runUntil(() => sim.agree(SIZE), 15_000, 'all are up everywhere')
+  })
+
   it('lets a newcomer up by reports that only the leader hears', () => {
     const sim = new Simulation({ seed: 2 })
     const nodes = sim.startFormed(SIZE)

@@ -170,7 +170,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-waits-long-for-min-members',
     'keptStateGoesOn',
-    95,
+    1,
     'services/snapshots/witnesses.ts',
     'member.uid === this.#founder',
     'false',
@@ -328,5 +328,14 @@ export const RELAPSES: readonly Bug[] = [
     'core/founding.ts',
     'wasCluster ? this.heardVoters() : []',
     '[]',
+  ),
+  relapse('smaller-side-has-most-voters', 'oneCluster', 1, 'core/founding.ts', ' || !this.areRestOut()', ''),
+  relapse(
+    'all-voters-are-dead',
+    'oneClusterAgain',
+    1,
+    'core/founding.ts',
+    'this.passed += others.length',
+    'return',
   ),
 ]
