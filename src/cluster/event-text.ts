@@ -342,7 +342,15 @@ export function formingText({ present, minMembers, missingByRole }: EventOf<'for
   return `the first members come up together (${options}): there are ${present}, who wait for ${missing}. Start them, with the same name and seeds`
 }
 
-function foundingText({ heard, missing, foundsInMs }: EventOf<'foundingWaits'>): string {
+function foundingText({ heard, missing, foundsInMs, hasVote }: EventOf<'foundingWaits'>): string {
+  if (hasVote === false) {
+    const outside = heard.length === 0 ? '' : `; waiting too, and telling for whom: ${addressesText(heard)}`
+    const silent = missing.length === 0 ? '' : `; no answer from ${addressesText(missing)}`
+    return (
+      `other members of the last cluster decide on founding the next one${outside}${silent}. Start those that are missing; or, if no ` +
+      'cluster of this name can be running, found one now with `skein found`'
+    )
+  }
   const when =
     foundsInMs === undefined
       ? 'This node never founds one without them'

@@ -25,6 +25,8 @@ export class BadLinks {
   private seenVerdicts: Verdicts | undefined
   /** Something has changed since the last look. */
   private isStale = false
+  /** The last look was put off, and nothing is told until the next one. */
+  private waits = false
   private toldList: readonly BadLink[] | undefined
 
   /** `isInFlux`: who is behind a cut, or back from it, is not known yet. */
@@ -42,6 +44,7 @@ export class BadLinks {
     this.seenRows = state.rowsVersion
     this.seenVerdicts = verdicts
     if (this.isStale && nowMs >= this.lookedMs + LOOK_INTERVAL_MS) this.look(viewOf)
+    if (this.waits) return
     for (const link of this.links.values()) {
       if (link.told || nowMs < link.sinceMs + DEGRADED_AFTER_MS) continue
       link.told = true
@@ -65,6 +68,7 @@ export class BadLinks {
 
   nextDeadline(): number | undefined {
     let deadline = this.isStale ? this.lookedMs + LOOK_INTERVAL_MS : undefined
+    if (this.waits) return deadline
     for (const { told, sinceMs } of this.links.values())
       if (!told) deadline = earliest(deadline, sinceMs + DEGRADED_AFTER_MS)
     return deadline
@@ -74,8 +78,8 @@ export class BadLinks {
     const { state, verdicts, nowMs } = this.env
     this.lookedMs = nowMs
     // In a large cluster that may take longer than a link has to be bad.
-    if (this.env.isLarge && state.rowCount > this.env.settings.observersMax && this.isInFlux())
-      return this.forgetUntold()
+    this.waits = this.env.isLarge && state.rowCount > this.env.settings.observersMax && this.isInFlux()
+    if (this.waits) return
     this.isStale = false
     const found = new Set<string>()
     for (const [observer, subject] of degradedLinks(state, verdicts)) {
@@ -88,10 +92,6 @@ export class BadLinks {
       this.links.delete(key)
       if (link.told) this.tell('linkRestored', link, viewOf)
     }
-  }
-
-  private forgetUntold(): void {
-    for (const [key, { told }] of this.links) if (!told) this.links.delete(key)
   }
 
   private tell(

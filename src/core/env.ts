@@ -38,7 +38,7 @@ const SLOW_LAG_MS = 500
 /** Where turns come late, so many go by between two looks at many accusations: gossip makes a hop in each. */
 const TURNS_A_LOOK = 2
 
-/** Of the quiet time: both sides of a cut have to know of it long before either decides. */
+/** Of the shortest time of the strategy: both sides of a cut have to know of it long before either decides. */
 const PATIENCE_SHARE = 0.25
 const PATIENCE_MS_MAX = 6000
 
@@ -132,8 +132,9 @@ export class Env {
 
   /** No more of it than finding out about a cut may be put off. */
   withinPatience(waitMs: number): number {
-    const { stableAfterMs } = this.settings.downing
-    return Math.min(waitMs, PATIENCE_MS_MAX, stableAfterMs > 0 ? stableAfterMs * PATIENCE_SHARE : waitMs)
+    const { stableAfterMs, downRemovalMarginMs, downAllWhenUnstableMs } = this.settings.downing
+    const times = [stableAfterMs, downRemovalMarginMs ?? 0, downAllWhenUnstableMs ?? 0].filter((ms) => ms > 0)
+    return Math.min(waitMs, PATIENCE_MS_MAX, Math.min(...times) * PATIENCE_SHARE)
   }
 
   /** Living members, ordered by uid: a defined order for everything that iterates. The same array until one changes. */

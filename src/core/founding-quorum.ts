@@ -49,6 +49,7 @@ export class FoundingQuorum {
    * of `all` members that may be there, of `count` besides this node. Undefined where it does; else after how long it would, whoever is silent.
    */
   restWaitMs(all: readonly Voter[], count: number, startedMs: number): number | undefined {
+    if (this.mayHaveFormed(all)) return Number.POSITIVE_INFINITY
     if (this.areOutside('most', all)) return undefined
     const silentMs = this.silentMs('most', all, count)
     return this.env.nowMs >= startedMs + silentMs ? undefined : silentMs

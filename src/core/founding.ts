@@ -32,8 +32,8 @@ export class Founding {
   private readonly ownAddresses: Address[]
   private electorate: Electorate = { others: [], rest: [], isVoter: false, hasLeft: false }
   private called: readonly Address[] = []
-  /** How many were voters, and are gone. */
-  private passed = 0
+  /** Those that were voters, and are lost. */
+  private passed: readonly Voter[] = []
   private areRestCalled = false
   private startedMs = 0
   /** Since when enough agree, also as `turn`; and whether they are to be asked once more. */
@@ -100,8 +100,7 @@ export class Founding {
 
   /** True while it may come to this node to found a cluster: the time to join does not run out meanwhile. */
   get mayFound(): boolean {
-    const { isVoter, others, rest } = this.electorate
-    return isVoter || (rest.length > 0 && others.every(({ address }) => this.refusals.has(address)))
+    return this.electorate.isVoter || this.electorate.rest.length > 0
   }
 
   /** This node would found the cluster itself, if enough others agreed. */
@@ -179,8 +178,8 @@ export class Founding {
   decide(hearsMember: boolean): string | undefined {
     if (this.ordered) return 'an operator has told it to'
     if (hearsMember) return undefined
-    this.replaceGoneVoters()
-    if (!this.electorate.isVoter) return undefined
+    this.replaceLostVoters()
+    if (!this.electorate.isVoter) return void this.tellOfVoters()
     this.silent.callIfDue()
     if (this.silent.oneWillSpeak) return undefined
     const expected = this.clustersExpectedAt()
@@ -217,13 +216,36 @@ export class Founding {
     return undefined
   }
 
-  /** Where no process is left of all voters, the next members of the last cluster take their places, alike for everybody. */
-  private replaceGoneVoters(): void {
+  /**
+   * Where all voters are gone, or silent for as long as anybody waits, the next members of the last cluster take their places, alike for everybody:
+   * until one of those before is heard again.
+   */
+  private replaceLostVoters(): void {
     const { isVoter, others, rest } = this.electorate
-    if (isVoter || rest.length === 0 || this.standing().length > 0) return
-    this.passed += others.length
+    const isHeard = (voter: Voter): boolean => this.heard(voter) !== undefined
+    if (this.passed.some(isHeard)) this.passed = []
+    else if (isVoter || rest.length === 0 || others.some(isHeard)) return
+    else if (this.standing().length > 0 && this.env.nowMs < this.foundsAloneMs()) return
+    else this.passed = [...this.passed, ...others]
+    this.startedMs = this.env.nowMs
     this.chooseVoters()
     this.call(this.electorate.others)
+  }
+
+  /** A member of a large cluster that has no vote waits as long as those that have. */
+  private tellOfVoters(): void {
+    const { others, rest } = this.electorate
+    if (rest.length === 0 || !this.isDueToTell()) return
+    const heard = others.filter((voter) => this.heard(voter) !== undefined)
+    const missing = addressesOf(others.filter((voter) => !heard.includes(voter)))
+    this.toldMs = this.env.nowMs
+    this.env.publish({
+      type: 'foundingWaits',
+      heard: addressesOf(heard),
+      missing,
+      foundsInMs: undefined,
+      hasVote: false,
+    })
   }
 
   /** Whether the members of the last cluster that have no vote are outside as well, or must have ended. They are called when it comes to that. */
@@ -315,7 +337,7 @@ export class Founding {
   }
 
   private chooseVoters(): void {
-    this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn, this.passed)
+    this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn, this.passed.length)
     const known = this.called.filter((address) => !this.isOwn(address))
     this.called = differing([...calleesOf(this.env.settings, this.env.seeds, this.isOwn), ...known])
     this.quorum.voterCount = this.electorate.others.length
@@ -418,11 +440,14 @@ export class Founding {
     missing: readonly Address[],
     foundsInMs: () => number | undefined,
   ): void {
-    const { nowMs } = this.env
-    const dueMs = this.toldMs === undefined ? this.startedMs + LISTEN_MS : this.toldMs + TELL_INTERVAL_MS
-    if (nowMs < dueMs || missing.length === 0) return
-    this.toldMs = nowMs
+    if (!this.isDueToTell() || missing.length === 0) return
+    this.toldMs = this.env.nowMs
     this.env.publish({ type: 'foundingWaits', heard, missing, foundsInMs: foundsInMs() })
+  }
+
+  private isDueToTell(): boolean {
+    const dueMs = this.toldMs === undefined ? this.startedMs + LISTEN_MS : this.toldMs + TELL_INTERVAL_MS
+    return this.env.nowMs >= dueMs
   }
 
   /** Where all others refuse, and go on refusing, there is nobody to wait for much longer. */

@@ -352,9 +352,7 @@ export class Links {
       if (unanswered(link) && nowMs >= link.vectorMs + patienceMs) this.sendVector(link, true)
     const link = ready[Math.floor(settings.random() * ready.length)]
     if (link !== undefined && !unanswered(link) && this.isQuiet()) this.env.send(link.uid, this.ownDigest())
-    const isOwed = [...this.links.values()].some(
-      (one) => one.vectorOwed || (ready.includes(one) && unanswered(one)),
-    )
+    const isOwed = ready.some(unanswered) || [...this.links.values()].some(({ vectorOwed }) => vectorOwed)
     this.restingCount = isOwed ? 0 : this.restingCount + 1
     const rests = this.env.isLarge && this.restingCount > RESTING_INTERVALS
     this.nextDigestMs = nowMs + settings.digestIntervalMs * (rests ? RESTING_INTERVALS : 1)

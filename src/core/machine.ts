@@ -216,7 +216,10 @@ export class Machine {
       this.departure.sayLastWord()
       this.end(ending.reason, ending.detail)
     }
-    this.settling.done(earliest(this.parts.nextDeadline(), this.seedsUntilMs), this.fence.nextDeadline())
+    this.settling.done(
+      earliest(this.parts.nextDeadline(), this.seedsUntilMs),
+      earliest(this.fence.nextDeadline(), this.downing.nextDeadline()),
+    )
   }
 
   /** When `handle` wants to be called with a `deadline` input at the latest; undefined when never. */

@@ -428,6 +428,8 @@ export type ClusterEvent =
       readonly heard: readonly Address[]
       readonly missing: readonly Address[]
       readonly foundsInMs: number | undefined
+      /** Present on members of a large cluster that leave the founding to others; `heard` and `missing` are those others. */
+      readonly hasVote?: false
     }
   /** This node has founded a cluster. `why` is a sentence. `returning`: the nodeIds of members of an earlier one that wait to join. */
   | { readonly type: 'clusterFounded'; readonly why: string; readonly returning?: readonly string[] }

@@ -93,7 +93,7 @@ export class Nomination {
     const passed = new Set<Outsider>()
     let next = this.outsiders.get(first.uid)
     while (next !== undefined && !passed.has(next)) {
-      if (compareAddress(next.peer.address, this.env.settings.self.address) < 0) return false
+      if (this.leavesItTo(next.peer)) return false
       if (next.named === this.env.self) return this.voters.electorate().isVoter
       passed.add(next)
       next = this.outsiders.get(next.named ?? NO_UID)
@@ -120,7 +120,14 @@ export class Nomination {
   private isForemost(other: UniqueAddress): boolean {
     const { isVoter, hasLeft } = this.voters.electorate()
     const isAlike = hasLeft && this.outsiders.get(other.uid)?.remembers === true
-    return isVoter && (!isAlike || compareAddress(this.env.settings.self.address, other.address) < 0)
+    return isVoter && !(isAlike && this.leavesItTo(other))
+  }
+
+  /** To a lower one, for a while: as a member of a large cluster that one may have no vote, and never stand. */
+  private leavesItTo({ uid, address }: UniqueAddress): boolean {
+    const { namedMs = 0, answeredMs = 0 } = this.outsiders.get(uid) ?? {}
+    const mayStand = answeredMs < namedMs + STALEMATE_MS
+    return compareAddress(address, this.env.settings.self.address) < 0 && mayStand
   }
 
   private lowest(): UniqueAddress | undefined {

@@ -17,6 +17,8 @@ export interface Outsider {
   answeredMs: number
   /** Whom it has named in that. Undefined of nodes of 9bb8f11 and older, which name nobody. */
   named: Uid | undefined
+  /** Since when it names that one. */
+  namedMs: number
   /** It remembers a cluster: it is the node whose nodeId it has, wherever it is now. */
   remembers: boolean
 }
@@ -65,6 +67,7 @@ export class Outsiders {
     outsider.isHeard = true
     outsider.answerTurn = turn
     outsider.answeredMs = nowMs
+    if (outsider.named !== named) outsider.namedMs = nowMs
     outsider.named = named
     outsider.remembers = remembers
   }
@@ -129,6 +132,7 @@ export class Outsiders {
       answerTurn: undefined,
       answeredMs: Number.NEGATIVE_INFINITY,
       named: undefined,
+      namedMs: 0,
       remembers: false,
     }
     this.all.set(peer.uid, outsider)

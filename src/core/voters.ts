@@ -26,7 +26,7 @@ export interface Electorate {
 
 type Settings = Pick<MachineSettings, 'self' | 'lastMembers'>
 
-/** `isOwn`: whether an address is this node's, by any of its names. `passed`: so many were voters before, and are gone. */
+/** `isOwn`: whether an address is this node's, by any of its names. `passed`: so many were voters before, and are lost. */
 export function electorateOf(
   { self, lastMembers }: Settings,
   seeds: readonly Address[],

@@ -78,6 +78,10 @@ it.each<[ShellEvent, RegExp]>([
   [{ ...other, outcome: 'waits' }, /^warn/],
   [waits, /^warn .*7001, and there.*never founds one without them\./],
   [
+    { ...waits, hasVote: false },
+    /^warn other members of the last cluster decide.*no answer from .*7001\. Start those/,
+  ],
+  [
     { ...waits, heard: Array(6).fill(b.address), foundsInMs: 1 },
     /in 1 s \(also waiting: (\S+ ){5}and 1 more/,
   ],

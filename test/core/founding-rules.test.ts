@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { NO_UID } from '../../src/core/address.js'
 import { keepReferee } from '../../src/core/downing/keep-referee.js'
 import { Founding } from '../../src/core/founding.js'
+import { electorateOf } from '../../src/core/voters.js'
 import { at, numberOf, peer, range, Scene, type Setup, uid } from './scene.js'
 
 const remembering = (count: number) => ({ lastMembers: range(1, count).map((n) => peer(n)) })
@@ -315,4 +316,44 @@ it('without a vote names the lowest that remembers, and never itself', () => {
   names(7, 1, true)
   names(9, 9, true)
   expect([choice(), founding.nextDeadline()]).toEqual([7, undefined])
+})
+
+/** Of forty remembered members this node is one that has no vote at first, and the last to get one. */
+function setUpLast(setup: Setup = {}) {
+  const { lastMembers } = remembering(40)
+  const of = (n: number, passed: number) =>
+    electorateOf({ self: peer(n), lastMembers }, [], ({ port }) => port === n, passed)
+  const self = range(1, 40).find((n) => of(n, 30).isVoter) as number
+  const votersOf = (passed: number) => of(self, passed).others.map(({ address }) => address)
+  return { ...setUp({ self: peer(self), seeds: [], lastMembers, ...setup }), votersOf }
+}
+
+it('waits without a vote as long as the voters do, and says so', () => {
+  const { s, founding, founds, names, votersOf } = setUpLast()
+  const [first, ...others] = votersOf(0)
+  names(first?.port as number, 0, true)
+  expect([founds(1000), founds(200_000), founding.mayFound]).toEqual([false, false, true])
+  const told = {
+    type: 'foundingWaits',
+    heard: [first],
+    missing: others,
+    foundsInMs: undefined,
+    hasVote: false,
+  }
+  expect(s.events()).toEqual([told, told])
+})
+
+it('turns to the next voters where all are silent, waits anew, and turns back when one is heard', () => {
+  const { s, founds, names, votersOf } = setUpLast({ foundAloneAfterMs: 20_000 })
+  const missingAt = (ms: number) => {
+    expect(founds(ms)).toBe(false)
+    return s.events().flatMap((event) => (event.type === 'foundingWaits' ? event.missing : []))
+  }
+  expect(missingAt(19_999)).toEqual(votersOf(0))
+  missingAt(20_000)
+  expect(missingAt(39_999)).toEqual(votersOf(15))
+  missingAt(40_000)
+  expect(missingAt(59_999)).toEqual(votersOf(30))
+  names(votersOf(0)[0]?.port as number, 0, true)
+  expect(missingAt(70_000)).toEqual(votersOf(0).slice(1))
 })

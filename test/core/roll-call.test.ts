@@ -262,8 +262,8 @@ it('waits among many while an answer is under way, and for one more time after t
   expect([2500, 3540, 3542].map(unheard)).toEqual([[], [], [3]])
 })
 
-it('waits among many for a quarter of the quiet time more at most', () => {
-  const { unheard } = setUpAnswered([4], { downing: keepMajority({ stableAfterMs: 6000 }) })
+it('waits among many for a quarter of the shortest time of the strategy more at most', () => {
+  const { unheard } = setUpAnswered([4], { downing: keepMajority({ downRemovalMarginMs: 6000 }) })
   expect([2499, 2500].map(unheard)).toEqual([[], [3]])
 })
 

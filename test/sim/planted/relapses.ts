@@ -49,7 +49,7 @@ export const RELAPSES: readonly Bug[] = [
     'oneCluster',
     87,
     'core/founding-quorum.ts',
-    '!this.areMostHeard(others)',
+    '!this.areMostHeard(others, count)',
     'false',
   ),
   relapse(
@@ -76,7 +76,14 @@ export const RELAPSES: readonly Bug[] = [
     'this.founding.returning()',
     '[]',
   ),
-  relapse('only-a-newcomer-remembers', 'comesToRest', 61, 'core/nomination.ts', '!isAlike ||', '!hasLeft ||'),
+  relapse(
+    'only-a-newcomer-remembers',
+    'comesToRest',
+    61,
+    'core/nomination.ts',
+    '!(isAlike && this.leavesItTo(other))',
+    '(!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)',
+  ),
   relapse(
     'founder-loses-its-first-newcomers',
     'oneCluster',
@@ -335,7 +342,8 @@ export const RELAPSES: readonly Bug[] = [
     'oneClusterAgain',
     1,
     'core/founding.ts',
-    'this.passed += others.length',
+    'this.passed = [...this.passed, ...others]',
     'return',
   ),
+  relapse('lowest-has-no-vote', 'oneClusterAgain', 1, 'core/nomination.ts', ' && mayStand', ''),
 ]

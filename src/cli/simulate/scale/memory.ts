@@ -4,8 +4,8 @@ import { SkeinError } from '../../../errors.js'
 
 const MIB = 2 ** 20
 
-/** Measured with 1,000 and 2,000 nodes, at the worst moment: some were killed, and everybody answers a roll call. */
-const NEEDS = { processMiB: 120, nodeKiB: 80, pairBytes: 400 } as const
+/** Measured with 1,000 to 10,000 nodes, at the worst moment: some were killed, and everybody hears of it. */
+const NEEDS = { processMiB: 120, nodeKiB: 80, pairBytes: 150 } as const
 
 /** Of the whole process. */
 export function memoryMiBFor(nodes: number): number {
