@@ -33,7 +33,7 @@ export const LOST_WORK: readonly Bug[] = [
     find: 'awaits: isNew ? this.#awaited : this.#overdue()',
     replace: 'awaits: undefined',
     rule: 'keptStateGoesOn',
-    from: 1,
+    from: 2,
     aim: day(
       fault('crash', 15_000, 30_000, 1),
       fault('crash', 19_900, 15_000, 2),

@@ -47,7 +47,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'half-of-the-seeds-that-are-left',
     'oneCluster',
-    87,
+    1,
     'core/founding-quorum.ts',
     '!this.areMostHeard(others, count)',
     'false',
@@ -185,7 +185,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'former-holder-comes-late-and-first',
     'keptStateGoesOn',
-    80,
+    1,
     'services/snapshots/witnesses.ts',
     'at.some(hasJustCome)',
     'false',
