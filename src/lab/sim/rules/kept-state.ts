@@ -51,8 +51,12 @@ export class KeptStateGoesOn implements ShiftWatcher {
 
   private expectGoesOn(earlier: Shift, later: Shift): void {
     const steps = later.past.get(earlier) ?? 0
-    if (steps >= earlier.kept || this.haveForked(earlier, later)) return
     const { oneCluster } = this
+    // A save that was never confirmed may go on as well: the histories part when both run, not when the first step is kept.
+    const isBeside = earlier.kept === 0 && steps === 0 && earlier.node.ended === undefined
+    if (isBeside && earlier.node !== later.node && oneCluster.mayBoth(earlier.node, later.node))
+      this.forks.push([earlier, later])
+    if (steps >= earlier.kept || this.haveForked(earlier, later)) return
     const isChosen =
       oneCluster.excuseOfPair(earlier.node, later.node) !== undefined ||
       oneCluster.mayBoth(earlier.node, later.node)
