@@ -44,7 +44,6 @@ export class Witnesses {
   /** Since each of the awaited has first come into it. */
   readonly #came = new Map<string, AwakeTime>()
   #awaited: readonly string[] = []
-  #returning = new Set<string>()
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
 
@@ -68,7 +67,6 @@ export class Witnesses {
       this.#stopWaiting()
       // A founder that has lost its disk knows of no holders.
       this.#awaited = returning
-      this.#returning = new Set(returning)
       this.#beginWaiting()
     })
     // A founder may wait long for `minMembers`, and the others may find it only through those that come last.
@@ -128,7 +126,8 @@ export class Witnesses {
   #overdue(): readonly string[] | undefined {
     if (this.#founded.elapsedMs >= this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs) return undefined
     const { cluster } = this.#runtime
-    const overdue = cluster.state.members.map(({ nodeId }) => nodeId).filter((id) => this.#returning.has(id))
+    const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
+    const overdue = this.#awaited.filter((nodeId) => here.has(nodeId))
     return overdue.length > 0 ? overdue : undefined
   }
 

@@ -346,4 +346,12 @@ export const RELAPSES: readonly Bug[] = [
     'return',
   ),
   relapse('lowest-has-no-vote', 'oneClusterAgain', 1, 'core/nomination.ts', ' && mayStand', ''),
+  relapse(
+    'holder-comes-back-and-falls-silent',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    'here.has(nodeId)',
+    'false',
+  ),
 ]
