@@ -40,6 +40,8 @@ export class Founding {
   private agreedTurn: number | undefined
   private agreedMs = 0
   asksAgain = false
+  /** Since when nothing speaks against founding. */
+  private readyMs: number | undefined
   private toldMs: number | undefined
   /** Where a member has spoken last. */
   private clusterAt: Address | undefined
@@ -177,6 +179,14 @@ export class Founding {
   /** Why this node founds a cluster now; undefined while it does not. `hearsMember`: a cluster is there to be joined. */
   decide(hearsMember: boolean): string | undefined {
     if (this.ordered) return 'an operator has told it to'
+    const why = this.reason(hearsMember)
+    this.readyMs = why === undefined ? undefined : (this.readyMs ?? this.env.nowMs)
+    const isSure =
+      this.readyMs !== undefined && this.refusals.holdSince(this.called, this.readyMs - WORD_HOLDS_MS)
+    return isSure ? why : undefined
+  }
+
+  private reason(hearsMember: boolean): string | undefined {
     if (hearsMember) return undefined
     this.replaceLostVoters()
     if (!this.electorate.isVoter) return void this.tellOfVoters()

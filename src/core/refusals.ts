@@ -57,6 +57,15 @@ export class Refusals {
     return false
   }
 
+  /** Whether those of these that refuse have done so since then; the others are called again. A process may be back, and the next dial seconds away. */
+  holdSince(addresses: readonly Address[], sinceMs: number): boolean {
+    const stale = addresses.filter(
+      (one) => (this.refusals.get(formatAddress(one))?.lastMs ?? sinceMs) < sinceMs,
+    )
+    for (const address of stale) this.confirm(address)
+    return stale.length === 0
+  }
+
   private confirm(address: Address): void {
     const name = formatAddress(address)
     if (this.env.nowMs < (this.confirmedMs.get(name) ?? Number.NEGATIVE_INFINITY) + CONFIRM_MS) return

@@ -114,9 +114,13 @@ it.each([
   [[2], [], 5000],
   [[2, 3], [2], 22_000],
 ])('alone in its last cluster, with seeds %j of which %j refuse, listens for %i', (seeds, refusing, ms) => {
-  const { founding, founds } = setUp({ ...remembering(1), seeds: seeds.map(at) })
-  for (const n of refusing) founding.dialFailed(at(n), true)
-  expect([0, 999, 1000, 4999, 5000, 21_999, 22_000].find(founds)).toBe(ms)
+  const { s, founding, founds } = setUp({ ...remembering(1), seeds: seeds.map(at) })
+  const foundsAt = (ms: number) => {
+    s.time(ms)
+    for (const n of refusing) founding.dialFailed(at(n), true)
+    return founds()
+  }
+  expect([0, 999, 1000, 4999, 5000, 21_999, 22_000].find(foundsAt)).toBe(ms)
 })
 
 it.each<[Setup, number]>([

@@ -354,4 +354,12 @@ export const RELAPSES: readonly Bug[] = [
     'here.has(nodeId)',
     'false',
   ),
+  relapse(
+    'voter-is-back-since-it-refused',
+    'oneCluster',
+    1,
+    'core/refusals.ts',
+    'return stale.length === 0',
+    'return true',
+  ),
 ]
