@@ -197,15 +197,16 @@ export class Admission {
     for (const { peer, request } of unidentified) this.join(peer, request)
     for (const [joiner, request] of [...this.pending]) {
       const conflicts = this.conflicts(request.peer)
+      // Whoever still wants in has asked again meanwhile: it may have gone, and nobody is to make room for it.
+      const stillAsks = this.env.nowMs < request.askedMs + ASKS_WITHIN_MS
       if (conflicts.length === 0) {
         this.pending.delete(joiner)
-        // Whoever still wants in has asked again meanwhile: it may have gone.
-        if (this.env.nowMs >= request.askedMs + ASKS_WITHIN_MS) continue
+        if (!stillAsks) continue
         // As if it asked now: another member may have let it in meanwhile, and it has moved on since.
         this.join(request.peer, request.request)
         continue
       }
-      for (const holder of conflicts) if (this.isGone(holder)) this.replace(holder)
+      for (const holder of conflicts) if (stillAsks && this.isGone(holder)) this.replace(holder)
       const holder = conflicts.find((m) => m.status !== 'down' && !(this.isForLease && this.isMissing(m)))
       if (holder !== undefined && this.env.nowMs >= request.sinceMs + VERIFY_TIMEOUT_MS) {
         this.pending.delete(joiner)

@@ -362,4 +362,12 @@ export const RELAPSES: readonly Bug[] = [
     'return stale.length === 0',
     'return true',
   ),
+  relapse(
+    'room-is-made-for-one-that-has-gone',
+    'endsHaveCauses',
+    1,
+    'core/admission.ts',
+    'stillAsks && this.isGone',
+    'this.isGone',
+  ),
 ]
