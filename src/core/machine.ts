@@ -134,12 +134,8 @@ export class Machine {
     this.leadership = parts.add(new Leadership(env, this.epochs))
     this.pruning = parts.add(new Pruning(env, this.epochs))
     this.downing = parts.add(new DowningDriver(env, this.epochs, () => this.fence.isUp))
-    this.system = parts.add(
-      new SystemMessages(env, this.quarantine, {
-        isLinked,
-        deliver: (from, notice) => this.notified(from, notice),
-      }),
-    )
+    const deliver = this.notified.bind(this)
+    this.system = parts.add(new SystemMessages(env, this.quarantine, { isLinked, deliver }))
     this.deathWatch = parts.add(
       new DeathWatch(env, {
         tell: (node, notice) => this.system.send(node, notice),
