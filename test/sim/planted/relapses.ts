@@ -71,7 +71,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-has-lost-its-disk',
     'keptStateGoesOn',
-    36,
+    1,
     'core/joining.ts',
     'this.founding.returning()',
     '[]',
