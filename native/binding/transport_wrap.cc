@@ -117,8 +117,9 @@ void TransportWrap::Disconnect(const Napi::CallbackInfo& info) {
 }
 
 Napi::Value TransportWrap::Send(const Napi::CallbackInfo& info) {
+  const bool has_more = info[2].IsBoolean() && info[2].As<Napi::Boolean>().Value();
   const io::SendResult result =
-      attached_ ? host_->Send(UidOf(info[0]), BytesOf(info[1])) : io::SendResult::kNoLink;
+      attached_ ? host_->Send(UidOf(info[0]), BytesOf(info[1]), has_more) : io::SendResult::kNoLink;
   return Napi::Number::New(info.Env(), static_cast<double>(result));
 }
 

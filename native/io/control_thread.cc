@@ -149,12 +149,9 @@ void ControlThread::Call(const std::function<void()>& task) {
   done_changed.wait(lock, [&] { return done; });
 }
 
-void ControlThread::WakeFor(NodeHost* host) {
-  {
-    const std::lock_guard<std::mutex> lock(mutex_);
-    commanded_.push_back(host);
-  }
-  Wake();
+void ControlThread::NoteCommands(NodeHost* host) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  commanded_.push_back(host);
 }
 
 void ControlThread::Attach(std::shared_ptr<NodeHost> host) { hosts_.push_back(std::move(host)); }
@@ -233,6 +230,10 @@ void ControlThread::OnWake() {
   BeginWakeUp();
   const uint64_t now_us = Now();
   RunTasks();
+  RunCommands(now_us);
+}
+
+void ControlThread::RunCommands(uint64_t now_us) {
   std::vector<NodeHost*> commanded;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -266,6 +267,8 @@ void ControlThread::OnPrepare() {
 
 void ControlThread::OnTimer() {
   const uint64_t now_us = Now();
+  // Those for which nobody has woken this thread.
+  RunCommands(now_us);
   // Armed again at once by the next prepare; in between the sockets are read.
   if (turns_before_deadlines_ > 0) {
     --turns_before_deadlines_;

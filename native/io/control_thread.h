@@ -33,8 +33,9 @@ class ControlThread {
   // --- from any JavaScript thread
   // Runs `task` on the control thread and returns when it is done.
   void Call(const std::function<void()>& task);
-  // `host` has commands to run. Not from one that is detached.
-  void WakeFor(NodeHost* host);
+  // `host` has commands to run, at the next wake-up or tick. Not from one that is detached.
+  void NoteCommands(NodeHost* host);
+  void Wake() { SendWakeUp(&wake_); }
 
   // --- control thread
   void Attach(std::shared_ptr<NodeHost> host);
@@ -65,7 +66,7 @@ class ControlThread {
   void OnPrepare();
   void OnTimer();
   void RunTasks();
-  void Wake() { SendWakeUp(&wake_); }
+  void RunCommands(uint64_t now_us);
   // How long the machine was suspended since the last call, where the loop's clock stands still meanwhile: on Linux. Nothing short of a pause.
   uint64_t TakeSuspendedUs();
 

@@ -25,12 +25,20 @@ void NodeHost::Enqueue(Command command) {
     const std::lock_guard<std::mutex> lock(mutex_);
     commands_.push_back(std::move(command));
   }
+  NoteCommands();
   WakeForCommands();
 }
 
 // Once for all that is queued until they are run.
+void NodeHost::NoteCommands() {
+  if (has_commands_.exchange(true, std::memory_order_acq_rel)) return;
+  thread_->NoteCommands(this);
+  owes_wake_ = true;
+}
+
+// On a busy machine the thread that is woken takes the core of the one that wakes it.
 void NodeHost::WakeForCommands() {
-  if (!has_commands_.exchange(true, std::memory_order_acq_rel)) thread_->WakeFor(this);
+  if (std::exchange(owes_wake_, false)) thread_->Wake();
 }
 
 void NodeHost::Start() {
@@ -47,7 +55,13 @@ void NodeHost::Disconnect(const core::Endpoint& address) {
   Enqueue({.kind = CommandKind::kDisconnect, .address = address});
 }
 
-SendResult NodeHost::Send(core::Uid uid, core::Bytes bytes) {
+SendResult NodeHost::Send(core::Uid uid, core::Bytes bytes, bool has_more) {
+  const SendResult result = QueueSend(uid, bytes);
+  if (!has_more) WakeForCommands();
+  return result;
+}
+
+SendResult NodeHost::QueueSend(core::Uid uid, core::Bytes bytes) {
   // Judged and queued under one lock, so that what is answered is what happens: a link that is known here
   // takes the message, and its bytes count from now on.
   const uint64_t size = core::kOverheadBytes + bytes.size();
@@ -69,7 +83,7 @@ SendResult NodeHost::Send(core::Uid uid, core::Bytes bytes) {
     commands_.push_back(
         {.kind = CommandKind::kSend, .uid = uid, .bytes = std::move(copy), .gate = gate});
   }
-  WakeForCommands();
+  NoteCommands();
   return SendResult::kSent;
 }
 

@@ -47,7 +47,8 @@ class NodeHost final : public core::Effects,
   void Start();
   void Connect(const core::Endpoint& address, core::Uid uid);
   void Disconnect(const core::Endpoint& address);
-  SendResult Send(core::Uid uid, core::Bytes bytes);
+  // `has_more`: the control thread is woken by the next command, or finds this one at its next tick.
+  SendResult Send(core::Uid uid, core::Bytes bytes, bool has_more);
   void Watch(core::Uid uid, const core::Endpoint& address);
   void Unwatch(core::Uid uid);
   void Probe(core::Uid uid, const core::Endpoint& address);
@@ -135,6 +136,8 @@ class NodeHost final : public core::Effects,
   };
 
   void Enqueue(Command command);
+  SendResult QueueSend(core::Uid uid, core::Bytes bytes);
+  void NoteCommands();
   void WakeForCommands();
   // The time. Every callback of ours begins here: something has happened to this host.
   uint64_t Begin();
@@ -176,6 +179,7 @@ class NodeHost final : public core::Effects,
   std::unordered_map<core::ConnectionId, HandedOver> hand_overs_;  // guarded by mutex_
   std::shared_ptr<const TlsContext> tls_;                          // guarded by mutex_
   std::atomic<bool> has_commands_{false};
+  bool owes_wake_ = false;  // the JavaScript thread's alone
 
   // The control thread's own.
   OpensslAuth auth_;

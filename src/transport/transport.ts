@@ -390,8 +390,11 @@ export interface Transport {
    * has asked for our beats; such a link stays until neither end needs it: a seed that is dropped after joining may be watching us.
    */
   disconnect(address: Address): void
-  /** Queues bytes on the control link to `uid`. Copies. Never blocks, never drops silently. */
-  send(uid: Uid, bytes: Uint8Array): SendResult
+  /**
+   * Queues bytes on the control link to `uid`. Copies. Never blocks, never drops silently. `hasMore`: another `send` follows at once, and these bytes
+   * may wait for it, 100 ms at most.
+   */
+  send(uid: Uid, bytes: Uint8Array, hasMore?: boolean): SendResult
   /**
    * Dials a data lane to a linked peer, with this dial number, at the address it advertises. One `laneOpened` or `laneFailed` follows.
    * The peer hears of it by a `laneOpened` of its own.

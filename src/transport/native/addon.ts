@@ -45,7 +45,7 @@ export interface NativeHandle {
   connect(host: string, port: number, uid: string): void
   disconnect(host: string, port: number): void
   /** 0 sent, 1 noLink, 2 outboxFull. */
-  send(uid: string, bytes: Uint8Array): number
+  send(uid: string, bytes: Uint8Array, hasMore: boolean): number
   watch(uid: string, host: string, port: number): void
   unwatch(uid: string): void
   probe(uid: string, host: string, port: number): void

@@ -96,9 +96,9 @@ class NativeTransport implements Transport {
     this.command(() => this.native.disconnect(address.host, address.port))
   }
 
-  send(uid: Uid, bytes: Uint8Array): SendResult {
+  send(uid: Uid, bytes: Uint8Array, hasMore = false): SendResult {
     checkMessage(uid, bytes)
-    return SEND_RESULTS[this.native.send(uid, bytes)]!
+    return SEND_RESULTS[this.native.send(uid, bytes, hasMore === true)]!
   }
 
   watch(uid: Uid, address: Address): void {
