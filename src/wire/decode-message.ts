@@ -43,13 +43,23 @@ export function decodeMessage(bytes: Uint8Array): Decoded {
   const misshapen = verifyBuffer(bytes, MESSAGE_SHAPE, MESSAGE_IDENTIFIER)
   if (misshapen !== undefined) return { ok: false, reason: 'malformed', detail: misshapen }
   try {
-    const message = readMessage(Root.getRootAsMessage(new ByteBuffer(bytes)))
+    const message = readMessage(Root.getRootAsMessage(bufferOf(bytes)))
     keepMessage(bytes, message)
     return { ok: true, message }
   } catch (error) {
     if (error instanceof MalformedError) return { ok: false, reason: 'malformed', detail: error.message }
     throw error
   }
+}
+
+/** A `ByteBuffer` makes a `TextDecoder` of its own, which takes longer than to copy most messages. */
+const reused = ByteBuffer.allocate(16 * 1024)
+
+/** For verified bytes: nothing beyond their end is read. */
+function bufferOf(bytes: Uint8Array): ByteBuffer {
+  if (bytes.length > reused.capacity()) return new ByteBuffer(bytes)
+  reused.bytes().set(bytes)
+  return reused
 }
 
 function readMessage(root: Root): Message {
