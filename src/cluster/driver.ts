@@ -4,11 +4,12 @@
  * The machine is never re-entered: what arrives while effects are applied (a command from a listener, a send
  * that failed) waits for the next turn of the loop. Effects are applied in the order in which they were given.
  */
-import { type Address, parseAddress, type UniqueAddress } from '../core/address.js'
+import { type Address, parseAddress, type Uid, type UniqueAddress } from '../core/address.js'
 import type { Observation } from '../core/downing/strategy.js'
 import type { ClusterFacts } from '../core/explain.js'
 import type { Effect, Input, NextIncarnation } from '../core/machine-io.js'
 import type {
+  Affiliation,
   ClusterEvent,
   ClusterState,
   DropReason,
@@ -34,6 +35,7 @@ export interface DrivenMachine {
   self(): Member
   /** Members whose removal others may not know of. */
   recentlyRemoved(): readonly Pick<Member, 'nodeId' | 'address'>[]
+  affiliationOf?(uid: Uid): Affiliation
   /** Until when the member that was asked for admission has time to answer. */
   readonly answerDueMs?: number
   /** How long until a `broadcast` input finds room; 0 when now. */
@@ -176,17 +178,17 @@ export class Driver {
     this.#queue = []
     const effects = this.#machine.handle(batch, this.#clock.nowMs())
     this.#outlet.batch(() => {
-      for (const effect of effects) {
-        if (this.#stopped) return
+      for (let i = 0; i < effects.length && !this.#stopped; i++) {
+        const effect = effects[i] as Effect
         this.#effects.set(effect.type, (this.#effects.get(effect.type) ?? 0) + 1)
-        this.#apply(effect)
+        this.#apply(effect, i + 1 < effects.length && effects[i + 1]?.type === 'send')
       }
     })
   }
 
-  #apply(effect: Effect): void {
+  #apply(effect: Effect, isSendNext: boolean): void {
     if (effect.type === 'send') {
-      this.#send(effect.to, effect.message)
+      this.#send(effect.to, effect.message, isSendNext)
     } else if (effect.type === 'publish') {
       this.#publish(effect.event)
     } else if (effect.type === 'terminate') {
@@ -202,10 +204,10 @@ export class Driver {
   }
 
   /** The transport takes a message or says why not; there is no third way, so nothing is lost silently. */
-  #send(to: string, message: Message): void {
+  #send(to: string, message: Message, hasMore: boolean): void {
     let accepted = false
     try {
-      accepted = this.#transport.send(to, this.#codec.encode(message)) === 'sent'
+      accepted = this.#transport.send(to, this.#codec.encode(message), hasMore) === 'sent'
     } catch (error) {
       this.#outlet.sendFault(error, message)
     }

@@ -30,6 +30,9 @@ export class Cuts {
   /** How many are news, and since when. */
   private newsCount = 0
   private newsSinceMs = 0
+  /** How many are suspected, and since when. */
+  private suspectCount = 0
+  private suspectedMs = 0
   /** When nobody more is expected to be convicted, or to be found. */
   private gatheredMs = 0
   /** When members were last told reachable again, for as long as it matters. */
@@ -43,6 +46,7 @@ export class Cuts {
   /** Whom users are told not to be reachable now; the same map until it changes. */
   settle(): ToldStatus {
     const { status } = this.env.verdicts
+    if (this.env.isLarge) this.noteSuspects()
     if (status === this.told) return status
     const isNews = (uid: Uid): boolean =>
       status.get(uid) === 'unreachable' && this.told.get(uid) !== 'unreachable'
@@ -51,7 +55,9 @@ export class Cuts {
     else this.heldSinceMs ??= this.env.nowMs
     if (news.length > this.newsCount) this.newsSinceMs = this.env.nowMs
     this.newsCount = news.length
-    this.gatheredMs = this.newsSinceMs + (this.areAccused(news) ? this.gatherMs() : this.searchMs())
+    this.gatheredMs = this.areAccused(news)
+      ? this.lastMissedMs() + this.gatherMs()
+      : this.newsSinceMs + this.searchMs()
     if (
       this.heldSinceMs === undefined ||
       this.isOver(this.heldSinceMs) ||
@@ -79,6 +85,17 @@ export class Cuts {
     if (heldSinceMs === undefined) return undefined
     const ends = [this.gatheredMs, heldSinceMs + SEARCH_MS].filter((at) => at > this.env.nowMs)
     return Math.min(...ends, this.overMs(heldSinceMs))
+  }
+
+  private noteSuspects(): void {
+    const { size } = this.rollCall.suspects()
+    if (size > this.suspectCount) this.suspectedMs = this.env.nowMs
+    this.suspectCount = size
+  }
+
+  /** Among many the first word against a member comes some hops before the one that convicts it: whoever has died with it is suspected by then. */
+  private lastMissedMs(): number {
+    return this.env.isLarge ? this.suspectedMs : this.newsSinceMs
   }
 
   private areAccused(news: readonly Uid[]): boolean {

@@ -134,6 +134,11 @@ export class Epochs {
     return true
   }
 
+  /** What was reported to this neighbour may be lost. */
+  lost(peer: Uid): void {
+    this.reports.lost(peer, (epoch) => !this.needsNoReports(epoch))
+  }
+
   /** The leader's word that all have reported its cut, which it then need not ask for again; and so who is settled. */
   conclude(): void {
     const { state, self, agreement } = this.env

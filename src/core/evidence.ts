@@ -20,20 +20,22 @@ export type IsFresh = (observer: number, subject: number) => boolean
 
 const NO_WORDS: readonly Word[] = []
 
+/** What is known of a member, as bits of one byte. */
+const CONFIRMED = 1
+const ANSWERED = 2
+const UNHEARD = 4
+const UNSETTLED = 8
+const STALLED = 16
+
 /** Members known to be alive, as a set of uids and of places. */
 class ConfirmedMembers {
-  private readonly flags: Uint8Array
-
-  constructor(private readonly topology: Topology) {
-    this.flags = new Uint8Array(topology.uids.length)
-  }
-
-  add(place: number): void {
-    this.flags[place] = 1
-  }
+  constructor(
+    private readonly topology: Topology,
+    private readonly flags: Uint8Array,
+  ) {}
 
   hasPlace(place: number): boolean {
-    return this.flags[place] === 1
+    return ((this.flags[place] as number) & CONFIRMED) !== 0
   }
 
   has(uid: Uid): boolean {
@@ -52,19 +54,17 @@ export class Evidence {
   readonly self: number
   /** By subject: rows by living observers that are not down, about living subjects. */
   private readonly words: (Word[] | undefined)[]
-  private readonly answered: Uint8Array
-  private readonly witnesses: Uint8Array
-  private readonly unheard: Uint8Array
-  private readonly unsettled: Uint8Array
-  private readonly stalled: Uint8Array
+  private readonly flags: Uint8Array
+  private readonly suspected: number[] = []
   /** Somebody is heard by members that it does not hear, and answers no call. */
   private readonly isAnybodyDeaf: boolean
   readonly confirmed: ConfirmedMembers
 
+  /** `living` are those of the topology, in its order. */
   constructor(
     state: ReplicatedState,
     topology: Topology,
-    living: readonly MemberEntry[],
+    private readonly living: readonly MemberEntry[],
     unheard: ReadonlySet<Uid>,
     unsettled: ReadonlySet<Uid>,
     private readonly isFresh: IsFresh | undefined,
@@ -73,35 +73,26 @@ export class Evidence {
     this.self = topology.placeOf(state.self) ?? -1
     const count = topology.uids.length
     this.words = new Array(count).fill(undefined)
-    this.answered = new Uint8Array(count)
-    this.witnesses = new Uint8Array(count)
-    this.unheard = new Uint8Array(count)
-    this.unsettled = new Uint8Array(count)
-    this.stalled = new Uint8Array(count)
-    this.confirmed = new ConfirmedMembers(topology)
-    this.collectWords(state)
+    this.flags = new Uint8Array(count)
+    this.confirmed = new ConfirmedMembers(topology, this.flags)
     const { rollCall } = state.newest
-    for (const uid of unheard) this.flag(this.unheard, uid)
-    for (const uid of unsettled) this.flag(this.unsettled, uid)
-    for (let i = 0; i < living.length; i++) {
-      const { uid, status } = living[i] as MemberEntry
-      // Both are ordered by uid, mostly.
-      const place = topology.uids[i] === uid ? i : (topology.placeOf(uid) as number)
-      if (rollCall === 0 || (state.presences.get(uid)?.rollCall ?? 0) >= rollCall) this.answered[place] = 1
-      const works = status === 'up' || status === 'leaving' || status === 'exiting'
-      if (place === this.self || (works && !this.isUnheard(place) && !this.isStalled(place)))
-        this.witnesses[place] = 1
+    // A few deaths among many call no roll: then nothing here goes through all members.
+    if (rollCall === 0) this.flags.fill(ANSWERED | CONFIRMED)
+    else this.collectAnswers(state, rollCall)
+    this.collectWords(state)
+    for (const uid of unheard) {
+      const place = this.flagUid(uid, UNHEARD)
+      if (place !== undefined && this.words[place] === undefined) this.suspected.push(place)
     }
+    for (const uid of unsettled) this.flagUid(uid, UNSETTLED)
+    this.suspected.sort((a, b) => a - b)
     this.isAnybodyDeaf = unheard.size > 0 && this.findDeaf()
-    this.confirm()
+    if (rollCall > 0) this.confirm()
   }
 
   /** Those of whom somebody says something bad, and those that are unheard. */
   suspects(): readonly number[] {
-    const suspects: number[] = []
-    for (let place = 0; place < this.words.length; place++)
-      if (this.words[place] !== undefined || this.isUnheard(place)) suspects.push(place)
-    return suspects
+    return this.suspected
   }
 
   wordsOn(subject: number): readonly Word[] {
@@ -119,7 +110,7 @@ export class Evidence {
 
   /** Has answered the newest roll call. */
   hasAnswered(place: number): boolean {
-    return this.answered[place] === 1
+    return this.has(place, ANSWERED)
   }
 
   /**
@@ -127,7 +118,10 @@ export class Evidence {
    * and accuses nobody; one that is unheard may be behind a cut; a newcomer has hardly begun to watch.
    */
   isWitness(observer: number): boolean {
-    return this.witnesses[observer] === 1
+    if (observer === this.self) return true
+    const { status } = this.living[observer] as MemberEntry
+    const works = status === 'up' || status === 'leaving' || status === 'exiting'
+    return works && !this.has(observer, UNHEARD | STALLED)
   }
 
   /** Has said nothing against the subject, and has watched it for long enough to. */
@@ -137,7 +131,7 @@ export class Evidence {
 
   /** Has left a roll call unanswered for its whole time. */
   isUnheard(place: number): boolean {
-    return this.unheard[place] === 1
+    return this.has(place, UNHEARD)
   }
 
   /**
@@ -157,7 +151,7 @@ export class Evidence {
     const unheardBy = countOf(links.map(([, subject]) => subject))
     const doesNotHear = countOf(links.map(([observer]) => observer))
     const culprits = new Set<number>()
-    for (let place = 0; place < this.unheard.length; place++) if (this.isDeaf(place)) culprits.add(place)
+    for (const place of this.suspected) if (this.isDeaf(place)) culprits.add(place)
     for (const [observer, subject] of links) {
       const [deaf, mute] = [doesNotHear.get(observer) as number, unheardBy.get(subject) as number]
       if (deaf > 1 || mute > 1) culprits.add(deaf >= mute ? observer : subject)
@@ -167,9 +161,9 @@ export class Evidence {
 
   /** Who does not hear whom, though it is heard there. */
   private *oneWayLinks(): Generator<readonly [observer: number, subject: number], undefined> {
-    for (const [subject, words] of this.words.entries()) {
-      if (words === undefined || !this.isLiving(subject)) continue
-      for (const { observer, status } of words)
+    for (const subject of this.suspected) {
+      if (!this.isLiving(subject)) continue
+      for (const { observer, status } of this.wordsOn(subject))
         if (
           status === 'unreachable' &&
           !this.isDeaf(observer) &&
@@ -193,27 +187,27 @@ export class Evidence {
   }
 
   private findDeaf(): boolean {
-    for (const [subject, words] of this.words.entries()) {
+    for (const subject of this.suspected) {
       // A new call is unanswered for a moment by everybody.
-      if (words === undefined || this.isUnheard(subject)) continue
+      if (this.isUnheard(subject)) continue
       const isDeaf = ({ observer, status }: Word): boolean =>
         status === 'unreachable' &&
         this.isUnheard(observer) &&
         !this.isStalled(observer) &&
         this.isHeard(observer)
-      if (words.some(isDeaf)) return true
+      if (this.wordsOn(subject).some(isDeaf)) return true
     }
     return false
   }
 
   /** Was away until a moment ago: its accusations are of that time. */
   isUnsettled(place: number): boolean {
-    return this.unsettled[place] === 1
+    return this.has(place, UNSETTLED)
   }
 
   /** Its loop stands still, and what it says is of the time before. */
   isStalled(place: number): boolean {
-    return this.stalled[place] === 1
+    return this.has(place, STALLED)
   }
 
   /** Whoever says that a loop does not turn hears the process: also a newcomer, and who has no duty to watch it. */
@@ -226,23 +220,40 @@ export class Evidence {
     )
   }
 
-  private flag(flags: Uint8Array, uid: Uid): void {
+  private has(place: number, flags: number): boolean {
+    return ((this.flags[place] as number) & flags) !== 0
+  }
+
+  private flag(place: number, flags: number): void {
+    this.flags[place] = (this.flags[place] as number) | flags
+  }
+
+  private flagUid(uid: Uid, flags: number): number | undefined {
     const place = this.topology.placeOf(uid)
-    if (place !== undefined) flags[place] = 1
+    if (place !== undefined) this.flag(place, flags)
+    return place
+  }
+
+  private collectAnswers({ presences }: ReplicatedState, rollCall: number): void {
+    const { uids } = this.topology
+    for (let place = 0; place < uids.length; place++)
+      if ((presences.get(uids[place] as Uid)?.rollCall ?? 0) >= rollCall) this.flag(place, ANSWERED)
   }
 
   private collectWords(state: ReplicatedState): void {
     const { topology, words } = this
     for (const entry of state.rows.values()) {
       const observer = topology.placeOf(entry.observer)
-      if (observer === undefined || state.living(entry.observer)?.status === 'down') continue
+      if (observer === undefined || this.living[observer]?.status === 'down') continue
       for (const { subject, status } of entry.rows) {
         const place = topology.placeOf(subject)
         if (place === undefined) continue
-        if (status === 'stalled') this.stalled[place] = 1
+        if (status === 'stalled') this.flag(place, STALLED)
         const known = words[place]
-        if (known === undefined) words[place] = [{ observer, status }]
-        else known.push({ observer, status })
+        if (known === undefined) {
+          words[place] = [{ observer, status }]
+          this.suspected.push(place)
+        } else known.push({ observer, status })
       }
     }
   }
@@ -257,7 +268,7 @@ export class Evidence {
     const count = topology.uids.length
     const queue: number[] = []
     const add = (place: number): void => {
-      confirmed.add(place)
+      this.flag(place, CONFIRMED)
       queue.push(place)
     }
     for (let place = 0; place < count; place++) if (place === self || this.hasAnswered(place)) add(place)
@@ -270,9 +281,9 @@ export class Evidence {
         if (this.isContent(observer, subject)) add(subject)
       }
     }
-    for (let place = 0; place < count; place++)
+    for (const place of this.suspected)
       if (this.isStalled(place) && !confirmed.hasPlace(place) && this.isHeardStalled(place))
-        confirmed.add(place)
+        this.flag(place, CONFIRMED)
   }
 }
 

@@ -30,6 +30,7 @@ import { Links } from './links.js'
 import type { Effect, Input } from './machine-io.js'
 import { Meeting, notePeak } from './meeting.js'
 import type {
+  Affiliation,
   ClusterState,
   Delta,
   Member,
@@ -256,6 +257,11 @@ export class Machine {
     return this.env.agreement.recentlyRemoved()
   }
 
+  affiliationOf(uid: Uid): Affiliation {
+    if (this.env.state.members.has(uid)) return 'member'
+    return this.env.state.isForgotten(uid) ? 'forgotten' : 'stranger'
+  }
+
   get answerDueMs(): number {
     return this.joining.answerDueMs
   }
@@ -298,7 +304,7 @@ export class Machine {
       case 'message':
         return this.receive(input.from, input.message)
       case 'sendFailed':
-        this.reports.lost(input.to)
+        this.epochs.lost(input.to)
         return this.links.sendFailed(input.to)
       case 'suspicion':
         this.restarts.suspicion(input.uid, input.suspected)
@@ -357,7 +363,7 @@ export class Machine {
 
   private linkDown(uid: Uid, session: number): void {
     this.links.down(uid, session)
-    this.reports.lost(uid)
+    this.epochs.lost(uid)
     this.joining.linkDown(uid)
     this.admission.linkDown(uid)
     this.meeting.linkDown(uid)

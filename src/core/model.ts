@@ -474,3 +474,6 @@ export type DropReason =
   | 'senderDown'
 
 export type { Address, Uid, UniqueAddress }
+
+/** Of an incarnation with this cluster. `member`: it is or was one. `forgotten`: it is too old to tell. */
+export type Affiliation = 'member' | 'forgotten' | 'stranger'

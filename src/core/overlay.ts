@@ -19,6 +19,8 @@ export class Overlay {
   private readonly observersMax: number
   private roster = rosterOf([])
   private known: Topology | undefined
+  /** Whom somebody watches while all of them can be reached. */
+  private undisturbed: { readonly observer: Uid; readonly subjects: readonly Uid[] } | undefined
 
   /** `observersMax` is K, the number of rings. */
   constructor(observersMax: number) {
@@ -31,6 +33,7 @@ export class Overlay {
     if (roster === this.roster) return
     this.roster = roster
     this.known = undefined
+    this.undisturbed = undefined
   }
 
   /** The whole of it; made when somebody asks. */
@@ -67,10 +70,15 @@ export class Overlay {
     const place = roster.placeOf(observer)
     if (place === undefined) return []
     if (uids.length <= observersMax + 1) return uids.filter((uid) => uid !== observer)
+    // Most deaths concern none of one's own subjects.
+    if (this.undisturbed?.observer === observer && !this.undisturbed.subjects.some(unreachable))
+      return this.undisturbed.subjects
     const chosen = new Set<Uid>()
     for (let ring = 0; ring < observersMax; ring++)
       walk(roster, roster.positionsOn(ring), place, unreachable, chosen)
-    return [...chosen]
+    const subjects = [...chosen]
+    if (!subjects.some(unreachable)) this.undisturbed = { observer, subjects }
+    return subjects
   }
 
   /**

@@ -83,10 +83,11 @@ export class Reports {
     return this.env.nowMs >= this.overdueMs()
   }
 
-  /** A neighbour did not take what it was sent, or its link is gone. */
-  lost(peer: Uid): void {
+  /** A neighbour did not take what it was sent, or its link is gone. `isAwaited`: the leader may still lack reports of this epoch. */
+  lost(peer: Uid, isAwaited: (epoch: Epoch) => boolean): void {
     if (peer !== this.upstream) return
     this.upstream = undefined
+    if (!isAwaited(this.epoch)) return
     // What it was sent last may not have gone on.
     for (const group of this.groups) group.unsent = [...group.members]
   }

@@ -36,10 +36,18 @@ it('tells all again to a neighbour that does not report here, when the way up is
   const { reports, hear, step } = setUp()
   hear([3])
   step().did()
-  reports.lost(uid(4))
+  reports.lost(uid(4), () => true)
   expect(step(10).did()).toEqual([])
-  reports.lost(uid(2))
+  reports.lost(uid(2), () => true)
   expect(step().did()).toEqual(['report 4', 'report 4'])
+})
+
+it('tells nothing again that the leader no longer waits for', () => {
+  const { reports, hear, step } = setUp()
+  hear([3])
+  step().did()
+  reports.lost(uid(2), () => false)
+  expect(step(10).did()).toEqual([])
 })
 
 it('begins each epoch with nothing of the last one', () => {

@@ -109,7 +109,11 @@ export class DowningDriver {
       return reachable
     }
     const members = this.saysWhoIsEnough ? timedMembers(env) : living
-    this.timing.observe(members, isReachable, env.nowMs)
+    const areFew = !areMarked && members === living && reachability.size < living.length / 8
+    const suspects = areFew
+      ? [...reachability.keys()].flatMap((uid) => env.state.living(uid) ?? [])
+      : undefined
+    this.timing.observe(members, isReachable, env.nowMs, suspects)
     this.noteMarks()
     if (isWhole) {
       this.told = undefined

@@ -53,21 +53,20 @@ export class DowningTiming {
 
   /**
    * Notes what has changed since the last call. `members` are all that are not removed, ordered by uid, each the same object while it is as it
-   * was; `isReachable` as in `ObservedMember`.
+   * was; `isReachable` as in `ObservedMember`. `suspects`, where given, are all of whom that may be false.
    */
   observe(
     members: readonly TimedMember[],
     isReachable: (member: TimedMember) => boolean,
     nowMs: number,
+    suspects?: readonly TimedMember[],
   ): void {
-    const { members: before, absences } = this
+    const { absences } = this
     const absent = new Map<Uid, Absence>()
-    let at = 0
-    for (const member of members) {
+    const areSame = members === this.members
+    if (!areSame && breaksQuiet(this.members, members)) this.quietMs = nowMs
+    for (const member of areSame && suspects !== undefined ? this.withAbsent(suspects) : members) {
       const { uid, status } = member
-      while (at < before.length && (before[at] as TimedMember).uid < uid) at++
-      const known = before[at]?.uid === uid ? before[at] : undefined
-      if (known !== member && known?.status !== status && BREAKS_QUIET.has(status)) this.quietMs = nowMs
       const absence = absences.size === 0 ? undefined : absences.get(uid)
       const reachable = isReachable(member)
       if (!reachable) absent.set(uid, { status, sinceMs: absence?.sinceMs ?? nowMs })
@@ -84,6 +83,12 @@ export class DowningTiming {
     this.absences = absent
     this.absent = [...absent.values()].filter(isDownable)
     if (!this.absent.some(counts)) this.unstableSinceMs = undefined
+  }
+
+  private withAbsent(suspects: readonly TimedMember[]): readonly TimedMember[] {
+    const members = new Map(suspects.map((member) => [member.uid, member]))
+    for (const [uid, { status }] of this.absences) if (!members.has(uid)) members.set(uid, { uid, status })
+    return [...members.values()].sort((a, b) => (a.uid < b.uid ? -1 : 1))
   }
 
   /** What a node of this status is to do now. Only who `leads` its side decides; when no view can be trusted, everybody acts. */
@@ -152,4 +157,16 @@ export class DowningTiming {
     if (this.unstableAfterMs === 0 || this.unstableSinceMs === undefined) return undefined
     return this.unstableSinceMs + this.unstableAfterMs
   }
+}
+
+/** Both are ordered by uid. */
+function breaksQuiet(before: readonly TimedMember[], members: readonly TimedMember[]): boolean {
+  let at = 0
+  for (const member of members) {
+    const { uid, status } = member
+    while (at < before.length && (before[at] as TimedMember).uid < uid) at++
+    const known = before[at]?.uid === uid ? before[at] : undefined
+    if (known !== member && known?.status !== status && BREAKS_QUIET.has(status)) return true
+  }
+  return false
 }
