@@ -50,6 +50,9 @@ export class Judgement {
       unsettled,
       // Whoever was silent before the call is not alive by it.
       isAnswering: (uid) => !before.has(uid) && this.rollCall.isAnswering(uid),
+      wasLate: env.isLarge
+        ? (uid) => this.rollCall.owes(uid) || this.returns.mayHaveBeenAway(uid)
+        : undefined,
       isFresh,
       zones: env.zoneObservers(),
     })

@@ -45,6 +45,8 @@ export interface ReachabilityInputs {
   readonly unsettled: ReadonlySet<Uid>
   /** Members that have answered all calls but the newest, for which there was hardly time yet. */
   readonly isAnswering?: (uid: Uid) => boolean
+  /** Members that owe an answer, or have just been late with one: they may have been cut off without anybody here having noticed. */
+  readonly wasLate?: ((uid: Uid) => boolean) | undefined
   readonly isFresh?: IsFresh | undefined
   readonly zones?: ZoneObservers | undefined
 }
@@ -65,8 +67,15 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
     isOpen ||= may
     return may
   }
+  const isHeardOnTime = (place: number): boolean => {
+    const { wasLate } = inputs
+    const isSo = wasLate !== undefined && isClearedByPunctual(place, evidence, (at) => wasLate(nameOf(at)))
+    isOpen ||= isSo
+    return isSo
+  }
   for (const place of new Set([...evidence.suspects(), ...culprits])) {
-    const verdict = place === self ? 'reachable' : verdictOn(place, evidence, culprits, policy, mayAnswer)
+    let verdict = place === self ? 'reachable' : verdictOn(place, evidence, culprits, policy, mayAnswer)
+    if (verdict === 'unreachable' && policy === 'quorum' && isHeardOnTime(place)) verdict = 'reachable'
     const mates = policy === 'quorum' && place !== self ? inputs.zones?.matesOf(nameOf(place)) : undefined
     if (mates !== undefined && isMissedAtHome(place, mates, evidence, mayAnswer))
       status.set(nameOf(place), 'unreachable')
@@ -188,6 +197,24 @@ function verdictOfQuorum(
   // A stall is what the process itself says of its loop: who hears that needs nobody to agree, and may hear of nobody through it.
   if (evidence.wordOf(evidence.self, subject) === 'stalled') return 'stalled'
   return stalled > 0 && (unreachable + stalled) * 2 > voices ? 'stalled' : 'reachable'
+}
+
+/** Somebody hears it, and it is unreachable only by the words of those that were late. */
+function isClearedByPunctual(
+  subject: number,
+  evidence: Evidence,
+  wasLate: (place: number) => boolean,
+): boolean {
+  const { confirmed, topology } = evidence
+  if (!confirmed.hasPlace(subject) || evidence.isUnheard(subject)) return false
+  let [hearing, accusing, late] = [0, 0, 0]
+  for (const observer of topology.observersOf(subject)) {
+    if (!confirmed.hasPlace(observer)) continue
+    if (!evidence.accuses(observer, subject)) hearing += Number(evidence.isContent(observer, subject))
+    else if (wasLate(observer)) late++
+    else if (!evidence.isUnsettled(observer)) accusing++
+  }
+  return late > 0 && hearing > 0 && accusing <= hearing
 }
 
 /** All that watch it from its own zone agree, and are more than one: nobody waits for words from far away. */

@@ -4,7 +4,8 @@
  * until its observer has had time to hear again whom it accuses.
  */
 import type { Uid } from './address.js'
-import { type Env, earliest } from './env.js'
+import { HOPS } from './answer-time.js'
+import type { Env } from './env.js'
 
 /** Longer than a peer that can be reached again takes to be dialled and heard: a connect that was lost, a pause, another, and a busy machine. */
 const SETTLE_MS = 5000
@@ -14,6 +15,11 @@ export class Returns {
   /** Since when each of them is back. */
   private readonly backMs = new Map<Uid, number>()
   private away: readonly Uid[] = []
+  /** Among many a cut may heal before all its members are convicted here. */
+  private late: readonly Uid[] = []
+  /** And before they are accused. When the last of these has answered. */
+  private readonly answeredLate = new Set<Uid>()
+  private answeredMs = 0
   private unsettledSet: ReadonlySet<Uid> = new Set()
 
   constructor(env: Env) {
@@ -23,12 +29,34 @@ export class Returns {
   /** Whose accusations say nothing now, those included that are still away; the same set until it changes. */
   unsettled(): ReadonlySet<Uid> {
     const { nowMs } = this.env
-    for (const [uid, backMs] of this.backMs) if (nowMs >= backMs + SETTLE_MS) this.backMs.delete(uid)
-    if (this.away.length + this.backMs.size + this.unsettledSet.size === 0) return this.unsettledSet
-    const uids = new Set([...this.away, ...this.backMs.keys()])
+    if (this.away.length + this.late.length + this.backMs.size + this.unsettledSet.size === 0)
+      return this.unsettledSet
+    const settleMs = this.settleMs()
+    for (const [uid, backMs] of this.backMs) if (nowMs >= backMs + settleMs) this.backMs.delete(uid)
+    const uids = new Set([...this.away, ...this.late, ...this.backMs.keys()])
     if (uids.size !== this.unsettledSet.size || [...uids].some((uid) => !this.unsettledSet.has(uid)))
       this.unsettledSet = uids
     return this.unsettledSet
+  }
+
+  /**
+   * Members that have left a roll call unanswered for long: `owing` still do, and are accused; `answered` did until now. Of these the `accused` were
+   * away, and the others may have been.
+   */
+  noteLate(owing: readonly Uid[], answered: readonly Uid[], accused: Pick<ReadonlySet<Uid>, 'has'>): void {
+    const { nowMs } = this.env
+    this.late = owing
+    if (answered.length > 0) this.answeredMs = nowMs
+    else if (this.answeredLate.size > 0 && nowMs >= this.answeredMs + this.settleMs())
+      this.answeredLate.clear()
+    for (const uid of answered) {
+      if (accused.has(uid)) this.backMs.set(uid, nowMs)
+      else this.answeredLate.add(uid)
+    }
+  }
+
+  mayHaveBeenAway(uid: Uid): boolean {
+    return this.answeredLate.has(uid)
   }
 
   /** A cut is healing: more have come back than a few that flap. */
@@ -49,12 +77,18 @@ export class Returns {
 
   /** Time that was not ours is not time that others had to hear each other, and to tell. */
   excuse(gapMs: number): void {
+    this.answeredMs = Math.min(this.env.nowMs, this.answeredMs + gapMs)
     for (const [uid, backMs] of this.backMs) this.backMs.set(uid, Math.min(this.env.nowMs, backMs + gapMs))
   }
 
   nextDeadline(): number | undefined {
-    let deadline: number | undefined
-    for (const backMs of this.backMs.values()) deadline = earliest(deadline, backMs + SETTLE_MS)
-    return deadline
+    let firstMs = Number.POSITIVE_INFINITY
+    for (const backMs of this.backMs.values()) firstMs = Math.min(firstMs, backMs)
+    return this.backMs.size === 0 ? undefined : firstMs + this.settleMs()
+  }
+
+  /** Among many what is taken back passes several members, each as late as this one. */
+  private settleMs(): number {
+    return SETTLE_MS + (this.env.isLarge ? this.env.worstLagMs * HOPS : 0)
   }
 }

@@ -24,6 +24,8 @@ interface Debt {
   /** The oldest call left unanswered. */
   readonly call: number
   sinceMs: number
+  /** The same, whatever time was not ours. */
+  readonly heardMs: number
   /** It has been asked itself. */
   asked: boolean
   /** Its time is up. In a large cluster it stays so, though that time grows when turns come late. */
@@ -32,7 +34,7 @@ interface Debt {
 
 export interface RollCallPorts {
   isLinked(uid: Uid): boolean
-  readonly returns: Pick<Returns, 'unsettled' | 'areManyBack'>
+  readonly returns: Pick<Returns, 'unsettled' | 'areManyBack' | 'noteLate'>
 }
 
 /** Part of its time after which a call is put to those themselves who have not answered and are linked: behind a cut news may have no other way. */
@@ -75,6 +77,8 @@ export class RollCall {
   /** No call has followed the last suspicion of this node. */
   private isUncalled = false
   private readonly debts = new Map<Uid, Debt>()
+  /** Those that have answered late, since the rules were last applied. */
+  private readonly latecomers: Uid[] = []
   private memberSinceMs: number | undefined
   private trackedVersion = -1
   private notedCall = 0
@@ -144,6 +148,7 @@ export class RollCall {
     const { state, nowMs } = this.env
     this.memberSinceMs ??= nowMs
     this.noteCallIfLarge()
+    this.tellOfLate()
     if (this.awaited !== undefined && this.suspects().size > 1)
       this.awaited.callMs = Math.min(this.awaited.callMs, this.newestSinceMs + this.intervalMs())
     if (this.awaited !== undefined && nowMs >= this.awaited.callMs) {
@@ -156,9 +161,30 @@ export class RollCall {
     this.doubtAnswers()
     this.answer()
     this.track(state.newest.rollCall)
+    if (this.debts.size === 0) return
     const askedSinceMs = nowMs - ASK_AT * this.answerTime.timeoutMs()
     for (const { uid, asked, sinceMs } of this.debts.values())
       if (!asked && sinceMs < askedSinceMs + 1) this.ask(uid)
+  }
+
+  /** What they say of others may be of a time when they were cut off. */
+  private tellOfLate(): void {
+    const { env, debts, latecomers } = this
+    if (!env.isLarge || debts.size + latecomers.length === 0)
+      return this.ports.returns.noteLate([], [], this.unheardSet)
+    this.track(env.state.newest.rollCall)
+    const { silent } = this.accusations()
+    const owing = [...silent.keys()].filter((uid) => this.isLate(debts.get(uid)))
+    this.ports.returns.noteLate(owing, latecomers.splice(0), silent)
+  }
+
+  owes(uid: Uid): boolean {
+    return this.debts.has(uid)
+  }
+
+  private isLate(debt: Debt | undefined): boolean {
+    const { nowMs, settings, isLarge } = this.env
+    return debt !== undefined && isLarge && nowMs >= debt.heardMs + settings.rollCallTimeoutMs
   }
 
   private isAnySuspectUncalled(): boolean {
@@ -261,10 +287,9 @@ export class RollCall {
    */
   ask(uid: Uid): void {
     const { env } = this
-    if (env.told.get(uid) === 'unreachable') return
     const debt = this.debts.get(uid)
-    const isEarly = env.nowMs < (debt?.sinceMs ?? 0) + ASK_AT * this.answerTime.timeoutMs()
-    if (debt === undefined || debt.asked || isEarly || !this.ports.isLinked(uid)) return
+    if (debt === undefined || debt.asked || env.told.get(uid) === 'unreachable') return
+    if (env.nowMs < debt.sinceMs + ASK_AT * this.answerTime.timeoutMs() || !this.ports.isLinked(uid)) return
     debt.asked = true
     const { high, low } = env.state.digest
     env.send(uid, { type: 'digest', high, low })
@@ -335,6 +360,7 @@ export class RollCall {
   /** True while somebody who can be reached, and whose loop turns, has still to answer, and time to do so. */
   isOpen(): boolean {
     const { nowMs, verdicts } = this.env
+    if (this.debts.size === 0) return false
     const dueMs = this.answerTime.dueTimes()
     for (const [uid, { sinceMs }] of this.debts) {
       if (!verdicts.status.has(uid) && nowMs < dueMs(sinceMs)) return true
@@ -421,9 +447,18 @@ export class RollCall {
   private reckon(uid: Uid, newest: number): void {
     const { state, self, nowMs } = this.env
     const answered = state.presences.get(uid)?.rollCall ?? 0
-    if (uid === self || answered >= newest) {
-      if (this.debts.delete(uid)) this.answerTime.answered()
-    } else if (answered >= (this.debts.get(uid)?.call ?? 0))
-      this.debts.set(uid, { uid, call: newest, sinceMs: nowMs, asked: false, isOverdue: false })
+    const debt = this.debts.get(uid)
+    if (uid !== self && answered < (debt?.call ?? 0)) return
+    if (this.isLate(debt)) this.latecomers.push(uid)
+    if (uid !== self && answered < newest)
+      this.debts.set(uid, {
+        uid,
+        call: newest,
+        sinceMs: nowMs,
+        heardMs: nowMs,
+        asked: false,
+        isOverdue: false,
+      })
+    else if (this.debts.delete(uid)) this.answerTime.answered()
   }
 }

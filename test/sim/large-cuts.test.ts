@@ -74,6 +74,24 @@ describe('a cut through a large cluster', () => {
     sim.runUntil(() => witness.state.unreachable.length > over.length, 5000, 'the death is known')
   })
 
+  it('makes nobody of the own side unreachable where it heals before all have seen it', () => {
+    const sim = new Simulation({ seed: 1, watched: false, encoded: false, downing: manual() })
+    const nodes = sim.startFormed(120)
+    sim.runFor(3000)
+    const sides = [nodes.slice(0, 60), nodes.slice(60)] as const
+    const loops = new SharedLoops(sim, nodes, 2, 10)
+    sim.partition(...sides)
+    sim.runFor(10_000)
+    expect(Math.max(...loops.turnsMs)).toBeGreaterThan(1000)
+    sim.network.healAll()
+    sim.runFor(30_000)
+    sim.runUntil(() => sim.agree(120), 90_000, 'there is one view again')
+    for (const side of sides) {
+      const own = new Set(uidsOf(side))
+      expect(side.flatMap(lostBy).filter((uid) => own.has(uid))).toEqual([])
+    }
+  })
+
   it('makes nobody of the own side unreachable where all loops are late', () => {
     const { sim, nodes, most, rest } = formed(SIZE / 2)
     const loops = new SharedLoops(sim, nodes, 2, 1.5)
