@@ -194,15 +194,14 @@ export class Founding {
     if (this.silent.oneWillSpeak) return undefined
     const expected = this.clustersExpectedAt()
     if (expected.length > 0) {
-      const inMs = this.foundsAloneMs() - this.env.nowMs
-      this.tellOfWaiting([], expected, () => (Number.isFinite(inMs) ? inMs : undefined))
+      this.tellOfWaiting([], expected, () => finite(this.foundsAloneMs() - this.env.nowMs))
       return undefined
     }
     const others = this.standing()
     const silent = this.silentCallees()
     const listensUntilMs = this.startedMs + this.listenMs(others.length === 0, silent.length)
     if (this.env.nowMs < listensUntilMs) {
-      this.tellOfWaiting([], silent, () => listensUntilMs - this.env.nowMs)
+      this.tellOfWaiting([], silent, () => finite(listensUntilMs - this.env.nowMs))
       return undefined
     }
     if (others.length > 0) this.nomination.alone = undefined
@@ -290,8 +289,22 @@ export class Founding {
     const calleeCount = this.callees().length
     if (!isAlone || calleeCount === 0) return silentCount === 0 ? 0 : LISTEN_MS
     if (silentCount === 0) return LISTEN_MS
+    if (this.mayPassForGone()) return this.foundsAloneMs() - this.startedMs
     if (calleeCount === 1) return seedNodeTimeoutMs
     return Math.max(seedNodeTimeoutMs, this.quorum.quietMs())
+  }
+
+  /** This node has moved, and somebody is silent who remembers it at its old address: that one finds no process there, and waits for nobody. */
+  private mayPassForGone(): boolean {
+    const { lastMembers, self } = this.env.settings
+    return (
+      lastMembers.some(({ nodeId, address }) => nodeId === self.nodeId && !this.isOwn(address)) &&
+      lastMembers.some(({ nodeId, address }) => nodeId !== self.nodeId && this.isSilentAt(address))
+    )
+  }
+
+  private isSilentAt(address: Address): boolean {
+    return !this.isOwn(address) && !this.hasSpokenAt(address)
   }
 
   private silentCallees(): readonly Address[] {
@@ -311,7 +324,7 @@ export class Founding {
     const cutOff =
       waits && settings.lastMembers.length > 0 ? this.outsiders.silentSince(nowMs - WORD_HOLDS_MS) : []
     if (cutOff.length > 1) return cutOff
-    return known.filter((address) => !this.isOwn(address) && !this.hasSpokenAt(address))
+    return known.filter((address) => this.isSilentAt(address))
   }
 
   /** It founds a cluster alone, also where it was no member of the last one that this node remembers. */
@@ -480,4 +493,8 @@ export class Founding {
 
 function addressesOf(voters: readonly Voter[]): readonly Address[] {
   return voters.map(({ address }) => address)
+}
+
+function finite(ms: number): number | undefined {
+  return Number.isFinite(ms) ? ms : undefined
 }
