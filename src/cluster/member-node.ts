@@ -315,6 +315,7 @@ export class MemberNode extends NodeEvents implements Membership {
       random,
       logger,
       publish: (event) => this.#hub.publish(event),
+      affiliationOf: (uid) => this.#life.machine.affiliationOf?.(uid) ?? 'forgotten',
       setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
     }
   }

@@ -1,10 +1,14 @@
 /** What a node gives to whatever stands on it: sessions, the directory, units. */
+import type { Uid } from '../core/address.js'
+import type { Affiliation } from '../core/model.js'
 import type { Handler } from '../messaging/messaging.js'
 import type { Reach } from '../messaging/reach.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import type { ShellEvent } from './events.js'
 import type { Membership } from './membership.js'
+
+export type { Affiliation }
 
 export interface ServiceRuntime {
   /** Its state can be read from the event `listening` on. */
@@ -16,6 +20,7 @@ export interface ServiceRuntime {
   readonly random: () => number
   readonly logger: Logger
   publish(event: ShellEvent): void
+  affiliationOf?(uid: Uid): Affiliation
   /** What is sent to this topic goes to `handler` while nothing else handles it; undefined ends that. */
   setSubscribers?(topic: string, handler: Handler | undefined): void
 }

@@ -14,7 +14,8 @@ import { compareClaims, isDiscarded, mergeRecords } from './order.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
 import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { snapshotHeader } from './snapshot-file.js'
-import { namesOf, type Witnesses } from './witnesses.js'
+import { type AffiliationOf, ownFirst, strangersIn } from './strangers.js'
+import { namesOf, testimonyOf, type Witnesses } from './witnesses.js'
 
 export interface CopiedParts {
   readonly local: Shelf
@@ -23,6 +24,7 @@ export interface CopiedParts {
   readonly witnesses: Witnesses
   /** Other members that are to have each snapshot. */
   readonly copies: number
+  readonly affiliationOf: AffiliationOf
   self(): Member
   /** A snapshot has fewer copies than it could: somebody did not take it. */
   refused?(): void
@@ -73,15 +75,19 @@ export class CopiedShelf implements Shelf {
   }
 
   async #recordOf(unit: string, answers: readonly Answer[]): Promise<UnitRecord> {
-    const { local, holders, witnesses, self } = this.#parts
+    const { local, holders, witnesses, self, affiliationOf } = this.#parts
     const own = await orRefusal(local.look(unit))
-    const records = answers.flatMap(({ member, answer }) => {
-      const record = readRecord(answer)
-      return record === undefined ? [] : [{ names: namesOf({ member, answer }), record }]
+    const records = answers.flatMap((one) => {
+      const record = readRecord(one.answer)
+      return record === undefined
+        ? []
+        : [{ names: namesOf(one), record, strangers: testimonyOf(one).strangers }]
     })
     const names = namesOf({ member: self(), answer: await witnesses.testimony(unit) })
-    if (!(own instanceof SkeinError)) records.push({ names, record: own })
-    const merged = mergeRecords(records.map(({ record }) => record))
+    if (!(own instanceof SkeinError))
+      records.push({ names, record: own, strangers: strangersIn(own, affiliationOf) })
+    const { claim, snapshots } = mergeRecords(records.map(({ record }) => record))
+    const merged = { claim, snapshots: ownFirst(snapshots, records, affiliationOf) }
     const members = answers.map(({ member }) => member)
     for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
     const holding = holders.of(unit)

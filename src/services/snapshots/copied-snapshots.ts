@@ -13,6 +13,8 @@ import { PeerShelves } from './peer-shelves.js'
 import type { OwnShelf, SnapshotMark } from './shelf.js'
 import { type OnMissing, ShelfStore } from './shelf-store.js'
 import type { SnapshotStore } from './snapshot-store.js'
+import type { AffiliationOf } from './strangers.js'
+import { Succession } from './succession.js'
 import { Witnesses } from './witnesses.js'
 
 /** What is kept on a member that may leave. */
@@ -49,13 +51,16 @@ export function copiedSnapshots(
   const peers = new PeerShelves(runtime)
   const holders = holdersIn(runtime, directory)
   const witnesses = new Witnesses({ runtime, peers, holders, downing, storage })
-  keepCopies(cluster, { shelf: disk, holders, testimony: (unit) => witnesses.testimony(unit) })
+  const affiliationOf: AffiliationOf = (uid) => runtime.affiliationOf?.(uid) ?? 'forgotten'
+  const succession = witnesses.haveQuorum ? undefined : new Succession({ cluster, disk, peers, witnesses })
+  keepCopies(cluster, { shelf: disk, holders, affiliationOf, testimony: (unit) => witnesses.testimony(unit) })
   const copied = new CopiedShelf({
     local: disk,
     peers,
     holders,
     witnesses,
     copies,
+    affiliationOf,
     self: () => cluster.self,
     refused: () => care.refused(),
   })
@@ -74,7 +79,10 @@ export function copiedSnapshots(
   }
   const store = new ShelfStore(copied, publish, onMissing)
   return {
-    claim: (unit, owner, fence) => store.claim(unit, owner, fence),
+    claim: (unit, owner, fence = 0) => {
+      const claim = () => store.claim(unit, owner, fence)
+      return fence > 0 && succession !== undefined ? succession.follow(unit, fence, claim) : claim()
+    },
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
     handOver: () => care.handOver(),

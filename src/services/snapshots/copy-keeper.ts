@@ -7,6 +7,7 @@ import type { Holders } from './holders.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { ClaimMark, OwnShelf, Shelf, SnapshotMark } from './shelf.js'
 import { readHeader, readSnapshot, snapshotHeader } from './snapshot-file.js'
+import { type AffiliationOf, strangersIn } from './strangers.js'
 
 type StreamHandler = Parameters<Membership['handleStream']>[1]
 
@@ -37,6 +38,8 @@ export interface Testimony {
   readonly formerly?: unknown
   /** Where it has just founded this cluster: the nodeIds of the last one, who may be about to come, and know more. */
   readonly awaits?: unknown
+  /** Owners of the snapshots on its disk that were never in this cluster. */
+  readonly strangers?: unknown
 }
 
 export interface ReadQuestion {
@@ -54,6 +57,7 @@ const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 interface KeeperParts {
   readonly shelf: OwnShelf
   readonly holders: Holders
+  readonly affiliationOf: AffiliationOf
   testimony(unit: string): Promise<Testimony>
 }
 
@@ -122,18 +126,18 @@ function nothingFromDisk(error: unknown): undefined {
 }
 
 async function answer(
-  { shelf, holders, testimony }: KeeperParts,
+  { shelf, holders, testimony, affiliationOf }: KeeperParts,
   from: string,
   question: unknown,
 ): Promise<unknown> {
   const { type, unit, units, claim, record } = (question ?? {}) as Readonly<Record<string, unknown>>
   if (type === 'newest') return newest(shelf, units)
   const name = checkUnit(unit, 'unit')
-  if (type === 'look')
-    return {
-      ...(await shelf.look(name).catch(holders.of(name) && nothingFromDisk)),
-      ...(await testimony(name)),
-    }
+  if (type === 'look') {
+    const found = await shelf.look(name).catch(holders.of(name) && nothingFromDisk)
+    const strangers = strangersIn(found, affiliationOf)
+    return { ...found, ...(await testimony(name)), ...(strangers.length > 0 && { strangers }) }
+  }
   if (type === 'holders') return holders.learn(from, name, record) && holders.stored().then(() => true)
   if (!isClaim(claim)) throw new Error('no question about a unit')
   if (type === 'claim') return shelf.claim(name, claim)

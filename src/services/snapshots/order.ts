@@ -51,8 +51,10 @@ export function conflictsOf(snapshots: readonly SnapshotMark[]): readonly Snapsh
   const lost = new Map<string, SnapshotMark>()
   for (const mark of others) {
     const lineage = `${mark.fence} ${mark.owner.uid}`
-    if (compareClaims(mark, newest) < 0 && mark.version > newest.from && !lost.has(lineage))
-      lost.set(lineage, mark)
+    const order = compareClaims(mark, newest)
+    // One with a later claim stands behind it only where it is of another cluster.
+    const isBeside = order > 0 || (order < 0 && mark.version > newest.from)
+    if (isBeside && !lost.has(lineage)) lost.set(lineage, mark)
   }
   return [...lost.values()]
 }

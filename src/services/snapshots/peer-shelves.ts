@@ -98,6 +98,22 @@ export class PeerShelves {
     return readRecord(await this.#tryAsking(uid, { type: 'look', unit }))
   }
 
+  /** As far as is known. */
+  keepsSnapshots({ uid }: Member): boolean {
+    return !this.#without.has(uid)
+  }
+
+  /** The fence of the last claim that one member has; `failed` where it answers, and has no disk to tell it from. */
+  async claimAt(member: Member, unit: string): Promise<number | 'silent' | 'failed'> {
+    if (!this.#isReachable(member.uid)) return 'silent'
+    try {
+      const record = readRecord(await this.#ask(member.uid, { type: 'look', unit }))
+      return record === undefined ? 'failed' : (record.claim?.fence ?? 0)
+    } catch (error) {
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') ? 'failed' : 'silent'
+    }
+  }
+
   /** Gives it to a member to keep, or, with `copy`, one that an earlier owner has kept. Undefined where that cannot take it. */
   async give(
     { uid }: Member,

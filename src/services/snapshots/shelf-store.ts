@@ -96,7 +96,10 @@ export class ShelfStore implements SnapshotStore {
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
       const damaged = i === 0 ? undefined : snapshots[0]?.version
-      return new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged)
+      const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged)
+      // From now on the fences say it as well: it is not known for ever who was a member.
+      if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
+      return held
     }
     return new ShelfClaim(this.#shelf, unit, current, undefined, snapshots[0]?.version)
   }

@@ -32,7 +32,7 @@ export interface SnapshotMark extends ClaimMark {
 export interface UnitRecord {
   /** The last one. */
   readonly claim: ClaimMark | undefined
-  /** The newest first. */
+  /** The newest first; those of another cluster may stand behind older ones of the running one. */
   readonly snapshots: readonly SnapshotMark[]
   /** There is a later one, and none of those that have it has answered. */
   readonly missing?: Missing | undefined

@@ -84,6 +84,11 @@ export class Witnesses {
     })
   }
 
+  /** False where those that can be reached are enough. */
+  get haveQuorum(): boolean {
+    return this.#isEnough !== undefined
+  }
+
   async testimony(unit: string): Promise<Testimony> {
     const formerly = await this.#formerly
     const { uid, status } = this.#runtime.cluster.self
@@ -237,6 +242,6 @@ export function namesOf(one: Answer): readonly string[] {
   return [one.member.nodeId, ...readNames(testimonyOf(one).formerly)]
 }
 
-function testimonyOf({ answer }: Answer): Testimony {
+export function testimonyOf({ answer }: Answer): Testimony {
   return answer ?? {}
 }

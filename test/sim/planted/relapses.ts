@@ -370,4 +370,28 @@ export const RELAPSES: readonly Bug[] = [
     'stillAsks && this.isGone',
     'this.isGone',
   ),
+  relapse(
+    'disk-of-a-cluster-with-later-clocks-returns',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/strangers.ts',
+    'own <= 0',
+    'true',
+  ),
+  relapse(
+    'owner-that-reaches-nobody-hands-on',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/copied-snapshots.ts',
+    'fence > 0 && succession !== undefined',
+    'false',
+  ),
+  relapse(
+    'lone-member-has-moved',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    'if (this.mayPassForGone())',
+    'if (false)',
+  ),
 ]

@@ -62,6 +62,7 @@ export class Workshop {
       clock: member.clock,
       random,
       logger,
+      affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
       publish: (event) => {
         if (event.type === 'snapshotMissing') this.missed.set(event.unit, event)
         if (event.type === 'unitFailed' && event.error instanceof TypeError) sim.pace.fail(event.error)

@@ -1,0 +1,40 @@
+/**
+ * Fences rise from one cluster to the next by the clocks alone, and those may be wrong. So what members of the running cluster have written goes before
+ * what comes from another one, on a disk that returns.
+ */
+import type { Affiliation } from '../../cluster/service-runtime.js'
+import type { Uid } from '../../core/address.js'
+import type { SnapshotMark, UnitRecord } from './shelf.js'
+
+export type AffiliationOf = (uid: Uid) => Affiliation
+
+/** Owners of these snapshots that were never in this cluster. */
+export function strangersIn(record: UnitRecord | undefined, affiliationOf: AffiliationOf): readonly Uid[] {
+  const owners = new Set(record?.snapshots.map(({ owner }) => owner.uid))
+  return [...owners].filter((uid) => affiliationOf(uid) === 'stranger')
+}
+
+/** What one member has, and whom of its owners it takes for strangers. */
+export interface Finding {
+  readonly record: UnitRecord
+  readonly strangers: unknown
+}
+
+/** A stranger is one to all that have its snapshots: whoever asks may have yet to hear of a newcomer. */
+export function ownFirst(
+  snapshots: readonly SnapshotMark[],
+  findings: readonly Finding[],
+  affiliationOf: AffiliationOf,
+): readonly SnapshotMark[] {
+  const own = snapshots.findIndex(({ owner }) => affiliationOf(owner.uid) === 'member')
+  if (own <= 0) return snapshots
+  const isStranger = ({ owner: { uid } }: SnapshotMark): boolean =>
+    affiliationOf(uid) === 'stranger' &&
+    findings.every(
+      ({ record, strangers }) =>
+        !record.snapshots.some(({ owner }) => owner.uid === uid) ||
+        (Array.isArray(strangers) && strangers.includes(uid)),
+    )
+  const passed = snapshots.slice(0, own).filter(isStranger)
+  return [...snapshots.filter((mark) => !passed.includes(mark)), ...passed]
+}

@@ -1,0 +1,84 @@
+/**
+ * Where the downing strategy has no quorum, an owner that reaches nobody keeps its snapshots alone. So the next owner has to hear that one itself, and to
+ * know who it is: each begins only when the oldest member has its claim. That one gives the units away, and so can be reached as a rule.
+ */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Member } from '../../core/model.js'
+import { SkeinError } from '../../errors.js'
+import { lastFence } from '../units/fence.js'
+import { readRecord } from './check-marks.js'
+import { forgetFirst } from './known-units.js'
+import { mergeRecords } from './order.js'
+import type { PeerShelves } from './peer-shelves.js'
+import type { Shelf } from './shelf.js'
+import type { SnapshotClaim } from './snapshot-store.js'
+import type { Witnesses } from './witnesses.js'
+
+export interface SuccessionParts {
+  readonly cluster: ServiceRuntime['cluster']
+  readonly disk: Shelf
+  readonly peers: PeerShelves
+  readonly witnesses: Witnesses
+}
+
+export class Succession {
+  readonly #parts: SuccessionParts
+  /** Who has begun with each unit here, by which gift. To start it again needs nobody else. */
+  readonly #begun = new Map<string, string>()
+
+  constructor(parts: SuccessionParts) {
+    this.#parts = parts
+  }
+
+  /** For whoever was given the unit with `fence`. Rejects with `ERR_SKEIN_STORAGE`, and like `claim`. */
+  async follow(unit: string, fence: number, claim: () => Promise<SnapshotClaim>): Promise<SnapshotClaim> {
+    if (this.#begun.get(unit) === this.#gift(fence)) return claim()
+    await this.#hearLastOwner(unit)
+    const claimed = await claim()
+    await this.#showClaim(unit, claimed.fence)
+    this.#begun.set(unit, this.#gift(claimed.fence))
+    forgetFirst(this.#begun)
+    return claimed
+  }
+
+  async #hearLastOwner(unit: string): Promise<void> {
+    const { cluster, disk, witnesses } = this.#parts
+    const answers = await witnesses.hear(unit)
+    // Of a disk that fails the claim itself tells.
+    const own = await disk.look(unit).catch(() => undefined)
+    const records = [own, ...answers.map(({ answer }) => readRecord(answer))]
+    const last = mergeRecords(records.filter((record) => record !== undefined)).claim?.owner
+    const owner = cluster.state.members.find(({ uid, status }) => uid === last?.uid && status !== 'down')
+    const heard = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
+    for (const member of [owner, this.#oldest()])
+      if (member !== undefined && !heard.has(member.uid)) throw unheard(unit, member)
+  }
+
+  async #showClaim(unit: string, fence: number): Promise<void> {
+    const { cluster, peers } = this.#parts
+    const oldest = this.#oldest()
+    if (oldest === undefined || oldest.uid === cluster.self.uid || !peers.keepsSnapshots(oldest)) return
+    const answer = await peers.claimAt(oldest, unit)
+    if (answer === 'silent' || (answer !== 'failed' && answer < fence)) throw unheard(unit, oldest)
+  }
+
+  #oldest(): Member | undefined {
+    let oldest: Member | undefined
+    for (const member of this.#parts.cluster.state.members)
+      if (member.status === 'up' && (oldest === undefined || member.upNumber < oldest.upNumber))
+        oldest = member
+    return oldest
+  }
+
+  #gift(fence: number): string {
+    return `${this.#parts.cluster.self.uid} ${lastFence(fence)}`
+  }
+}
+
+function unheard(unit: string, { nodeId }: Member): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_STORAGE',
+    `unit ${unit} was not claimed: ${nodeId} does not answer, and may be the only one that knows of its last state. It is tried again; if ${nodeId} is lost, down it`,
+    { retryable: true },
+  )
+}
