@@ -65,6 +65,7 @@ export class Cuts {
     ) {
       this.heldSinceMs = undefined
       this.newsCount = 0
+      if (news.length > 0) this.suspectCount = 0
       this.tell(status)
       return status
     }

@@ -46,7 +46,7 @@ export interface ReachabilityInputs {
   /** Members that have answered all calls but the newest, for which there was hardly time yet. */
   readonly isAnswering?: (uid: Uid) => boolean
   /** Members that owe an answer, or have just been late with one: they may have been cut off without anybody here having noticed. */
-  readonly wasLate?: ((uid: Uid) => boolean) | undefined
+  readonly wasLate?: ((observer: Uid, subject: Uid) => boolean) | undefined
   readonly isFresh?: IsFresh | undefined
   readonly zones?: ZoneObservers | undefined
 }
@@ -69,7 +69,9 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
   }
   const isHeardOnTime = (place: number): boolean => {
     const { wasLate } = inputs
-    const isSo = wasLate !== undefined && isClearedByPunctual(place, evidence, (at) => wasLate(nameOf(at)))
+    const isSo =
+      wasLate !== undefined &&
+      isClearedByPunctual(place, evidence, (at) => wasLate(nameOf(at), nameOf(place)))
     isOpen ||= isSo
     return isSo
   }

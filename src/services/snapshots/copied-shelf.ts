@@ -93,7 +93,13 @@ export class CopiedShelf implements Shelf {
     const holding = holders.of(unit)
     // Without a word on who has the last one it may be on the disk that says nothing.
     if (own instanceof SkeinError && holding === undefined) throw own
-    const found = records.flatMap((one) => one.names.map((name) => [name, one.record.snapshots[0]] as const))
+    // What was passed over is no sign of a later owner.
+    const [first] = merged.snapshots
+    const isOwnHolding = holding !== undefined && affiliationOf(holding.owner.uid) === 'member'
+    const counts = (mark: SnapshotMark) => !isOwnHolding || compareClaims(mark, first ?? mark) <= 0
+    const found = records.flatMap(({ names, record }) =>
+      names.map((name) => [name, record.snapshots.find(counts)] as const),
+    )
     const isOver = holding !== undefined && isDiscarded(holding, merged.claim?.discarded)
     return isOver || isLastFound(holding, found) ? merged : { ...merged, missing: holding }
   }

@@ -98,19 +98,14 @@ export class PeerShelves {
     return readRecord(await this.#tryAsking(uid, { type: 'look', unit }))
   }
 
-  /** As far as is known. */
-  keepsSnapshots({ uid }: Member): boolean {
-    return !this.#without.has(uid)
-  }
-
-  /** The fence of the last claim that one member has; `failed` where it answers, and has no disk to tell it from. */
-  async claimAt(member: Member, unit: string): Promise<number | 'silent' | 'failed'> {
-    if (!this.#isReachable(member.uid)) return 'silent'
+  /** `refused`: that member is there, and has no disk that would do it. */
+  async outcomeAt({ uid }: Member, question: Question): Promise<'answered' | 'refused' | 'silent'> {
+    if (!this.#isReachable(uid)) return 'silent'
     try {
-      const record = readRecord(await this.#ask(member.uid, { type: 'look', unit }))
-      return record === undefined ? 'failed' : (record.claim?.fence ?? 0)
+      await this.#ask(uid, question)
+      return 'answered'
     } catch (error) {
-      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') ? 'failed' : 'silent'
+      return isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') ? 'refused' : 'silent'
     }
   }
 

@@ -4,6 +4,7 @@
  */
 import type { Affiliation } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
+import { newestFirst } from './order.js'
 import type { SnapshotMark, UnitRecord } from './shelf.js'
 
 export type AffiliationOf = (uid: Uid) => Affiliation
@@ -36,5 +37,13 @@ export function ownFirst(
         (Array.isArray(strangers) && strangers.includes(uid)),
     )
   const passed = snapshots.slice(0, own).filter(isStranger)
+  if (passed.some((mark) => goesOnFrom(mark, snapshots[own] as SnapshotMark, findings))) return snapshots
   return [...snapshots.filter((mark) => !passed.includes(mark)), ...passed]
+}
+
+/** The other cluster has taken the state from this one, which has kept nothing since. */
+function goesOnFrom(mark: SnapshotMark, own: SnapshotMark, findings: readonly Finding[]): boolean {
+  const hasBoth = ({ record }: Finding): boolean =>
+    [mark, own].every((wanted) => record.snapshots.some((one) => newestFirst(one, wanted) === 0))
+  return mark.from === own.version || (mark.from > own.version && findings.some(hasBoth))
 }

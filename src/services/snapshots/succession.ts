@@ -5,7 +5,6 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model.js'
 import { SkeinError } from '../../errors.js'
-import { lastFence } from '../units/fence.js'
 import { readRecord } from './check-marks.js'
 import { forgetFirst } from './known-units.js'
 import { mergeRecords } from './order.js'
@@ -23,8 +22,8 @@ export interface SuccessionParts {
 
 export class Succession {
   readonly #parts: SuccessionParts
-  /** Who has begun with each unit here, by which gift. To start it again needs nobody else. */
-  readonly #begun = new Map<string, string>()
+  /** The last claim of each unit that was made here. */
+  readonly #begun = new Map<string, { readonly uid: string; readonly fence: number }>()
 
   constructor(parts: SuccessionParts) {
     this.#parts = parts
@@ -32,17 +31,20 @@ export class Succession {
 
   /** For whoever was given the unit with `fence`. Rejects with `ERR_SKEIN_STORAGE`, and like `claim`. */
   async follow(unit: string, fence: number, claim: () => Promise<SnapshotClaim>): Promise<SnapshotClaim> {
-    if (this.#begun.get(unit) === this.#gift(fence)) return claim()
-    await this.#hearLastOwner(unit)
+    const { uid } = this.#parts.cluster.self
+    const last = this.#begun.get(unit)
+    // No fence lies between them, and so no other owner: to start a unit again needs nobody else.
+    const isAgain = last?.uid === uid && fence >= last.fence && fence <= last.fence + 1
+    if (!isAgain) await this.#hearLastOwner(unit)
     const claimed = await claim()
-    await this.#showClaim(unit, claimed.fence)
-    this.#begun.set(unit, this.#gift(claimed.fence))
+    if (!isAgain) await this.#showClaim(unit)
+    this.#begun.set(unit, { uid, fence: claimed.fence })
     forgetFirst(this.#begun)
     return claimed
   }
 
   async #hearLastOwner(unit: string): Promise<void> {
-    const { cluster, disk, witnesses } = this.#parts
+    const { cluster, disk, peers, witnesses } = this.#parts
     const answers = await witnesses.hear(unit)
     // Of a disk that fails the claim itself tells.
     const own = await disk.look(unit).catch(() => undefined)
@@ -50,16 +52,21 @@ export class Succession {
     const last = mergeRecords(records.filter((record) => record !== undefined)).claim?.owner
     const owner = cluster.state.members.find(({ uid, status }) => uid === last?.uid && status !== 'down')
     const heard = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
-    for (const member of [owner, this.#oldest()])
-      if (member !== undefined && !heard.has(member.uid)) throw unheard(unit, member)
+    if (owner !== undefined && !heard.has(owner.uid)) throw unheard(unit, owner)
+    const oldest = this.#oldest()
+    if (oldest === undefined || heard.has(oldest.uid)) return
+    // A disk that fails there must not keep all others from running anything.
+    if ((await peers.outcomeAt(oldest, { type: 'look', unit })) !== 'refused') throw unheard(unit, oldest)
   }
 
-  async #showClaim(unit: string, fence: number): Promise<void> {
-    const { cluster, peers } = this.#parts
+  async #showClaim(unit: string): Promise<void> {
+    const { cluster, disk, peers } = this.#parts
     const oldest = this.#oldest()
-    if (oldest === undefined || oldest.uid === cluster.self.uid || !peers.keepsSnapshots(oldest)) return
-    const answer = await peers.claimAt(oldest, unit)
-    if (answer === 'silent' || (answer !== 'failed' && answer < fence)) throw unheard(unit, oldest)
+    // Whose own disk fails keeps nothing alone.
+    const claim = (await disk.look(unit).catch(() => undefined))?.claim
+    if (oldest === undefined || oldest.uid === cluster.self.uid || claim === undefined) return
+    if ((await peers.outcomeAt(oldest, { type: 'claim', unit, claim })) === 'silent')
+      throw unheard(unit, oldest)
   }
 
   #oldest(): Member | undefined {
@@ -68,10 +75,6 @@ export class Succession {
       if (member.status === 'up' && (oldest === undefined || member.upNumber < oldest.upNumber))
         oldest = member
     return oldest
-  }
-
-  #gift(fence: number): string {
-    return `${this.#parts.cluster.self.uid} ${lastFence(fence)}`
   }
 }
 

@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest'
+import type { Affiliation } from '../../src/core/model.js'
+import type { SnapshotMark } from '../../src/services/snapshots/shelf.js'
+import { ownFirst } from '../../src/services/snapshots/strangers.js'
+import { failure, uidOf } from '../work/scripted-node.js'
+import { BYTES, linked, markOf, STORAGE } from './shelves.js'
+
+describe('without a quorum, whoever is given a unit', () => {
+  it('waits for its last owner, and goes on from what that one has saved alone', async () => {
+    const { a, b, c } = linked('abc')
+    const first = await b.claim('job', 256)
+    const cut = failure('ERR_SKEIN_UNREACHABLE')
+    for (const node of [a, b, c]) node.instead = { keep: cut, holders: cut }
+    await first.save(BYTES)
+    b.instead['look'] = cut
+    await expect(c.claim('job', 512)).rejects.toMatchObject(STORAGE)
+    b.instead = {}
+    expect((await c.claim('job', 512)).snapshot?.version).toBe(1)
+  })
+
+  it('does not begin unknown to the oldest member, but starts it again without', async () => {
+    const { a, b } = linked('abc')
+    const cut = failure('ERR_SKEIN_UNREACHABLE')
+    a.instead = { claim: cut }
+    await expect(b.claim('job', 256)).rejects.toMatchObject(STORAGE)
+    a.instead = {}
+    await b.claim('job', 256)
+    a.instead = { claim: cut, look: cut }
+    expect((await b.claim('job', 257)).fence).toBe(257)
+    expect((await b.claim('job', 258)).fence).toBe(258)
+    await expect(b.claim('job', 512)).rejects.toMatchObject(STORAGE)
+  })
+
+  it('is not held up by a disk that fails at the oldest member', async () => {
+    const { a, b } = linked('abc')
+    a.disk.fault = 'no space left'
+    expect((await b.claim('job', 256)).fence).toBe(256)
+  })
+})
+
+describe('a snapshot of another cluster', () => {
+  const own = markOf('a', 1, 5)
+  const affiliationOf = (uid: string): Affiliation => (uid === uidOf('a') ? 'member' : 'stranger')
+  const firstOf = (other: SnapshotMark, onItsDisk: SnapshotMark[] = [], strangers = [uidOf('b')]) => {
+    const record = { claim: undefined, snapshots: [other, ...onItsDisk] }
+    return ownFirst([other, own], [{ record, strangers }], affiliationOf)[0]?.owner.nodeId
+  }
+
+  it('stands behind those of the running one, whatever its fence', () => {
+    expect(firstOf(markOf('b', 9, 500))).toBe('a')
+    expect(firstOf({ ...markOf('b', 9, 500), from: 50 })).toBe('a')
+    expect(firstOf({ ...markOf('b', 9, 500), from: 4 }, [own])).toBe('a')
+  })
+
+  it('stands first where it goes on from the last of those', () => {
+    expect(firstOf({ ...markOf('b', 9, 500), from: 5 })).toBe('b')
+    expect(firstOf({ ...markOf('b', 9, 500), from: 50 }, [own])).toBe('b')
+  })
+
+  it('is none where its holder knows the owner', () => {
+    expect(firstOf(markOf('b', 9, 500), [], [])).toBe('b')
+  })
+})
