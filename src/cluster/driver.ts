@@ -35,6 +35,8 @@ export interface DrivenMachine {
   self(): Member
   /** Members whose removal others may not know of. */
   recentlyRemoved(): readonly Pick<Member, 'nodeId' | 'address'>[]
+  /** While it is outside: the members of its last cluster, where some were heard at new addresses. */
+  movedMembers?(): readonly LastMember[] | undefined
   affiliationOf?(uid: Uid): Affiliation
   /** Until when the member that was asked for admission has time to answer. */
   readonly answerDueMs?: number

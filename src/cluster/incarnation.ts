@@ -5,6 +5,7 @@
 import type { Address, UniqueAddress } from '../core/address.js'
 import type { NextIncarnation } from '../core/machine-io.js'
 import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../core/model.js'
+import type { LastMember } from '../core/settings.js'
 import { isThenable } from '../messaging/bytes.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
@@ -190,6 +191,10 @@ export class Incarnation {
   get isInside(): boolean {
     const { uid } = this.identity
     return this.#machine?.state().members.some((member) => member.uid === uid) === true
+  }
+
+  get movedMembers(): readonly LastMember[] | undefined {
+    return this.#machine?.movedMembers?.()
   }
 
   submit(...inputs: Parameters<Driver['submit']>[0]): void {

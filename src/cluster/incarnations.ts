@@ -221,13 +221,14 @@ export class Incarnations {
   #note(event: ClusterEvent): void {
     this.#staying.noted(event)
     // Of who comes up quickly, and of those that a newcomer finds, nothing earlier is told.
-    if (COMES_OR_GOES.has(event.type)) this.#memory.changed(this.#membersNow)
+    if (COMES_OR_GOES.has(event.type) || event.type === 'foundingWaits')
+      this.#memory.changed(this.#membersNow)
   }
 
   readonly #membersNow = (): readonly LastMember[] | undefined =>
     this.#current.isInside
       ? lastMembersOf(this.state, this.#options.minMembers, this.#current.machine.recentlyRemoved())
-      : undefined
+      : this.#current.movedMembers
 
   #entered(): void {
     this.#memberSinceMs = this.#parts.clock.nowMs()

@@ -10,6 +10,7 @@ import { type Address, NO_UID, parseAddress, sameAddress, type Uid, type UniqueA
 import { type Env, earliest } from './env.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import type { Message } from './model.js'
+import { Moves } from './moves.js'
 import { Nomination, WORD_HOLDS_MS } from './nomination.js'
 import { type Outsider, Outsiders } from './outsiders.js'
 import { Refusals } from './refusals.js'
@@ -25,6 +26,7 @@ export class Founding {
   private readonly env: Env
   private readonly outsiders = new Outsiders()
   private readonly refusals: Refusals
+  readonly moves: Moves
   private readonly nomination: Nomination
   private readonly quorum: FoundingQuorum
   private readonly silent: SilentCallees
@@ -51,6 +53,7 @@ export class Founding {
     this.env = env
     this.ownAddresses = [env.settings.self.address]
     this.refusals = new Refusals(env, () => this.refusesMs())
+    this.moves = new Moves(env.settings, this.refusals)
     this.silent = new SilentCallees(env, () => this.silentCallees())
     this.nomination = new Nomination(env, this.outsiders, this.refusals, {
       electorate: () => this.electorate,
@@ -139,9 +142,10 @@ export class Founding {
     this.outsiders.forget(uid)
   }
 
-  linkUp({ address }: UniqueAddress): void {
-    this.refusals.linkUp(address)
-    this.silent.linkUp(address)
+  linkUp(peer: UniqueAddress): void {
+    this.refusals.linkUp(peer.address)
+    this.silent.linkUp(peer.address)
+    this.moves.linkUp(peer)
   }
 
   /** A link to somebody who was silent is about to open. */
@@ -151,6 +155,7 @@ export class Founding {
 
   dialFailed(address: Address, isRefused: boolean): void {
     this.refusals.dialFailed(address, isRefused)
+    if (isRefused) this.moves.refused(address)
   }
 
   selfFound(address: Address): void {

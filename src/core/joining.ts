@@ -8,6 +8,7 @@ import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
 import { Founding } from './founding.js'
 import type { Delta, JoinRefusal, JoinRequest, Message } from './model.js'
+import type { LastMember } from './settings.js'
 import { Stranding } from './stranding.js'
 
 /** A member that was asked for admission and says nothing for this share of the whole time is given up for another. */
@@ -122,6 +123,11 @@ export class Joining {
   /** Links to those that were asked are kept only where the overlay wants them. */
   letGo(): void {
     this.env.calls.only('joining', [])
+  }
+
+  /** What is to be remembered while this node is outside; undefined where nothing has changed. */
+  movedMembers(): readonly LastMember[] | undefined {
+    return this.done ? undefined : this.founding.moves.lastMembers()
   }
 
   linkUp(peer: UniqueAddress): void {

@@ -51,7 +51,7 @@ import { Restarts } from './restarts.js'
 import { Returns } from './returns.js'
 import { RollCall } from './roll-call.js'
 import { Seeking } from './seeking.js'
-import type { MachineSettings } from './settings.js'
+import type { LastMember, MachineSettings } from './settings.js'
 import { Settling } from './settling.js'
 import { attendShutdown } from './shutdown.js'
 import { SystemMessages } from './system-messages.js'
@@ -255,6 +255,10 @@ export class Machine {
   /** Members whose removal others may not know of: they are remembered like members. */
   recentlyRemoved(): readonly MemberEntry[] {
     return this.env.agreement.recentlyRemoved()
+  }
+
+  movedMembers(): readonly LastMember[] | undefined {
+    return this.joining.movedMembers()
   }
 
   affiliationOf(uid: Uid): Affiliation {

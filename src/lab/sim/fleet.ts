@@ -237,7 +237,9 @@ export class SimulatedFleet {
     const { minMembers } = this.plan.settings
     const members =
       ended === 'left' ? othersOf(state) : lastMembersOf(state, minMembers, machine.recentlyRemoved())
-    if (members !== undefined) host.lastMembers = withFormer(members, host.lastMembers)
+    // Who has moved is written down while a founding is waited for, and at an orderly end.
+    const seen = members ?? (ended === 'crashed' ? undefined : machine.movedMembers())
+    if (seen !== undefined) host.lastMembers = withFormer(seen, host.lastMembers)
   }
 
   private isHeldByCopy({ nodeId, lives }: Host): boolean {

@@ -144,7 +144,8 @@ export class Run {
         name: 'triggers',
         step: ({ node, events }) => {
           for (const event of events) this.injector.heard(event)
-          if (events.some(({ type }) => CHANGES_MEMORY.has(type))) fleet().noteMembers(node)
+          if (events.some(({ type }) => CHANGES_MEMORY.has(type) || type === 'foundingWaits'))
+            fleet().noteMembers(node)
         },
       },
       {

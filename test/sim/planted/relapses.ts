@@ -394,4 +394,12 @@ export const RELAPSES: readonly Bug[] = [
     'if (this.mayPassForGone())',
     'if (false)',
   ),
+  relapse(
+    'moved-member-is-heard-before-a-restart',
+    'oneCluster',
+    1,
+    'core/moves.ts',
+    'this.movedTo.size === 0',
+    'true',
+  ),
 ]
