@@ -11,6 +11,7 @@ import { type Env, earliest } from './env.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import type { Message } from './model.js'
 import { Moves } from './moves.js'
+import { NextVoters } from './next-voters.js'
 import { Nomination, WORD_HOLDS_MS } from './nomination.js'
 import { type Outsider, Outsiders } from './outsiders.js'
 import { Refusals } from './refusals.js'
@@ -30,6 +31,7 @@ export class Founding {
   private readonly nomination: Nomination
   private readonly quorum: FoundingQuorum
   private readonly silent: SilentCallees
+  private readonly nextVoters: NextVoters
   /** Other names of this node. */
   private readonly ownAddresses: Address[]
   private electorate: Electorate = { others: [], rest: [], isVoter: false, hasLeft: false }
@@ -55,6 +57,10 @@ export class Founding {
     this.refusals = new Refusals(env, () => this.refusesMs())
     this.moves = new Moves(env.settings, this.refusals)
     this.silent = new SilentCallees(env, () => this.silentCallees())
+    this.nextVoters = new NextVoters({
+      electorateAfter: (passed) => electorateOf(env.settings, env.seeds, this.isOwn, passed),
+      refuses: (address) => this.refusals.has(address),
+    })
     this.nomination = new Nomination(env, this.outsiders, this.refusals, {
       electorate: () => this.electorate,
       heard: () => this.heardVoters(),
@@ -161,6 +167,7 @@ export class Founding {
   selfFound(address: Address): void {
     if (this.isOwn(address)) return
     this.ownAddresses.push(address)
+    this.nextVoters.startOver()
     this.chooseVoters()
   }
 
@@ -193,9 +200,10 @@ export class Founding {
 
   private reason(hearsMember: boolean): string | undefined {
     if (hearsMember) return undefined
+    this.call(this.nextVoters.due())
     this.replaceLostVoters()
+    if (this.electorate.isVoter || this.mayBeNext()) this.silent.callIfDue()
     if (!this.electorate.isVoter) return void this.tellOfVoters()
-    this.silent.callIfDue()
     if (this.silent.oneWillSpeak) return undefined
     const expected = this.clustersExpectedAt()
     if (expected.length > 0) {
@@ -246,6 +254,13 @@ export class Founding {
     this.call(this.electorate.others)
   }
 
+  /** No voter is heard, and some are known to be gone: this node may get a vote. */
+  private mayBeNext(): boolean {
+    const { others, rest } = this.electorate
+    if (rest.length === 0 || others.some((voter) => this.heard(voter) !== undefined)) return false
+    return others.some(({ address }) => this.refusals.has(address))
+  }
+
   /** A member of a large cluster that has no vote waits as long as those that have. */
   private tellOfVoters(): void {
     const { others, rest } = this.electorate
@@ -280,6 +295,7 @@ export class Founding {
   }
 
   private call(voters: readonly Voter[]): void {
+    if (voters.length === 0) return
     this.called = differing([...this.called, ...addressesOf(voters)])
     for (const { address } of voters) this.env.calls.connect('joining', address)
   }

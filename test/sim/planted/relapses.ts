@@ -402,4 +402,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.movedTo.size === 0',
     'true',
   ),
+  relapse(
+    'lone-survivor-of-thirty-six',
+    'oneClusterAgain',
+    1,
+    'core/founding.ts',
+    'this.call(this.nextVoters.due())',
+    '',
+  ),
 ]
