@@ -248,7 +248,8 @@ export class Evidence {
       for (const { subject, status } of entry.rows) {
         const place = topology.placeOf(subject)
         if (place === undefined) continue
-        if (status === 'stalled') this.flag(place, STALLED)
+        // This node knows better of its own loop, and whoever has said so may be gone before it takes that back.
+        if (status === 'stalled' && place !== this.self) this.flag(place, STALLED)
         const known = words[place]
         if (known === undefined) {
           words[place] = [{ observer, status }]

@@ -234,6 +234,11 @@ describe('verdicts under any', () => {
       { size: 5, rows: ['B>E', 'B>D', 'E>B', 'D>B'], answered: 'ABCDE', policy: 'any' },
       'B:unreachable D:unreachable E:unreachable',
     ],
+    [
+      'this node goes by what it sees, though it is called stalled',
+      { size: 3, rows: ['B~A', 'A>B'], answered: 'ABC', policy: 'any' },
+      'B:unreachable',
+    ],
     ['a stall is a stall', { size: 5, rows: ['B~E'], answered: 'ABCDE', policy: 'any' }, 'E:stalled'],
   ])('%s', (_, situation, expected) => {
     expect(words(judge(situation))).toBe(expected)

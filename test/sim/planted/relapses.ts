@@ -410,4 +410,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.call(this.nextVoters.due())',
     '',
   ),
+  relapse(
+    'called-stalled-by-one-that-has-died',
+    'verdictsAreTrue',
+    1,
+    'core/evidence.ts',
+    ' && place !== this.self) this.flag(place, STALLED)',
+    ') this.flag(place, STALLED)',
+  ),
 ]
