@@ -22,6 +22,9 @@ const SEARCH_MS = 250
 /** Who was told reachable again so shortly ago is not news yet. */
 const BACK_MS = 1000
 
+/** While a strategy's quiet time runs nothing is held back for longer, however late turns are: users must have that time as well. */
+const HELD_IN_QUIET_MS = 1900
+
 export class Cuts {
   private readonly env: Env
   private readonly rollCall: RollCall
@@ -38,7 +41,12 @@ export class Cuts {
   /** When members were last told reachable again, for as long as it matters. */
   private readonly backMs = new Map<Uid, number>()
 
-  constructor(env: Env, rollCall: RollCall) {
+  /** `quietSinceMs`: when the time began after which a strategy decides; undefined while none will. */
+  constructor(
+    env: Env,
+    rollCall: RollCall,
+    private readonly quietSinceMs: () => number | undefined,
+  ) {
     this.env = env
     this.rollCall = rollCall
   }
@@ -86,6 +94,14 @@ export class Cuts {
     if (heldSinceMs === undefined) return undefined
     const ends = [this.gatheredMs, heldSinceMs + SEARCH_MS].filter((at) => at > this.env.nowMs)
     return Math.min(...ends, this.overMs(heldSinceMs))
+  }
+
+  /** When what is held back has to be told, whatever else is put off. */
+  firmDeadline(): number | undefined {
+    const { heldSinceMs } = this
+    if (heldSinceMs === undefined) return undefined
+    const quietSinceMs = this.quietSinceMs()
+    return quietSinceMs === undefined ? undefined : Math.max(heldSinceMs, quietSinceMs) + HELD_IN_QUIET_MS
   }
 
   private noteSuspects(): void {
@@ -141,6 +157,7 @@ export class Cuts {
   }
 
   private overMs(heldSinceMs: number): number {
-    return this.rollCall.answersDueMs(heldSinceMs) + this.searchMs()
+    const dueMs = this.rollCall.answersDueMs(heldSinceMs) + this.searchMs()
+    return Math.min(dueMs, this.firmDeadline() ?? dueMs)
   }
 }

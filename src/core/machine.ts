@@ -111,7 +111,7 @@ export class Machine {
     this.observation = parts.add(new Observation(env, this.quarantine, this.rollCall))
     this.judgement = parts.add(new Judgement(env, this.rollCall, this.returns))
     this.seeking = parts.add(new Seeking(env, this.rollCall))
-    this.cuts = parts.add(new Cuts(env, this.rollCall))
+    this.cuts = parts.add(new Cuts(env, this.rollCall, () => this.downing.quietSinceMs))
     this.reports = new Reports(env, () => this.links.neighbours())
     this.settling = new Settling(env, () => this.reports.version)
     this.epochs = parts.add(new Epochs(env, this.reports))
@@ -215,7 +215,7 @@ export class Machine {
     }
     this.settling.done(
       earliest(this.parts.nextDeadline(), this.seedsUntilMs),
-      earliest(this.fence.nextDeadline(), this.downing.nextDeadline()),
+      earliest(this.fence.nextDeadline(), this.downing.nextDeadline(), this.cuts.firmDeadline()),
     )
   }
 

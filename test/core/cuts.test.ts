@@ -2,12 +2,13 @@ import { expect, it } from 'vitest'
 import { Cuts } from '../../src/core/cuts.js'
 import { Returns } from '../../src/core/returns.js'
 import { RollCall } from '../../src/core/roll-call.js'
-import { numberOf, Scene, uid } from './scene.js'
+import { numberOf, Scene, type Setup, uid } from './scene.js'
 
-function setUp() {
-  const s = new Scene(20)
+function setUp(setup: Setup = {}) {
+  const s = new Scene(20, setup)
+  const quiet: { sinceMs?: number } = {}
   const calls = new RollCall(s.env, { isLinked: () => false, returns: new Returns(s.env) })
-  const cuts = new Cuts(s.env, calls)
+  const cuts = new Cuts(s.env, calls, () => quiet.sinceMs)
   const told = (ms: number) => {
     s.time(ms)
     calls.attend()
@@ -18,7 +19,7 @@ function setUp() {
     s.accuses(2, all)
     s.misses(all)
   }
-  return { s, cuts, told, convict }
+  return { s, cuts, quiet, told, convict }
 }
 
 it('gathers those that are convicted together, each time', () => {
@@ -81,4 +82,20 @@ it.each([
   told(0)
   s.says(2, { rollCall: 1 })
   expect([900, 1249, 1250].find((nowMs) => told(nowMs).length > 0)).toBe(ms)
+})
+
+it.each([
+  [undefined, 5250],
+  [-1000, 1900],
+  [0, 1900],
+  [1000, 2900],
+])('where a strategy has had quiet since %s, waits for slow answers until %i', (sinceMs, ms) => {
+  const { s, cuts, quiet, told, convict } = setUp({ rollCallTimeoutMs: 5000 })
+  if (sinceMs !== undefined) quiet.sinceMs = sinceMs
+  convict(5, 6)
+  told(0)
+  s.says(2, { rollCall: 1 })
+  expect([told(ms - 1), cuts.nextDeadline()]).toEqual([[], ms])
+  expect(cuts.firmDeadline()).toBe(sinceMs === undefined ? undefined : ms)
+  expect([told(ms), cuts.firmDeadline()]).toEqual([[5, 6], undefined])
 })

@@ -324,6 +324,12 @@ export class DowningDriver {
     }
   }
 
+  /** When the time began after which the strategy is asked; undefined while there is nobody to decide on. */
+  get quietSinceMs(): number | undefined {
+    const decideAtMs = this.timing.decideAtMs()
+    return decideAtMs === undefined ? undefined : decideAtMs - this.env.settings.downing.stableAfterMs
+  }
+
   get isDue(): boolean {
     return this.timing.due(this.env.nowMs, 'up', true) !== undefined
   }
