@@ -2,7 +2,8 @@
  * Cuts are told whole: a rack that vanishes is one event, though its members are convicted one after the other. Where several are
  * suspected, news of unreachable members is held back until everybody who is not part of the cut has answered the roll call, or its
  * time is up. So is news of a member that has only just come back: while a cut heals, its two ends hear of each other one after the
- * other, and for a moment it may stand accused again. Leader choice, convergence and downing do not wait for that.
+ * other, and for a moment it may stand accused again. Leader choice, convergence and downing do not wait for that, so news waits only
+ * for a small part of a strategy's quiet time.
  */
 import type { Uid } from './address.js'
 import { HOPS } from './answer-time.js'
@@ -22,7 +23,7 @@ const SEARCH_MS = 250
 /** Who was told reachable again so shortly ago is not news yet. */
 const BACK_MS = 1000
 
-/** While a strategy's quiet time runs nothing is held back for longer, however late turns are: users must have that time as well. */
+/** While a strategy's quiet time runs nothing is held back for longer, whole or not: users must have that time as well. */
 const HELD_IN_QUIET_MS = 1900
 
 export class Cuts {

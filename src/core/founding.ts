@@ -59,7 +59,7 @@ export class Founding {
     this.silent = new SilentCallees(env, () => this.silentCallees())
     this.nextVoters = new NextVoters({
       electorateAfter: (passed) => electorateOf(env.settings, env.seeds, this.isOwn, passed),
-      refuses: (address) => this.refusals.has(address),
+      seemsGone: (voter) => this.refusals.has(voter.address) && this.heard(voter) === undefined,
     })
     this.nomination = new Nomination(env, this.outsiders, this.refusals, {
       electorate: () => this.electorate,
@@ -167,7 +167,6 @@ export class Founding {
   selfFound(address: Address): void {
     if (this.isOwn(address)) return
     this.ownAddresses.push(address)
-    this.nextVoters.startOver()
     this.chooseVoters()
   }
 
@@ -382,6 +381,7 @@ export class Founding {
 
   private chooseVoters(): void {
     this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn, this.passed.length)
+    this.nextVoters.reached(this.electorate, this.passed.length)
     const known = this.called.filter((address) => !this.isOwn(address))
     this.called = differing([...calleesOf(this.env.settings, this.env.seeds, this.isOwn), ...known])
     this.quorum.voterCount = this.electorate.others.length

@@ -25,6 +25,15 @@ it.each([[[60]], [[5, 30, 60]]])('is founded within a minute by the voters of th
   sim.runUntil(() => sim.agree(nodes.length), 45_000, 'the survivors have a cluster')
 })
 
+it('waits for a silent host among the first voters once, and not anew for all that follow', () => {
+  const sim = new Simulation({ seed: 1, settings: { foundAloneAfterMs: 20_000 } })
+  const last = sim.start(voterAfter(30))
+  sim.partition([sim.start({ ...voterAfter(0), settings: { seeds: [], foundAloneAfterMs: 0 } })], [last])
+  sim.runFor(20_000)
+  expect(last.eventsOf('clusterFounded')).toEqual([])
+  sim.runUntil(() => last.eventsOf('clusterFounded').length > 0, 60_000, 'the last one has a cluster')
+})
+
 it('has nobody call beyond the first voters of whom one is there', () => {
   const sim = new Simulation({ seed: 1 })
   sim.start(voterAfter(2))
