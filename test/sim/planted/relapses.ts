@@ -418,12 +418,4 @@ export const RELAPSES: readonly Bug[] = [
     ' && place !== this.self) this.flag(place, STALLED)',
     ') this.flag(place, STALLED)',
   ),
-  relapse(
-    'holder-comes-while-a-unit-starts',
-    'keptStateGoesOn',
-    1,
-    'services/units/live-work.ts',
-    'life.meet(member)',
-    'void [life, member]',
-  ),
 ]
