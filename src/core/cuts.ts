@@ -3,7 +3,7 @@
  * suspected, news of unreachable members is held back until everybody who is not part of the cut has answered the roll call, or its
  * time is up. So is news of a member that has only just come back: while a cut heals, its two ends hear of each other one after the
  * other, and for a moment it may stand accused again. Leader choice, convergence and downing do not wait for that, so news waits only
- * for a small part of a strategy's quiet time.
+ * for the first moments of a strategy's quiet time.
  */
 import type { Uid } from './address.js'
 import { HOPS } from './answer-time.js'
