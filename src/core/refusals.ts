@@ -5,9 +5,19 @@ import { type Env, earliest } from './env.js'
 /** Between two calls at an address that has refused for long enough, to hear whether it still does. */
 const CONFIRM_MS = 1000
 
+/** The transport may leave so long between two dials: what else happens between two refusals is not seen then either. */
+const DIALS_APART_MS = 10_000
+
+interface Refusal {
+  sinceMs: number
+  lastMs: number
+}
+
 export class Refusals {
-  /** By address: since when, and when last. */
-  private readonly refusals = new Map<string, { sinceMs: number; lastMs: number }>()
+  /** By address. */
+  private readonly refusals = new Map<string, Refusal>()
+  /** Addresses that refused, and are silent now. Where packets are lost the next dial is refused again. */
+  private readonly interrupted = new Map<string, Refusal>()
   /** When the last word on an address was asked for. */
   private readonly confirmedMs = new Map<string, number>()
 
@@ -24,18 +34,29 @@ export class Refusals {
       refusal.sinceMs = later(refusal.sinceMs)
       refusal.lastMs = later(refusal.lastMs)
     }
+    this.interrupted.clear()
   }
 
   linkUp(address: Address): void {
     this.refusals.delete(formatAddress(address))
+    this.interrupted.delete(formatAddress(address))
   }
 
   dialFailed(address: Address, isRefused: boolean): void {
     const name = formatAddress(address)
     const known = this.refusals.get(name)
-    if (!isRefused) this.refusals.delete(name)
-    else if (known === undefined) this.refusals.set(name, { sinceMs: this.env.nowMs, lastMs: this.env.nowMs })
-    else known.lastMs = this.env.nowMs
+    if (isRefused) this.refusals.set(name, { sinceMs: this.refusesSinceMs(name), lastMs: this.env.nowMs })
+    else if (known !== undefined) {
+      this.refusals.delete(name)
+      this.interrupted.set(name, known)
+    }
+  }
+
+  private refusesSinceMs(name: string): number {
+    const { nowMs } = this.env
+    const before = this.interrupted.get(name)
+    const goesOn = before !== undefined && nowMs <= before.lastMs + DIALS_APART_MS
+    return this.refusals.get(name)?.sinceMs ?? (goesOn ? before.sinceMs : nowMs)
   }
 
   has(address: Address): boolean {

@@ -111,6 +111,24 @@ it('takes an address for gone by a refusal at the end, and asks for one each sec
   expect(refusals.has(at(2))).toBe(false)
 })
 
+it.each([
+  [10_000, false, 15_000],
+  [10_001, false, 25_001],
+  [4000, true, 19_000],
+])(
+  'refused again after %i ms with silence between, linked meanwhile: %s, is gone at %i',
+  (ms, wasLinked, goneMs) => {
+    const s = new Scene(0)
+    const refusals = new Refusals(s.env, () => 15_000)
+    for (const isRefused of [true, false, false]) refusals.dialFailed(at(2), isRefused)
+    expect(refusals.goneAtMs(at(2))).toBeUndefined()
+    if (wasLinked) refusals.linkUp(at(2))
+    s.time(ms)
+    refusals.dialFailed(at(2), true)
+    expect(refusals.goneAtMs(at(2))).toBe(goneMs)
+  },
+)
+
 it('knows a voter at its address, and elsewhere while it remembers', () => {
   const outsiders = new Outsiders()
   const voter = peer(2)
