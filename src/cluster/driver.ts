@@ -40,6 +40,8 @@ export interface DrivenMachine {
   affiliationOf?(uid: Uid): Affiliation
   /** Until when the member that was asked for admission has time to answer. */
   readonly answerDueMs?: number
+  /** It waits for the removal of a member that has its nodeId or address. */
+  readonly isPlaceHeld?: boolean
   /** How long until a `broadcast` input finds room; 0 when now. */
   broadcastRoomInMs(nowMs: number): number
   explain(nowMs: number): ClusterFacts

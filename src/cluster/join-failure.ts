@@ -151,6 +151,8 @@ export interface JoinAttempt {
   readonly blockers: readonly Blocker[]
   /** The members that it waits for, if it does. */
   readonly forming?: EventOf<'formingWaits'> | undefined
+  /** A member with its nodeId or address is not removed yet. */
+  readonly isPlaceHeld?: boolean | undefined
 }
 
 /** The error for a membership that ended before it began; the code follows from the reason. */
@@ -164,7 +166,10 @@ export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, det
   })
 }
 
-/** Three different stories: nobody let this node in, the first members are too few, or somebody keeps the members from agreeing on it. */
+const PLACE_HELD =
+  'A member has answered: an earlier node with this nodeId or address is not removed yet. `skein explain` on a member says who keeps the others from agreeing on that. Bring it back or down it, and join again'
+
+/** Four different stories: nobody let this node in, its place is not free, the first members are too few, or somebody keeps the members from agreeing on it. */
 function joinTimeout(attempt: JoinAttempt): SkeinError {
   const { cluster, nodeId, joinTimeoutMs, diary, blockers, forming } = attempt
   const what = `node ${nodeId} did not become a member of cluster ${cluster} within ${joinTimeoutMs} ms`
@@ -172,6 +177,8 @@ function joinTimeout(attempt: JoinAttempt): SkeinError {
     return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}: ${formingText(forming)}${CLOSED}`, {
       retryable: true,
     })
+  if (attempt.isPlaceHeld === true)
+    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${PLACE_HELD}${CLOSED}`, { retryable: true })
   const advice = diary.isLockedOut ? '' : `. ${diary.wayOut}`
   const why =
     blockers.length === 0

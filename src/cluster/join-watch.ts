@@ -78,7 +78,11 @@ export class JoinWatch {
     const address = this.#ports.address() ?? this.#options.advertise
     const diary = this.#diary ?? new JoinDiary([])
     const state = machine()?.state()
-    const waits = { blockers: state?.blockers ?? [], forming: state && formingWait(state, this.#options) }
+    const waits = {
+      blockers: state?.blockers ?? [],
+      forming: state && formingWait(state, this.#options),
+      isPlaceHeld: machine()?.isPlaceHeld,
+    }
     return joinFailure({ cluster, ...identity, address, joinTimeoutMs, diary, ...waits }, reason, detail)
   }
 

@@ -38,6 +38,7 @@ export class Joining {
   /** When the target was chosen, or last spoke. */
   private heardMs = 0
   private pendingMs = Number.NEGATIVE_INFINITY
+  private hasMadeRoom = false
   private readonly founding: Founding
   private readonly stranding: Stranding
   /** Peers that have spoken as members. */
@@ -54,7 +55,7 @@ export class Joining {
   private patienceMs = 0
   /** Asks to be let in only where the configuration is the same. */
   private checked = true
-  /** Until when the first member that was asked has time to answer. */
+  /** Until when the first member that was asked, or the one that has made room, has time to answer. */
   answerDueMs = Number.NEGATIVE_INFINITY
 
   constructor(env: Env) {
@@ -148,7 +149,18 @@ export class Joining {
     this.founding.forget(uid)
     if (this.members.delete(uid)) this.memberHeardMs = this.env.nowMs
     this.givenUp.delete(uid)
-    if (uid === this.target && this.phase === 'asking') this.seekAgain()
+    if (uid !== this.target || this.phase !== 'asking') return
+    if (this.isPlaceHeld && !this.hasMadeRoom) {
+      // Making room for this node costs the link: it may be a member by now.
+      this.hasMadeRoom = true
+      this.allowForAnswer()
+    }
+    this.seekAgain()
+  }
+
+  /** A member has just said that somebody else has the nodeId or the address of this node, and is not removed yet. */
+  get isPlaceHeld(): boolean {
+    return !this.done && this.env.nowMs < this.pendingMs + RELINKS_MS
   }
 
   ack(from: Uid, founder: Uid | undefined): void {
@@ -159,7 +171,7 @@ export class Joining {
     if (this.phase !== 'seeking') return
     if (this.isElsewhere(from, founder)) {
       // Making room for this node may cost the link: it would go from one cluster to the next for ever.
-      if (this.env.nowMs < this.pendingMs + RELINKS_MS) return
+      if (this.isPlaceHeld) return
       return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.env.self)
     }
     if (this.asked === undefined) this.allowForAnswer()

@@ -270,6 +270,10 @@ export class Machine {
     return this.joining.answerDueMs
   }
 
+  get isPlaceHeld(): boolean {
+    return this.joining.isPlaceHeld
+  }
+
   /** Removals up to this uid may be forgotten. */
   floor(): Uid {
     return this.env.state.floor

@@ -1,6 +1,7 @@
 /** Options that decide who comes up, and when. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { manual } from '../../src/core/downing/manual.js'
+import { testCluster } from '../../src/testing.js'
 import { DetectionWorld } from './detection/world.js'
 import { eventTypes, Nodes, nodeIds, recordingLogger, statuses, waitFor } from './support.js'
 
@@ -22,6 +23,19 @@ it('minMembers: joining resolves for all when they are enough, however late, unl
   await world.run(10_000)
   for (const { state } of await Promise.all([...early, late])) expect(statuses(state)).toBe('up,up,up')
   await world.end()
+})
+
+it('a restarted node whose predecessor cannot be removed says that, and does not advise to found a cluster', async () => {
+  await using test = await testCluster(5, { downing: manual() })
+  const [a, , , d, e] = test.nodes
+  test.pause(e)
+  await expect(test.restart(d, { joinTimeoutMs: 10_000 })).rejects.toMatchObject({
+    code: 'ERR_SKEIN_JOIN_TIMEOUT',
+    message: expect.stringMatching(/10000 ms\. A member has answered: an earlier node .* is not removed yet/),
+  })
+  test.resume(e)
+  await test.restart(d)
+  expect(statuses(a.state)).toBe('up,up,up,up,up')
 })
 
 it('minMembers: a node says what it waits for, and gives up after the joinTimeoutMs that it was given', async () => {

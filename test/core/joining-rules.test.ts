@@ -70,6 +70,24 @@ it('asks one member again and again, and gives it up when it is silent', () => {
   expect(step(14_500).did()).toEqual(['initJoin 3'])
 })
 
+it('waits for an answer once more where making room has cost the link, and not again', () => {
+  const { s, joining, ack, step } = setUp()
+  ack(2)
+  for (const [ms, n] of [
+    [29_900, 2],
+    [30_300, 3],
+  ] as const) {
+    s.time(ms)
+    ack(n)
+    joining.pending(uid(n))
+    joining.linkDown(uid(n))
+    expect([joining.isPlaceHeld, joining.answerDueMs]).toEqual([true, 30_400])
+  }
+  s.did()
+  expect(step(30_399).did()).toEqual([])
+  expect(step(30_400).did()).toEqual([expect.stringContaining('joinTimeout')])
+})
+
 it('takes a welcome or a refusal only from whom it has asked', () => {
   const { s, joining, ack } = setUp()
   ack(2).did()

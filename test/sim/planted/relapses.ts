@@ -418,4 +418,20 @@ export const RELAPSES: readonly Bug[] = [
     ' && place !== this.self) this.flag(place, STALLED)',
     ') this.flag(place, STALLED)',
   ),
+  relapse(
+    'dead-process-behind-a-lossy-way',
+    'oneClusterAgain',
+    1,
+    'core/refusals.ts',
+    'goesOn ? before.sinceMs : nowMs',
+    'nowMs',
+  ),
+  relapse(
+    'place-comes-free-in-the-last-moment',
+    'newcomersComeIn',
+    1,
+    'core/joining.ts',
+    'this.isPlaceHeld && !this.hasMadeRoom',
+    'false',
+  ),
 ]
