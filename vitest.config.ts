@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os'
 import { dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { configDefaults, defineConfig, type Plugin } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 const ROOT = dirname(fileURLToPath(import.meta.url))
 
@@ -62,7 +63,15 @@ const PATIENT = [
 /** Real nodes that mostly wait for each other's timers: three of these files share two cores without being late. */
 const IDLE = [
   ...['cli', 'cluster', 'contract/net-tls', 'contract/native-tls', 'contract/interop-tls'],
-  ...['examples', 'integration/partition', 'readme', 'released', 'scenarios'],
+  ...[
+    'examples',
+    'integration/partition',
+    'native/exit',
+    'accuracy/report',
+    'readme',
+    'released',
+    'scenarios',
+  ],
 ].map((path) => (path.includes('/') ? `test/${path}.test.ts` : `test/${path}/**/*.test.ts`))
 
 /** An installation has a time limit that users were promised: no other test takes the processor from its compiler. */
@@ -70,6 +79,21 @@ const COMPILES = ['test/pack/git.test.ts']
 
 /** Needs a process of its own: a variable of its environment decides how a package loads, once for each process. */
 const ALONE = ['test/management/options.test.ts']
+
+/** Small files that take long. In a fresh checkout vitest goes by size: they would begin last, and end alone. */
+const LONG = ['contract/net', 'contract/native', 'contract/net-tls', 'contract/native-tls', 'sim/swarm'].map(
+  (name) => join(ROOT, `test/${name}.test.ts`),
+)
+
+class LongOnesFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const sorted = await super.sort(files)
+    const projects = [...new Set(sorted.map(({ project }) => project))]
+    const rankOf = ({ project, moduleId }: TestSpecification) =>
+      2 * projects.indexOf(project) + (LONG.includes(resolve(moduleId)) ? 0 : 1)
+    return sorted.toSorted((a, b) => rankOf(a) - rankOf(b))
+  }
+}
 
 /** Who mostly waits leaves a core to somebody else. */
 const WAITING_WORKERS = Math.ceil(availableParallelism() * 1.5)
@@ -103,6 +127,7 @@ export default defineConfig({
   test: {
     server: { deps: { external: isBuilt ? [/\/dist\/.+\.js$/] : [] } },
     pool: 'forks',
+    sequence: { sequencer: LongOnesFirst },
     exclude: [...configDefaults.exclude, ...leftOut],
     testTimeout: 60_000,
     hookTimeout: 60_000,
