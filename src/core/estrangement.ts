@@ -94,15 +94,17 @@ export class Estrangement {
 
   /** Some time after the first sign of another side all that are known of it are called again, and have had the time to answer. */
   private isConfirmed(sinceMs: number): boolean {
-    const { nowMs, calls } = this.env
+    const { nowMs } = this.env
     if (nowMs < sinceMs + GATHER_MS) return false
-    if (this.calledMs === undefined || this.calledMs < sinceMs) {
-      this.calledMs = nowMs
-      const signs = [...this.others.values()]
-      for (const { address } of this.refusal === undefined ? signs : [...signs, this.refusal])
-        calls.again(address)
-    }
-    return nowMs >= this.calledMs + CONFIRM_MS
+    if (this.calledMs === undefined || this.calledMs < sinceMs) this.callAll()
+    return nowMs >= (this.calledMs as number) + CONFIRM_MS
+  }
+
+  private callAll(): void {
+    this.calledMs = this.env.nowMs
+    const signs = [...this.others.values()]
+    for (const { address } of this.refusal === undefined ? signs : [...signs, this.refusal])
+      this.env.calls.again(address)
   }
 
   /** A removed member is alive. */
@@ -177,7 +179,7 @@ export class Estrangement {
     if (nowMs < this.expectedMs + GIVES_WAY_WITHIN_MS) return
     this.isOverdue = true
     // All are called once more: the others may have ended by now.
-    this.calledMs = undefined
+    this.callAll()
   }
 
   nextDeadline(): number | undefined {

@@ -23,6 +23,11 @@ export function isSameCluster(a: Lineage | undefined, b: Lineage | undefined): b
   return a?.generation === b?.generation && a?.founder === b?.founder
 }
 
+/** Of two lineages that had a member in common: whether the second has come of the first, and not beside it. False where that cannot be told. */
+export function precedes(a: Lineage, b: Lineage | undefined): boolean {
+  return b !== undefined && a.generation < b.generation && (a.generation === 0 || a.founder === b.founder)
+}
+
 /** Whether the first of two clusters gives way to the second. */
 export function givesWay(own: Lineage, other: Lineage): boolean {
   if (own.peak !== other.peak) return own.peak < other.peak

@@ -8,7 +8,7 @@ import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress 
 import { digestOf } from './configuration.js'
 import { type Env, earliest } from './env.js'
 import { Estrangement } from './estrangement.js'
-import { givesWay, isSameCluster } from './lineage.js'
+import { givesWay, isSameCluster, precedes } from './lineage.js'
 import type { Links } from './links.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from './model.js'
 import { prepareShutdown, shutdownPhase } from './shutdown.js'
@@ -43,9 +43,7 @@ interface Contact {
   /** When it said so last. */
   heardMs: number
   greetedMs: number
-  /** The last word on this cluster by which the other one was to give way. */
-  ahead?: { readonly lineage: Lineage; readonly atMs: number }
-  /** Since when this one is to. */
+  /** Since when this cluster is to give way. */
   behindMs?: number | undefined
 }
 
@@ -72,6 +70,8 @@ export class Meeting {
   private readonly closed = new Map<string, { readonly address: Address; readonly untilMs: number }>()
   /** Since when this cluster gives way. */
   private yieldingSinceMs: number | undefined
+  /** The best that this node has said of its cluster of late: others may be giving way by that. */
+  private claimed: { readonly lineage: Lineage; readonly untilMs: number } | undefined
   /** What the addresses to call were chosen by. */
   private searchedFor: readonly unknown[] = []
   private remindMs: number | undefined
@@ -119,11 +119,21 @@ export class Meeting {
     const { self } = this.env
     const { lineage } = this
     const leader = this.leader()
+    if (lineage !== undefined) this.claim(lineage)
     return {
       ...(lineage && { lineage }),
       configuration: this.configuration,
       ...(leader !== undefined && leader.uid !== self && { leader: leader.address }),
     }
+  }
+
+  private claim(lineage: Lineage): void {
+    if (!this.hasClaimedMore(lineage)) this.claimed = { lineage, untilMs: this.env.nowMs + YIELD_WAIT_MS }
+  }
+
+  private hasClaimedMore(lineage: Lineage): boolean {
+    const { claimed } = this
+    return claimed !== undefined && this.env.nowMs < claimed.untilMs && givesWay(lineage, claimed.lineage)
   }
 
   /** True for somebody who is no member, at an address where one is looked for. */
@@ -138,7 +148,7 @@ export class Meeting {
   hear(peer: UniqueAddress, card: ClusterCard): void {
     const { env } = this
     if (!env.isMember) return
-    if (card.lineage !== undefined && isSameCluster(card.lineage, env.state.lineage)) {
+    if (card.lineage !== undefined && this.isOwn(peer.uid, card.lineage)) {
       this.contacts.delete(peer.uid)
       this.elsewhere.delete(peer.uid)
       return
@@ -157,6 +167,13 @@ export class Meeting {
       known.card = card
       known.heardMs = nowMs
     } else if (this.contacts.size < CONTACTS_MAX) this.contacts.set(peer.uid, newContact(peer, card, nowMs))
+  }
+
+  /** A member that has spoken here may have yet to hear that this cluster has begun anew. */
+  private isOwn(uid: Uid, lineage: Lineage): boolean {
+    const { state } = this.env
+    if (isSameCluster(lineage, state.lineage)) return true
+    return state.living(uid) !== undefined && state.presences.has(uid) && precedes(lineage, state.lineage)
   }
 
   /** What a member says to outsiders: here it may be of another cluster by now, which is told of this one, and answers. */
@@ -201,9 +218,10 @@ export class Meeting {
   }
 
   private noteClosed(address: Address): void {
-    if (!this.env.calls.isCalled('search', address)) return
-    const untilMs = this.env.nowMs + ANSWERS_AGAIN_MS
-    this.closed.set(formatAddress(address), { address, untilMs })
+    const name = formatAddress(address)
+    // The calls of the other side must not put off those of this one: only they tell that it is refused there.
+    if (!this.env.calls.isCalled('search', address) || this.closed.has(name)) return
+    this.closed.set(name, { address, untilMs: this.env.nowMs + ANSWERS_AGAIN_MS })
   }
 
   private callAgain(): void {
@@ -248,6 +266,7 @@ export class Meeting {
     for (const { greetedMs, sinceMs } of this.contacts.values())
       ends.push(greetedMs + GREET_INTERVAL_MS, sinceMs + STRANGE_AFTER_MS)
     for (const { untilMs } of this.closed.values()) ends.push(untilMs)
+    if (this.contacts.size > 0 && this.claimed !== undefined) ends.push(this.claimed.untilMs)
     if (this.remindMs !== undefined) ends.push(this.remindMs)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(this.estrangement.nextDeadline(), ...ends.filter((at) => at > nowMs))
@@ -361,14 +380,11 @@ export class Meeting {
 
   private compare(contact: Contact, own: Lineage, other: Lineage): Judgement | undefined {
     const { nowMs } = this.env
-    const { ahead } = contact
     const yields = givesWay(own, other)
     contact.behindMs = yields ? (contact.behindMs ?? nowMs) : undefined
-    if (!yields) contact.ahead = { lineage: own, atMs: nowMs }
+    if (!yields) this.claim(own)
     // This lineage has just begun anew, and the others may be giving way to the last one.
-    const wasAhead =
-      ahead !== undefined && nowMs < ahead.atMs + YIELD_WAIT_MS && !givesWay(ahead.lineage, other)
-    if (yields && wasAhead && !this.isLeftOver) return undefined
+    if (yields && this.hasClaimedMore(other) && !this.isLeftOver) return undefined
     return yields
       ? {
           outcome: 'yields',

@@ -46,7 +46,6 @@ it('gives way itself where the other side does not, and is as patient with the n
     expect(outcome(ms + 12_500)).toBe('waits')
     outcome(ms + 17_499)
     expect(sides.nextDeadline()).toBe(ms + 17_500)
-    outcome(ms + 17_500)
     expect(outcome(ms + 17_500)).toBe('waits')
     refuse(3)
     expect(outcome(ms + 20_000)).toBe('yields')

@@ -69,6 +69,8 @@ it('calls once more where a quarantine stood in the way, if it still looks there
   meeting.quarantinedAnswers(at(8))
   s.add(8)
   step(9999).did()
+  // The other side calls as well.
+  meeting.quarantinedAnswers(at(6))
   expect(meeting.nextDeadline()).toBe(10_000)
   expect(step(10_000).did()).toEqual(['probe 6', 'probe 7'])
   expect(step().did()).toEqual([])
@@ -227,6 +229,38 @@ it.each([
   expect(meeting.nextDeadline()).toBe(12_500)
   expect(step(12_500).env.ended).toBe(yieldsToOthers)
 })
+
+it('waits for those that it has told of a higher peak, before it gives way with a lower one', () => {
+  const { s, meeting, step } = setUp(1)
+  meeting.card()
+  s.state.lineage = begunAnew(s.state.lineage, uid(1), 1)
+  meeting.card()
+  s.time(1000)
+  meeting.hear(peer(9), cardOf(2))
+  expect([step(4999).env.ended, meeting.nextDeadline()]).toEqual([false, 5000])
+  expect(step(5000).env.ended).toBe(true)
+})
+
+it.each([
+  [0, 9, true, false],
+  [1, 1, true, false],
+  [1, 9, true, true],
+  [0, 9, false, true],
+])(
+  'a member of generation %i by %i that has spoken here: %s, is of another cluster: %s',
+  (generation, by, hasSpoken, isOther) => {
+    const { s, meeting, step } = setUp(1)
+    s.add(2)
+    if (hasSpoken) s.says(2, { reportNumber: 1 })
+    s.state.lineage = { generation: 2, founder: uid(1), peak: 2 }
+    for (const ms of [0, 4000, 5000]) {
+      s.time(ms)
+      meeting.hear(peer(2), { lineage: { generation, founder: uid(by), peak: 3 } })
+    }
+    step()
+    expect(meeting.others()).toHaveLength(isOther ? 1 : 0)
+  },
+)
 
 it('raises the peak, but not beside an older release nor while giving way', () => {
   const { s } = setUp()

@@ -434,4 +434,20 @@ export const RELAPSES: readonly Bug[] = [
     'this.isPlaceHeld && !this.hasMadeRoom',
     'false',
   ),
+  relapse(
+    'member-has-not-heard-of-the-new-lineage',
+    'endsHaveCauses',
+    1,
+    'core/lineage.ts',
+    'a.generation < b.generation && (',
+    'false && (',
+  ),
+  relapse(
+    'lineage-begins-anew-after-it-was-told',
+    'oneCluster',
+    1,
+    'core/meeting.ts',
+    'this.claim(lineage)',
+    'void 0',
+  ),
 ]
