@@ -167,7 +167,7 @@ export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, det
 }
 
 const PLACE_HELD =
-  'A member has answered: an earlier node with this nodeId or address is not removed yet. `skein explain` on a member says who keeps the others from agreeing on that. Bring it back or down it, and join again'
+  'A member has answered: another node with this nodeId or address is not removed yet. If that one has ended, `skein explain` on a member says who keeps the others from removing it: bring it back or down it, and join again'
 
 /** Four different stories: nobody let this node in, its place is not free, the first members are too few, or somebody keeps the members from agreeing on it. */
 function joinTimeout(attempt: JoinAttempt): SkeinError {

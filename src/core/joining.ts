@@ -38,7 +38,8 @@ export class Joining {
   /** When the target was chosen, or last spoke. */
   private heardMs = 0
   private pendingMs = Number.NEGATIVE_INFINITY
-  private hasMadeRoom = false
+  /** The time to join was made longer for a member that made room. */
+  private wasPutOff = false
   private readonly founding: Founding
   private readonly stranding: Stranding
   /** Peers that have spoken as members. */
@@ -150,17 +151,18 @@ export class Joining {
     if (this.members.delete(uid)) this.memberHeardMs = this.env.nowMs
     this.givenUp.delete(uid)
     if (uid !== this.target || this.phase !== 'asking') return
-    if (this.isPlaceHeld && !this.hasMadeRoom) {
+    if (this.isPlaceHeld && !this.wasPutOff) {
       // Making room for this node costs the link: it may be a member by now.
-      this.hasMadeRoom = true
+      const { patienceMs } = this
       this.allowForAnswer()
+      this.wasPutOff = this.patienceMs > patienceMs
     }
     this.seekAgain()
   }
 
   /** A member has just said that somebody else has the nodeId or the address of this node, and is not removed yet. */
   get isPlaceHeld(): boolean {
-    return !this.done && this.env.nowMs < this.pendingMs + RELINKS_MS
+    return this.phase === 'asking' && this.env.nowMs < this.pendingMs + RELINKS_MS
   }
 
   ack(from: Uid, founder: Uid | undefined): void {
@@ -171,7 +173,7 @@ export class Joining {
     if (this.phase !== 'seeking') return
     if (this.isElsewhere(from, founder)) {
       // Making room for this node may cost the link: it would go from one cluster to the next for ever.
-      if (this.isPlaceHeld) return
+      if (this.env.nowMs < this.pendingMs + RELINKS_MS) return
       return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.env.self)
     }
     if (this.asked === undefined) this.allowForAnswer()

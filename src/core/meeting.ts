@@ -70,8 +70,8 @@ export class Meeting {
   private readonly closed = new Map<string, { readonly address: Address; readonly untilMs: number }>()
   /** Since when this cluster gives way. */
   private yieldingSinceMs: number | undefined
-  /** The best that this node has said of its cluster of late: others may be giving way by that. */
-  private claimed: { readonly lineage: Lineage; readonly untilMs: number } | undefined
+  /** What this node has said of its cluster of late, once for each lineage: others may be giving way by that. */
+  private claims: readonly { readonly lineage: Lineage; readonly untilMs: number }[] = []
   /** What the addresses to call were chosen by. */
   private searchedFor: readonly unknown[] = []
   private remindMs: number | undefined
@@ -128,12 +128,13 @@ export class Meeting {
   }
 
   private claim(lineage: Lineage): void {
-    if (!this.hasClaimedMore(lineage)) this.claimed = { lineage, untilMs: this.env.nowMs + YIELD_WAIT_MS }
+    const { nowMs } = this.env
+    const others = this.claims.filter((one) => nowMs < one.untilMs && !isSameCluster(one.lineage, lineage))
+    this.claims = [...others, { lineage, untilMs: nowMs + YIELD_WAIT_MS }]
   }
 
   private hasClaimedMore(lineage: Lineage): boolean {
-    const { claimed } = this
-    return claimed !== undefined && this.env.nowMs < claimed.untilMs && givesWay(lineage, claimed.lineage)
+    return this.claims.some((one) => this.env.nowMs < one.untilMs && givesWay(lineage, one.lineage))
   }
 
   /** True for somebody who is no member, at an address where one is looked for. */
@@ -266,7 +267,9 @@ export class Meeting {
     for (const { greetedMs, sinceMs } of this.contacts.values())
       ends.push(greetedMs + GREET_INTERVAL_MS, sinceMs + STRANGE_AFTER_MS)
     for (const { untilMs } of this.closed.values()) ends.push(untilMs)
-    if (this.contacts.size > 0 && this.claimed !== undefined) ends.push(this.claimed.untilMs)
+    // What was said of the present lineage holds nothing up.
+    for (const { lineage, untilMs } of this.claims)
+      if (this.contacts.size > 0 && !isSameCluster(lineage, this.env.state.lineage)) ends.push(untilMs)
     if (this.remindMs !== undefined) ends.push(this.remindMs)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(this.estrangement.nextDeadline(), ...ends.filter((at) => at > nowMs))

@@ -31,7 +31,7 @@ it('a restarted node whose predecessor cannot be removed says that, and does not
   test.pause(e)
   await expect(test.restart(d, { joinTimeoutMs: 10_000 })).rejects.toMatchObject({
     code: 'ERR_SKEIN_JOIN_TIMEOUT',
-    message: expect.stringMatching(/10000 ms\. A member has answered: an earlier node .* is not removed yet/),
+    message: expect.stringMatching(/10000 ms\. A member has answered: another node .* is not removed yet/),
   })
   test.resume(e)
   await test.restart(d)

@@ -72,19 +72,19 @@ it('asks one member again and again, and gives it up when it is silent', () => {
 
 it('waits for an answer once more where making room has cost the link, and not again', () => {
   const { s, joining, ack, step } = setUp()
-  ack(2)
-  for (const [ms, n] of [
-    [29_900, 2],
-    [30_300, 3],
-  ] as const) {
+  const dueMs = [3000, 29_900, 30_300].map((ms) => {
     s.time(ms)
-    ack(n)
-    joining.pending(uid(n))
-    joining.linkDown(uid(n))
-    expect([joining.isPlaceHeld, joining.answerDueMs]).toEqual([true, 30_400])
-  }
+    joining.linkUp(peer(2))
+    ack(2)
+    joining.pending(uid(2))
+    expect(joining.isPlaceHeld).toBe(true)
+    joining.linkDown(uid(2))
+    expect(joining.isPlaceHeld).toBe(false)
+    return joining.answerDueMs
+  })
+  expect(dueMs).toEqual([3500, 30_400, 30_400])
   s.did()
-  expect(step(30_399).did()).toEqual([])
+  expect(step(30_399).did()).toEqual(['initJoin 3'])
   expect(step(30_400).did()).toEqual([expect.stringContaining('joinTimeout')])
 })
 

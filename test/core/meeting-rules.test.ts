@@ -233,12 +233,15 @@ it.each([
 it('waits for those that it has told of a higher peak, before it gives way with a lower one', () => {
   const { s, meeting, step } = setUp(1)
   meeting.card()
-  s.state.lineage = begunAnew(s.state.lineage, uid(1), 1)
-  meeting.card()
   s.time(1000)
+  for (const peak of [2, 1]) {
+    s.state.lineage = begunAnew(s.state.lineage, uid(1), peak)
+    meeting.card()
+  }
+  s.time(2000)
   meeting.hear(peer(9), cardOf(2))
-  expect([step(4999).env.ended, meeting.nextDeadline()]).toEqual([false, 5000])
-  expect(step(5000).env.ended).toBe(true)
+  expect([step(5999).env.ended, meeting.nextDeadline()]).toEqual([false, 6000])
+  expect(step(6000).env.ended).toBe(true)
 })
 
 it.each([

@@ -431,7 +431,7 @@ export const RELAPSES: readonly Bug[] = [
     'newcomersComeIn',
     1,
     'core/joining.ts',
-    'this.isPlaceHeld && !this.hasMadeRoom',
+    'this.isPlaceHeld && !this.wasPutOff',
     'false',
   ),
   relapse(
