@@ -104,7 +104,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'referee-is-killed-while-it-exits',
     'oneCluster',
-    5,
+    6,
     'cluster/last-members.ts',
     'return othersOf(state)',
     'return undefined',
