@@ -75,6 +75,8 @@ it('an address that was answered at has to refuse for the whole time again', () 
     expect(refusals.isGone(peer.address)).toBe(true)
     refusals.dialFailed(peer.address, false)
     expect(refusals.has(peer.address), 'silence is no refusal').toBe(false)
+    // A shorter silence is a lost dial.
+    env.nowMs += 10_001
   }
 })
 
