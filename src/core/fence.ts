@@ -34,15 +34,20 @@ export class Fence {
   private askedVersion = -1
   /** Until when others may be found that are no members here. */
   private looksUntilMs: number | undefined
-  /** The standstill was long enough for a removal; and the roll call that was opened since. */
-  private longGap: { rollCall?: number } | undefined
+  /** The standstill was long enough for a removal; the first roll call that is opened since, and when this node may open it. */
+  private longGap: { rollCall?: number; callMs?: number | undefined } | undefined
   private readonly minority: Minority
   private readonly leftBehind: LeftBehind
   private wasTooFew = false
   /** Why work waits, as users were told. */
   private cause: Cause | undefined
 
-  constructor(env: Env, links: Links) {
+  /** `callPutOffMs`: until when no roll call is to be opened; undefined when one may. */
+  constructor(
+    env: Env,
+    links: Links,
+    private readonly callPutOffMs: () => number | undefined,
+  ) {
     this.env = env
     this.links = links
     this.minority = new Minority(env)
@@ -138,10 +143,13 @@ export class Fence {
     if (longGap === undefined || !formed) return true
     if (longGap.rollCall === undefined) {
       longGap.rollCall = state.newest.rollCall + 1
-      state.putPresence({ ...state.ownPresence, rollCall: longGap.rollCall })
       this.links.inquire(undefined)
     }
     const { rollCall } = longGap
+    // Where all stand still for lack of time, a call of its own from each would keep them so: one serves all that wait for it.
+    longGap.callMs = state.newest.rollCall < rollCall ? this.callPutOffMs() : undefined
+    if (longGap.callMs !== undefined) return false
+    if (state.newest.rollCall < rollCall) state.putPresence({ ...state.ownPresence, rollCall })
     return agreement.isEnough((uid) => (state.presences.get(uid)?.rollCall ?? 0) >= rollCall)
   }
 
@@ -162,10 +170,11 @@ export class Fence {
   }
 
   nextDeadline(): number | undefined {
-    const { looksUntilMs } = this
-    const isAhead = looksUntilMs !== undefined && looksUntilMs > this.env.nowMs
+    const ahead = (atMs: number | undefined) =>
+      atMs !== undefined && atMs > this.env.nowMs ? atMs : undefined
     return earliest(
-      isAhead ? looksUntilMs : undefined,
+      ahead(this.looksUntilMs),
+      ahead(this.longGap?.callMs),
       this.minority.nextDeadline(),
       this.leftBehind.nextDeadline(),
     )

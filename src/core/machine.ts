@@ -144,7 +144,7 @@ export class Machine {
       }),
     )
     this.broadcasts = parts.add(new Broadcasts(env))
-    this.fence = parts.add(new Fence(env, this.links))
+    this.fence = parts.add(new Fence(env, this.links, () => this.rollCall.putOffMs()))
     this.departure = parts.add(new Departure(env, this.links))
     this.lastWords = parts.add(new LastWords(env))
     this.restarts = parts.add(

@@ -258,12 +258,13 @@ export class RollCall {
   }
 
   /**
-   * Until when a call that is about links waits in a large cluster: for the pause after the last one, by how late turns are now, and for a cut to heal.
+   * Until when a call that is about links, or about a standstill of this node, waits in a large cluster: for the pause after the last one, by how late turns are now, and for a cut to heal.
    * Undefined when it need not.
    */
-  private putOffMs(): number | undefined {
+  putOffMs(): number | undefined {
     const { nowMs, isLarge } = this.env
     if (!isLarge) return undefined
+    this.noteCall()
     const waits = nowMs < this.newestSinceMs + this.intervalMs() || this.ports.returns.areManyBack()
     return waits ? nowMs + DOUBT_MS : undefined
   }

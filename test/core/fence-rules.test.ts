@@ -10,7 +10,8 @@ import { at, peer, range, Scene, type Setup, uid } from './scene.js'
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, { downing: keepMajority({ downRemovalMarginMs: 10_000 }), ...setup })
   const links = new Links(s.env, () => {})
-  const fence = new Fence(s.env, links)
+  const calls = { putOffMs: undefined as number | undefined }
+  const fence = new Fence(s.env, links, () => calls.putOffMs)
   links.up(peer(2), 1)
   const answer = (n: number, answers: number) =>
     fence.hear(uid(n), { type: 'digest', high: 0, low: 0, answers })
@@ -18,7 +19,7 @@ function setUp(count = 3, setup: Setup = {}) {
     links.flush()
     return s.sent().flatMap((m) => (m.type === 'digest' ? (m.asks ?? []) : []))
   }
-  return { s, fence, answer, questions, step: s.stepper(() => fence.settle()) }
+  return { s, fence, calls, answer, questions, step: s.stepper(() => fence.settle()) }
 }
 
 it('goes up, asks and comes down, each time alike', () => {
@@ -78,6 +79,22 @@ it('needs enough answers to a new roll call after each long pause, and not after
   answer(2, 3)
   expect(fence.isUrgent).toBe(true)
 })
+
+it.each([true, false])(
+  'waits for its turn to call the roll, and takes the call of another: %s',
+  (isOthers) => {
+    const { s, fence, calls, answer, step } = setUp()
+    calls.putOffMs = 2000
+    fence.paused(10_000)
+    answer(2, 1)
+    expect([step().did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([['selfFenced'], 0, 2000])
+    if (isOthers) s.says(3, { rollCall: 1 })
+    else calls.putOffMs = undefined
+    expect([step(2000).did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([[], 1, undefined])
+    s.says(2, { rollCall: 1 })
+    expect(step().did()).toEqual(['selfConfirmed'])
+  },
+)
 
 it('needs no roll call under a strategy that does not say who is enough', () => {
   const { fence, answer, step } = setUp(3, { downing: downAll() })

@@ -25,3 +25,26 @@ it('sixty nodes that get too little of two processors form a cluster, and come t
   sim.runFor(30_000)
   expect(isAtRest()).toBe(true)
 })
+
+it('sixty that have all stood still for the quiet time, and go on slowly, do not keep each other so by roll calls', () => {
+  const held = new Set<string>()
+  const sim = new Simulation({
+    seed: 1,
+    watched: false,
+    encoded: false,
+    downing: keepMajority({ stableAfterMs: 7000 }),
+    listener({ uid }, { type }) {
+      if (type === 'selfFenced') held.add(uid)
+      if (type === 'selfConfirmed') held.delete(uid)
+    },
+  })
+  const nodes = sim.startFormed(60)
+  sim.runFor(3000)
+  for (const node of nodes) sim.blockLoop(node)
+  sim.runFor(8000)
+  const loops = new SharedLoops(sim, nodes, 2, 20)
+  sim.runUntil(() => held.size === 60, 8000, 'all hold their work')
+  const isAtRest = (): boolean => held.size === 0 && sim.agree(60) && Math.max(...loops.turnsMs) < 500
+  sim.runUntil(isAtRest, 120_000, 'one view, loops that turn, and work that goes on')
+  expect(sim.running).toHaveLength(60)
+})
