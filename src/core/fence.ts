@@ -9,7 +9,7 @@
  * Work waits, too, where those in reach have been too few for too long (`minority.ts`), and where a node is cut off while it leaves (`left-behind.ts`).
  */
 import { sameAddress, type Uid } from './address.js'
-import { type Env, earliest } from './env.js'
+import { type Env, earliest, nextAfter } from './env.js'
 import type { MemberMessage } from './input-kinds.js'
 import { LeftBehind } from './left-behind.js'
 import type { Links } from './links.js'
@@ -170,11 +170,8 @@ export class Fence {
   }
 
   nextDeadline(): number | undefined {
-    const ahead = (atMs: number | undefined) =>
-      atMs !== undefined && atMs > this.env.nowMs ? atMs : undefined
     return earliest(
-      ahead(this.looksUntilMs),
-      ahead(this.longGap?.callMs),
+      nextAfter(this.env.nowMs, this.looksUntilMs, this.longGap?.callMs),
       this.minority.nextDeadline(),
       this.leftBehind.nextDeadline(),
     )
