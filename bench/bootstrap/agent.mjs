@@ -1,7 +1,7 @@
 // One node of a crew, in a process of its own: it finds the others by a file, and tells its parent how far it is.
 import { subscribe } from 'node:diagnostics_channel'
-import { fileDiscovery } from '../../dist/discovery/index.js'
-import { joinCluster, keepMajority } from '../../dist/index.js'
+import { fileDiscovery } from '../../dist/entries/discovery.js'
+import { joinCluster, keepMajority } from '../../dist/entries/index.js'
 
 const { host, file, ...bootstrap } = JSON.parse(process.argv[2])
 
