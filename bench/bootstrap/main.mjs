@@ -29,7 +29,7 @@ const HELP = `usage: npm run bench:bootstrap [-- options]
   --hold <seconds>  how long nodes that cannot form one are looked at (default: 120)
   --json            one JSON object a line
 
-${CASES.many.present} processes take 6 GiB and, on two cores, a minute to start and another one to join: all cases take an hour there.
+${CASES.many.present} processes take 6 GiB and, on two cores, a minute for each run: all cases take 25 minutes there.
 `
 const flags = readFlags(
   process.argv.slice(2),
