@@ -177,6 +177,31 @@ describe('impostors', () => {
     })
   })
 
+  it('are told to a member that still catches up, where it was up by then in this cluster', () => {
+    const { directory, cluster, events } = staged()
+    cluster.change({ self: memberOf(1, { upNumber: 4 }) })
+    cluster.emit('memberUp', { member: cluster.self })
+    const note = (nodeId: string, by: number, upNumberMax: number) =>
+      directory.put(`impostor/${nodeId}`, {
+        node: { nodeId, uid: 'u', address: 'h:1' },
+        by: { nodeId: `n${by}`, uid: memberOf(by).uid, address: 'h:2' },
+        upNumberMax,
+      })
+    note('before', 2, 3)
+    note('since', 2, 4)
+    note('in the last cluster', 9, 9)
+    expect(directory.isWhole).toBe(false)
+    expect(events).toMatchObject([{ type: 'impostorRefused', node: { nodeId: 'since' } }])
+  })
+
+  it('name the member that had come up last', () => {
+    const { directory, cluster, comeUp } = staged()
+    comeUp()
+    directory.put('key/n2', 'k')
+    cluster.emit('joinRejected', { node: memberOf(2), reason: 'notTheOwner' })
+    expect(directory.get('impostor/n2')?.value).toMatchObject({ upNumberMax: 3 })
+  })
+
   it('of before are nothing to a newcomer, nor is what only looks like one', () => {
     const { directory, comeUp, events } = staged()
     const node = { nodeId: 'n', uid: 'u', address: 'h:1' }

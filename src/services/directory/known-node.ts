@@ -40,13 +40,19 @@ export function readNote(value: JsonValue | undefined): NodeNote | undefined {
   return isSound ? { uid, address, roles, seenAtMs } : undefined
 }
 
-/** Who was refused, and by whom. */
-export function readImpostor(
-  value: JsonValue | undefined,
-): { readonly node: UniqueAddress; readonly by: UniqueAddress } | undefined {
-  const { node, by } = fieldsOf(value)
-  const read = { node: readUnique(node), by: readUnique(by) }
-  return read.node && read.by && { node: read.node, by: read.by }
+export interface RefusedImpostor {
+  readonly node: UniqueAddress
+  readonly by: UniqueAddress
+  /** Of the member that had come up last at the time; 0 where that is not said. */
+  readonly upNumberMax: number
+}
+
+export function readImpostor(value: JsonValue | undefined): RefusedImpostor | undefined {
+  const fields = fieldsOf(value)
+  const node = readUnique(fields['node'])
+  const by = readUnique(fields['by'])
+  const upNumberMax = typeof fields['upNumberMax'] === 'number' ? fields['upNumberMax'] : 0
+  return node && by && { node, by, upNumberMax }
 }
 
 function readUnique(value: JsonValue | undefined): UniqueAddress | undefined {

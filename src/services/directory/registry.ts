@@ -61,9 +61,7 @@ export class Registry {
     })
     directory.onChange(({ key, value }) => {
       if (key === this.#noted?.key) this.#insist(value)
-      // A newcomer is not told of what was before it.
-      const impostor = key.startsWith(IMPOSTOR) && directory.isWhole ? readImpostor(value) : undefined
-      if (impostor !== undefined) runtime.publish({ type: 'impostorRefused', ...impostor })
+      if (key.startsWith(IMPOSTOR)) this.#tellOfImpostor(value)
     })
   }
 
@@ -165,10 +163,24 @@ export class Registry {
     // Only bound ones, of which there is a number: a broken proof comes under any name.
     if (this.#keyOf(node.nodeId) === undefined || lately.length >= impostorsMax) return
     this.#reportedMs = [...lately, nowMs]
-    const { nodeId, uid, address } = this.#runtime.cluster.self
+    const { self, state } = this.#runtime.cluster
+    const { nodeId, uid, address } = self
     const by = { nodeId, uid, address: formatAddress(address) }
     const refused = { nodeId: node.nodeId, uid: node.uid, address: formatAddress(node.address) }
-    this.#put(IMPOSTOR + node.nodeId, { node: refused, by })
+    const upNumberMax = state.members.reduce((most, { upNumber }) => Math.max(most, upNumber), 0)
+    this.#put(IMPOSTOR + node.nodeId, { node: refused, by, upNumberMax })
+  }
+
+  /** A newcomer is not told of what was before it. While it catches up, old refusals arrive among new ones. */
+  #tellOfImpostor(value: JsonValue | undefined): void {
+    const refusal = readImpostor(value)
+    if (refusal === undefined) return
+    const { node, by, upNumberMax } = refusal
+    const { self, members } = this.#runtime.cluster.state
+    // Up numbers begin anew with each cluster, and the directory outlives it.
+    const wasUp =
+      self.upNumber > 0 && self.upNumber <= upNumberMax && members.some(({ uid }) => uid === by.uid)
+    if (wasUp || this.#directory.isWhole) this.#runtime.publish({ type: 'impostorRefused', node, by })
   }
 }
 
