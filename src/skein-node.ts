@@ -172,7 +172,14 @@ export class SkeinNode extends MemberNode implements Cluster {
     const handOver = own && (() => own.handOver())
     const { stableAfterMs, downRemovalMarginMs: removalMarginMs = stableAfterMs } = options.downing
     this.#work = new LiveWork(
-      { runtime, directory, snapshots: this.#watch?.watched, handOver, removalMarginMs },
+      {
+        runtime,
+        directory,
+        snapshots: this.#watch?.watched,
+        handOver,
+        isKeptAt: own?.isKeptAt,
+        removalMarginMs,
+      },
       identity,
     )
     this.#shortages = gauges && this.#watchShortages(gauges)

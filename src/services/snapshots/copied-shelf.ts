@@ -74,6 +74,15 @@ export class CopiedShelf implements Shelf {
     return answers && this.#recordOf(unit, answers)
   }
 
+  async isKeptAt(unit: string, member: Member): Promise<boolean> {
+    const { local, peers, self } = this.#parts
+    const theirs = member.uid === self().uid ? undefined : await peers.lookAt(member, unit)
+    if (theirs === undefined || theirs.snapshots.length === 0) return false
+    // This node's claim says what was discarded while that member was away.
+    const own = await local.look(unit).catch(() => undefined)
+    return own !== undefined && mergeRecords([own, theirs]).snapshots.length > 0
+  }
+
   async #recordOf(unit: string, answers: readonly Answer[]): Promise<UnitRecord> {
     const { local, holders, witnesses, self, affiliationOf } = this.#parts
     const own = await orRefusal(local.look(unit))

@@ -1,6 +1,7 @@
 import type { Explained, SnapshotFacts } from '../../cluster/explanation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { Member } from '../../core/model.js'
 import type { HandedDirectory } from '../directory/directory.js'
 import type { Storage } from '../storage/storage.js'
 import { CopiedShelf } from './copied-shelf.js'
@@ -21,6 +22,8 @@ import { Witnesses } from './witnesses.js'
 export interface LeavingStore extends SnapshotStore {
   /** After the last write, and before the member leaves: others have copies of all that is kept here. */
   handOver(): Promise<void>
+  /** Whether that member has a snapshot of the unit that was not discarded; false where it does not answer. */
+  isKeptAt(unit: string, member: Member): Promise<boolean>
   facts(): Explained<SnapshotFacts>
   /** `snapshotsElsewhere`: kept by others only, since this disk did not take them. `snapshotsUncopied`: kept on this disk only. */
   counters(): Readonly<Record<string, number>>
@@ -85,6 +88,7 @@ export function copiedSnapshots(
     },
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
+    isKeptAt: (unit, member) => copied.isKeptAt(unit, member),
     handOver: () => care.handOver(),
     facts: () => keptFacts(directory, cluster.self.nodeId, disk.fault),
     counters: () => {

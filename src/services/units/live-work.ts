@@ -3,6 +3,7 @@ import type { ShellEventType, UnitStopReason } from '../../cluster/events.js'
 import type { NodeIdentity } from '../../cluster/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
+import type { Member } from '../../core/model.js'
 import { SkeinError } from '../../errors.js'
 import type { Payload } from '../../messaging/bytes.js'
 import { GivenUp, isGivenUp, NotTaken } from '../../messaging/failures.js'
@@ -56,6 +57,8 @@ export interface WorkRuntime {
   readonly directory: RankedDirectory
   /** Undefined: there is nowhere to keep the state of units. */
   readonly snapshots: SnapshotStore | undefined
+  /** Where members keep them on their disks: whether that one has a state of the unit. */
+  readonly isKeptAt?: ((unit: string, member: Member) => Promise<boolean>) | undefined
   /** What is kept on this node gets copies elsewhere, before it leaves. */
   readonly handOver?: (() => Promise<void>) | undefined
   /** How long others wait with the units of a member that was removed. */
@@ -247,6 +250,9 @@ export class LiveWork {
       cluster.on(type, () => {
         for (const life of this.#lives.values()) life.claimAgain()
       })
+    cluster.on('memberUp', ({ member }) => {
+      for (const life of this.#lives.values()) life.meet(member)
+    })
     cluster.on('gated', ({ address, reason }) => {
       if (reason !== 'handshake')
         this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])
@@ -340,6 +346,7 @@ export class LiveWork {
         await this.#assurance.await(unit, isOver)
         return this.#assurance.guard(unit, await snapshots.claim(unit, { nodeId, uid }, fence), isOver)
       },
+      isKeptAt: async (member) => (await this.#given.isKeptAt?.(unit, member)) ?? false,
       copies: () =>
         snapshots
           ?.holders?.(unit)

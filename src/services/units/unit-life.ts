@@ -5,6 +5,7 @@
 import type { UnitStopReason } from '../../cluster/events.js'
 import { HandlerFailure } from '../../cluster/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Member } from '../../core/model.js'
 import { SkeinError } from '../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../messaging/bytes.js'
 import { NotTaken, textOf } from '../../messaging/failures.js'
@@ -15,6 +16,7 @@ import { Drain } from './drain.js'
 import { fenceAgain } from './fence.js'
 import { withHeaders } from './in-hand.js'
 import { inTime } from './in-time.js'
+import { Latecomers } from './latecomers.js'
 import { isCode, notAnswered, notKept, STARTING } from './life-errors.js'
 import { WORK_LIMITS } from './limits.js'
 import { Mailbox } from './mailbox.js'
@@ -29,6 +31,8 @@ export interface UnitPorts {
   claim(fence: number): Promise<SnapshotClaim | undefined>
   /** Other members that have its last snapshot. */
   copies?(): readonly string[] | undefined
+  /** Whether that member has a state of it on its disk. */
+  isKeptAt?(member: Member): Promise<boolean>
   /** Of its first incarnation here. */
   readonly fence: number
   /** It runs here now. `isStarting`: its messages are to wait with their senders, until this is said again. */
@@ -71,6 +75,7 @@ export class UnitLife {
   #failures = 0
   /** Its last start has got as far as its state. */
   #isClaimed = false
+  #latecomers: Latecomers | undefined
   #endPause: (() => void) | undefined
   #startedMs = Number.NEGATIVE_INFINITY
   #timer: { cancel(): void } | undefined
@@ -211,6 +216,11 @@ export class UnitLife {
     this.#endPause?.()
   }
 
+  /** That member has come up, and may have a state of which the claim knew nothing. */
+  meet(member: Member): void {
+    this.#latecomers?.came(member)
+  }
+
   async #live(): Promise<void> {
     while (this.#reason === undefined) {
       try {
@@ -237,7 +247,8 @@ export class UnitLife {
     this.#fence = fence
     const { signal } = this.#control
     const { loop } = this.#ports.runtime.clock
-    const ready = () => this.#ports.ready(signal)
+    const latecomers = this.#latecomers
+    const ready = () => this.#ready(signal, latecomers)
     // Whoever hands it over keeps its state once more. After any other end what it still does is lost.
     const refuseIfLost = () => {
       const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
@@ -279,6 +290,14 @@ export class UnitLife {
     this.#ports.runtime.publish({ type: 'unitStarted', unit: this.name, fence })
   }
 
+  async #ready(signal: AbortSignal, latecomers: Latecomers | undefined): Promise<void> {
+    await this.#ports.ready(signal)
+    while (latecomers?.areAsked) {
+      await latecomers.answers()
+      await this.#ports.ready(signal)
+    }
+  }
+
   /** Nothing tells a loop from a start that takes long: both run from their first turn on, and have their fence recorded. */
   async #finishStart(incarnation: Incarnation, begun: Promise<RunningUnit>): Promise<void> {
     incarnation.unit = await begun
@@ -290,8 +309,14 @@ export class UnitLife {
 
   /** Where it fails the directory is not told: a fence that no store has granted would stop an owner that has the state. */
   async #claim(fence: number): Promise<SnapshotClaim | undefined> {
+    const control = this.#control
+    const latecomers = new Latecomers(this.name, {
+      isKeptAt: async (member) => (await this.#ports.isKeptAt?.(member)) ?? false,
+      abort: (error) => control.abort(error),
+    })
+    this.#latecomers = latecomers
     try {
-      return await this.#ports.claim(fence)
+      return latecomers.guard(await this.#ports.claim(fence))
     } catch (error) {
       this.#trouble = `its state could not be claimed: ${textOf(error)}`
       throw error
@@ -333,6 +358,7 @@ export class UnitLife {
     await work?.catch((error) => {
       if (!signal.aborted) throw error
     })
+    this.#latecomers?.throwIfFound()
     if (this.#reason !== 'closed' && this.#reason !== 'fenced')
       await this.#saveAs((snapshot) => this.#mailbox.turn(snapshot))
   }

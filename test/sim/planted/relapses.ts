@@ -450,4 +450,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.claim(lineage)',
     'void 0',
   ),
+  relapse(
+    'holder-comes-while-a-unit-starts',
+    'keptStateGoesOn',
+    1,
+    'services/units/live-work.ts',
+    'life.meet(member)',
+    'void [life, member]',
+  ),
 ]

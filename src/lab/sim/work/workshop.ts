@@ -80,11 +80,9 @@ export class Workshop {
       acceptOlder: false,
     })
     const removalMarginMs = downing.downRemovalMarginMs ?? downing.stableAfterMs
+    const { handOver, isKeptAt } = snapshots
     this.directory = directory
-    this.work = new LiveWork(
-      { runtime, directory, snapshots, handOver: snapshots.handOver, removalMarginMs },
-      self,
-    )
+    this.work = new LiveWork({ runtime, directory, snapshots, handOver, isKeptAt, removalMarginMs }, self)
     sim.pace.notePromises()
     void directory.load().then(() => this.offer())
   }

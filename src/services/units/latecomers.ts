@@ -1,0 +1,82 @@
+/**
+ * A unit begins from nothing where those that are there know of no state: also in a cluster whose founder has lost its disk, a moment before
+ * the members come back that have theirs. Until its first snapshot that can be made good. So whoever comes up meanwhile is asked, and where
+ * it has a state the unit starts again from that one.
+ */
+import type { Member } from '../../core/model.js'
+import { SkeinError } from '../../errors.js'
+import type { SnapshotClaim } from '../snapshots/snapshot-store.js'
+
+export interface LatecomerPorts {
+  /** Whether that member has a state of the unit. It never rejects. */
+  isKeptAt(member: Member): Promise<boolean>
+  /** Ends the incarnation. */
+  abort(error: SkeinError): void
+}
+
+/** For one incarnation, from before its claim. */
+export class Latecomers {
+  readonly #unit: string
+  readonly #ports: LatecomerPorts
+  #phase: 'claiming' | 'unsaved' | 'over' = 'claiming'
+  /** They may have come too late for the claim to hear them. */
+  readonly #duringClaim: Member[] = []
+  readonly #questions = new Set<Promise<void>>()
+  #error: SkeinError | undefined
+
+  constructor(unit: string, ports: LatecomerPorts) {
+    this.#unit = unit
+    this.#ports = ports
+  }
+
+  /** True while somebody has yet to answer. */
+  get areAsked(): boolean {
+    return this.#questions.size > 0
+  }
+
+  came(member: Member): void {
+    if (this.#phase === 'claiming') this.#duringClaim.push(member)
+    if (this.#phase !== 'unsaved') return
+    const question = this.#ask(member).finally(() => this.#questions.delete(question))
+    this.#questions.add(question)
+  }
+
+  /** The same claim, whose first write waits for the answers. */
+  guard(claim: SnapshotClaim | undefined): SnapshotClaim | undefined {
+    const came = this.#duringClaim.splice(0)
+    this.#phase = 'over'
+    if (claim === undefined || claim.snapshot !== undefined) return claim
+    this.#phase = 'unsaved'
+    for (const member of came) this.came(member)
+    const write = async <T>(task: () => Promise<T>): Promise<T> => {
+      while (this.areAsked) await this.answers()
+      this.throwIfFound()
+      this.#phase = 'over'
+      return task()
+    }
+    return {
+      fence: claim.fence,
+      snapshot: undefined,
+      save: (bytes) => write(() => claim.save(bytes)),
+      discard: () => write(() => claim.discard()),
+    }
+  }
+
+  async answers(): Promise<void> {
+    await Promise.all(this.#questions)
+  }
+
+  throwIfFound(): void {
+    if (this.#error !== undefined) throw this.#error
+  }
+
+  async #ask(member: Member): Promise<void> {
+    if (!(await this.#ports.isKeptAt(member)) || this.#error !== undefined) return
+    this.#phase = 'over'
+    this.#error = new SkeinError(
+      'ERR_SKEIN_ABORTED',
+      `${this.#unit} began without a state, and ${member.nodeId} has come with one. Nothing of this start was kept; the unit starts again from that state`,
+    )
+    this.#ports.abort(this.#error)
+  }
+}

@@ -1,0 +1,112 @@
+/** A unit that has begun from nothing, and members that come afterwards. */
+import { expect, test } from 'vitest'
+import type { Member } from '../../src/core/model.js'
+import { type Cluster, manual } from '../../src/index.js'
+import type { Snapshot } from '../../src/services/snapshots/snapshot-store.js'
+import { WORK_LIMITS } from '../../src/services/units/limits.js'
+import type { UnitContext } from '../../src/services/units/unit.js'
+import { UnitLife } from '../../src/services/units/unit-life.js'
+import { realNodes } from './real-nodes.js'
+import { gate, ScriptedNode, settled } from './scripted-node.js'
+import { counter } from './shard.js'
+
+const holder = { nodeId: 'holder' } as Member
+const KEPT = { bytes: Uint8Array.of(7), version: 4 } as Snapshot
+
+function live(first?: Snapshot) {
+  const node = new ScriptedNode()
+  const log: string[] = []
+  const contexts: UnitContext[] = []
+  const answer = gate<boolean>()
+  const life = new UnitLife(
+    'job',
+    {
+      isKept: true,
+      intervalMs: 10_000,
+      start: (context, bytes) => {
+        contexts.push(context)
+        log.push(`from ${bytes?.[0]}`)
+        return { snapshot: () => Uint8Array.of(1) }
+      },
+    },
+    {
+      runtime: node.runtime,
+      claim: async (fence) => ({
+        fence,
+        snapshot: contexts.length === 0 ? first : KEPT,
+        save: async () => log.push('saved'),
+        discard: async () => {},
+      }),
+      isKeptAt: ({ nodeId }) => {
+        log.push(`asked ${nodeId}`)
+        return answer.passed
+      },
+      fence: 1,
+      started: () => {},
+      stopped: () => {},
+      ready: async (signal) => signal.throwIfAborted(),
+    },
+  )
+  return { node, life, log, contexts, answer }
+}
+
+test.each(['while it is claimed', 'when it runs'])(
+  'starts again from the state of one that comes %s, and keeps nothing of before',
+  async (when) => {
+    const { node, life, log, contexts, answer } = live()
+    if (when === 'when it runs') await settled()
+    life.meet(holder)
+    await settled()
+    const waiting = Promise.allSettled([contexts[0]?.ready(), contexts[0]?.save()])
+    await settled()
+    answer.open(true)
+    const refused = { status: 'rejected', reason: { code: 'ERR_SKEIN_ABORTED' } }
+    expect(await waiting).toMatchObject([refused, refused])
+    await settled()
+    await node.pass(WORK_LIMITS.retryMs)
+    expect(log.toSorted()).toEqual(['asked holder', 'from 7', 'from undefined'])
+    expect(node.events.map(({ type }) => type)).toEqual(['unitStarted', 'unitFailed', 'unitStarted'])
+    expect(contexts.map(({ signal }) => signal.aborted)).toEqual([true, false])
+  },
+)
+
+test('saves when the answer is no, and asks nobody after that', async () => {
+  const { life, log, answer } = live()
+  await settled()
+  life.meet(holder)
+  const saved = life.save()
+  await settled()
+  expect(log).toEqual(['from undefined', 'asked holder'])
+  answer.open(false)
+  await saved
+  life.meet(holder)
+  expect(log).toEqual(['from undefined', 'asked holder', 'saved'])
+})
+
+test('asks nobody where it has begun from a state', async () => {
+  const { life, log } = live(KEPT)
+  life.meet(holder)
+  await settled()
+  life.meet(holder)
+  expect(log).toEqual(['from 7'])
+})
+
+const start = realNodes('latecomers', manual)
+
+test('a founder with an empty disk goes on from the state that a member brings afterwards', async () => {
+  const ONE = Uint8Array.of(1)
+  const stockAt = (node: Cluster) =>
+    node
+      .sharded('shop', { shards: 1, remember: true, factory: (_id, _context, kept) => counter(kept) })
+      .entity('stock')
+  const before = await start('old')
+  await stockAt(before).request(ONE)
+  await before.leave()
+  const founder = await start('new')
+  const failed = new Promise((resolve) => founder.once('unitFailed', resolve))
+  const stock = stockAt(founder)
+  await new Promise((resolve) => founder.once('unitStarted', resolve))
+  await start('old', founder)
+  expect(await failed).toMatchObject({ error: { message: expect.stringContaining('old has come with one') } })
+  expect([...(await stock.request(ONE))]).toEqual([2])
+})
