@@ -5,7 +5,7 @@
  * another may lead by then: that one would find the lease taken, by its own side, and down it.
  */
 import { compareAddress, type Uid } from '../address.js'
-import { type Env, earliest } from '../env.js'
+import { type Env, earliest, nextAfter } from '../env.js'
 import type { Epochs } from '../epochs.js'
 import type { LeaseAnswer } from '../machine-io.js'
 import type { MemberEntry, MemberStatus } from '../model.js'
@@ -13,6 +13,7 @@ import type { Verdicts } from '../reachability.js'
 import { memberView } from '../view.js'
 import { isDownable, isEntitled, standingOf } from './counting.js'
 import { cautionOf, type Decided, decide, decideDownAll, reverse } from './decide.js'
+import { HeadStart } from './head-start.js'
 import { LeaseHold } from './lease-hold.js'
 import { observe, observedMembers } from './observe.js'
 import { isReached, shownMembers, timedMembers } from './shown.js'
@@ -25,6 +26,7 @@ export class DowningDriver {
   private readonly epochs: Epochs
   private readonly timing: DowningTiming
   private readonly lease: LeaseHold
+  private readonly headStart: HeadStart
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
   private observedCount = 0
@@ -52,6 +54,7 @@ export class DowningDriver {
     this.epochs = epochs
     this.timing = new DowningTiming(env.settings.downing)
     this.lease = new LeaseHold(env)
+    this.headStart = new HeadStart(env, epochs, this.timing, this.lease)
   }
 
   /** A pause of our own is not stability: the time starts over. */
@@ -151,6 +154,7 @@ export class DowningDriver {
   private bideTime(): void {
     this.serveOrders()
     this.leaveLeaseToMost()
+    if (!this.stoodStill && !this.isFenced()) this.headStart.takeIfDue(() => this.observation())
     this.proveAlive()
   }
 
@@ -264,7 +268,7 @@ export class DowningDriver {
       return
     }
     // Whoever leads by now will ask for itself.
-    if (!this.leads || !isEntitled(this.ownStatus) || lease.purpose === 'order') return
+    if (!this.leads || !isEntitled(this.ownStatus) || lease.purpose !== 'verdict') return
     const observation = this.observation()
     const holder = observation.members.find((m) => m.uid === answer.holder)
     // Whoever holds it on this side decides for this side.
@@ -303,10 +307,9 @@ export class DowningDriver {
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
-    const proof = this.proofDueAtMs()
     return earliest(
       this.lease.isPending ? undefined : this.timing.nextDeadline(nowMs),
-      proof !== undefined && proof > nowMs ? proof : undefined,
+      nextAfter(nowMs, this.proofDueAtMs(), this.headStart.dueAtMs()),
       this.lease.nextDeadline(),
     )
   }

@@ -15,8 +15,11 @@ type Phase =
   | { readonly name: 'waiting'; readonly askAtMs: number }
   | { readonly name: 'held'; readonly token: number; releaseAtMs: number | undefined }
 
-/** What the lease is asked for: a verdict on a whole side after the quiet time, or members that were marked by somebody's order. */
-export type LeasePurpose = 'verdict' | 'order'
+/**
+ * What the lease is asked for: a verdict on a whole side after the quiet time, the same ahead of that time, or members that were marked by somebody's
+ * order.
+ */
+export type LeasePurpose = 'verdict' | 'headStart' | 'order'
 
 export class LeaseHold {
   private readonly env: Env

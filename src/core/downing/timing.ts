@@ -152,6 +152,12 @@ export class DowningTiming {
     return longest === undefined ? undefined : longest + this.stableAfterMs
   }
 
+  /** The moment after which the strategy would be asked, had nothing changed since the first who counts was missed. */
+  firstDueAtMs(): number | undefined {
+    const sinceMs = earliest(...this.absent.filter(counts).map((absence) => absence.sinceMs))
+    return sinceMs === undefined || this.stableAfterMs === 0 ? undefined : sinceMs + this.stableAfterMs
+  }
+
   /** The moment after which everybody goes down, unless all who count are reachable by then or a decision has downed somebody. */
   patienceEndsMs(): number | undefined {
     if (this.unstableAfterMs === 0 || this.unstableSinceMs === undefined) return undefined

@@ -107,3 +107,39 @@ it('the smaller side asks later', () => {
   machines.run(200)
   expect(n1.leaseRequests).toEqual(['acquireLease'])
 })
+
+describe('a side that misses the others one by one', () => {
+  /** Until the first has been missed for the quiet time, and the last not yet. */
+  function losing(lost: number) {
+    const made = cluster()
+    const { machines, nodes } = made
+    machines.kill(made.n5)
+    machines.run(3000)
+    for (const node of nodes.slice(5 - lost, 4)) machines.kill(node)
+    machines.run(2500)
+    return made
+  }
+
+  it('takes the lease ahead where it is the larger one, and decides when it is quiet', () => {
+    const { machines, n1, answer } = losing(2)
+    expect(n1.leaseRequests).toEqual(['acquireLease'])
+    answer(n1, GRANTED)
+    machines.run(2000)
+    expect(decisions(n1)).toEqual([])
+    machines.run(1000)
+    expect([decisions(n1), n1.leaseRequests]).toEqual([[['downUnreachable', 2]], ['acquireLease']])
+  })
+
+  it('asks again when it is quiet, where it was refused ahead', () => {
+    const { machines, n1, answer, refused } = losing(2)
+    answer(n1, refused())
+    machines.run(2000)
+    expect([decisions(n1), n1.leaseRequests]).toEqual([[], ['acquireLease']])
+    machines.run(1000)
+    expect(n1.leaseRequests).toEqual(['acquireLease', 'acquireLease'])
+  })
+
+  it('does not ask ahead where it is the smaller one', () => {
+    expect(losing(3).n1.leaseRequests).toEqual([])
+  })
+})
