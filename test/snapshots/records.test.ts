@@ -21,8 +21,22 @@ const MARK = markOf('a')
 describe('holders', () => {
   function noted() {
     const directory = new MapDirectory()
-    return { directory, holders: new Holders(directory, () => {}) }
+    const affiliationOf = (uid: string) => (uid === uidOf('f') ? 'stranger' : 'member')
+    return { directory, holders: new Holders(directory, affiliationOf, () => {}) }
   }
+
+  test('of this cluster are awaited before those that another one has noted under a higher fence', () => {
+    const { directory, holders } = noted()
+    holders.note('job', markOf('a', 5), ['a'])
+    const own = holders.of('job')
+    holders.note('job', markOf('f', 9), ['f'])
+    const later = { ...own, fence: 6, at: ['b'] }
+    expect([holders.of('job')?.fence, holders.own('job')]).toEqual([9, own])
+    expect(holders.awaited('job', [own, undefined, later, { ...later, fence: 7, at: 'c' }])).toEqual(later)
+    expect(holders.awaited('job', [undefined])?.fence).toBe(9)
+    directory.put('kept/job', null)
+    expect([holders.own('job'), holders.awaited('job', [own])]).toEqual([undefined, undefined])
+  })
 
   test('are noted once each, up to a bound, ranked by the fence, and anew only for others or a later owner', () => {
     lower(SNAPSHOT_LIMITS, { holdersMax: 2 })

@@ -99,7 +99,8 @@ export class CopiedShelf implements Shelf {
     const merged = { claim, snapshots: ownFirst(snapshots, records, affiliationOf) }
     const members = answers.map(({ member }) => member)
     for (const mark of merged.snapshots) this.#foundAmong.set(mark, members)
-    const holding = holders.of(unit)
+    const owns = [holders.own(unit), ...answers.map((one) => testimonyOf(one).ownHolders)]
+    const holding = holders.awaited(unit, owns)
     // Without a word on who has the last one it may be on the disk that says nothing.
     if (own instanceof SkeinError && holding === undefined) throw own
     // What was passed over is no sign of a later owner.

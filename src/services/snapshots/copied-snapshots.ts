@@ -54,7 +54,7 @@ export function copiedSnapshots(
   const peers = new PeerShelves(runtime)
   const holders = holdersIn(runtime, directory)
   const witnesses = new Witnesses({ runtime, peers, holders, downing, storage })
-  const affiliationOf: AffiliationOf = (uid) => runtime.affiliationOf?.(uid) ?? 'forgotten'
+  const affiliationOf = affiliationsIn(runtime)
   const succession = witnesses.haveQuorum ? undefined : new Succession({ cluster, disk, peers, witnesses })
   keepCopies(cluster, { shelf: disk, holders, affiliationOf, testimony: (unit) => witnesses.testimony(unit) })
   const copied = new CopiedShelf({
@@ -107,9 +107,13 @@ export function witnessSnapshots(runtime: ServiceRuntime, directory: HandedDirec
   witnessCopies(runtime.cluster, holdersIn(runtime, directory))
 }
 
-function holdersIn({ logger }: ServiceRuntime, directory: HandedDirectory): Holders {
-  return new Holders(directory, (err) =>
-    logger.warn({ err }, 'the directory does not take who has copies of a unit'),
+function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
+  return (uid) => runtime.affiliationOf?.(uid) ?? 'forgotten'
+}
+
+function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders {
+  return new Holders(directory, affiliationsIn(runtime), (err) =>
+    runtime.logger.warn({ err }, 'the directory does not take who has copies of a unit'),
   )
 }
 

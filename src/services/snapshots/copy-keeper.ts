@@ -34,6 +34,8 @@ export type Question =
 export interface Testimony {
   /** Its record of the holders. */
   readonly holders?: unknown
+  /** The last holders that an owner in this cluster has noted. */
+  readonly ownHolders?: unknown
   /** The nodeIds that its disk had before. */
   readonly formerly?: unknown
   /** Where it has just founded this cluster: the nodeIds of the last one, who may be about to come, and know more. */
@@ -116,7 +118,7 @@ export function witnessCopies(cluster: Membership, holders: Holders): void {
     const { type, unit, record } = (parseJson(bytes) ?? {}) as Readonly<Record<string, unknown>>
     const name = checkUnit(unit, 'unit')
     if (type === 'holders') return json(holders.learn(from.uid, name, record))
-    return json({ holders: holders.record(name) } satisfies Testimony)
+    return json({ holders: holders.record(name), ownHolders: holders.own(name) } satisfies Testimony)
   })
 }
 

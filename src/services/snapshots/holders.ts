@@ -8,6 +8,7 @@ import { isPlace } from './check-marks.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { compareClaims, newestFirst } from './order.js'
 import type { SnapshotPlace } from './shelf.js'
+import type { AffiliationOf } from './strangers.js'
 
 /** Of the records that say so, by the name of the unit. */
 export const KEPT = 'kept/'
@@ -19,15 +20,38 @@ export interface Holding extends SnapshotPlace {
 
 export class Holders {
   readonly #directory: HandedDirectory
+  readonly #affiliationOf: AffiliationOf
   readonly #onFailure: (error: unknown) => void
+  /** Of each unit the last note of an owner in this cluster: one that a disk brings from another cluster may take its place in the directory. */
+  readonly #own = new Map<string, Holding>()
 
-  constructor(directory: HandedDirectory, onFailure: (error: unknown) => void) {
+  constructor(directory: HandedDirectory, affiliationOf: AffiliationOf, onFailure: (error: unknown) => void) {
     this.#directory = directory
+    this.#affiliationOf = affiliationOf
     this.#onFailure = onFailure
+    directory.onChange((record) => {
+      if (!record.key.startsWith(KEPT)) return
+      const unit = record.key.slice(KEPT.length)
+      const holding = holdingIn(record)
+      if (holding === undefined) this.#own.delete(unit)
+      else if (this.#isOwn(holding)) this.#own.set(unit, holding)
+    })
   }
 
   of(unit: string): Holding | undefined {
-    return readHolding(this.#directory.get(KEPT + unit))
+    return holdingIn(this.#directory.get(KEPT + unit))
+  }
+
+  /** The last that an owner in this cluster has noted, as far as this node has heard. */
+  own(unit: string): Holding | undefined {
+    return [this.of(unit), this.#own.get(unit)].find((one) => one !== undefined && this.#isOwn(one))
+  }
+
+  /** What a new owner has to find. `owns`: what members have told as their `own`; it goes before the note of another cluster. */
+  awaited(unit: string, owns: readonly unknown[]): Holding | undefined {
+    const noted = this.of(unit)
+    if (noted === undefined || this.#affiliationOf(noted.owner.uid) !== 'stranger') return noted
+    return owns.filter(isHolding).sort(newestFirst)[0] ?? noted
   }
 
   /** This snapshot is at these, and the next ones will be. For whoever has written it. */
@@ -91,6 +115,10 @@ export class Holders {
     this.#change(() => this.#directory.remove(KEPT + unit))
   }
 
+  #isOwn({ owner }: Holding): boolean {
+    return this.#affiliationOf(owner.uid) === 'member'
+  }
+
   #put(unit: string, { fence, version, owner }: SnapshotPlace, at: readonly string[]): void {
     const { nodeId, uid } = owner
     this.#change(() => this.#directory.put(KEPT + unit, { fence, version, nodeId, uid, at }, fence))
@@ -113,18 +141,23 @@ function listOf(nodeIds: readonly string[]): readonly string[] {
 export function holdingsIn(directory: Directory): ReadonlyMap<string, Holding> {
   const holdings = new Map<string, Holding>()
   for (const record of directory.list(KEPT)) {
-    const holding = readHolding(record)
+    const holding = holdingIn(record)
     if (holding !== undefined) holdings.set(record.key.slice(KEPT.length), holding)
   }
   return holdings
 }
 
 /** Others may have written it. */
-function readHolding(record: DirectoryRecord | undefined): Holding | undefined {
+function holdingIn(record: DirectoryRecord | undefined): Holding | undefined {
   const { fence, version, nodeId, uid, at } = (record?.value ?? {}) as Readonly<Record<string, unknown>>
-  const place = { fence, version, owner: { nodeId, uid } }
-  const isSound = isPlace(place) && Array.isArray(at) && at.every((one) => typeof one === 'string')
-  return isSound ? { ...(place as SnapshotPlace), at: at as readonly string[] } : undefined
+  const holding = { fence, version, owner: { nodeId, uid }, at }
+  return isHolding(holding) ? holding : undefined
+}
+
+function isHolding(value: unknown): value is Holding {
+  if (!isPlace(value)) return false
+  const { at } = value as Partial<Holding>
+  return Array.isArray(at) && at.every((one) => typeof one === 'string')
 }
 
 /** Whether the last snapshot is among those that were found: `found` has the newest of each member that has answered. */

@@ -96,7 +96,8 @@ export class Witnesses {
     const isForming = uid === this.#founder && status === 'joining'
     const isNew =
       isForming || this.#founded.elapsedMs < SNAPSHOT_LIMITS.foundedMs || this.#hasHolderCome(unit)
-    return { holders: this.#holders.record(unit), formerly, awaits: isNew ? this.#awaited : this.#overdue() }
+    const awaits = isNew ? this.#awaited : this.#overdue()
+    return { holders: this.#holders.record(unit), ownHolders: this.#holders.own(unit), formerly, awaits }
   }
 
   #beginWaiting(): void {

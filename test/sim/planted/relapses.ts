@@ -458,4 +458,20 @@ export const RELAPSES: readonly Bug[] = [
     'life.meet(member)',
     'void [life, member]',
   ),
+  relapse(
+    'larger-side-is-quiet-late',
+    'oneClusterAgain',
+    1,
+    'core/downing/head-start.ts',
+    "this.lease.request(terms, 'headStart')",
+    '',
+  ),
+  relapse(
+    'holders-come-back-from-a-second-cluster',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/holders.ts',
+    'owns.filter(isHolding).sort(newestFirst)[0] ?? noted',
+    'noted',
+  ),
 ]

@@ -45,8 +45,20 @@ export class KeptStateGoesOn implements ShiftWatcher {
     return shops
       .flatMap(({ missed }) => missed.get(unit) ?? [])
       .some(({ at, last }) =>
-        marksAt(at).every(({ mark }) => (mark.fence - last.fence || mark.version - last.version) < 0),
+        marksAt(at).every(
+          ({ mark, bytes }) =>
+            (mark.fence - last.fence || mark.version - last.version) < 0 ||
+            this.isBeside(bytes, unit, last.fence),
+        ),
       )
+  }
+
+  /** This state is of a second history, which began without what the owner of that fence had kept: a higher fence does not make it the later one. */
+  private isBeside(snapshot: Uint8Array, unit: string, fence: number): boolean {
+    const steps = stepsIn(snapshot, this.shops.shifts)
+    return this.forks.some(
+      ([earlier, later]) => earlier.unit === unit && earlier.fence === fence && steps.has(later),
+    )
   }
 
   private expectGoesOn(earlier: Shift, later: Shift): void {
