@@ -93,6 +93,11 @@ function isAmong(places: Int32Array, from: number, to: number, place: number): b
 /** Places of all members in the order of their positions on one ring; at one position the lower uid comes first. */
 function ringOrder(uids: readonly Uid[], ring: number): Int32Array {
   // Position and place in one number: both fit, and numbers are sorted without a comparison in JavaScript.
-  const keys = Float64Array.from(uids, (uid, place) => ringPosition(uid, ring) * uids.length + place).sort()
-  return Int32Array.from(keys, (key) => key % uids.length)
+  const count = uids.length
+  const keys = new Float64Array(count)
+  for (let place = 0; place < count; place++) keys[place] = ringPosition(uids[place]!, ring) * count + place
+  keys.sort()
+  const order = new Int32Array(count)
+  for (let at = 0; at < count; at++) order[at] = keys[at]! - Math.floor(keys[at]! / count) * count
+  return order
 }
