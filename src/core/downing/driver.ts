@@ -186,7 +186,7 @@ export class DowningDriver {
     const { env, lease, timing } = this
     if (!lease.isSpare || timing.decideAtMs() === undefined) return
     const { lease: terms } = decide(env.settings.downing, this.observation())
-    if (terms !== undefined && terms.acquireDelayMs > 0) lease.release()
+    if (terms !== undefined && this.headStart.withRestarted(terms).acquireDelayMs > 0) lease.release()
   }
 
   private actOrAsk(decided: Decided): void {
@@ -202,7 +202,8 @@ export class DowningDriver {
   /** A mark may be older than the quiet time before those are missed who were cut off with it: then this side is not known to be the larger one. */
   private termsFor(down: readonly Uid[], terms: LeaseTerms): LeaseTerms {
     const { state, settings } = this.env
-    if (down.some((uid) => state.living(uid)?.status !== 'down') || this.isKnownToAll(down)) return terms
+    if (down.some((uid) => state.living(uid)?.status !== 'down') || this.isKnownToAll(down))
+      return this.headStart.withRestarted(terms)
     const { acquireDelayMs = terms.acquireDelayMs } = settings.downing as Partial<LeaseTerms>
     return { ...terms, acquireDelayMs }
   }

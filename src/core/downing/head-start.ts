@@ -1,13 +1,14 @@
 /**
- * The larger side of a cut may hear of the missing members one by one, and be quiet so much later than the smaller side that its head start for the
- * lease is gone. So its leader takes the lease when the first of them has been missed for the quiet time, and more than half have answered since.
- * Nothing is decided with it before the side is quiet.
+ * The larger side of a cut asks for the lease first, also where the count of a strategy would not give it that. Nothing here is needed for
+ * safety: whoever asks, one side gets the lease.
  */
 import type { Env } from '../env.js'
 import type { Epochs } from '../epochs.js'
+import type { MemberEntry } from '../model.js'
 import { decide } from './decide.js'
 import type { LeaseHold } from './lease-hold.js'
-import type { Observation } from './strategy.js'
+import { isReached } from './shown.js'
+import type { LeaseTerms, Observation } from './strategy.js'
 import type { DowningTiming } from './timing.js'
 
 /** A side that is quiet within this time of missing the first has lost little of its head start. */
@@ -33,6 +34,10 @@ export class HeadStart {
     return atMs + LITTLE_MS < (timing.decideAtMs() ?? 0) ? atMs : undefined
   }
 
+  /**
+   * A side that hears of the missing members one by one may be quiet much later than the other. So its leader takes the lease when the first of them
+   * has been missed for the quiet time, and more than half have answered since. Nothing is decided with it before the side is quiet.
+   */
   takeIfDue(observe: () => Observation): void {
     const { env, epochs } = this
     const atMs = this.dueAtMs()
@@ -45,5 +50,23 @@ export class HeadStart {
     if (terms === undefined || evidence['minority'] !== false) return
     this.askedForMs = atMs
     this.lease.request(terms, 'headStart')
+  }
+
+  /** A member that was restarted on this side is missed on the other one, and not counted for this one: both would let the other go first. */
+  withRestarted(terms: LeaseTerms): LeaseTerms {
+    const { env } = this
+    if (terms.acquireDelayMs === 0) return terms
+    const role = env.settings.downing.settings?.['role']
+    const members = env.living().filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
+    const all = members.filter((member) => env.agreement.counts(member) || this.isBackHere(member))
+    const here = all.filter((member) => isReached(env, member) || this.isBackHere(member))
+    return here.length * 2 > all.length ? { ...terms, acquireDelayMs: 0 } : terms
+  }
+
+  /** Its next process has asked somebody on this side to be let in. */
+  private isBackHere({ uid, upNumber, downReason, origin }: MemberEntry): boolean {
+    const { env } = this
+    const asked = downReason === 'replaced' ? env.state.living(origin) : undefined
+    return upNumber > 0 && (env.agreement.isRestarted(uid) || (asked !== undefined && isReached(env, asked)))
   }
 }
