@@ -30,8 +30,8 @@ export const LOST_WORK: readonly Bug[] = [
   {
     title: 'a new cluster does not wait for those who had snapshots in the last one',
     file: 'services/snapshots/witnesses.ts',
-    find: 'awaits: isNew ? this.#awaited : this.#overdue()',
-    replace: 'awaits: undefined',
+    find: 'const awaits = isNew ? this.#awaited : this.#overdue()',
+    replace: 'const awaits = undefined',
     rule: 'keptStateGoesOn',
     from: 2,
     aim: day(

@@ -55,7 +55,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
-    8,
+    13,
     'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',
@@ -96,7 +96,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'unit-is-left-from-a-cluster-that-gave-way',
     'oneOwner',
-    11,
+    12,
     'services/units/runner.ts',
     'gifts[at] !== 0',
     'true',
@@ -137,7 +137,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'quorum-changes-between-two-saves',
     'keptStateGoesOn',
-    2,
+    7,
     'services/snapshots/witnesses.ts',
     'this.#known.clear()',
     '{}',
@@ -151,9 +151,9 @@ export const RELAPSES: readonly Bug[] = [
     'SOUGHT_MS = 0',
   ),
   relapse(
-    'founder-stands-still-while-others-return',
+    'founder-stands-still-with-an-older-state',
     'keptStateGoesOn',
-    112,
+    1,
     'time/awake-time.ts',
     'this.timer = this.clock.schedule(TICK_MS, () => {',
     'const atMs = this.clock.nowMs() + TICK_MS; this.timer = this.clock.schedule(TICK_MS, () => { this.elapsedMs += this.clock.nowMs() - atMs',
@@ -169,7 +169,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'empty-holder-is-given-an-older-copy',
     'keptStateGoesOn',
-    1,
+    4,
     'services/snapshots/copy-care.ts',
     'record.missing?.at ?? []',
     '[]',
@@ -185,7 +185,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'former-holder-comes-late-and-first',
     'keptStateGoesOn',
-    1,
+    40,
     'services/snapshots/witnesses.ts',
     'at.some(hasJustCome)',
     'false',
@@ -218,7 +218,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'exiting-witness-counts-again',
     'keptStateGoesOn',
-    125,
+    173,
     'services/snapshots/witnesses.ts',
     "'memberDowned', ",
     '',
@@ -258,7 +258,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    1,
+    19,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -473,5 +473,13 @@ export const RELAPSES: readonly Bug[] = [
     'services/snapshots/holders.ts',
     'owns.filter(isHolding).sort(newestFirst)[0] ?? noted',
     'noted',
+  ),
+  relapse(
+    'restarted-member-makes-the-larger-side',
+    'oneClusterAgain',
+    1,
+    'core/downing/head-start.ts',
+    'here.length * 2 > all.length',
+    'false',
   ),
 ]
