@@ -75,6 +75,7 @@ export class Meeting {
   /** What the addresses to call were chosen by. */
   private searchedFor: readonly unknown[] = []
   private remindMs: number | undefined
+  private wasLeftOver = false
   private readonly configuration: Digest
 
   /** `isFenced`: this node stood still, and what it missed is not known yet. */
@@ -249,6 +250,7 @@ export class Meeting {
    * cluster that gives way they have gone ahead, and this node follows them instead.
    */
   settle(isDowningDue = false): void {
+    this.searchAnewIfLeftOver()
     this.search()
     this.remindSought()
     this.callAgain()
@@ -277,6 +279,19 @@ export class Meeting {
 
   private get leads(): boolean {
     return this.leader()?.uid === this.env.self
+  }
+
+  /** Work waits only a moment for the next cluster to be found, and the transport may have backed off for much longer: it dials at once for a new wish. */
+  private searchAnewIfLeftOver(): void {
+    const { isLeftOver, wasLeftOver } = this
+    this.wasLeftOver = isLeftOver
+    if (!isLeftOver || wasLeftOver) return
+    const linked = this.links.peers().filter(({ address }) => this.env.calls.isCalled('search', address))
+    this.env.calls.only(
+      'search',
+      linked.map(({ address }) => address),
+    )
+    this.searchedFor = []
   }
 
   private search(): void {

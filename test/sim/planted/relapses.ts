@@ -482,4 +482,12 @@ export const RELAPSES: readonly Bug[] = [
     'here.length * 2 > all.length',
     'false',
   ),
+  relapse(
+    'lone-member-wakes-in-a-back-off',
+    'oneCluster',
+    1,
+    'core/meeting.ts',
+    'this.searchAnewIfLeftOver()',
+    '',
+  ),
 ]
