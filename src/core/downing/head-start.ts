@@ -42,10 +42,13 @@ export class HeadStart {
     const { env, epochs } = this
     const atMs = this.dueAtMs()
     if (atMs === undefined || env.nowMs < atMs) return
-    epochs.cutAfter(atMs)
-    const seen = epochs.seenSince(atMs)
+    // A recent cut will do: under `any` the answers to it say who is alive, and a new one would begin without them.
+    epochs.cutAfter(atMs - env.settings.downing.stableAfterMs / 2)
     const observation = observe()
-    const members = observation.members.map((m) => ({ ...m, reachable: m.reachable && seen.has(m.uid) }))
+    const members = observation.members.map((m) => ({
+      ...m,
+      reachable: m.reachable && epochs.hasReported(m.uid),
+    }))
     const { lease: terms, evidence } = decide(env.settings.downing, { ...observation, members })
     if (terms === undefined || evidence['minority'] !== false) return
     this.askedForMs = atMs
@@ -58,6 +61,7 @@ export class HeadStart {
     if (terms.acquireDelayMs === 0) return terms
     const role = env.settings.downing.settings?.['role']
     const members = env.living().filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
+    if (!members.some((member) => this.isBackHere(member))) return terms
     const all = members.filter((member) => env.agreement.counts(member) || this.isBackHere(member))
     const here = all.filter((member) => isReached(env, member) || this.isBackHere(member))
     return here.length * 2 > all.length ? { ...terms, acquireDelayMs: 0 } : terms
