@@ -28,6 +28,9 @@ const YIELD_WAIT_MS = 5000
 /** An address where an incarnation that was removed has answered is not called any more, unless for another one. */
 const ANSWERS_AGAIN_MS = 10_000
 
+/** For so long after it was asked the transport dials often. */
+const BACKS_OFF_MS = 3000
+
 const CONTACTS_MAX = 64
 
 /** Of the last cluster, that are called: a founder of a large one would call for ever at the addresses of all that are gone. */
@@ -75,7 +78,7 @@ export class Meeting {
   /** What the addresses to call were chosen by. */
   private searchedFor: readonly unknown[] = []
   private remindMs: number | undefined
-  private wasLeftOver = false
+  private searchedAnewMs = Number.NEGATIVE_INFINITY
   private readonly configuration: Digest
 
   /** `isFenced`: this node stood still, and what it missed is not known yet. */
@@ -283,9 +286,8 @@ export class Meeting {
 
   /** Work waits only a moment for the next cluster to be found, and the transport may have backed off for much longer: it dials at once for a new wish. */
   private searchAnewIfLeftOver(): void {
-    const { isLeftOver, wasLeftOver } = this
-    this.wasLeftOver = isLeftOver
-    if (!isLeftOver || wasLeftOver) return
+    if (!this.isLeftOver || this.env.nowMs < this.searchedAnewMs + BACKS_OFF_MS) return
+    this.searchedAnewMs = this.env.nowMs
     const linked = this.links.peers().filter(({ address }) => this.env.calls.isCalled('search', address))
     this.env.calls.only(
       'search',
