@@ -7,13 +7,13 @@ import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import type { UnitContext } from '../../src/services/units/unit.js'
 import { UnitLife } from '../../src/services/units/unit-life.js'
 import { realNodes } from './real-nodes.js'
-import { gate, ScriptedNode, settled } from './scripted-node.js'
+import { failure, gate, ScriptedNode, settled } from './scripted-node.js'
 import { counter } from './shard.js'
 
 const holder = { nodeId: 'holder' } as Member
 const KEPT = { bytes: Uint8Array.of(7), version: 4 } as Snapshot
 
-function live(first?: Snapshot) {
+function live(first?: Snapshot, isFull = () => false) {
   const node = new ScriptedNode()
   const log: string[] = []
   const contexts: UnitContext[] = []
@@ -34,7 +34,7 @@ function live(first?: Snapshot) {
       claim: async (fence) => ({
         fence,
         snapshot: contexts.length === 0 ? first : KEPT,
-        save: async () => log.push('saved'),
+        save: async () => (isFull() ? Promise.reject(failure('ERR_SKEIN_STORAGE')) : log.push('saved')),
         discard: async () => {},
       }),
       isKeptAt: ({ nodeId }) => {
@@ -81,6 +81,14 @@ test('saves when the answer is no, and asks nobody after that', async () => {
   await saved
   life.meet(holder)
   expect(log).toEqual(['from undefined', 'asked holder', 'saved'])
+})
+
+test('goes on asking where its first snapshot was not kept', async () => {
+  const { life, log } = live(undefined, () => true)
+  await settled()
+  await expect(life.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
+  life.meet(holder)
+  expect(log).toEqual(['from undefined', 'asked holder'])
 })
 
 test('asks nobody where it has begun from a state', async () => {

@@ -198,7 +198,7 @@ describe('other members', () => {
       store.beforeClaim = () => Promise.reject(failure('ERR_SKEIN_STORAGE'))
       host(work, 'job', KEPT)
       await settled()
-      node.emit(type)
+      node.emit(type, { member: member('b') })
       await settled()
       expect(store.claims).toHaveLength(2)
     },

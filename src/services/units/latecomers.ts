@@ -34,6 +34,11 @@ export class Latecomers {
     return this.#questions.size > 0
   }
 
+  /** This incarnation is over, and answers nothing more. */
+  get haveState(): boolean {
+    return this.#error !== undefined
+  }
+
   came(member: Member): void {
     if (this.#phase === 'claiming') this.#duringClaim.push(member)
     if (this.#phase !== 'unsaved') return
@@ -48,11 +53,18 @@ export class Latecomers {
     if (claim === undefined || claim.snapshot !== undefined) return claim
     this.#phase = 'unsaved'
     for (const member of came) this.came(member)
+    let isKept = false
     const write = async <T>(task: () => Promise<T>): Promise<T> => {
       while (this.areAsked) await this.answers()
       this.throwIfFound()
       this.#phase = 'over'
-      return task()
+      try {
+        const result = await task()
+        isKept = true
+        return result
+      } finally {
+        if (!isKept) this.#phase = 'unsaved'
+      }
     }
     return {
       fence: claim.fence,

@@ -95,7 +95,7 @@ export class UnitLife {
   }
 
   get isRunning(): boolean {
-    return this.#running !== undefined && this.#reason === undefined
+    return this.#running !== undefined && this.#reason === undefined && this.#latecomers?.haveState !== true
   }
 
   /** It is to be handed over, and goes on for those that its own handlers may wait for. */
