@@ -57,6 +57,22 @@ describe('a snapshot of another cluster', () => {
     expect(firstOf({ ...markOf('b', 9, 500), from: 50 }, [own])).toBe('b')
   })
 
+  it.each([
+    [0, { code: 'ERR_SKEIN_STORAGE' }],
+    [5, { snapshot: { version: 6 } }],
+  ])(
+    'ends the wait for the holders only where it has gone on from theirs: from %i',
+    async (from, outcome) => {
+      const { a, b, all } = linked('ab')
+      for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
+      const other = { ...markOf('b', 9, 6), from }
+      await b.disk.keep('job', other)
+      a.believe(own, 'bc')
+      a.believe(other, 'b')
+      expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
+    },
+  )
+
   it('is none where its holder knows the owner', () => {
     expect(firstOf(markOf('b', 9, 500), [], [])).toBe('b')
   })

@@ -14,7 +14,7 @@ import { compareClaims, isDiscarded, mergeRecords } from './order.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
 import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { snapshotHeader } from './snapshot-file.js'
-import { type AffiliationOf, ownFirst, strangersIn } from './strangers.js'
+import { type AffiliationOf, beganWithout, ownFirst, strangersIn } from './strangers.js'
 import { namesOf, testimonyOf, type Witnesses } from './witnesses.js'
 
 export interface CopiedParts {
@@ -106,7 +106,9 @@ export class CopiedShelf implements Shelf {
     // What was passed over is no sign of a later owner.
     const [first] = merged.snapshots
     const isOwnHolding = holding !== undefined && affiliationOf(holding.owner.uid) === 'member'
-    const counts = (mark: SnapshotMark) => !isOwnHolding || compareClaims(mark, first ?? mark) <= 0
+    const counts = (mark: SnapshotMark) =>
+      !isOwnHolding ||
+      (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(mark, holding, affiliationOf))
     const found = records.flatMap(({ names, record }) =>
       names.map((name) => [name, record.snapshots.find(counts)] as const),
     )

@@ -112,9 +112,14 @@ function affiliationsIn(runtime: ServiceRuntime): AffiliationOf {
 }
 
 function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders {
-  return new Holders(directory, affiliationsIn(runtime), (err) =>
-    runtime.logger.warn({ err }, 'the directory does not take who has copies of a unit'),
+  const { cluster, logger } = runtime
+  const holders = new Holders(directory, affiliationsIn(runtime), (err) =>
+    logger.warn({ err }, 'the directory does not take who has copies of a unit'),
   )
+  cluster.on('memberUp', ({ member }) => {
+    if (member.uid === cluster.self.uid) holders.rememberOwn()
+  })
+  return holders
 }
 
 function placeOf({ fence, version }: SnapshotMark): { readonly fence: number; readonly version: number } {

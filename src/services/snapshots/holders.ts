@@ -42,6 +42,12 @@ export class Holders {
     return holdingIn(this.#directory.get(KEPT + unit))
   }
 
+  /** What was read from disk has not been told as a change. To be called when this node knows the members. */
+  rememberOwn(): void {
+    for (const [unit, holding] of holdingsIn(this.#directory))
+      if (this.#isOwn(holding)) this.#own.set(unit, holding)
+  }
+
   /** The last that an owner in this cluster has noted, as far as this node has heard. */
   own(unit: string): Holding | undefined {
     return [this.of(unit), this.#own.get(unit)].find((one) => one !== undefined && this.#isOwn(one))

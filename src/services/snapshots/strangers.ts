@@ -5,7 +5,7 @@
 import type { Affiliation } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
 import { newestFirst } from './order.js'
-import type { SnapshotMark, UnitRecord } from './shelf.js'
+import type { SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 
 export type AffiliationOf = (uid: Uid) => Affiliation
 
@@ -39,6 +39,11 @@ export function ownFirst(
   const passed = snapshots.slice(0, own).filter(isStranger)
   if (passed.some((mark) => goesOnFrom(mark, snapshots[own] as SnapshotMark, findings))) return snapshots
   return [...snapshots.filter((mark) => !passed.includes(mark)), ...passed]
+}
+
+/** Its owner was in another cluster, and found less than this one had kept. */
+export function beganWithout(mark: SnapshotMark, kept: SnapshotPlace, affiliationOf: AffiliationOf): boolean {
+  return mark.from < kept.version && affiliationOf(mark.owner.uid) === 'stranger'
 }
 
 /** The other cluster has taken the state from this one, which has kept nothing since. */

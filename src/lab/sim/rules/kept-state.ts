@@ -26,6 +26,8 @@ export class KeptStateGoesOn implements ShiftWatcher {
     const earlier = this.shifts.get(shift.unit) ?? []
     for (const other of earlier) this.expectGoesOn(other, shift)
     this.shifts.set(shift.unit, [...earlier, shift])
+    // Whatever it has waited for explains no later wait.
+    for (const { missed } of this.shops.around(shift.node)) missed.delete(shift.unit)
   }
 
   /** An owner that has been replaced keeps nothing. */
@@ -48,17 +50,17 @@ export class KeptStateGoesOn implements ShiftWatcher {
         marksAt(at).every(
           ({ mark, bytes }) =>
             (mark.fence - last.fence || mark.version - last.version) < 0 ||
-            this.isBeside(bytes, unit, last.fence),
+            this.isBeside(bytes, unit, last.fence, node),
         ),
       )
   }
 
-  /** This state is of a second history, which began without what the owner of that fence had kept: a higher fence does not make it the later one. */
-  private isBeside(snapshot: Uint8Array, unit: string, fence: number): boolean {
+  /** This state is of a second history, without what an owner in the cluster of `node` has kept under that fence: a higher one does not make it later. */
+  private isBeside(snapshot: Uint8Array, unit: string, fence: number, node: SimNode): boolean {
+    const awaited = this.shifts.get(unit)?.find((shift) => shift.fence === fence)
+    if (awaited === undefined || !this.oneCluster.haveOneFounder(awaited.node, node)) return false
     const steps = stepsIn(snapshot, this.shops.shifts)
-    return this.forks.some(
-      ([earlier, later]) => earlier.unit === unit && earlier.fence === fence && steps.has(later),
-    )
+    return !steps.has(awaited) && [...steps.keys()].some((shift) => this.haveForked(awaited, shift))
   }
 
   private expectGoesOn(earlier: Shift, later: Shift): void {

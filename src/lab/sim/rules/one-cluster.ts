@@ -152,6 +152,11 @@ export class OneCluster implements Rule {
     return undefined
   }
 
+  /** Both are, or were, in the cluster of one founder. */
+  haveOneFounder(a: SimNode, b: SimNode): boolean {
+    return this.founderOf(a) === this.founderOf(b)
+  }
+
   private memberOf(node: SimNode): Member {
     return { node, founder: this.founderOf(node) }
   }
