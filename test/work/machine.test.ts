@@ -197,6 +197,39 @@ describe('a term', () => {
   })
 })
 
+describe('fences of the last cluster', () => {
+  function founder() {
+    const made = machineOf('a', [])
+    const { node, see, tell } = made
+    const all = node.members
+    node.members = [node.self]
+    see()
+    tell({ type: 'event', event: { type: 'clusterFounded', why: '', returning: ['b'] } })
+    expect(tell({ type: 'offer', offer: JOB })).toEqual([])
+    return { ...made, all }
+  }
+
+  test('are waited for until whoever comes back is up', () => {
+    const { node, see, all } = founder()
+    node.members = all
+    expect(see('b', { status: 'joining' })).toEqual([])
+    expect(see('b', { status: 'up' })).toMatchObject(asks(1))
+  })
+
+  test('are not waited for where it does not come', () => {
+    const { machine, pass } = founder()
+    expect(pass(WORK_LIMITS.returningMs - 1)).toEqual([])
+    expect(machine.nextDeadline()).toBe(WORK_LIMITS.returningMs)
+    expect(pass(1)).toMatchObject([{ type: 'start', unit: 'job' }])
+  })
+
+  test('are told to a keeper that would stay below them', () => {
+    const { tell, ask } = machineOf('b')
+    tell({ type: 'termSeen', number: 9 })
+    expect(ask()).toMatchObject([{ message: { type: 'stale', term: { number: 9 } } }])
+  })
+})
+
 describe('mourning', () => {
   test('is also for whoever fell silent while it left', () => {
     const { remove, told } = machineOf('b')

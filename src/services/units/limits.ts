@@ -31,6 +31,8 @@ export const WORK_LIMITS = {
   lostMs: 5000,
   /** How long it waits for such a word before it asks again. */
   wordMs: 2000,
+  /** A founder gives no unit away before the members of the last cluster that it has heard are up, or for so long. */
+  returningMs: 3000,
   /** What was not answered is said again after this. */
   repeatMs: 500,
   /** Among more members it is not while it is still under way, which may take as long once more for each so many, up to the second. */

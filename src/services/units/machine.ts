@@ -33,6 +33,10 @@ export class WorkMachine {
   /** The number of the latest term that anybody has told of, and of the latest one of another keeper or of an earlier life of the cluster. */
   #latest = 0
   #latestOther = 0
+  /** Of the latest one in which a unit has run, by what is kept of it. */
+  #latestKept = 0
+  /** Members of the last cluster that are on their way into the one founded here: their disks and clocks say above what fences have to go on. */
+  #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
   #begunMs = Number.NEGATIVE_INFINITY
   /** When this process last looked at the clock. */
   #livedMs = Number.NEGATIVE_INFINITY
@@ -98,7 +102,8 @@ export class WorkMachine {
   nextDeadline(): number {
     const runnerMs = this.#keeperUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
     const termMs = this.#isOver ? this.#begunMs + WORK_LIMITS.repeatMs : Number.POSITIVE_INFINITY
-    return Math.min(runnerMs, this.#keeper.nextDeadline(), termMs, this.#nextTickMs())
+    const returningMs = this.#returning?.untilMs ?? Number.POSITIVE_INFINITY
+    return Math.min(runnerMs, this.#keeper.nextDeadline(), termMs, returningMs, this.#nextTickMs())
   }
 
   #nextTickMs(): number {
@@ -127,6 +132,7 @@ export class WorkMachine {
         if (this.#refusals.note(input.address, input.isRefused, this.#state, nowMs)) this.#runner.changed()
         return
       case 'termSeen':
+        this.#latestKept = Math.max(this.#latestKept, input.number)
         // Units run in the present one, too.
         if (input.number > this.#latest) this.#latestOther = this.#latest = input.number
         return
@@ -152,6 +158,8 @@ export class WorkMachine {
   }
 
   #note(event: ClusterEvent, nowMs: number): void {
+    if (event.type === 'clusterFounded' && event.returning !== undefined)
+      this.#returning = { nodeIds: event.returning, untilMs: nowMs + WORK_LIMITS.returningMs }
     if (event.type !== 'memberRemoved') return
     const { uid, nodeId, address } = event.member
     const marginMs = (event.downRemovalMarginMs ?? 0) + WORK_LIMITS.laterMs
@@ -180,7 +188,7 @@ export class WorkMachine {
     if ((message.type === 'ask' || message.type === 'orders') && !this.#isIn(from)) return
     switch (message.type) {
       case 'ask':
-        if (!this.#runner.asked(message.term)) this.#outbid(from, message.term)
+        if (number < this.#latestKept || !this.#runner.asked(message.term)) this.#outbid(from, message.term)
         return
       case 'stale':
         return
@@ -203,7 +211,7 @@ export class WorkMachine {
   /** Of a term with the same number the next one is named, which every keeper takes for a later one. */
   #outbid(keeper: Uid, { number }: Term): void {
     const { term } = this.#runner
-    const later = { ...term, number: Math.max(term.number, number + 1) }
+    const later = { ...term, number: Math.max(term.number, number + 1, this.#latestKept) }
     const message = { type: 'stale', term: later } as const
     if (keeper === this.#self) this.#latestOther = this.#latest = Math.max(this.#latest, later.number)
     else this.#effects.push({ type: 'send', to: keeper, message })
@@ -233,8 +241,9 @@ export class WorkMachine {
 
   #settle(nowMs: number): void {
     const state = this.#state
+    this.#noteReturns(nowMs)
     if (state === undefined) return
-    const isKeeper = this.#keeperUid === this.#self && !state.fenced
+    const isKeeper = this.#keeperUid === this.#self && !state.fenced && this.#returning === undefined
     if (!isKeeper) this.#keeper.end()
     else if (this.#mustBegin(nowMs)) {
       this.#keeper.begin(this.#latest, termAt(this.#date.at(nowMs)))
@@ -242,6 +251,13 @@ export class WorkMachine {
     }
     this.#keeper.settle(state, nowMs)
     this.#runner.settle(this.#keeperUid, () => this.#obituary(nowMs), nowMs)
+  }
+
+  #noteReturns(nowMs: number): void {
+    if (this.#returning === undefined) return
+    const { nodeIds, untilMs } = this.#returning
+    const up = new Set(this.#state?.members.flatMap(({ nodeId, status }) => (status === 'up' ? nodeId : [])))
+    if (nowMs >= untilMs || nodeIds.every((nodeId) => up.has(nodeId))) this.#returning = undefined
   }
 
   /** Two may take themselves for the keeper until their views agree; they do not outbid each other all the time. */

@@ -490,4 +490,12 @@ export const RELAPSES: readonly Bug[] = [
     'this.searchAnewIfLeftOver()',
     '',
   ),
+  relapse(
+    'founder-has-the-earliest-clock',
+    'fencesRise',
+    1,
+    'services/units/machine.ts',
+    ' && this.#returning === undefined',
+    '',
+  ),
 ]
