@@ -133,14 +133,17 @@ export class Founding {
 
   answered(from: Uid, word: Extract<Message, { type: 'initJoinNack' }>): void {
     this.outsiders.answered(from, word, this.env.nowMs)
+    const outsider = this.outsiders.get(from)
+    if (outsider !== undefined) this.moves.spoke(outsider.peer, word.remembers === true)
   }
 
   /**
    * The peer is a member. When it is heard no more, its cluster may be behind a cut: whoever has nobody of its last one left to ask has nothing else to go by.
    */
-  speaksAsMember({ uid, address }: UniqueAddress): void {
-    this.forget(uid)
-    this.clusterAt = address
+  speaksAsMember(peer: UniqueAddress): void {
+    this.forget(peer.uid)
+    this.moves.spoke(peer, true)
+    this.clusterAt = peer.address
   }
 
   /** The peer is no outsider, or its link is new or gone. */

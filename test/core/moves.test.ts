@@ -26,3 +26,21 @@ it('remembers a new address once the old one refuses, and the old one when it is
   moves.linkUp(node('b', 2))
   expect(ports()).toEqual([1, 2, 13])
 })
+
+it('looks for a namesake that remembers nothing at its new address, and leaves the vote at the old one', () => {
+  const { moves, ports } = setUp([2])
+  moves.linkUp(node('b', 12))
+  moves.spoke(node('b', 12), false)
+  const lastMembers = moves.lastMembers() ?? []
+  expect(lastMembers.slice(1, 3)).toEqual([
+    { nodeId: 'b', address: at(2) },
+    { nodeId: 'b', address: at(12), isFormer: true },
+  ])
+  moves.spoke(node('b', 12), true)
+  expect(ports()).toEqual([1, 12, 3])
+
+  const restarted = new Moves({ lastMembers, self: node('a', 1) }, { has: ({ port }) => port === 2 })
+  restarted.linkUp(node('b', 22))
+  restarted.spoke(node('b', 22), false)
+  expect(restarted.lastMembers()?.map(({ address }) => address.port)).toEqual([1, 2, 22, 3])
+})

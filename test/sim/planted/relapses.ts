@@ -498,4 +498,12 @@ export const RELAPSES: readonly Bug[] = [
     ' && this.#returning === undefined',
     '',
   ),
+  relapse(
+    'namesake-is-remembered-as-moved',
+    'oneCluster',
+    1,
+    'core/moves.ts',
+    '!this.forgetful.has(nodeId)',
+    'true',
+  ),
 ]
