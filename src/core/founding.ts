@@ -347,7 +347,9 @@ export class Founding {
     const cutOff =
       waits && settings.lastMembers.length > 0 ? this.outsiders.silentSince(nowMs - WORD_HOLDS_MS) : []
     if (cutOff.length > 1) return cutOff
-    return known.filter((address) => this.isSilentAt(address))
+    // The member that has told of it may have died since: the others need a moment to miss it, and to call here.
+    const died = isEarly ? settings.clusterAt.filter((address) => this.refusals.has(address)) : []
+    return [...known.filter((address) => this.isSilentAt(address)), ...died]
   }
 
   /** It founds a cluster alone, also where it was no member of the last one that this node remembers. */
