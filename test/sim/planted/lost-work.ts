@@ -2,6 +2,7 @@
 import type { Fault, FaultKind, Plan } from '../../../src/lab/sim/plan/plan.js'
 import { PLAN_DEFAULTS } from '../../../src/lab/sim/plan/scenarios.js'
 import type { Bug } from './bugs.js'
+import { underPlan } from './relapses.js'
 
 function fault(kind: FaultKind, atMs: number, forMs: number, ...nodes: number[]): Fault {
   return { kind, atMs, forMs, nodes, others: [] }
@@ -33,11 +34,7 @@ export const LOST_WORK: readonly Bug[] = [
     find: 'const awaits = isNew ? this.#awaited : this.#overdue()',
     replace: 'const awaits = undefined',
     rule: 'keptStateGoesOn',
-    from: 2,
-    aim: day(
-      fault('crash', 15_000, 30_000, 1),
-      fault('crash', 19_900, 15_000, 2),
-      fault('crash', 19_900, 60_000, 3),
-    ),
+    from: 1,
+    aim: underPlan('founder-stands-still-with-an-older-state'),
   },
 ]

@@ -3,11 +3,14 @@ import { readFileSync } from 'node:fs'
 import { readPlan } from '../../../src/lab/sim/plan/read-plan.js'
 import type { Bug } from './bugs.js'
 
-function relapse(name: string, rule: string, from: number, file: string, find: string, replace: string): Bug {
+/** The first try has the seed of the plan itself. */
+export function underPlan(name: string): Bug['aim'] {
   const plan = readPlan(readFileSync(new URL(`../plans/${name}.json`, import.meta.url), 'utf8'))
-  // The first try has the seed of the plan itself.
-  const aim: Bug['aim'] = ({ seed }) => ({ ...plan, seed: plan.seed + seed - 1 })
-  return { title: name.replaceAll('-', ' '), rule, from, file, find, replace, aim }
+  return ({ seed }) => ({ ...plan, seed: plan.seed + seed - 1 })
+}
+
+function relapse(name: string, rule: string, from: number, file: string, find: string, replace: string): Bug {
+  return { title: name.replaceAll('-', ' '), rule, from, file, find, replace, aim: underPlan(name) }
 }
 
 export const RELAPSES: readonly Bug[] = [
@@ -71,7 +74,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-has-lost-its-disk',
     'keptStateGoesOn',
-    1,
+    12,
     'core/joining.ts',
     'this.founding.returning()',
     '[]',
@@ -258,7 +261,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    19,
+    24,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -505,5 +508,13 @@ export const RELAPSES: readonly Bug[] = [
     'core/moves.ts',
     '!this.forgetful.has(nodeId)',
     'true',
+  ),
+  relapse(
+    'founder-dies-after-it-has-told-of-its-cluster',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    ', ...died]',
+    ']',
   ),
 ]
