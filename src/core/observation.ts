@@ -137,12 +137,15 @@ export class Observation {
   /** By the overlay; the same set until something changes that it depends on. */
   private whomToWatch(): ReadonlySet<Uid> {
     const { env, quarantine } = this
-    const basis = [env.living(), env.verdicts.status, quarantine.all()]
+    // Whoever is at fault for its bad links takes their other ends for reachable, and hears of them through others: it has to notice when that ends.
+    const unheard = env.verdicts.culprits.has(env.self) ? env.state.rows.get(env.self) : undefined
+    const basis = [env.living(), env.verdicts.status, quarantine.all(), unheard]
     if (basis.every((value, i) => value === this.wantedFor[i])) return this.wanted
     const { status } = env.verdicts
     // A stalled member tells nothing of those that it watches. Where many are stalled machines are short of time, and more links would cost more.
     const areFew = status.size <= 2 * env.settings.observersMax
-    const isPassed = (uid: Uid): boolean => (areFew ? status.has(uid) : env.isUnreachable(uid))
+    const isPassed = (uid: Uid): boolean =>
+      (areFew ? status.has(uid) : env.isUnreachable(uid)) || (unheard !== undefined && this.accuses(uid))
     const way = areFew || !env.isLarge ? 'watchedBy' : 'watchedInCut'
     const subjects = env.isMember ? env.overlay[way](env.self, isPassed) : []
     const ofZones = env.zoneObservers()?.subjectsOf(env.self) ?? []
