@@ -1,6 +1,6 @@
 /** A newcomer whose cluster has gone before it came up belongs to nobody: it must not go on as a cluster of its own. */
 import { counts, standingOf } from './downing/counting.js'
-import type { Env } from './env.js'
+import { type Env, nextAfter } from './env.js'
 
 /** Whoever has missed a roll call is called itself (`seeking.ts`), and has answered within this time if it can be reached. */
 const SOUGHT_MS = 2000
@@ -31,6 +31,7 @@ export class Stranding {
     if (!env.formed) return
     const isAlone = !env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
     this.aloneSinceMs = isAlone ? (this.aloneSinceMs ?? env.nowMs) : undefined
+    if (selfEntry?.status === 'joining' && env.nowMs >= this.removedMs()) return this.startOver()
     if (!isAlone || env.nowMs < this.endMs(startedMs)) return
     if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
     else env.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
@@ -40,7 +41,16 @@ export class Stranding {
     const { selfEntry, nowMs } = this.env
     const status = selfEntry && standingOf(selfEntry)
     const end = this.endMs(startedMs)
-    return (status === 'joining' || status === 'weaklyUp') && end > nowMs ? end : undefined
+    if (status !== 'joining' && status !== 'weaklyUp') return undefined
+    const removedMs = this.removedMs()
+    return nextAfter(nowMs, end, Number.isFinite(removedMs) ? removedMs : undefined)
+  }
+
+  /** By then the members have removed this node, if there are any. Until it goes it lets others into a cluster that may have ended. */
+  private removedMs(): number {
+    const { stableAfterMs } = this.env.settings.downing
+    if (this.aloneSinceMs === undefined || stableAfterMs === 0) return Number.POSITIVE_INFINITY
+    return this.aloneSinceMs + stableAfterMs + SOUGHT_MS
   }
 
   private endMs(startedMs: number): number {

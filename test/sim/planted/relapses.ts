@@ -517,4 +517,20 @@ export const RELAPSES: readonly Bug[] = [
     ', ...died]',
     ']',
   ),
+  relapse(
+    'deaf-member-loses-its-last-link',
+    'verdictsAreTrue',
+    1,
+    'core/observation.ts',
+    '(unheard !== undefined && this.accuses(uid))',
+    'false',
+  ),
+  relapse(
+    'newcomers-wait-in-a-dead-cluster',
+    'oneClusterAgain',
+    1,
+    'core/stranding.ts',
+    'env.nowMs >= this.removedMs()',
+    'false',
+  ),
 ]
