@@ -528,7 +528,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomers-wait-in-a-dead-cluster',
     'oneClusterAgain',
-    1,
+    40,
     'core/stranding.ts',
     'env.nowMs >= this.removedMs()',
     'false',
