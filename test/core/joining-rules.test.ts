@@ -238,18 +238,18 @@ it('does not ask again when it is up, or leaves', () => {
 })
 
 it.each([
-  ['joining', 'joinRefused', 'joinTimeout'],
-  ['weaklyUp', 'joinTimeout', 'joinTimeout'],
-  ['leaving', 'left', 'left'],
-] as const)('ends as a newcomer that is %s without those that were up', (status, orphaned, cutOff) => {
+  ['joining', 'joinRefused', 8000],
+  ['weaklyUp', 'joinTimeout', 30_000],
+  ['leaving', 'left', 30_000],
+] as const)('ends as a newcomer that is %s without those that were up', (status, reason, cutOffMs) => {
   const one = admitted(status)
   one.s.move(2, 'down')
-  expect(one.step().did()).toEqual([`terminate ${orphaned}`])
+  expect(one.step().did()).toEqual([`terminate ${reason}`])
   const { s, step } = admitted(status)
   s.misses([2])
   step(1000)
-  expect(step(29_999).did()).toEqual([])
-  expect(step(30_000).did()).toEqual([`terminate ${cutOff}`])
+  expect(step(cutOffMs - 1).did()).toEqual([])
+  expect(step(cutOffMs).did()).toEqual([`terminate ${reason}`])
 })
 
 it('gives the last member that was reached the time to answer, each time anew', () => {
