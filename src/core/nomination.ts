@@ -31,6 +31,8 @@ export class Nomination {
   alone: { readonly turn: number; readonly sinceMs: number } | undefined
   /** Whom this node has named to others, and when last. */
   private named: { readonly uid: Uid; readonly address: Address; turn: number } | undefined
+  /** When the lowest that is heard has last named this node. */
+  private namedBy: { readonly uid: Uid; readonly atMs: number } | undefined
 
   constructor(
     private readonly env: Env,
@@ -79,13 +81,25 @@ export class Nomination {
   /** The lowest; or whom that one names, who may be no voter here: of those that were restarted one after the other each remembers others. */
   private candidate(): UniqueAddress | undefined {
     const lowest = this.lowest()
-    const named = lowest && this.outsiders.get(lowest.uid)?.named
+    const named = lowest && this.wordOf(lowest)
     if (named === undefined || named === NO_UID || named === lowest?.uid) return lowest
     if (named === this.env.self)
       return this.isForemost(lowest as UniqueAddress) ? this.env.settings.self : lowest
     const other = this.outsiders.get(named)
     if (other?.named === named) return other.peer
     return this.closesCircle(lowest as UniqueAddress) ? this.env.settings.self : lowest
+  }
+
+  /**
+   * Whom `other` names. Two that leave it to each other would each take that back on hearing it, again and again if their words cross: so the lower one
+   * goes by having been named for a while.
+   */
+  private wordOf(other: UniqueAddress): Uid | undefined {
+    const { self, nowMs, settings } = this.env
+    const { named, answeredMs = 0 } = this.outsiders.get(other.uid) ?? {}
+    if (named === self) this.namedBy = { uid: other.uid, atMs: answeredMs }
+    const wasNamed = this.namedBy?.uid === other.uid && nowMs < this.namedBy.atMs + WORD_HOLDS_MS
+    return wasNamed && compareAddress(settings.self.address, other.address) < 0 ? self : named
   }
 
   /** Each leaves it to the next, from `first` on, and the last to this node: the lowest of them has to stand. */

@@ -361,3 +361,13 @@ it('turns to the next voters where all are silent, waits anew, and turns back wh
   names(votersOf(0)[0]?.port as number, 0, true)
   expect(missingAt(70_000)).toEqual(votersOf(0).slice(1))
 })
+
+it('goes on standing for a while, as the lower of two that have left it to each other', () => {
+  const { names, choice } = setUp({ seeds: [], lastMembers: [peer(2), peer(3)] })
+  for (const n of [2, 3]) names(n, 1, true)
+  expect(choice()).toBe(1)
+  choice(1000)
+  // The answer to an earlier word of this node.
+  for (const n of [2, 3]) names(n, 0, true)
+  expect([choice(1999), choice(2000)]).toEqual([1, 2])
+})

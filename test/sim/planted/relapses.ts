@@ -533,4 +533,12 @@ export const RELAPSES: readonly Bug[] = [
     'env.nowMs >= this.removedMs()',
     'false',
   ),
+  relapse(
+    'two-leave-the-founding-to-each-other',
+    'oneClusterAgain',
+    1,
+    'core/nomination.ts',
+    'return wasNamed && ',
+    'return false && wasNamed && ',
+  ),
 ]
