@@ -1,6 +1,7 @@
 /** What is noted of snapshots and their holders, and what is read as such. */
 import { crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
+import type { Affiliation } from '../../src/core/model.js'
 import { readRecord } from '../../src/services/snapshots/check-marks.js'
 import { json } from '../../src/services/snapshots/copy-keeper.js'
 import { copiesMissing, inOrder } from '../../src/services/snapshots/copy-order.js'
@@ -21,9 +22,21 @@ const MARK = markOf('a')
 describe('holders', () => {
   function noted() {
     const directory = new MapDirectory()
-    const affiliationOf = (uid: string) => (uid === uidOf('f') ? 'stranger' : 'member')
-    return { directory, holders: new Holders(directory, affiliationOf, () => {}) }
+    const others = new Map<string, Affiliation>([[uidOf('f'), 'stranger']])
+    const affiliationOf = (uid: string) => others.get(uid) ?? 'member'
+    return { directory, others, holders: new Holders(directory, affiliationOf, () => {}) }
   }
+
+  test('of this cluster outlive the memory of their owner, and not this incarnation', () => {
+    const { holders, others } = noted()
+    holders.note('job', markOf('a', 5), ['a'])
+    holders.note('job', markOf('f', 9), ['f'])
+    others.set(uidOf('a'), 'forgotten')
+    expect(holders.own('job')?.fence).toBe(5)
+    holders.forgetOwn()
+    holders.rememberOwn()
+    expect(holders.own('job')).toBeUndefined()
+  })
 
   test('of this cluster are awaited before those that another one has noted under a higher fence', () => {
     const { directory, holders } = noted()

@@ -105,7 +105,8 @@ export class CopiedShelf implements Shelf {
     if (own instanceof SkeinError && holding === undefined) throw own
     // What was passed over is no sign of a later owner.
     const [first] = merged.snapshots
-    const isOwnHolding = holding !== undefined && affiliationOf(holding.owner.uid) === 'member'
+    const isOwnHolding =
+      holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
     const counts = (mark: SnapshotMark) =>
       !isOwnHolding ||
       (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(mark, holding, affiliationOf))

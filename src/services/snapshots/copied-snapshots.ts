@@ -119,6 +119,7 @@ function holdersIn(runtime: ServiceRuntime, directory: HandedDirectory): Holders
   cluster.on('memberUp', ({ member }) => {
     if (member.uid === cluster.self.uid) holders.rememberOwn()
   })
+  cluster.on('rejoining', () => holders.forgetOwn())
   return holders
 }
 

@@ -42,15 +42,23 @@ export class Holders {
     return holdingIn(this.#directory.get(KEPT + unit))
   }
 
-  /** What was read from disk has not been told as a change. To be called when this node knows the members. */
+  /** What was read from disk has not been told as a change. To be called when an incarnation of this node knows its cluster. */
   rememberOwn(): void {
     for (const [unit, holding] of holdingsIn(this.#directory))
       if (this.#isOwn(holding)) this.#own.set(unit, holding)
   }
 
+  /** The next incarnation of this node may come into another cluster. */
+  forgetOwn(): void {
+    this.#own.clear()
+  }
+
   /** The last that an owner in this cluster has noted, as far as this node has heard. */
   own(unit: string): Holding | undefined {
-    return [this.of(unit), this.#own.get(unit)].find((one) => one !== undefined && this.#isOwn(one))
+    const [noted, last] = [this.of(unit), this.#own.get(unit)]
+    if (noted !== undefined && this.#isOwn(noted)) return noted
+    // Its owner may have been removed so long ago that it is forgotten.
+    return last !== undefined && this.#affiliationOf(last.owner.uid) !== 'stranger' ? last : undefined
   }
 
   /** What a new owner has to find. `owns`: what members have told as their `own`; it goes before the note of another cluster. */
