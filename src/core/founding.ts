@@ -180,9 +180,7 @@ export class Founding {
 
   /** Whom this node names to whoever asks; `NO_UID` where that is nobody. `hearsMember`: a cluster is there to be joined. */
   tell(hearsMember: boolean): { readonly named: Uid; readonly remembers?: boolean } {
-    const remembers = this.env.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
-      ? { remembers: true }
-      : {}
+    const remembers = this.nomination.remembers ? { remembers: true } : {}
     const choice = this.nomination.choose()
     if (choice === undefined || hearsMember || this.clustersExpectedAt().length > 0 || !this.consents())
       return { named: NO_UID, ...remembers }

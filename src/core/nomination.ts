@@ -117,17 +117,32 @@ export class Nomination {
 
   /**
    * Nodes that remember different clusters have different candidates, and each may lack the voters of the other for good. When no cluster has come
-   * of it for a while, the lowest that stands has the word of all. Whoever decides alone needs nobody.
+   * of it for a while, the lowest that stands has the word of all; one that remembers nothing has only its seeds for voters, and comes last. Whoever
+   * decides alone needs nobody.
    */
   private lowerRival(candidate: UniqueAddress | undefined): UniqueAddress | undefined {
     const isEarly = this.env.nowMs < this.voters.sinceMs() + STALEMATE_MS
     if (candidate === undefined || isEarly || this.voters.standing().length === 0) return candidate
-    let lowest = candidate
-    for (const { peer, remembers, answeredMs } of this.outsiders.rivals()) {
-      const stands = remembers && this.env.nowMs < answeredMs + WORD_HOLDS_MS
-      if (stands && compareAddress(peer.address, lowest.address) < 0) lowest = peer
-    }
-    return lowest
+    const { nowMs, settings } = this.env
+    const rivals = this.outsiders
+      .rivals()
+      .filter(({ remembers, answeredMs }) => remembers && nowMs < answeredMs + WORD_HOLDS_MS)
+      .map(({ peer }) => peer)
+    if (!this.standsWithoutMemory(candidate)) rivals.push(candidate)
+    else if (this.remembers && this.voters.electorate().isVoter) rivals.push(settings.self)
+    return rivals.toSorted((a, b) => compareAddress(a.address, b.address))[0] ?? candidate
+  }
+
+  /** This node has been a member of a cluster, and knows of which. */
+  get remembers(): boolean {
+    return this.env.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
+  }
+
+  /** Nodes of 9bb8f11 name nobody, and their first seed founds whatever others say. */
+  private standsWithoutMemory({ uid }: UniqueAddress): boolean {
+    if (uid === this.env.self) return !this.remembers
+    const outsider = this.outsiders.get(uid)
+    return outsider?.named === uid && !outsider.remembers
   }
 
   /** `other` has named this node. Of two that have left, and leave it to each other, it is the lower one; whoever remembers nothing may have no vote at all. */

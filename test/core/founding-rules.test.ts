@@ -299,7 +299,7 @@ it.each([true, false])(
 )
 
 it('gives way after a stalemate to the lowest rival that remembers and is still heard', () => {
-  const { s, founding, names } = setUp({ self: peer(5), seeds: [at(5), at(6)] })
+  const { s, founding, names } = setUp({ self: peer(5), seeds: [], lastMembers: [peer(5), peer(6)] })
   const stands = (ms: number) => {
     s.time(ms)
     return founding.isCandidate
@@ -370,4 +370,14 @@ it('goes on standing for a while, as the lower of two that have left it to each 
   // The answer to an earlier word of this node.
   for (const n of [2, 3]) names(n, 0, true)
   expect([choice(1999), choice(2000)]).toEqual([1, 2])
+})
+
+it('remembering nothing, gives way after a stalemate to a higher rival that remembers', () => {
+  const { s, names, choice } = setUp()
+  const after = (ms: number, remembers: boolean) => {
+    s.time(ms)
+    names(3, 3, remembers)
+    return choice()
+  }
+  expect([after(4999, true), after(5000, false), after(5001, true)]).toEqual([1, 1, 3])
 })

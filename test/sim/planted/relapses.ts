@@ -541,4 +541,12 @@ export const RELAPSES: readonly Bug[] = [
     'return wasNamed && ',
     'return false && wasNamed && ',
   ),
+  relapse(
+    'seed-without-memory-stands-in-the-way',
+    'oneClusterAgain',
+    1,
+    'core/nomination.ts',
+    'if (!this.standsWithoutMemory(candidate))',
+    'if (true)',
+  ),
 ]
