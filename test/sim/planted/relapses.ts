@@ -74,7 +74,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-has-lost-its-disk',
     'keptStateGoesOn',
-    12,
+    31,
     'core/joining.ts',
     'this.founding.returning()',
     '[]',
