@@ -2,7 +2,7 @@
 import type { Fault, FaultKind, Plan } from '../../../src/lab/sim/plan/plan.js'
 import { PLAN_DEFAULTS } from '../../../src/lab/sim/plan/scenarios.js'
 import type { Bug } from './bugs.js'
-import { underPlan } from './relapses.js'
+import { underPlan } from './relapse.js'
 
 function fault(kind: FaultKind, atMs: number, forMs: number, ...nodes: number[]): Fault {
   return { kind, atMs, forMs, nodes, others: [] }

@@ -1,19 +1,10 @@
-/** Holes that a search has found, opened again by one edit each, under the plan of `../plans` that had brought them out. */
-import { readFileSync } from 'node:fs'
-import { readPlan } from '../../../src/lab/sim/plan/read-plan.js'
+/** All relapses; here are those of members and of their work. */
 import type { Bug } from './bugs.js'
-
-/** The first try has the seed of the plan itself. */
-export function underPlan(name: string): Bug['aim'] {
-  const plan = readPlan(readFileSync(new URL(`../plans/${name}.json`, import.meta.url), 'utf8'))
-  return ({ seed }) => ({ ...plan, seed: plan.seed + seed - 1 })
-}
-
-function relapse(name: string, rule: string, from: number, file: string, find: string, replace: string): Bug {
-  return { title: name.replaceAll('-', ' '), rule, from, file, find, replace, aim: underPlan(name) }
-}
+import { FOUNDING_RELAPSES } from './founding-relapses.js'
+import { relapse } from './relapse.js'
 
 export const RELAPSES: readonly Bug[] = [
+  ...FOUNDING_RELAPSES,
   relapse(
     'last-words-beside-a-dead-member',
     'oneCluster',
@@ -30,39 +21,7 @@ export const RELAPSES: readonly Bug[] = [
     '&& this.noted !== undefined',
     '&& this.downed.size === 0',
   ),
-  relapse(
-    'voters-name-each-other-in-a-circle',
-    'oneClusterAgain',
-    1,
-    'core/nomination.ts',
-    'this.closesCircle(lowest as UniqueAddress)',
-    'false',
-  ),
   relapse('only-observer-is-stalled', 'verdictsAreTrue', 1, 'core/observation.ts', 'areFew ?', 'false ?'),
-  relapse(
-    'newcomer-sees-a-removal',
-    'oneCluster',
-    1,
-    'core/joining.ts',
-    'this.env.agreement.noteConverged()',
-    '',
-  ),
-  relapse(
-    'half-of-the-seeds-that-are-left',
-    'oneCluster',
-    1,
-    'core/founding-quorum.ts',
-    '!this.areMostHeard(others, count)',
-    'false',
-  ),
-  relapse(
-    'newcomer-leaves-a-lost-cluster',
-    'oneClusterAgain',
-    13,
-    'core/stranding.ts',
-    'counts({ status: standingOf(m) })',
-    'counts(m)',
-  ),
   relapse(
     'link-outlives-a-removal',
     'quarantineHolds',
@@ -72,31 +31,6 @@ export const RELAPSES: readonly Bug[] = [
     '{}',
   ),
   relapse(
-    'founder-has-lost-its-disk',
-    'keptStateGoesOn',
-    31,
-    'core/joining.ts',
-    'this.founding.returning()',
-    '[]',
-  ),
-  relapse(
-    'only-a-newcomer-remembers',
-    'comesToRest',
-    61,
-    'core/nomination.ts',
-    '!(isAlike && this.leavesItTo(other))',
-    '(!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)',
-  ),
-  relapse(
-    'founder-loses-its-first-newcomers',
-    'oneCluster',
-    1,
-    'core/formation.ts',
-    'minMembers < 3',
-    'true',
-  ),
-  relapse('referee-was-no-member', 'oneCluster', 23, 'core/founding.ts', '...this.referee()', ''),
-  relapse(
     'unit-is-left-from-a-cluster-that-gave-way',
     'oneOwner',
     12,
@@ -105,53 +39,12 @@ export const RELAPSES: readonly Bug[] = [
     'true',
   ),
   relapse(
-    'referee-is-killed-while-it-exits',
-    'oneCluster',
-    6,
-    'cluster/last-members.ts',
-    'return othersOf(state)',
-    'return undefined',
-  ),
-  relapse(
-    'two-newcomers-are-left-alone',
-    'oneCluster',
-    1,
-    'core/nomination.ts',
-    'TURNS_MAX = 3',
-    'TURNS_MAX = 0',
-  ),
-  relapse(
-    'namesake-speaks-for-a-silent-voter',
-    'oneCluster',
-    1,
-    'core/founding-quorum.ts',
-    'sameAddress(address, voter.address)',
-    'true',
-  ),
-  relapse('lone-member-is-passed-over', 'oneCluster', 1, 'core/founding.ts', 'cutOff.length > 1', 'false'),
-  relapse(
-    'voters-meet-as-a-cut-ends',
-    'oneCluster',
-    1,
-    'core/silent-callees.ts',
-    'CALLS_RARE_MS = 5000',
-    'CALLS_RARE_MS = Infinity',
-  ),
-  relapse(
     'quorum-changes-between-two-saves',
     'keptStateGoesOn',
     7,
     'services/snapshots/witnesses.ts',
     'this.#known.clear()',
     '{}',
-  ),
-  relapse(
-    'newcomer-gives-up-during-a-roll-call',
-    'newcomersComeIn',
-    1,
-    'core/stranding.ts',
-    'SOUGHT_MS = 2000',
-    'SOUGHT_MS = 0',
   ),
   relapse(
     'founder-stands-still-with-an-older-state',
@@ -192,14 +85,6 @@ export const RELAPSES: readonly Bug[] = [
     'services/snapshots/witnesses.ts',
     'at.some(hasJustCome)',
     'false',
-  ),
-  relapse(
-    'cut-ends-shortly-before-the-wait',
-    'oneCluster',
-    19,
-    'core/joining.ts',
-    "this.env.calls.connectNow('joining', peer)",
-    '',
   ),
   relapse(
     'newcomers-alone-know-of-the-removal',
@@ -316,14 +201,6 @@ export const RELAPSES: readonly Bug[] = [
   ),
   relapse('only-observer-is-a-newcomer', 'verdictsAreTrue', 1, 'core/roll-call.ts', 'isLeftToThis ||', ''),
   relapse(
-    'names-a-founder-beside-a-deaf-member',
-    'oneCluster',
-    1,
-    'core/founding.ts',
-    '|| hearsMember ||',
-    '||',
-  ),
-  relapse(
     'newcomer-hangs-up-on-a-lone-seed',
     'oneCluster',
     1,
@@ -332,38 +209,12 @@ export const RELAPSES: readonly Bug[] = [
     '.opened([])',
   ),
   relapse(
-    'copy-on-a-newcomer-never-welcomed',
-    'keptStateGoesOn',
-    1,
-    'core/founding.ts',
-    'wasCluster ? this.heardVoters() : []',
-    '[]',
-  ),
-  relapse('smaller-side-has-most-voters', 'oneCluster', 1, 'core/founding.ts', ' || !this.areRestOut()', ''),
-  relapse(
-    'all-voters-are-dead',
-    'oneClusterAgain',
-    1,
-    'core/founding.ts',
-    'this.passed = [...this.passed, ...others]',
-    'return',
-  ),
-  relapse('lowest-has-no-vote', 'oneClusterAgain', 1, 'core/nomination.ts', ' && mayStand', ''),
-  relapse(
     'holder-comes-back-and-falls-silent',
     'keptStateGoesOn',
     1,
     'services/snapshots/witnesses.ts',
     'here.has(nodeId)',
     'false',
-  ),
-  relapse(
-    'voter-is-back-since-it-refused',
-    'oneCluster',
-    1,
-    'core/refusals.ts',
-    'return stale.length === 0',
-    'return true',
   ),
   relapse(
     'room-is-made-for-one-that-has-gone',
@@ -390,52 +241,12 @@ export const RELAPSES: readonly Bug[] = [
     'false',
   ),
   relapse(
-    'lone-member-has-moved',
-    'oneCluster',
-    1,
-    'core/founding.ts',
-    'if (this.mayPassForGone())',
-    'if (false)',
-  ),
-  relapse(
-    'moved-member-is-heard-before-a-restart',
-    'oneCluster',
-    1,
-    'core/moves.ts',
-    'this.movedTo.size === 0',
-    'true',
-  ),
-  relapse(
-    'lone-survivor-of-thirty-six',
-    'oneClusterAgain',
-    1,
-    'core/founding.ts',
-    'this.call(this.nextVoters.due())',
-    '',
-  ),
-  relapse(
     'called-stalled-by-one-that-has-died',
     'verdictsAreTrue',
     1,
     'core/evidence.ts',
     ' && place !== this.self) this.flag(place, STALLED)',
     ') this.flag(place, STALLED)',
-  ),
-  relapse(
-    'dead-process-behind-a-lossy-way',
-    'oneClusterAgain',
-    1,
-    'core/refusals.ts',
-    'goesOn ? before.sinceMs : nowMs',
-    'nowMs',
-  ),
-  relapse(
-    'place-comes-free-in-the-last-moment',
-    'newcomersComeIn',
-    1,
-    'core/joining.ts',
-    'this.isPlaceHeld && !this.wasPutOff',
-    'false',
   ),
   relapse(
     'member-has-not-heard-of-the-new-lineage',
@@ -502,51 +313,11 @@ export const RELAPSES: readonly Bug[] = [
     '',
   ),
   relapse(
-    'namesake-is-remembered-as-moved',
-    'oneCluster',
-    1,
-    'core/moves.ts',
-    '!this.forgetful.has(nodeId)',
-    'true',
-  ),
-  relapse(
-    'founder-dies-after-it-has-told-of-its-cluster',
-    'oneCluster',
-    1,
-    'core/founding.ts',
-    ', ...died]',
-    ']',
-  ),
-  relapse(
     'deaf-member-loses-its-last-link',
     'verdictsAreTrue',
     1,
     'core/observation.ts',
     '(unheard !== undefined && this.accuses(uid))',
     'false',
-  ),
-  relapse(
-    'newcomers-wait-in-a-dead-cluster',
-    'oneClusterAgain',
-    40,
-    'core/stranding.ts',
-    'env.nowMs >= this.removedMs()',
-    'false',
-  ),
-  relapse(
-    'two-leave-the-founding-to-each-other',
-    'oneClusterAgain',
-    1,
-    'core/nomination.ts',
-    'return wasNamed && ',
-    'return false && wasNamed && ',
-  ),
-  relapse(
-    'seed-without-memory-stands-in-the-way',
-    'oneClusterAgain',
-    1,
-    'core/nomination.ts',
-    'if (!this.standsWithoutMemory(candidate))',
-    'if (true)',
   ),
 ]
