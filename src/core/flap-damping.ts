@@ -7,14 +7,33 @@
 const HALF_LIFE_MS = 60_000
 const HOLD_MS = 5000
 const HOLD_MS_MAX = 30_000
+/** A verdict after so long without one is a first one. */
+const VERDICT_COUNTS_MS = 2 * HALF_LIFE_MS
 
 export class FlapDamping {
   private penalty = 0
   private atMs = 0
+  private isUnreachable = false
+  private convictedMs = Number.NEGATIVE_INFINITY
 
   fall(nowMs: number): void {
     this.penalty = this.penaltyAt(nowMs) + 1
     this.atMs = nowMs
+  }
+
+  /**
+   * Notes what users are told of the peer; true where that is a first verdict. The falls before it were about a link, and are forgiven: a hold
+   * for them could outlast the quiet time, and have a member downed that was missed for a second.
+   */
+  told(isUnreachable: boolean, nowMs: number): boolean {
+    const isNew = isUnreachable && !this.isUnreachable
+    const isFirst = isNew && nowMs >= this.convictedMs + VERDICT_COUNTS_MS
+    this.isUnreachable = isUnreachable
+    if (isNew) this.convictedMs = nowMs
+    if (!isFirst) return false
+    this.penalty = Math.min(1, this.penaltyAt(nowMs))
+    this.atMs = nowMs
+    return true
   }
 
   /** How long it must be heard without a break before it counts as reachable: 0 after a single fall. */

@@ -2,7 +2,7 @@
  * What this node sees for itself: the peers it watches, the transport's verdicts on them, and its own rows made of these.
  */
 import type { Address, Uid } from './address.js'
-import { type Env, earliest, nextAfter } from './env.js'
+import { type Env, earliest, nextAfter, type ToldStatus } from './env.js'
 import { FlapDamping } from './flap-damping.js'
 import type { MemberEntry, Row } from './model.js'
 import { PACE } from './pace.js'
@@ -20,6 +20,10 @@ const STALL_LAGS = 5
 /** But this node may have stood still once, for long, where others do now. Longer in a large cluster, where all are late together. */
 const LAG_MS_MAX = 10_000
 
+/** With fewer observers that are up a member is still watched by those that it had before the rings changed, for so long. */
+const OBSERVERS_FEW = 3
+const HANDOVER_MS = 5000
+
 interface Sighting {
   silent: boolean
   readonly damping: FlapDamping
@@ -28,6 +32,8 @@ interface Sighting {
   gone: boolean
   /** When the peer's loop last turned, by its own beats; undefined while it turns. */
   stalledSinceMs: number | undefined
+  /** Others watch it now, and this node beside them until then. */
+  handedOverMs: number | undefined
 }
 
 /** What this node holds against a peer that it watches, the gravest first. */
@@ -47,6 +53,7 @@ export class Observation {
   private wanted: ReadonlySet<Uid> = new Set()
   /** What `wanted` was made from. */
   private wantedFor: readonly unknown[] = []
+  private told: ToldStatus | undefined
 
   constructor(env: Env, quarantine: Quarantine, rollCall: RollCall) {
     this.env = env
@@ -57,6 +64,7 @@ export class Observation {
   suspicion(uid: Uid, suspected: boolean, cause: 'silence' | 'gone'): void {
     const sighting = this.sighting(uid)
     if (sighting === undefined) return
+    this.noteVerdicts()
     if (!suspected) this.heardAgain(sighting)
     else if (cause === 'gone') sighting.gone = true
     else {
@@ -74,6 +82,14 @@ export class Observation {
     if (holdMs > 0) sighting.heldUntilMs = nowMs + holdMs
     sighting.silent = false
     sighting.gone = false
+  }
+
+  private noteVerdicts(): void {
+    const { told, nowMs } = this.env
+    if (told === this.told) return
+    this.told = told
+    for (const [uid, sighting] of this.sightings)
+      if (sighting.damping.told(told.get(uid) === 'unreachable', nowMs)) sighting.heldUntilMs = undefined
   }
 
   /** Whether so few are silent that it is about them, not about a cut or about this node. */
@@ -112,9 +128,13 @@ export class Observation {
   reconcileWatches(): void {
     const { env } = this
     const wanted = this.whomToWatch()
-    for (const uid of this.watched.keys()) {
-      if (wanted.has(uid)) continue
-      if (env.state.living(uid) !== undefined && this.accuses(uid) && !this.quarantine.has(uid)) continue
+    for (const [uid, sighting] of this.sightings) {
+      if (wanted.has(uid)) {
+        sighting.handedOverMs = undefined
+        continue
+      }
+      const isMember = env.state.living(uid) !== undefined && !this.quarantine.has(uid)
+      if (isMember && (this.isAgainst(sighting) || this.isHandingOver(uid, sighting))) continue
       this.watched.delete(uid)
       this.sightings.delete(uid)
       env.emit({ type: 'unwatch', uid })
@@ -129,9 +149,20 @@ export class Observation {
         heldUntilMs: undefined,
         gone: false,
         stalledSinceMs: undefined,
+        handedOverMs: undefined,
       })
       env.emit({ type: 'watch', uid, address: entry.address })
     }
+  }
+
+  /** A new observer has never heard its subject, and takes far longer to miss one that fell silent just before. */
+  private isHandingOver(uid: Uid, sighting: Sighting): boolean {
+    const { env } = this
+    if (env.isLarge || !env.isMember) return false
+    const isUp = (observer: Uid) => env.state.living(observer)?.status === 'up'
+    const areFew = () => env.overlay.observersOf(uid).filter(isUp).length < OBSERVERS_FEW
+    sighting.handedOverMs ??= env.nowMs + (areFew() ? HANDOVER_MS : 0)
+    return env.nowMs < sighting.handedOverMs
   }
 
   /** By the overlay; the same set until something changes that it depends on. */
@@ -161,6 +192,7 @@ export class Observation {
   /** Publishes own rows when they have changed; a new suspicion opens a roll call. */
   updateRows(): void {
     const { state, self, nowMs } = this.env
+    this.noteVerdicts()
     const own = state.rows.get(self)
     const rows = this.ownRows()
     if (sameRows(own?.rows ?? [], rows)) return
@@ -199,9 +231,11 @@ export class Observation {
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
     let deadline = nextAfter(nowMs, nextAfter(nowMs, this.nextTaleMs, this.nextStallTaleMs), this.returnsMs)
-    for (const { stalledSinceMs, heldUntilMs } of this.sightings.values()) {
-      if (heldUntilMs !== undefined && heldUntilMs > this.env.nowMs)
-        deadline = earliest(deadline, heldUntilMs)
+    for (const { stalledSinceMs, heldUntilMs, handedOverMs } of this.sightings.values()) {
+      deadline = earliest(deadline, nextAfter(nowMs, handedOverMs))
+      // What was told in this step may end the hold.
+      if (heldUntilMs !== undefined && heldUntilMs > nowMs)
+        deadline = earliest(deadline, this.told === this.env.told ? heldUntilMs : nowMs)
       if (stalledSinceMs === undefined) continue
       for (const afterMs of [this.stalledAfterMs(), this.env.settings.maxLoopStallMs]) {
         const at = stalledSinceMs + afterMs

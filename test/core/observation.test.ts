@@ -187,3 +187,32 @@ it('tells among many of those that it hears again in one word, or after a pause'
   eyes.suspicion(c, false, 'silence')
   expect(step().state.rowCount).toBe(0)
 })
+
+it('forgives the falls before a first verdict, and not those before a second one', () => {
+  const damping = new FlapDamping()
+  const holdAfterVerdict = (atMs: number) => {
+    for (const _ of range(1, 4)) damping.fall(atMs)
+    const isFirst = damping.told(true, atMs)
+    damping.told(false, atMs)
+    return [isFirst, damping.holdMs(atMs)]
+  }
+  expect([0, 119_999, 239_999].map(holdAfterVerdict)).toEqual([
+    [true, 0],
+    [false, 30_000],
+    [true, 0],
+  ])
+})
+
+it.each([
+  [2, 5000],
+  [3, 0],
+])('with %i observers goes on watching whom a newcomer takes over for %i ms', (observersMax, forMs) => {
+  const { s, eyes, step } = setUp(6, { observersMax })
+  const before = s.env.overlay.subjectsOf(uid(1))
+  for (const n of range(7, 20)) s.add(n)
+  const passed = before.filter((subject) => !s.env.overlay.subjectsOf(uid(1)).includes(subject))
+  const isWatching = (ms: number) => step(ms) && passed.some((subject) => eyes.isWatching(subject))
+  expect(passed).not.toEqual([])
+  expect([isWatching(0), eyes.nextDeadline() ?? 0]).toEqual([forMs > 0, forMs])
+  expect([isWatching(4999), isWatching(5000)]).toEqual([forMs > 0, false])
+})

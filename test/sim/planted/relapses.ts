@@ -320,4 +320,20 @@ export const RELAPSES: readonly Bug[] = [
     '(unheard !== undefined && this.accuses(uid))',
     'false',
   ),
+  relapse(
+    'held-for-falls-that-nobody-was-told-of',
+    'verdictsAreTrue',
+    1,
+    'core/flap-damping.ts',
+    'if (!isFirst)',
+    'if (true)',
+  ),
+  relapse(
+    'observer-changes-in-a-cut',
+    'oneClusterAgain',
+    1,
+    'core/observation.ts',
+    'areFew() ? HANDOVER_MS : 0',
+    '0',
+  ),
 ]
