@@ -160,6 +160,9 @@ export class WorkMachine {
   #note(event: ClusterEvent, nowMs: number): void {
     if (event.type === 'clusterFounded' && event.returning !== undefined)
       this.#returning = { nodeIds: event.returning, untilMs: nowMs + WORK_LIMITS.returningMs }
+    // Another process has taken its name, and may have another clock.
+    if (event.type === 'joinRejected' && this.#returning?.nodeIds.includes(event.node.nodeId))
+      this.#date.see(event.node.uid, nowMs)
     if (event.type !== 'memberRemoved') return
     const { uid, nodeId, address } = event.member
     const marginMs = (event.downRemovalMarginMs ?? 0) + WORK_LIMITS.laterMs

@@ -336,4 +336,12 @@ export const RELAPSES: readonly Bug[] = [
     'areFew() ? HANDOVER_MS : 0',
     '0',
   ),
+  relapse(
+    'namesake-keeps-the-latest-clock-out',
+    'fencesRise',
+    1,
+    'services/units/machine.ts',
+    "event.type === 'joinRejected'",
+    'false',
+  ),
 ]
