@@ -93,9 +93,12 @@ export class OneClusterAgain implements Rule {
     )
   }
 
-  /** The hosts of all others answer, and have no process. */
+  /** The hosts of all others answer, and have no process. A copy that counted is one of the others, on a host of its own. */
   private areDead(part: readonly Post[]): boolean {
-    const gone = this.fleet().posts.filter(({ isPresent }) => !isPresent)
+    const { posts } = this.fleet()
+    const isCopy = (node: SimNode) => !posts.some(({ lives }) => lives.includes(node))
+    const copies = this.sim.nodes.filter((node) => this.counted.has(node.uid) && isCopy(node))
+    const gone = [...posts.filter(({ isPresent }) => !isPresent), ...copies.map((node) => ({ node }))]
     return part.every((one) => gone.every((other) => !this.isClosed(one, other)))
   }
 
@@ -135,7 +138,7 @@ export class OneClusterAgain implements Rule {
   }
 
   /** Whoever is deaf to the others is not one of them, though they hear it. */
-  private isClosed({ node: a }: Post, { node: b }: Post): boolean {
+  private isClosed({ node: a }: Post, { node: b }: Pick<Post, 'node'>): boolean {
     return this.faultOf(a, b) === 'closed' || this.faultOf(b, a) === 'closed'
   }
 
