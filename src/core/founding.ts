@@ -341,6 +341,8 @@ export class Founding {
     const known = isEarly || waits ? [...settings.clusterAt] : []
     if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
     if (nowMs < this.foundsAloneMs()) known.push(...this.referee())
+    const named = nowMs < this.foundsAloneMs() ? this.nomination.lostToStrangers() : []
+    if (named.length > 0) return named
     // They have heard that this node is outside, which may be all that they lacked.
     const cutOff =
       waits && settings.lastMembers.length > 0 ? this.outsiders.silentSince(nowMs - WORD_HOLDS_MS) : []

@@ -72,6 +72,23 @@ export class Nomination {
       .some(({ answerTurn = 0, answeredMs }) => answerTurn <= turn && nowMs < answeredMs + WORD_HOLDS_MS)
   }
 
+  /**
+   * Where somebody stood who has no vote here, and fell silent together with a voter that had named it. It has voters of its own, and may have had
+   * enough of them, however many are left here.
+   */
+  lostToStrangers(): readonly Address[] {
+    const isSilent = (outsider: Outsider | undefined): outsider is Outsider =>
+      outsider !== undefined &&
+      this.env.nowMs >= outsider.answeredMs + WORD_HOLDS_MS &&
+      !this.refusals.has(outsider.peer.address)
+    const voters = this.voters.heard().map(({ uid }) => this.outsiders.get(uid))
+    const named = new Set(voters.filter(isSilent).map(({ named = NO_UID }) => this.outsiders.get(named)))
+    return [...named]
+      .filter(isSilent)
+      .filter((one) => one.named === one.peer.uid && !voters.includes(one))
+      .map(({ peer }) => peer.address)
+  }
+
   private bound(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {
     const { named } = this
     const outsider = named && this.outsiders.get(named.uid)

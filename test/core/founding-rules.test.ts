@@ -381,3 +381,19 @@ it('remembering nothing, gives way after a stalemate to a higher rival that reme
   }
   expect([after(4999, true), after(5000, false), after(5001, true)]).toEqual([1, 1, 3])
 })
+
+it.each([
+  [4, 120_000],
+  [1, 22_000],
+])('beside a silent voter that had named %i, where 4 stood without a vote, founds at %i', (named, atMs) => {
+  const { s, names, founds } = setUp({ ...remembering(3), foundAloneAfterMs: 120_000 })
+  names(4, 4, true)
+  names(3, named, true)
+  const foundsAt = (ms: number) =>
+    range(1, 3).some(() => {
+      s.time(ms)
+      names(2, 1, true)
+      return founds()
+    })
+  expect([22_000, 119_999, 120_000].find(foundsAt)).toBe(atMs)
+})

@@ -223,4 +223,12 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'if (!this.standsWithoutMemory(candidate))',
     'if (true)',
   ),
+  relapse(
+    'voter-is-lost-to-a-former-member',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    'if (named.length > 0)',
+    'if (false)',
+  ),
 ]
