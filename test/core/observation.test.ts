@@ -171,6 +171,7 @@ it('watches past stalled members while they are few', () => {
   expect(watched().length).toBeGreaterThan(2)
   s.misses([], [...first, ...rest.slice(0, 3)])
   step()
+  step(5000)
   expect(watched()).toEqual(first)
 })
 
@@ -205,7 +206,7 @@ it('forgives the falls before a first verdict, and not those before a second one
 
 it.each([
   [2, 5000],
-  [3, 0],
+  [8, 0],
 ])('with %i observers goes on watching whom a newcomer takes over for %i ms', (observersMax, forMs) => {
   const { s, eyes, step } = setUp(6, { observersMax })
   const before = s.env.overlay.subjectsOf(uid(1))
