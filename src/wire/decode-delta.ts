@@ -1,6 +1,7 @@
 /**
  * The lists of a verified delta as core entries. Lists are read front to back with one reused accessor each; a member
- * that is named twice in one list is malformed, since the core folds entries by uid.
+ * that is named twice in one list is malformed, since the core folds entries by uid. Most lists of most messages are empty, and
+ * nothing is made to read those.
  */
 
 import { CORE_LIMITS } from '../core/limits.js'
@@ -39,6 +40,7 @@ export function readDelta(root: Message, tables: DecodeTables): Delta {
 
 export function readVector(root: Message, tables: DecodeTables): Delta['vector'] {
   const vector: [origin: string, seq: number][] = []
+  if (root.vectorLength() === 0) return vector
   const record = new VectorRecord()
   const seen = new SeenOnce()
   for (let i = 0, count = root.vectorLength(); i < count; i++) {
@@ -53,6 +55,7 @@ export function readVector(root: Message, tables: DecodeTables): Delta['vector']
 
 function readMembers(root: Message, tables: DecodeTables): MemberEntry[] {
   const members: MemberEntry[] = []
+  if (root.membersLength() === 0) return members
   const record = new MemberRecord()
   const seen = new SeenOnce()
   for (let i = 0, count = root.membersLength(); i < count; i++) {
@@ -152,6 +155,7 @@ class RowReader {
 
 function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
   const presences: PresenceEntry[] = []
+  if (root.presencesLength() + root.viewsLength() === 0) return presences
   const record = new PresenceRecord()
   const seen = new SeenOnce()
   const views = new Views(root)

@@ -10,6 +10,7 @@ import { PairRecord } from './generated/pair-record.js'
 
 export function readMetadata(root: Message, tables: DecodeTables): MetadataEntry[] {
   const all: MetadataEntry[] = []
+  if (root.metadataLength() + root.pairsLength() === 0) return all
   const record = new MetadataRecord()
   const seen = new SeenOnce()
   let next = 0
@@ -47,6 +48,7 @@ function readPairs(root: Message, tables: DecodeTables, start: number, count: nu
 
 export function readBroadcasts(root: Message, tables: DecodeTables): BroadcastsEntry[] {
   const all: BroadcastsEntry[] = []
+  if (root.broadcastersLength() + root.broadcastsLength() + root.broadcastBytesLength() === 0) return all
   const record = new BroadcasterRecord()
   const seen = new SeenOnce()
   const broadcasts = new BroadcastReader(root, tables)
