@@ -55,7 +55,7 @@ export class Cuts {
   /** Whom users are told not to be reachable now; the same map until it changes. */
   settle(): ToldStatus {
     const { status } = this.env.verdicts
-    if (this.env.isLarge) this.noteSuspects()
+    if (this.env.isLarge) this.suspects()
     if (status === this.told) return status
     const isNews = (uid: Uid): boolean =>
       status.get(uid) === 'unreachable' && this.told.get(uid) !== 'unreachable'
@@ -69,8 +69,8 @@ export class Cuts {
       : this.newsSinceMs + this.searchMs()
     if (
       this.heldSinceMs === undefined ||
-      this.isOver(this.heldSinceMs) ||
-      this.isWhole(news, this.heldSinceMs)
+      this.isWhole(news, this.heldSinceMs) ||
+      this.isOver(this.heldSinceMs)
     ) {
       this.heldSinceMs = undefined
       this.newsCount = 0
@@ -105,10 +105,17 @@ export class Cuts {
     return quietSinceMs === undefined ? undefined : Math.max(heldSinceMs, quietSinceMs) + HELD_IN_QUIET_MS
   }
 
-  private noteSuspects(): void {
-    const { size } = this.rollCall.suspects()
-    if (size > this.suspectCount) this.suspectedMs = this.env.nowMs
-    this.suspectCount = size
+  /** Notes when they last became more, also between two looks: the wait for yet others begins then. */
+  suspects(): ReadonlyMap<Uid, number> {
+    const suspects = this.rollCall.suspects()
+    if (suspects.size > this.suspectCount) this.suspectedMs = this.env.nowMs
+    this.suspectCount = suspects.size
+    return suspects
+  }
+
+  /** Among many, nobody is told of before this. */
+  earliestMs(): number {
+    return this.suspectedMs + this.gatherMs()
   }
 
   /** Among many the first word against a member comes some hops before the one that convicts it: whoever has died with it is suspected by then. */

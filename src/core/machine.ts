@@ -20,6 +20,7 @@ import { Epochs } from './epochs.js'
 import { type ClusterFacts, explain } from './explain.js'
 import { Fence } from './fence.js'
 import { Formation } from './formation.js'
+import { Hearsay } from './hearsay.js'
 import { isPatient, isSighting, type MemberMessage } from './input-kinds.js'
 import { checkInvariants, InvariantViolation } from './invariants.js'
 import { Joining } from './joining.js'
@@ -113,7 +114,7 @@ export class Machine {
     this.seeking = parts.add(new Seeking(env, this.rollCall))
     this.cuts = parts.add(new Cuts(env, this.rollCall, () => this.downing.quietSinceMs))
     this.reports = new Reports(env, () => this.links.neighbours())
-    this.settling = new Settling(env, () => this.reports.version)
+    this.settling = new Settling(env, () => this.reports.version, new Hearsay(env, this.cuts))
     this.epochs = parts.add(new Epochs(env, this.reports))
     this.joining = parts.add(new Joining(env))
     this.meeting = parts.add(

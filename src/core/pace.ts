@@ -8,6 +8,8 @@ export const PACE = {
   settleMs: 0.05,
   /** Between two looks of any kind, for each accusation that has to be read then. */
   rowMs: 0.1,
+  /** Before a look at words against members that are too few for a verdict. */
+  hearsayMs: 2,
   /** Between two pushes on one link, besides `pushIntervalMinMs`. */
   pushMs: 0.02,
   /** And for each accusation: while a cut begins or ends there is more news all the time. */

@@ -1,10 +1,12 @@
 /** When the rules are next applied to what has come in. Gossip is passed on meanwhile. */
 import { type Env, earliest } from './env.js'
+import type { Hearsay } from './hearsay.js'
 import { PACE } from './pace.js'
 
 export class Settling {
   private atMs = Number.NEGATIVE_INFINITY
   private version = -1
+  private rowsVersion = 0
   /** Where the learn log ended then. */
   private end = 0
   /** When a rule wants to be looked at again, as it stood after the last time. */
@@ -15,6 +17,7 @@ export class Settling {
   constructor(
     private readonly env: Env,
     private readonly reportsVersion: () => number,
+    private readonly hearsay: Hearsay,
   ) {}
 
   /** The rules have just been applied. Nothing puts off `firmMs`. */
@@ -22,9 +25,11 @@ export class Settling {
     const { nowMs, state } = this.env
     this.atMs = nowMs
     this.version = state.version + this.reportsVersion()
+    this.rowsVersion = state.rowsVersion
     this.end = state.log.end
     this.ruleMs = ruleMs
     this.firmMs = firmMs
+    this.hearsay.looked()
   }
 
   /** In this step. */
@@ -48,12 +53,13 @@ export class Settling {
   }
 
   private wantedMs(): number {
-    const { log, members, version } = this.env.state
-    let dueMs = this.ruleMs ?? Number.POSITIVE_INFINITY
-    if (version + this.reportsVersion() !== this.version) {
-      const paceMs = log.urgentEnd > this.end ? PACE.settleMs : PACE.answerMs
-      dueMs = Math.min(dueMs, this.atMs + members.size * paceMs)
-    }
-    return dueMs
+    const { log, members, version, rowsVersion } = this.env.state
+    const ruleMs = this.ruleMs ?? Number.POSITIVE_INFINITY
+    const changes = version + this.reportsVersion() - this.version
+    if (changes === 0) return ruleMs
+    const paceMs = log.urgentEnd > this.end ? PACE.settleMs : PACE.answerMs
+    const pacedMs = this.atMs + members.size * paceMs
+    const areRows = changes === rowsVersion - this.rowsVersion
+    return Math.min(ruleMs, areRows ? Math.max(pacedMs, this.hearsay.untilMs()) : pacedMs)
   }
 }
