@@ -77,16 +77,19 @@ export class Nomination {
    * enough of them, however many are left here.
    */
   lostToStrangers(): readonly Address[] {
-    const isSilent = (outsider: Outsider | undefined): outsider is Outsider =>
-      outsider !== undefined &&
-      this.env.nowMs >= outsider.answeredMs + WORD_HOLDS_MS &&
-      !this.refusals.has(outsider.peer.address)
-    const voters = this.voters.heard().map(({ uid }) => this.outsiders.get(uid))
-    const named = new Set(voters.filter(isSilent).map(({ named = NO_UID }) => this.outsiders.get(named)))
-    return [...named]
-      .filter(isSilent)
-      .filter((one) => one.named === one.peer.uid && !voters.includes(one))
-      .map(({ peer }) => peer.address)
+    const isSilent = ({ answeredMs }: Outsider) => this.env.nowMs >= answeredMs + WORD_HOLDS_MS
+    const isThere = ({ peer }: Outsider) => !this.refusals.has(peer.address)
+    const voters = this.voters.heard().flatMap(({ uid }) => this.outsiders.get(uid) ?? [])
+    const lost = new Set<Address>()
+    for (const voter of voters.filter(isSilent).filter(isThere)) {
+      const stranger = this.outsiders.get(voter.named ?? NO_UID)
+      if (stranger === undefined || stranger.named !== stranger.peer.uid || voters.includes(stranger))
+        continue
+      // The last words of the two are some way apart, and the voter alone holds nobody up.
+      const hasSpokenSince = stranger.answeredMs >= voter.answeredMs + WORD_HOLDS_MS
+      if (isThere(stranger) && (isSilent(stranger) || !hasSpokenSince)) lost.add(stranger.peer.address)
+    }
+    return [...lost]
   }
 
   private bound(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {

@@ -397,3 +397,20 @@ it.each([
     })
   expect([22_000, 119_999, 120_000].find(foundsAt)).toBe(atMs)
 })
+
+it('beside a silent voter that had named one without a vote, founds only when that one has spoken since', () => {
+  const { s, names, founds } = setUp({ ...remembering(3), foundAloneAfterMs: 120_000 })
+  const foundsAt = (ms: number) =>
+    range(1, 3).some(() => {
+      s.time(ms)
+      names(2, 1, true)
+      return founds()
+    })
+  s.time(20_000)
+  names(3, 4, true)
+  s.time(20_400)
+  names(4, 4, true)
+  expect(foundsAt(22_100)).toBe(false)
+  names(4, 4, true)
+  expect(foundsAt(22_100)).toBe(true)
+})
