@@ -14,6 +14,7 @@ export class FlapDamping {
   private penalty = 0
   private atMs = 0
   private isUnreachable = false
+  /** When a verdict has last stood. */
   private convictedMs = Number.NEGATIVE_INFINITY
 
   fall(nowMs: number): void {
@@ -28,8 +29,8 @@ export class FlapDamping {
   told(isUnreachable: boolean, nowMs: number): boolean {
     const isNew = isUnreachable && !this.isUnreachable
     const isFirst = isNew && nowMs >= this.convictedMs + VERDICT_COUNTS_MS
+    if (isUnreachable || this.isUnreachable) this.convictedMs = nowMs
     this.isUnreachable = isUnreachable
-    if (isNew) this.convictedMs = nowMs
     if (!isFirst) return false
     this.penalty = Math.min(1, this.penaltyAt(nowMs))
     this.atMs = nowMs

@@ -217,3 +217,10 @@ it.each([
   expect([isWatching(0), eyes.nextDeadline() ?? 0]).toEqual([forMs > 0, forMs])
   expect([isWatching(4999), isWatching(5000)]).toEqual([forMs > 0, false])
 })
+
+it('takes no verdict for a first one that follows a long one at once', () => {
+  const damping = new FlapDamping()
+  damping.told(true, 0)
+  damping.told(false, 600_000)
+  expect(damping.told(true, 601_000)).toBe(false)
+})
