@@ -93,6 +93,7 @@ export class DowningDriver {
   /** Notes changes of what the strategy depends on. */
   observe(): void {
     const { env } = this
+    this.headStart.observe()
     const { status: reachability } = env.verdicts
     const living = env.living()
     const { version } = env.agreement

@@ -2,6 +2,8 @@
  * The larger side of a cut asks for the lease first, also where the count of a strategy would not give it that. Nothing here is needed for
  * safety: whoever asks, one side gets the lease.
  */
+import { Accusations } from '../accusations.js'
+import type { Uid } from '../address.js'
 import type { Env } from '../env.js'
 import type { Epochs } from '../epochs.js'
 import type { MemberEntry } from '../model.js'
@@ -14,7 +16,13 @@ import type { DowningTiming } from './timing.js'
 /** A side that is quiet within this time of missing the first has lost little of its head start. */
 const LITTLE_MS = 250
 
+/** Observers that have heard a member miss it within this time of each other. */
+const VERDICT_WITHIN_MS = 1000
+
 export class HeadStart {
+  /** Since when somebody has said of each that it is silent, and the `rowsVersion` that this was read from. */
+  private accusedMs: ReadonlyMap<Uid, number> = new Map()
+  private rowsVersion = -1
   /** The last `dueAtMs` for which the lease was asked. */
   private askedForMs: number | undefined
 
@@ -25,11 +33,27 @@ export class HeadStart {
     private readonly lease: LeaseHold,
   ) {}
 
+  /** Notes who is accused, on every node: any may lead once the verdict is there. */
+  observe(): void {
+    const { env, accusedMs } = this
+    if (env.settings.downing.decidesByLease !== true || env.state.rowsVersion === this.rowsVersion) return
+    this.rowsVersion = env.state.rowsVersion
+    const accused = [...new Accusations(env).silent.keys()]
+    this.accusedMs = new Map(accused.map((uid) => [uid, accusedMs.get(uid) ?? env.nowMs]))
+  }
+
+  /** Observers that have only just begun to watch a member hold the verdict up for seconds, and the other side need have none such. */
+  private readonly missedMs = (uid: Uid, verdictMs: number): number => {
+    const lagMs = verdictMs - (this.accusedMs.get(uid) ?? verdictMs)
+    if (lagMs <= VERDICT_WITHIN_MS) return verdictMs
+    return verdictMs - Math.min(lagMs, this.env.settings.downing.stableAfterMs / 2)
+  }
+
   /** Undefined where there is nothing to ask for. */
   dueAtMs(): number | undefined {
     const { env, epochs, timing, lease } = this
     if (env.settings.downing.decidesByLease !== true || !epochs.isLeader || lease.token !== undefined) return
-    const atMs = timing.firstDueAtMs()
+    const atMs = timing.firstDueAtMs(this.missedMs)
     if (atMs === undefined || atMs === this.askedForMs) return
     return atMs + LITTLE_MS < (timing.decideAtMs() ?? 0) ? atMs : undefined
   }

@@ -13,8 +13,7 @@ export interface TimedMember {
   readonly status: MemberStatus
 }
 
-interface Absence {
-  readonly status: MemberStatus
+interface Absence extends TimedMember {
   sinceMs: number
 }
 
@@ -69,7 +68,7 @@ export class DowningTiming {
       const { uid, status } = member
       const absence = absences.size === 0 ? undefined : absences.get(uid)
       const reachable = isReachable(member)
-      if (!reachable) absent.set(uid, { status, sinceMs: absence?.sinceMs ?? nowMs })
+      if (!reachable) absent.set(uid, { uid, status, sinceMs: absence?.sinceMs ?? nowMs })
       if ((absence === undefined) === reachable) continue
       // One in a crash loop would keep the others from ever deciding, or have all of them go down.
       if (isNewcomer(member)) {
@@ -152,9 +151,12 @@ export class DowningTiming {
     return longest === undefined ? undefined : longest + this.stableAfterMs
   }
 
-  /** The moment after which the strategy would be asked, had nothing changed since the first who counts was missed. */
-  firstDueAtMs(): number | undefined {
-    const sinceMs = earliest(...this.absent.filter(counts).map((absence) => absence.sinceMs))
+  /**
+   * The moment after which the strategy would be asked, had nothing changed since the first who counts was missed. `missedMs` may know an earlier
+   * moment for that than the verdict.
+   */
+  firstDueAtMs(missedMs: (uid: Uid, verdictMs: number) => number): number | undefined {
+    const sinceMs = earliest(...this.absent.filter(counts).map(({ uid, sinceMs }) => missedMs(uid, sinceMs)))
     return sinceMs === undefined || this.stableAfterMs === 0 ? undefined : sinceMs + this.stableAfterMs
   }
 

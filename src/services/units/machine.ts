@@ -161,7 +161,8 @@ export class WorkMachine {
     if (event.type === 'clusterFounded' && event.returning !== undefined)
       this.#returning = { nodeIds: event.returning, untilMs: nowMs + WORK_LIMITS.returningMs }
     // Another process has taken its name, and may have another clock.
-    if (event.type === 'joinRejected' && this.#returning?.nodeIds.includes(event.node.nodeId))
+    const isNameTaken = event.type === 'joinRejected' && event.reason === 'duplicateNodeId'
+    if (isNameTaken && this.#returning?.nodeIds.includes(event.node.nodeId))
       this.#date.see(event.node.uid, nowMs)
     if (event.type !== 'memberRemoved') return
     const { uid, nodeId, address } = event.member

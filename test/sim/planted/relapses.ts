@@ -341,7 +341,15 @@ export const RELAPSES: readonly Bug[] = [
     'fencesRise',
     1,
     'services/units/machine.ts',
-    "event.type === 'joinRejected'",
+    "event.reason === 'duplicateNodeId'",
     'false',
+  ),
+  relapse(
+    'newcomers-hold-the-verdict-up',
+    'oneClusterAgain',
+    1,
+    'core/downing/head-start.ts',
+    'lagMs <= VERDICT_WITHIN_MS',
+    'true',
   ),
 ]
