@@ -77,7 +77,7 @@ export class Calls {
       if (this.calls.get(formatAddress(address))?.by.has(by) !== true) this.connect(by, address)
   }
 
-  private isCalling(by: Caller): boolean {
+  isCalling(by: Caller): boolean {
     for (const call of this.calls.values()) if (call.by.has(by)) return true
     return false
   }

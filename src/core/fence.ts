@@ -200,9 +200,12 @@ export class Fence {
 
   /** All others have left, or ended: they may be in the next cluster, which did not wait for a member that stood still. */
   private mayMeetOthers(): boolean {
-    const { settings, seeds } = this.env
+    const { settings, seeds, calls } = this.env
     const { nodeId, address } = settings.self
+    // The only seed knows of no others when it first starts: it has lost them since, or hears only now that the last has ended.
+    const hasLostSome = calls.isCalling('search') || (this.isUp && this.env.count('down') > 0)
     return (
+      hasLostSome ||
       seeds.some((seed) => !sameAddress(seed, address)) ||
       settings.lastMembers.some((member) => member.nodeId !== nodeId)
     )

@@ -352,4 +352,5 @@ export const RELAPSES: readonly Bug[] = [
     'lagMs <= VERDICT_WITHIN_MS',
     'true',
   ),
+  relapse('only-seed-wakes-beside-those-it-lost', 'oneCluster', 1, 'core/fence.ts', 'hasLostSome ||', ''),
 ]
