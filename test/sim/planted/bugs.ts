@@ -148,7 +148,7 @@ export const BUGS: readonly Bug[] = [
     replace: `const isUnfinished = (c) => c !== connection && ['connecting', 'helloSent', 'awaitReady'].includes(c.phase) && (c.expected ?? c.hello?.uid) === hello.uid
     if (isLink && ([...this.links.connections.all()].some(isUnfinished) || !this.links.wouldWin(this.peers.get(hello.uid), hello.dial, hello.uid))) {`,
     rule: 'verdictsAreTrue',
-    from: 141,
+    from: 22,
     // Both ends dial at once when the cut heals, and news travels so slowly that the dials cross.
     aim: (plan) =>
       struckBy(

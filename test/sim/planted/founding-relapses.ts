@@ -202,7 +202,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomers-wait-in-a-dead-cluster',
     'oneClusterAgain',
-    40,
+    1,
     'core/stranding.ts',
     'env.nowMs >= this.removedMs()',
     'false',
