@@ -30,7 +30,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
-    13,
+    18,
     'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',
@@ -46,7 +46,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'only-a-newcomer-remembers',
     'comesToRest',
-    61,
+    121,
     'core/nomination.ts',
     '!(isAlike && this.leavesItTo(other))',
     '(!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)',
@@ -71,7 +71,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'two-newcomers-are-left-alone',
     'oneCluster',
-    1,
+    57,
     'core/nomination.ts',
     'TURNS_MAX = 3',
     'TURNS_MAX = 0',
@@ -84,7 +84,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'sameAddress(address, voter.address)',
     'true',
   ),
-  relapse('lone-member-is-passed-over', 'oneCluster', 1, 'core/founding.ts', 'cutOff.length > 1', 'false'),
+  relapse('lone-member-is-passed-over', 'oneCluster', 2, 'core/founding.ts', 'cutOff.length > 1', 'false'),
   relapse(
     'voters-meet-as-a-cut-ends',
     'oneCluster',
@@ -170,7 +170,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'dead-process-behind-a-lossy-way',
     'oneClusterAgain',
-    1,
+    6,
     'core/refusals.ts',
     'goesOn ? before.sinceMs : nowMs',
     'nowMs',
@@ -178,7 +178,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'place-comes-free-in-the-last-moment',
     'newcomersComeIn',
-    1,
+    11,
     'core/joining.ts',
     'this.isPlaceHeld && !this.wasPutOff',
     'false',
@@ -186,7 +186,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'namesake-is-remembered-as-moved',
     'oneCluster',
-    1,
+    7,
     'core/moves.ts',
     '!this.forgetful.has(nodeId)',
     'true',

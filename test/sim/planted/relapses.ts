@@ -146,7 +146,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    24,
+    25,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -162,7 +162,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'two-die-before-any-roll-call',
     'verdictsAreTrue',
-    1,
+    3,
     'core/roll-call.ts',
     'verdicts.culprits.has(this.env.self)',
     'false',
@@ -186,7 +186,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-forgotten-before-it-is-known',
     'endsHaveCauses',
-    1,
+    2,
     'core/machine.ts',
     "reason === 'removedAfterDown' &&",
     'false &&',
@@ -235,7 +235,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'owner-that-reaches-nobody-hands-on',
     'keptStateGoesOn',
-    1,
+    64,
     'services/snapshots/copied-snapshots.ts',
     'fence > 0 && succession !== undefined',
     'false',
@@ -275,7 +275,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'larger-side-is-quiet-late',
     'oneClusterAgain',
-    1,
+    36,
     'core/downing/head-start.ts',
     "this.lease.request(terms, 'headStart')",
     '',
