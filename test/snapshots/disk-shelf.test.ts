@@ -62,6 +62,14 @@ test('a snapshot brings its claim along; a copy of an earlier one is taken, and 
   expect(await shelf.look('job')).toMatchObject({ claim: { fence: 3 }, snapshots: [{}, {}, MARK] })
 })
 
+test('the origins of a snapshot are there after a restart', async () => {
+  const { shelf, open } = await disk()
+  const mark = { ...markOf('b', 2), origins: [{ fence: 1, uid: MARK.owner.uid, version: 7 }] }
+  await shelf.keep('job', mark, BYTES)
+  await shelf.close()
+  expect((await open().look('job')).snapshots).toEqual([mark])
+})
+
 test('what is discarded goes with the claim that says so, and stays away under the next', async () => {
   const later = markOf('a', 1, 2)
   const { shelf, names } = await disk([MARK], [MARK, later])

@@ -187,6 +187,13 @@ describe('a file', () => {
     ])
   })
 
+  test('has at most four origins, and sound ones', async () => {
+    const origin = { fence: 1, uid: uidOf('a'), version: 1 }
+    const lists = [Array(4).fill(origin), Array(5).fill(origin), [null], [{ ...origin, uid: 'a' }], 'a']
+    const files = await Promise.all(lists.map((origins) => fileOf(BYTES, { ...MARK, origins } as never)))
+    expect(files.map((file) => readHeader(file) !== undefined)).toEqual([true, false, false, false, false])
+  })
+
   test('that is large has the checksum of all its bytes, and the loop turns meanwhile', async () => {
     const [bytes, turned] = [Buffer.alloc(2 ** 22 + 1, 1), vi.fn()]
     setImmediate(turned)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Affiliation } from '../../src/core/model.js'
 import type { SnapshotMark } from '../../src/services/snapshots/shelf.js'
-import { ownFirst } from '../../src/services/snapshots/strangers.js'
+import { originsAfter, ownFirst } from '../../src/services/snapshots/strangers.js'
 import { failure, uidOf } from '../work/scripted-node.js'
 import { BYTES, linked, markOf, STORAGE } from './shelves.js'
 
@@ -72,6 +72,42 @@ describe('a snapshot of another cluster', () => {
       expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
     },
   )
+
+  const originOf = ({ fence, owner, version }: SnapshotMark) => ({ fence, uid: owner.uid, version })
+
+  it.each([
+    [4, { code: 'ERR_SKEIN_STORAGE' }],
+    [5, { snapshot: { version: 60 } }],
+  ])('that has changed owners there is judged by its origin: version %i', async (version, outcome) => {
+    for (const older of [[], [markOf('a', 1, 3)]]) {
+      const { a, b, all } = linked('ab')
+      for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
+      const origins = [markOf('c', 7, 40), markOf('a', 1, version)].map(originOf)
+      const other = { ...markOf('b', 9, 60), from: 50, origins }
+      await b.disk.keep('job', other)
+      for (const mark of older) await a.disk.keep('job', mark)
+      a.believe(own, 'bc')
+      a.believe(other, 'b')
+      expect(await a.claim('job', 256).catch((error) => error)).toMatchObject(outcome)
+    }
+  })
+
+  it('is the origin of all that goes on from it, with the next owner and on the copies', async () => {
+    const { a, b, all } = linked('ab')
+    for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
+    const other = markOf('c', 9, 6)
+    await b.disk.keep('job', other)
+    for (const fence of [256, 512]) {
+      await (await a.claim('job', fence)).save(BYTES)
+      expect((await b.disk.look('job')).snapshots[0]).toMatchObject({ fence, origins: [originOf(other)] })
+    }
+  })
+
+  it('hands on the last four origins', () => {
+    const origins = [4, 3, 2, 1].map((fence) => originOf(markOf('c', fence)))
+    const after = originsAfter({ ...markOf('b', 5), origins }, affiliationOf)
+    expect(after?.map(({ fence }) => fence)).toEqual([5, 4, 3, 2])
+  })
 
   it('is none where its holder knows the owner', () => {
     expect(firstOf(markOf('b', 9, 500), [], [])).toBe('b')

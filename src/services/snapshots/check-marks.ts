@@ -1,6 +1,7 @@
 /** What claims and snapshots look like that come from elsewhere: another node, a shared store. */
 import { isUid } from '../../core/address.js'
-import type { ClaimMark, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import { SNAPSHOT_LIMITS } from './limits.js'
+import type { ClaimMark, Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 
 const isCount = (value: unknown, min: number) => Number.isSafeInteger(value) && (value as number) >= min
 
@@ -20,8 +21,28 @@ function isOwned(value: unknown): boolean {
 
 /** The file of a claim has version 0. */
 export function isMark(value: unknown): value is SnapshotMark {
-  const { version, savedAtMs } = (value ?? {}) as Partial<SnapshotMark>
-  return isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0)
+  const { version, savedAtMs, origins = [] } = (value ?? {}) as Partial<SnapshotMark>
+  return isClaim(value) && isCount(version, 0) && isCount(savedAtMs, 0) && areOrigins(origins)
+}
+
+function areOrigins(value: unknown): boolean {
+  const isOrigin = (one: Partial<Origin> | null) =>
+    isCount(one?.fence, 1) && isUid(one?.uid) && isCount(one?.version, 0)
+  return Array.isArray(value) && value.length <= SNAPSHOT_LIMITS.originsMax && value.every(isOrigin)
+}
+
+/** Without whatever else stands beside it. */
+export function bareMark(mark: SnapshotMark): SnapshotMark {
+  const { fence, owner, from, discarded, version, savedAtMs, origins } = mark
+  return {
+    fence,
+    owner: { nodeId: owner.nodeId, uid: owner.uid },
+    from,
+    discarded,
+    version,
+    savedAtMs,
+    origins,
+  }
 }
 
 /** Undefined where it is none. */

@@ -12,9 +12,9 @@ import { type Holders, isLastFound } from './holders.js'
 import { forgetFirst } from './known-units.js'
 import { compareClaims, isDiscarded, mergeRecords } from './order.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
-import type { ClaimMark, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import type { ClaimMark, Origin, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { snapshotHeader } from './snapshot-file.js'
-import { type AffiliationOf, beganWithout, ownFirst, strangersIn } from './strangers.js'
+import { type AffiliationOf, beganWithout, originsAfter, ownFirst, strangersIn } from './strangers.js'
 import { namesOf, testimonyOf, type Witnesses } from './witnesses.js'
 
 export interface CopiedParts {
@@ -58,6 +58,10 @@ export class CopiedShelf implements Shelf {
   /** The last snapshot that this node has kept, or is keeping. */
   begun(unit: string): SnapshotPlace | undefined {
     return this.#begun.get(unit)
+  }
+
+  originsAfter(mark: SnapshotMark): readonly Origin[] | undefined {
+    return originsAfter(mark, this.#parts.affiliationOf)
   }
 
   async look(unit: string, isToClaim = false): Promise<UnitRecord> {

@@ -2,7 +2,7 @@
 import type { Membership } from '../../cluster/membership.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
-import { isClaim, isMark, parseJson } from './check-marks.js'
+import { bareMark, isClaim, isMark, parseJson } from './check-marks.js'
 import type { Holders } from './holders.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { ClaimMark, OwnShelf, Shelf, SnapshotMark } from './shelf.js'
@@ -158,9 +158,7 @@ async function read(file: Buffer) {
   const bytes = await readSnapshot(file)
   const facts = readHeader(file)?.facts
   if (bytes === undefined || facts === undefined) throw new Error('the snapshot arrived damaged')
-  const { unit, fence, owner, from, discarded, version, savedAtMs } = facts
-  const mark = { fence, owner, from, discarded, version, savedAtMs }
-  return { unit: checkUnit(unit, 'unit'), mark, bytes }
+  return { unit: checkUnit(facts.unit, 'unit'), mark: bareMark(facts), bytes }
 }
 
 export async function collect(incoming: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {

@@ -8,6 +8,7 @@ import { isSkeinError, SkeinError } from '../../errors.js'
 import { makeFolder, syncFolder, UNFINISHED, writeDurably } from '../storage/durable-file.js'
 import { type OnFault, storageError, WriteWatch } from '../storage/faults.js'
 import { type FolderLock, isInUse, lockFolder } from '../storage/folder-lock.js'
+import { bareMark } from './check-marks.js'
 import { forgetFirst } from './known-units.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { forbids, isDiscarded, lastDiscarded, mergeRecords, superfluous } from './order.js'
@@ -292,8 +293,8 @@ export class DiskShelf implements OwnShelf {
     return this.#note(path, header.facts)
   }
 
-  #note(path: string, { fence, owner, from, discarded, version, savedAtMs }: SnapshotMark): SnapshotMark {
-    const mark = { fence, owner, from, discarded, version, savedAtMs }
+  #note(path: string, facts: SnapshotMark): SnapshotMark {
+    const mark = bareMark(facts)
     this.#marks.set(path, mark)
     forgetFirst(this.#marks)
     return mark

@@ -7,6 +7,8 @@ export const SNAPSHOT_LIMITS = {
   newestKept: 2,
   /** Owners before the last one of which the last snapshot is kept, too: it may have lost a conflict. */
   formerOwnersKept: 2,
+  /** Earlier clusters of which a snapshot says where its history has left them. */
+  originsMax: 4,
   /** What stands before the bytes of a snapshot in its file. */
   headerBytesMax: 4096,
   /** A claim that somebody else was faster with is made again, so many times. */

@@ -7,7 +7,7 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { forgetFirst } from './known-units.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { compareClaims, conflictsOf } from './order.js'
-import type { ClaimMark, Missing, Shelf, SnapshotMark, UnitRecord } from './shelf.js'
+import type { ClaimMark, Missing, Origin, Shelf, SnapshotMark, UnitRecord } from './shelf.js'
 import type { Snapshot, SnapshotClaim, SnapshotOwner, SnapshotStore } from './snapshot-store.js'
 import { Turns } from './turns.js'
 
@@ -96,7 +96,8 @@ export class ShelfStore implements SnapshotStore {
       for (const other of conflictsOf(snapshots.slice(i)))
         this.#onConflict({ type: 'snapshotConflict', unit, kept: ofEvent(mark), other: ofEvent(other) })
       const damaged = i === 0 ? undefined : snapshots[0]?.version
-      const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged)
+      const origins = this.#shelf.originsAfter?.(mark)
+      const held = new ShelfClaim(this.#shelf, unit, current, snapshotOf(unit, mark, bytes), damaged, origins)
       // From now on the fences say it as well: it is not known for ever who was a member.
       if (snapshots.slice(i).some((other) => compareClaims(other, mark) > 0)) await held.save(bytes)
       return held
@@ -110,6 +111,7 @@ class ShelfClaim implements SnapshotClaim {
   readonly damaged: number | undefined
   readonly #shelf: Shelf
   readonly #unit: string
+  readonly #origins: readonly Origin[] | undefined
   #claim: ClaimMark
   #version: number
   #isBusy = false
@@ -120,9 +122,11 @@ class ShelfClaim implements SnapshotClaim {
     claim: ClaimMark,
     snapshot: Snapshot | undefined,
     damaged: number | undefined,
+    origins?: readonly Origin[],
   ) {
     this.#shelf = shelf
     this.#unit = unit
+    this.#origins = origins
     this.#claim = claim
     this.snapshot = snapshot
     this.damaged = damaged
@@ -138,7 +142,12 @@ class ShelfClaim implements SnapshotClaim {
       checkLength(bytes.length, 'bytes.length')
       // Of one that fails something may be left: its version is not given again.
       this.#version += 1
-      const mark: SnapshotMark = { ...this.#claim, version: this.#version, savedAtMs: Date.now() }
+      const mark: SnapshotMark = {
+        ...this.#claim,
+        version: this.#version,
+        savedAtMs: Date.now(),
+        origins: this.#origins,
+      }
       this.#refuseIf(await this.#shelf.keep(this.#unit, mark, bytes))
       return mark.version
     })

@@ -2,6 +2,7 @@
  * What keeps snapshots for a store: a disk, a bucket, several disks. It knows who may write, and leaves it to the store what is made of that.
  * Claims and snapshots are in one order everywhere: that of their fences, then, where two sides of a cut gave the same one, of their owners' uids.
  */
+import type { Uid } from '../../core/address.js'
 import type { SnapshotOwner } from './snapshot-store.js'
 
 export interface ClaimMark {
@@ -23,10 +24,20 @@ export interface SnapshotPlace {
   readonly version: number
 }
 
+/** A snapshot of one cluster from which an owner in another one has gone on. */
+export interface Origin {
+  readonly fence: number
+  /** Of its owner. */
+  readonly uid: Uid
+  readonly version: number
+}
+
 /** A snapshot without its bytes. */
 export interface SnapshotMark extends ClaimMark {
   readonly version: number
   readonly savedAtMs: number
+  /** Where its history has left earlier clusters, the last one first. Members of the first release neither note this nor hand it on. */
+  readonly origins?: readonly Origin[] | undefined
 }
 
 export interface UnitRecord {
@@ -47,6 +58,8 @@ export interface Missing extends SnapshotPlace {
 export interface Shelf {
   /** It takes claims from present members only, and the cluster has one incarnation of each node. */
   readonly knowsMembers?: boolean
+  /** Those of the snapshots that go on from this one. */
+  originsAfter?(mark: SnapshotMark): readonly Origin[] | undefined
   /** `isToClaim`: somebody goes on from what is found, so nothing may be overlooked. */
   look(unit: string, isToClaim?: boolean): Promise<UnitRecord>
   /** Stands from now on if its fence is above that of the last one. Resolves with the one that stands. */

@@ -4,7 +4,7 @@
  */
 import { setImmediate } from 'node:timers/promises'
 import zlib from 'node:zlib'
-import { isMark, parseJson } from './check-marks.js'
+import { bareMark, isMark, parseJson } from './check-marks.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { SnapshotMark } from './shelf.js'
 
@@ -24,9 +24,7 @@ export async function snapshotHeader(
   mark: SnapshotMark,
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
-  const { fence, owner, from, discarded, version, savedAtMs } = mark
-  const { nodeId, uid } = owner
-  const about = { unit, fence, owner: { nodeId, uid }, from, discarded, version, savedAtMs }
+  const about = { unit, ...bareMark(mark) }
   const facts = Buffer.from(JSON.stringify({ ...about, length: bytes.length, sum: await sumOf(bytes) }))
   const lead = Buffer.alloc(8)
   lead.writeUInt32LE(zlib.crc32(facts), 0)

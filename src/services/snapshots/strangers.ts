@@ -4,8 +4,9 @@
  */
 import type { Affiliation } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
+import { SNAPSHOT_LIMITS } from './limits.js'
 import { newestFirst } from './order.js'
-import type { SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import type { Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 
 export type AffiliationOf = (uid: Uid) => Affiliation
 
@@ -37,17 +38,37 @@ export function ownFirst(
         (Array.isArray(strangers) && strangers.includes(uid)),
     )
   const passed = snapshots.slice(0, own).filter(isStranger)
-  if (passed.some((mark) => goesOnFrom(mark, snapshots[own] as SnapshotMark, findings))) return snapshots
+  const last = snapshots[own] as SnapshotMark
+  if (passed.some((mark) => contains(mark, last, affiliationOf) ?? seemsToGoOn(mark, last, findings)))
+    return snapshots
   return [...snapshots.filter((mark) => !passed.includes(mark)), ...passed]
 }
 
 /** Its owner was in another cluster, and found less than this one had kept. */
 export function beganWithout(mark: SnapshotMark, kept: SnapshotPlace, affiliationOf: AffiliationOf): boolean {
-  return mark.from < kept.version && affiliationOf(mark.owner.uid) === 'stranger'
+  if (affiliationOf(mark.owner.uid) !== 'stranger') return false
+  return !(contains(mark, kept, affiliationOf) ?? mark.from >= kept.version)
 }
 
-/** The other cluster has taken the state from this one, which has kept nothing since. */
-function goesOnFrom(mark: SnapshotMark, own: SnapshotMark, findings: readonly Finding[]): boolean {
+/** For the snapshots of whoever goes on from `mark`: versions alone tell nothing once the unit has changed owners in the other cluster. */
+export function originsAfter(
+  mark: SnapshotMark,
+  affiliationOf: AffiliationOf,
+): readonly Origin[] | undefined {
+  const { fence, owner, version, origins } = mark
+  if (affiliationOf(owner.uid) === 'member') return origins
+  return [{ fence, uid: owner.uid, version }, ...(origins ?? [])].slice(0, SNAPSHOT_LIMITS.originsMax)
+}
+
+/** Whether a stranger's history has left this cluster with `own`, or later. Undefined where it does not say. */
+function contains(mark: SnapshotMark, own: SnapshotPlace, affiliationOf: AffiliationOf): boolean | undefined {
+  const origin = mark.origins?.find(({ uid }) => affiliationOf(uid) !== 'stranger')
+  if (origin === undefined || affiliationOf(origin.uid) === 'forgotten') return undefined
+  return newestFirst({ ...origin, owner: { nodeId: '', uid: origin.uid } }, own) <= 0
+}
+
+/** By the versions, the other cluster has taken the state from this one, which has kept nothing since. */
+function seemsToGoOn(mark: SnapshotMark, own: SnapshotMark, findings: readonly Finding[]): boolean {
   const hasBoth = ({ record }: Finding): boolean =>
     [mark, own].every((wanted) => record.snapshots.some((one) => newestFirst(one, wanted) === 0))
   return mark.from === own.version || (mark.from > own.version && findings.some(hasBoth))

@@ -233,6 +233,14 @@ export const RELAPSES: readonly Bug[] = [
     'true',
   ),
   relapse(
+    'state-comes-back-from-a-second-cluster',
+    'everyUnitHasAnOwner',
+    1,
+    'services/snapshots/copied-shelf.ts',
+    'return originsAfter(mark, this.#parts.affiliationOf)',
+    'return undefined',
+  ),
+  relapse(
     'owner-that-reaches-nobody-hands-on',
     'keptStateGoesOn',
     64,
