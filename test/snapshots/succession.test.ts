@@ -92,6 +92,28 @@ describe('a snapshot of another cluster', () => {
     }
   })
 
+  it.each([5, 50])('that goes on from these, from version %i, takes no other one along', (from) => {
+    const [unrelated, heir] = [markOf('c', 10, 3), { ...markOf('b', 9, 60), from, origins: [originOf(own)] }]
+    const record = { claim: undefined, snapshots: [unrelated, heir] }
+    const findings = [{ record, strangers: [uidOf('b'), uidOf('c')] }]
+    expect(ownFirst([unrelated, heir, own], findings, affiliationOf)).toEqual([heir, own, unrelated])
+  })
+
+  it.each(['bc', 'cb'])(
+    'is judged by its origin where one of %s tells of it without',
+    async ([one, next]) => {
+      const { a, all } = linked('abc')
+      for (const { runtime } of all) Object.assign(runtime, { affiliationOf })
+      const diskOf = (nodeId?: string) => all.find((node) => node.nodeId === nodeId)!.disk
+      const bare = { ...markOf('b', 9, 60), from: 50 }
+      await diskOf(one).keep('job', bare)
+      await diskOf(next).keep('job', { ...bare, origins: [originOf(markOf('a', 1, 4))] })
+      a.believe(own, 'bc')
+      a.believe(bare, 'bc')
+      await expect(a.claim('job', 256)).rejects.toMatchObject(STORAGE)
+    },
+  )
+
   it('is the origin of all that goes on from it, with the next owner and on the copies', async () => {
     const { a, b, all } = linked('ab')
     for (const { runtime } of all) Object.assign(runtime, { affiliationOf })

@@ -10,7 +10,7 @@ import type { Verdict } from './copy-keeper.js'
 import { inOrder } from './copy-order.js'
 import { type Holders, isLastFound } from './holders.js'
 import { forgetFirst } from './known-units.js'
-import { compareClaims, isDiscarded, mergeRecords } from './order.js'
+import { compareClaims, isDiscarded, mergeRecords, newestFirst } from './order.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
 import type { ClaimMark, Origin, Shelf, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 import { snapshotHeader } from './snapshot-file.js'
@@ -111,9 +111,10 @@ export class CopiedShelf implements Shelf {
     const [first] = merged.snapshots
     const isOwnHolding =
       holding !== undefined && (owns.includes(holding) || affiliationOf(holding.owner.uid) === 'member')
+    const whole = (mark: SnapshotMark) => snapshots.find((one) => newestFirst(one, mark) === 0) ?? mark
     const counts = (mark: SnapshotMark) =>
       !isOwnHolding ||
-      (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(mark, holding, affiliationOf))
+      (compareClaims(mark, first ?? mark) <= 0 && !beganWithout(whole(mark), holding, affiliationOf))
     const found = records.flatMap(({ names, record }) =>
       names.map((name) => [name, record.snapshots.find(counts)] as const),
     )

@@ -7,7 +7,7 @@ export const SNAPSHOT_LIMITS = {
   newestKept: 2,
   /** Owners before the last one of which the last snapshot is kept, too: it may have lost a conflict. */
   formerOwnersKept: 2,
-  /** Earlier clusters of which a snapshot says where its history has left them. */
+  /** Origins that a snapshot names. An owner whose removal is forgotten takes one, too: it may have been in another cluster. */
   originsMax: 4,
   /** What stands before the bytes of a snapshot in its file. */
   headerBytesMax: 4096,

@@ -28,8 +28,11 @@ export function mergeRecords(records: readonly UnitRecord[]): UnitRecord {
   const discarded = lastDiscarded([...claims, ...marks])
   const [claim] = claims.sort((a, b) => compareClaims(b, a))
   const snapshots = new Map<string, SnapshotMark>()
-  for (const mark of marks)
-    if (!isDiscarded(mark, discarded)) snapshots.set(`${mark.fence} ${mark.owner.uid} ${mark.version}`, mark)
+  for (const mark of marks) {
+    const key = `${mark.fence} ${mark.owner.uid} ${mark.version}`
+    // A member of the first release tells of the same one without its origins.
+    if (!isDiscarded(mark, discarded) && snapshots.get(key)?.origins === undefined) snapshots.set(key, mark)
+  }
   return { claim: claim && { ...claim, discarded }, snapshots: [...snapshots.values()].sort(newestFirst) }
 }
 

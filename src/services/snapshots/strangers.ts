@@ -37,10 +37,12 @@ export function ownFirst(
         !record.snapshots.some(({ owner }) => owner.uid === uid) ||
         (Array.isArray(strangers) && strangers.includes(uid)),
     )
-  const passed = snapshots.slice(0, own).filter(isStranger)
+  const ahead = snapshots.slice(0, own).filter(isStranger)
   const last = snapshots[own] as SnapshotMark
-  if (passed.some((mark) => contains(mark, last, affiliationOf) ?? seemsToGoOn(mark, last, findings)))
-    return snapshots
+  const hasLast = (mark: SnapshotMark) => contains(mark, last, affiliationOf)
+  // One that does not tell its origin may be of a later owner of this one.
+  const seemsTaken = ahead.some((mark) => hasLast(mark) !== false && seemsToGoOn(mark, last, findings))
+  const passed = ahead.filter((mark) => !(hasLast(mark) ?? (seemsTaken && mark.from >= last.version)))
   return [...snapshots.filter((mark) => !passed.includes(mark)), ...passed]
 }
 
