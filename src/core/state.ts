@@ -403,8 +403,12 @@ export class ReplicatedState {
     const stamps = this.vector.above(ADMISSION_SEQ).filter(([origin, seq]) => lacks(origin, seq))
     // Most neighbours lack nothing. Stamps of origins that are forgotten here are not in the vector.
     const isAbreast = stamps.length === 0 && floor >= this.floor
+    // Who was let in by a member that was cut off may be known to newcomers only when that member is forgotten.
+    const isStray = ({ status, origin }: MemberEntry) =>
+      status === 'joining' && origin <= floor && !vector.has(origin)
+    const isLacked = (e: MemberEntry) => isStray(e) || (!isAbreast && lacks(e.origin, e.seq))
     const words = {
-      members: isAbreast ? [] : this.members.values().filter((e) => lacks(e.origin, e.seq)),
+      members: isAbreast && floor === NO_UID ? [] : this.members.values().filter(isLacked),
       rows: [...this.rows.values()].filter((e) => lacks(e.observer, e.seq)),
       presences: isAbreast ? [] : this.presences.values().filter((e) => lacks(e.uid, e.seq)),
       metadata: [...this.metadata.values()].filter((e) => lacks(e.uid, e.seq)),

@@ -240,6 +240,7 @@ export const RELAPSES: readonly Bug[] = [
     'return originsAfter(mark, this.#parts.affiliationOf)',
     'return undefined',
   ),
+  relapse('newcomer-is-known-to-newcomers-only', 'comesToRest', 1, 'core/state.ts', 'isStray(e) ||', ''),
   relapse(
     'owner-that-reaches-nobody-hands-on',
     'keptStateGoesOn',
