@@ -35,6 +35,8 @@ export interface DrivenMachine {
   self(): Member
   /** Members whose removal others may not know of. */
   recentlyRemoved(): readonly Pick<Member, 'nodeId' | 'address'>[]
+  /** Where it was sent off with most others: those that go on. */
+  fewThatStay?(): readonly LastMember[]
   /** While it is outside: the members of its last cluster, where some were heard at new addresses. */
   movedMembers?(): readonly LastMember[] | undefined
   affiliationOf?(uid: Uid): Affiliation

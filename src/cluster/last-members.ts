@@ -62,6 +62,11 @@ export function othersOf({ self, members }: ClusterState): readonly LastMember[]
   return others.length === 0 ? undefined : others
 }
 
+/** Whoever was sent off with most others has no vote, like one that has left: the few that stay go on by their last words. */
+export function stayersOf(few: readonly LastMember[]): readonly LastMember[] | undefined {
+  return few.length === 0 ? undefined : few.map(({ nodeId, address }) => ({ nodeId, address }))
+}
+
 /** Of each node that counts the newest incarnation. */
 function newestOf(members: readonly Member[]): readonly LastMember[] {
   const counted = new Set(members.filter(hasCounted).map(({ nodeId }) => nodeId))

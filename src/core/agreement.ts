@@ -145,6 +145,20 @@ export class Agreement {
       .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 
+  /**
+   * Who goes on by the last words of this node and of others that were sent off, where these are so many that they could found a cluster
+   * beside them. Empty in any other case.
+   */
+  fewThatStay(): readonly MemberEntry[] {
+    if (this.state.living(this.state.self)?.status !== 'down') return []
+    const { known } = this.counting()
+    const marked = known.filter(({ status }) => status === 'down')
+    if (!marked.some(({ uid }) => uid === this.state.self) || !marked.every((m) => this.isMeantToGo(m)))
+      return []
+    const rest = known.filter(({ status }) => status !== 'down')
+    return this.areTooFew(new Set(rest.map(({ uid }) => uid)), known) ? rest : []
+  }
+
   /** How many count, and how many of them are `reached`: for people. */
   tally(reached: (uid: Uid) => boolean): { readonly reached: number; readonly counted: number } {
     const counted = this.counted()
@@ -200,18 +214,26 @@ export class Agreement {
    */
   private couldFound(members: readonly MemberEntry[], isOut: (member: MemberEntry) => boolean): boolean {
     if (members.every((member) => !isOut(member) || this.isSentOff(member))) return false
-    const voters = [...members, ...this.removedBeside(members)]
     const others = new Set<Uid>()
     for (const member of members)
       if (member.downReason === 'operator' || !isOut(member)) others.add(member.uid)
-    return others.size * 2 < voters.length && !this.isQuorum(voters, others)
+    return this.areTooFew(others, members)
   }
 
-  /** Marked by somebody else, who meant to go on without it, and aware of that. */
+  /** To keep the rest of these `members` from founding a cluster. */
+  private areTooFew(some: ReadonlySet<Uid>, members: readonly MemberEntry[]): boolean {
+    const voters = [...members, ...this.removedBeside(members)]
+    return some.size * 2 < voters.length && !this.isQuorum(voters, some)
+  }
+
+  /** Meant to go, and aware of that. */
   private isSentOff(member: MemberEntry): boolean {
-    const { uid, origin, downReason } = member
+    return this.isMeantToGo(member) && (member.downReason === 'operator' || this.isOver(member))
+  }
+
+  /** Marked by somebody who meant to go on without it. */
+  private isMeantToGo({ uid, origin, downReason }: MemberEntry): boolean {
     if (downReason === 'operator') return true
-    if (!this.isOver(member)) return false
     return downReason === 'strategy' && origin !== uid && this.state.living(origin)?.status !== 'down'
   }
 

@@ -258,6 +258,11 @@ export class Machine {
     return this.env.agreement.recentlyRemoved()
   }
 
+  /** Of a node that was sent off with most others: it leaves the next founding to these. */
+  fewThatStay(): readonly MemberEntry[] {
+    return this.env.agreement.fewThatStay()
+  }
+
   movedMembers(): readonly LastMember[] | undefined {
     return this.joining.movedMembers()
   }

@@ -206,6 +206,15 @@ describe('the members that are kept', () => {
     await run()
     expect(told('closed')).toHaveLength(1)
   })
+
+  it('are the few that stay, where it was sent off with most', async () => {
+    const lastMembers = keeper()
+    const { life, run } = await member({}, { lastMembers })
+    life().staying = [OTHER]
+    life().end('downed')
+    await run(300)
+    expect(lastMembers.written).toEqual(['n200'])
+  })
 })
 
 describe('commands', () => {

@@ -27,6 +27,7 @@ export class Life {
   state: ClusterState
   made: { seeds: readonly Address[]; facts: MachineFacts | undefined } | undefined
   removed: Member[] = []
+  staying: Member[] = []
   #sink: ((batch: readonly TransportEvent[]) => void) | undefined
   #effects: Effect[] = []
 
@@ -54,6 +55,7 @@ export class Life {
     self: () => this.state.self,
     memberCount: () => this.state.members.length,
     recentlyRemoved: () => this.removed,
+    fewThatStay: () => this.staying,
     broadcastRoomInMs: () => 0,
     explain: unscripted,
     troubles: unscripted,
