@@ -40,6 +40,8 @@ export class Founding {
   private passed: readonly Voter[] = []
   private areRestCalled = false
   private startedMs = 0
+  /** What is read after a standstill may be as old as that: it passes for current until then. */
+  private staleUntilMs = Number.NEGATIVE_INFINITY
   /** Since when enough agree, also as `turn`; and whether they are to be asked once more. */
   private agreedTurn: number | undefined
   private agreedMs = 0
@@ -85,6 +87,7 @@ export class Founding {
   excuse(gapMs: number): void {
     this.startedMs = Math.min(this.env.nowMs, this.startedMs + gapMs)
     this.refusals.excuse(gapMs)
+    if (gapMs >= WORD_HOLDS_MS && this.called.length > 0) this.staleUntilMs = this.env.nowMs + WORD_HOLDS_MS
   }
 
   /** Where to ask for a cluster. */
@@ -204,7 +207,7 @@ export class Founding {
     this.replaceLostVoters()
     if (this.electorate.isVoter || this.mayBeNext()) this.silent.callIfDue()
     if (!this.electorate.isVoter) return void this.tellOfVoters()
-    if (this.silent.oneWillSpeak) return undefined
+    if (this.silent.oneWillSpeak || this.env.nowMs < this.staleUntilMs) return undefined
     const expected = this.clustersExpectedAt()
     if (expected.length > 0) {
       this.tellOfWaiting([], expected, () => finite(this.foundsAloneMs() - this.env.nowMs))
@@ -380,6 +383,7 @@ export class Founding {
       (ms) => this.startedMs + ms,
     )
     if (settings.foundAloneAfterMs > 0) ends.push(this.startedMs + settings.foundAloneAfterMs)
+    ends.push(this.staleUntilMs)
     if (this.toldMs !== undefined) ends.push(this.toldMs + TELL_INTERVAL_MS)
     return earliest(this.refusals.nextDeadline(), ...ends.filter((at) => at > nowMs))
   }
