@@ -72,6 +72,11 @@ export class Agreement {
     this.findings++
   }
 
+  forgetRestarts(): void {
+    if (this.restarted.size > 0) this.findings++
+    this.restarted.clear()
+  }
+
   isRestarted(uid: Uid): boolean {
     return this.restarted.size > 0 && this.restarted.has(uid)
   }

@@ -36,6 +36,8 @@ export class Fence {
   private looksUntilMs: number | undefined
   /** The standstill was long enough for a removal; the first roll call that is opened since, and when this node may open it. */
   private longGap: { rollCall?: number; callMs?: number | undefined } | undefined
+  /** A long standstill before this node knew itself a member: it may have been one all that time. */
+  private earlyGapMs: number | undefined
   private readonly minority: Minority
   private readonly leftBehind: LeftBehind
   private wasTooFew = false
@@ -76,6 +78,7 @@ export class Fence {
 
   paused(gapMs: number): void {
     const { settings } = this.env
+    if (!this.env.isMember && this.isLong(gapMs)) this.earlyGapMs = gapMs
     if (!this.env.isMember || gapMs < settings.fenceAfterMs) return
     if (!this.hasOthers() && !this.mayMeetOthers()) return
     this.hold('stoodStill', gapMs)
@@ -107,6 +110,7 @@ export class Fence {
   }
 
   settle(): void {
+    this.heedEarlyGap()
     this.isNew = false
     if (this.isUp) this.confirm()
     const leftBehindMs = this.leftBehind.overdueMs()
@@ -122,6 +126,14 @@ export class Fence {
       this.cause = undefined
       this.env.publish({ type: 'selfConfirmed' })
     }
+  }
+
+  /** Who is welcomed as `joining` comes up by an agreement that is still to be made. */
+  private heedEarlyGap(): void {
+    const { earlyGapMs, env } = this
+    if (earlyGapMs === undefined || !env.isMember) return
+    this.earlyGapMs = undefined
+    if (env.selfEntry?.status === 'up' && this.hasOthers()) this.paused(earlyGapMs)
   }
 
   private hold(cause: Cause, gapMs: number): void {

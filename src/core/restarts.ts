@@ -31,6 +31,8 @@ export class Restarts {
   private readonly silentSinceMs = new Map<Uid, number>()
   /** After a standstill of this process, or a long silence of theirs: whoever is not missed until then has been heard since. */
   private readonly doubtedUntilMs = new Map<Uid, number>()
+  /** The same for all, after a standstill before this node knew any. */
+  private allDoubtedUntilMs = Number.NEGATIVE_INFINITY
   private readonly proven = new Set<Uid>()
   /** Replaced members whose address is being called, to see who answers there; and whether it has refused since. */
   private readonly called = new Map<Uid, Call>()
@@ -94,7 +96,7 @@ export class Restarts {
   /** Of a member that is not missed. */
   private heardMs(uid: Uid): number {
     const { nowMs } = this.env
-    return nowMs < (this.doubtedUntilMs.get(uid) ?? nowMs) ? Number.NEGATIVE_INFINITY : nowMs
+    return nowMs < (this.doubtedUntilMs.get(uid) ?? this.allDoubtedUntilMs) ? Number.NEGATIVE_INFINITY : nowMs
   }
 
   private wasHeard(uid: Uid): boolean {
@@ -117,11 +119,13 @@ export class Restarts {
     this.env.emit({ type: 'probe', uid, address })
   }
 
-  /** This process stood still: whom it has heard last says nothing any more. */
+  /** This process stood still: whom it has heard last says nothing any more, and a restarted referee may have founded a cluster since. */
   forget(): void {
     this.proven.clear()
+    this.env.agreement.forgetRestarts()
     const untilMs = this.env.nowMs + Math.max(DOUBT_MS, this.env.settings.downing.stableAfterMs)
     this.doubtedUntilMs.clear()
+    if (!this.env.isMember) this.allDoubtedUntilMs = untilMs
     for (const { uid } of this.env.living()) this.doubtedUntilMs.set(uid, untilMs)
     for (const uid of this.silentSinceMs.keys()) this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
