@@ -10,7 +10,7 @@ export const RELAPSES: readonly Bug[] = [
     'oneCluster',
     1,
     'core/agreement.ts',
-    'others.size * 2 < voters.length',
+    'some.size * 2 < voters.length',
     'false',
   ),
   relapse(
@@ -156,8 +156,8 @@ export const RELAPSES: readonly Bug[] = [
     'oneCluster',
     3,
     'core/agreement.ts',
-    "member.downReason === 'operator'",
-    "member.status === 'down' && member.origin !== member.uid",
+    "member.downReason === 'operator' || !isOut",
+    "(member.status === 'down' && member.origin !== member.uid) || !isOut",
   ),
   relapse(
     'two-die-before-any-roll-call',
