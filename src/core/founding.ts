@@ -40,7 +40,7 @@ export class Founding {
   private passed: readonly Voter[] = []
   private areRestCalled = false
   private startedMs = 0
-  /** What is read after a standstill may be as old as that: it passes for current until then. */
+  /** What is read after a standstill may be as old as that, and whoever founds alone has nobody say it again. */
   private staleUntilMs = Number.NEGATIVE_INFINITY
   /** Since when enough agree, also as `turn`; and whether they are to be asked once more. */
   private agreedTurn: number | undefined
@@ -207,7 +207,7 @@ export class Founding {
     this.replaceLostVoters()
     if (this.electorate.isVoter || this.mayBeNext()) this.silent.callIfDue()
     if (!this.electorate.isVoter) return void this.tellOfVoters()
-    if (this.silent.oneWillSpeak || this.env.nowMs < this.staleUntilMs) return undefined
+    if (this.silent.oneWillSpeak) return undefined
     const expected = this.clustersExpectedAt()
     if (expected.length > 0) {
       this.tellOfWaiting([], expected, () => finite(this.foundsAloneMs() - this.env.nowMs))
@@ -221,7 +221,7 @@ export class Founding {
       return undefined
     }
     if (others.length > 0) this.nomination.alone = undefined
-    else if (this.nomination.mayBeForestalled()) return undefined
+    else if (this.nomination.mayBeForestalled() || this.env.nowMs < this.staleUntilMs) return undefined
     else if (this.areRestOut())
       return this.electorate.others.length === 0
         ? 'there is nobody to ask'
