@@ -4,7 +4,7 @@
  * what the simulator runs.
  */
 
-import type { Address, Uid, UniqueAddress } from './address.js'
+import type { Uid, UniqueAddress } from './address.js'
 import { Admission } from './admission.js'
 import { Broadcasts } from './broadcasts.js'
 import { DataCenters } from './centers/data-centers.js'
@@ -12,7 +12,6 @@ import { Commands } from './commands.js'
 import { Cuts } from './cuts.js'
 import { DeathWatch } from './death-watch.js'
 import { Departure } from './departure.js'
-import { endsByQuarantine } from './downing/counting.js'
 import { DowningDriver } from './downing/driver.js'
 import type { Observation as DowningObservation } from './downing/strategy.js'
 import { Env, earliest } from './env.js'
@@ -38,10 +37,10 @@ import type {
   MemberEntry,
   Message,
   Notice,
-  QuarantineCause,
   TerminationReason,
 } from './model.js'
 import { Observation } from './observation.js'
+import { OwnQuarantine } from './own-quarantine.js'
 import { LATE_MS } from './pace.js'
 import { Parts } from './parts.js'
 import { isPlausible } from './plausible.js'
@@ -93,7 +92,7 @@ export class Machine {
   private readonly commands: Commands
   private readonly settling: Settling
   private readonly centers: DataCenters | undefined
-  private accusedVersion = -1
+  private readonly ownQuarantine: OwnQuarantine
   private overlaid: readonly MemberEntry[] = []
   private wasMember = false
   /** Until when links to the seeds are kept. */
@@ -167,6 +166,7 @@ export class Machine {
       this.departure,
       this.system,
     )
+    this.ownQuarantine = new OwnQuarantine(env, this.joining, this.meeting, this.end.bind(this))
     this.centers = this.makeCenters(settings.site?.dataCenter)
   }
 
@@ -334,7 +334,7 @@ export class Machine {
         this.restarts.probed(input.uid, input.outcome)
         return this.admission.probed(input.uid, input.outcome)
       case 'quarantinedBy':
-        return this.quarantinedBy(input.uid, input.reason, input.address)
+        return this.ownQuarantine.by(input.uid, input.reason, input.address)
       case 'quarantinedAnswers':
         return this.meeting.quarantinedAnswers(input.address)
       case 'paused':
@@ -463,20 +463,6 @@ export class Machine {
     if (!this.joining.done) this.joining.enter()
   }
 
-  /** Only a current member's word ends this membership: stale quarantines of nodes removed here kill nobody. */
-  private quarantinedBy(by: Uid, reason: QuarantineCause, at?: Address): void {
-    if (!this.env.isMember) return this.joining.removed(at)
-    if (at !== undefined) this.meeting.refusedBy(by, at)
-    const entry = this.env.state.living(by)
-    if (entry === undefined || !endsByQuarantine(this.env.selfEntry?.status, entry.status)) return
-    const { uid, nodeId, address } = entry
-    // Whoever let this newcomer in may have gone before it told anybody: then it is taken for removed, and never was.
-    if (reason === 'removedAfterDown' && this.env.selfEntry?.status === 'joining')
-      return this.joining.removed(address)
-    this.env.publish({ type: 'thisNodeQuarantined', by: { uid, nodeId, address }, reason })
-    this.end('quarantined', `${nodeId} has quarantined this incarnation: ${reason}`)
-  }
-
   private paused(gapMs: number): void {
     this.env.publish({ type: 'selfPaused', gapMs })
     this.env.excuseLag(gapMs)
@@ -538,7 +524,7 @@ export class Machine {
   }
 
   private drawConsequences(): void {
-    this.heedQuarantine()
+    this.ownQuarantine.settle()
     attendShutdown(this.env)
     this.epochs.report()
     this.admission.settle()
@@ -560,17 +546,6 @@ export class Machine {
     // Whoever came in with others comes up with them, and hears of it by the same message.
     if (!this.admission.isGathering) this.epochs.cutIfNeeded()
     this.pruning.settle()
-  }
-
-  /** A member's row may say that it has quarantined this node. */
-  private heedQuarantine(): void {
-    const { state, self } = this.env
-    if (state.rowsVersion === this.accusedVersion) return
-    this.accusedVersion = state.rowsVersion
-    for (const { observer, rows } of state.rows.values()) {
-      const cause = rows.find((row) => row.subject === self)?.quarantine ?? 'none'
-      if (cause !== 'none' && !this.env.ended) this.quarantinedBy(observer, cause)
-    }
   }
 
   /** On becoming a member: lets in who waited, and in the end keeps links only where the overlay wants them. */

@@ -187,7 +187,7 @@ export const RELAPSES: readonly Bug[] = [
     'newcomer-is-forgotten-before-it-is-known',
     'endsHaveCauses',
     2,
-    'core/machine.ts',
+    'core/own-quarantine.ts',
     "reason === 'removedAfterDown' &&",
     'false &&',
   ),
