@@ -64,8 +64,12 @@ export function originsAfter(
 
 /** Whether a stranger's history has left this cluster with `own`, or later. Undefined where it does not say. */
 function contains(mark: SnapshotMark, own: SnapshotPlace, affiliationOf: AffiliationOf): boolean | undefined {
-  const origin = mark.origins?.find(({ uid }) => affiliationOf(uid) !== 'stranger')
-  if (origin === undefined || affiliationOf(origin.uid) === 'forgotten') return undefined
+  const { origins = [] } = mark
+  const origin = origins.find(({ uid }) => affiliationOf(uid) !== 'stranger')
+  // A full list may have lost the one that matters.
+  const namesAll = origins.length > 0 && origins.length < SNAPSHOT_LIMITS.originsMax
+  if (origin === undefined) return namesAll ? false : undefined
+  if (affiliationOf(origin.uid) === 'forgotten') return undefined
   return newestFirst({ ...origin, owner: { nodeId: '', uid: origin.uid } }, own) <= 0
 }
 
