@@ -88,6 +88,12 @@ export interface DriverOutlet {
   malformed(from: string, detail: string): void
 }
 
+/** To ask for the present age of loops is to wait for the transport's thread: after a shorter standstill that is not worth it. */
+const STANDSTILL_MS = 4000
+
+/** What has come during a standstill is read within this time. */
+const BACKLOG_MS = 1000
+
 export class Driver {
   readonly #machine: DrivenMachine
   readonly #transport: Transport
@@ -102,6 +108,7 @@ export class Driver {
   #timer: { cancel(): void } | undefined
   /** The deadline for which the timer was set, in the clock's time. */
   #armedFor: number | undefined
+  #wokeMs = Number.NEGATIVE_INFINITY
   readonly #effects = new Map<Effect['type'], number>()
   readonly #dropped = new Map<DropReason, number>()
 
@@ -144,7 +151,7 @@ export class Driver {
   receive(batch: readonly TransportEvent[]): void {
     if (this.#stopped) return
     const inputs: Input[] = []
-    for (const event of batch) {
+    for (const event of this.#withPresentStalls(batch)) {
       const input = event.type === 'message' ? this.#messageOf(event) : inputOf(event)
       if (input === 'malformed') {
         // What came before it is told first.
@@ -156,6 +163,21 @@ export class Driver {
       }
     }
     if (inputs.length > 0) this.submit(inputs)
+  }
+
+  /** A stall is told once, with its age of that moment. What has waited while this loop stood still is older by now. */
+  #withPresentStalls(batch: readonly TransportEvent[]): readonly TransportEvent[] {
+    if (!batch.some(isStall)) return batch
+    const nowMs = this.#clock.nowMs()
+    if (!this.#isLate(nowMs) && nowMs >= this.#wokeMs + BACKLOG_MS) return batch
+    const agesMs = new Map(this.#transport.peers().map(({ uid, loopAgeMs }) => [uid, loopAgeMs]))
+    return batch.map((event) =>
+      isStall(event) ? { ...event, loopAgeMs: Math.max(event.loopAgeMs, agesMs.get(event.uid) ?? 0) } : event,
+    )
+  }
+
+  #isLate(nowMs: number): boolean {
+    return this.#armedFor !== undefined && nowMs >= this.#armedFor + STANDSTILL_MS
   }
 
   #dropMalformed(from: string): void {
@@ -182,7 +204,9 @@ export class Driver {
   #turn(): void {
     const batch = this.#queue
     this.#queue = []
-    const effects = this.#machine.handle(batch, this.#clock.nowMs())
+    const nowMs = this.#clock.nowMs()
+    if (this.#isLate(nowMs)) this.#wokeMs = nowMs
+    const effects = this.#machine.handle(batch, nowMs)
     this.#outlet.batch(() => {
       for (let i = 0; i < effects.length && !this.#stopped; i++) {
         const effect = effects[i] as Effect
@@ -256,6 +280,10 @@ export class Driver {
     this.#transport.drain()
     this.submit([{ type: 'deadline' }])
   }
+}
+
+function isStall(event: TransportEvent): event is Extract<TransportEvent, { type: 'stalled' }> {
+  return event.type === 'stalled' && event.stalled
 }
 
 /** The input a transport event is for the machine; undefined where it only concerns operators. */
