@@ -181,6 +181,7 @@ export class Admission {
 
   /** Lets in whoever no longer stands against a living member; refuses whoever has waited too long. */
   settle(): void {
+    if (this.newcomers.size === 0) this.env.calls.only('welcome', [])
     const { membersVersion, members } = this.env.state
     if (membersVersion !== this.expectedVersion)
       for (const uid of this.expected) if (members.has(uid)) this.expected.delete(uid)
@@ -380,6 +381,8 @@ export class Admission {
       cause: 'none',
       downReason: 'none',
     })
+    // Nobody looks for a member: the call that has found this one would end, and take the link with it before the welcome.
+    this.env.calls.keep('welcome', peer.address)
     this.welcome(peer.uid)
   }
 

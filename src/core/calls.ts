@@ -8,7 +8,15 @@ import type { Effect } from './machine-io.js'
 /** No incarnation has it. */
 const ANYBODY: Uid = 'ffffffffffffffff'
 
-export type Caller = 'joining' | 'invitation' | 'search' | 'meeting' | 'rollCall' | 'messages' | 'dataCenters'
+export type Caller =
+  | 'joining'
+  | 'invitation'
+  | 'welcome'
+  | 'search'
+  | 'meeting'
+  | 'rollCall'
+  | 'messages'
+  | 'dataCenters'
 
 interface Call {
   readonly address: Address
@@ -32,6 +40,11 @@ export class Calls {
     // Asked for again where an incarnation is named: the last one may have refused for good.
     if (isNew || uid !== undefined)
       this.emit(uid === undefined ? { type: 'connect', address } : { type: 'connect', address, uid })
+  }
+
+  /** Joins a wish where there is one, so that its link outlasts the other callers. */
+  keep(by: Caller, address: Address): void {
+    if (this.calls.size > 0) this.calls.get(formatAddress(address))?.by.add(by)
   }
 
   disconnect(by: Caller, address: Address): void {
