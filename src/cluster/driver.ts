@@ -37,6 +37,8 @@ export interface DrivenMachine {
   recentlyRemoved(): readonly Pick<Member, 'nodeId' | 'address'>[]
   /** Where it was sent off with most others: those that go on. */
   fewThatStay?(): readonly LastMember[]
+  /** Where it has gone down: for how long it had missed each nodeId. */
+  missedMembers?(): ReadonlyMap<string, number>
   /** While it is outside: the members of its last cluster, where some were heard at new addresses. */
   movedMembers?(): readonly LastMember[] | undefined
   affiliationOf?(uid: Uid): Affiliation

@@ -21,7 +21,7 @@ import {
   type NodeIdentity,
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
-import { type LastMembersKeeper, lastMembersOf, othersOf, stayersOf } from './last-members.js'
+import { type LastMembersKeeper, lastMembersOf, othersOf, stayersOf, withMissed } from './last-members.js'
 import type { ResolvedOptions } from './member-options.js'
 import { MembersMemory } from './members-memory.js'
 import type { Membership } from './membership.js'
@@ -230,8 +230,12 @@ export class Incarnations {
       ? lastMembersOf(this.state, this.#options.minMembers, this.#current.machine.recentlyRemoved())
       : this.#current.movedMembers
 
-  #stayers(): readonly LastMember[] | undefined {
-    return this.#current.isInside ? stayersOf(this.#current.machine.fewThatStay?.() ?? []) : undefined
+  #membersWhenDown(): readonly LastMember[] | undefined {
+    if (!this.#current.isInside) return undefined
+    const { machine } = this.#current
+    return (
+      stayersOf(machine.fewThatStay?.() ?? []) ?? withMissed(this.#memory.members, machine.missedMembers?.())
+    )
   }
 
   #entered(): void {
@@ -250,7 +254,7 @@ export class Incarnations {
     this.#address = this.#current.address ?? this.#address
     if (ending.reason === 'yielded') this.#memory.forget()
     else if (ending.reason === 'left') this.#memory.settle(() => othersOf(this.state))
-    else this.#memory.settle(() => this.#stayers() ?? this.#membersNow())
+    else this.#memory.settle(() => this.#membersWhenDown() ?? this.#membersNow())
     const comeback = this.#comebackAfter(ending)
     if (comeback === undefined) this.#finish(ending)
     else this.#comeBack(ending, comeback)

@@ -67,6 +67,18 @@ export function stayersOf(few: readonly LastMember[]): readonly LastMember[] | u
   return few.length === 0 ? undefined : few.map(({ nodeId, address }) => ({ nodeId, address }))
 }
 
+/** What a node that has gone down remembers, with how long it had `missed` each. Undefined where it has not. */
+export function withMissed(
+  known: readonly LastMember[],
+  missed: ReadonlyMap<string, number> | undefined,
+): readonly LastMember[] | undefined {
+  if (missed === undefined || missed.size === 0) return undefined
+  return known.map(({ missedForMs: _, ...member }) => {
+    const missedForMs = missed.get(member.nodeId) ?? 0
+    return missedForMs > 0 && member.isFormer !== true ? { ...member, missedForMs } : member
+  })
+}
+
 /** Of each node that counts the newest incarnation. */
 function newestOf(members: readonly Member[]): readonly LastMember[] {
   const counted = new Set(members.filter(hasCounted).map(({ nodeId }) => nodeId))

@@ -108,7 +108,18 @@ export class FoundingQuorum {
     if (lastMembers.length === 0) return share === 'most' ? LISTEN_MS : seedNodeTimeoutMs
     const doEnd = this.mayEndSilent(others) || this.mustSilentEnd(others)
     if (share === 'half' || !doEnd) return Number.POSITIVE_INFINITY
-    return this.quietMs()
+    return this.quietMs() - this.spentMs(others)
+  }
+
+  /** The part of their quiet time that had passed when this node went down. A whole one is always left: they may have heard it until then. */
+  private spentMs(others: readonly Voter[]): number {
+    const { stableAfterMs, downRemovalMarginMs = stableAfterMs } = this.env.settings.downing
+    return others
+      .filter((voter) => !this.isSurelyHeard(voter))
+      .reduce(
+        (ms, { missedForMs = 0 }) => Math.min(ms, missedForMs),
+        Math.min(stableAfterMs, downRemovalMarginMs),
+      )
   }
 
   /** Of all voters: those that have gone may have been in a cluster with the silent ones until they did. */

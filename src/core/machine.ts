@@ -13,6 +13,7 @@ import { Cuts } from './cuts.js'
 import { DeathWatch } from './death-watch.js'
 import { Departure } from './departure.js'
 import { DowningDriver } from './downing/driver.js'
+import { missedMembers } from './downing/missed.js'
 import type { Observation as DowningObservation } from './downing/strategy.js'
 import { Env, earliest } from './env.js'
 import { Epochs } from './epochs.js'
@@ -261,6 +262,10 @@ export class Machine {
   /** Of a node that was sent off with most others: it leaves the next founding to these. */
   fewThatStay(): readonly MemberEntry[] {
     return this.env.agreement.fewThatStay()
+  }
+
+  missedMembers(): ReadonlyMap<string, number> {
+    return missedMembers(this.env, this.downing.timing)
   }
 
   movedMembers(): readonly LastMember[] | undefined {

@@ -29,6 +29,8 @@ export interface LastMember {
   readonly isFormer?: boolean
   /** It was joining with the first members: whether these came up is not known. */
   readonly isJoining?: boolean
+  /** For so long nothing had been heard of it, through anybody, when this node went down. */
+  readonly missedForMs?: number
 }
 
 export interface MachineSettings extends IdentityRules {

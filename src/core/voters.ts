@@ -12,6 +12,8 @@ export interface Voter {
   readonly address: Address
   /** Known of members of the last cluster only: they may have moved. */
   readonly nodeId: string | undefined
+  /** As in `LastMember`. */
+  readonly missedForMs?: number
 }
 
 export interface Electorate {

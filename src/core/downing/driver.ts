@@ -24,7 +24,7 @@ import { isAllowed, judge } from './verdict.js'
 export class DowningDriver {
   private readonly env: Env
   private readonly epochs: Epochs
-  private readonly timing: DowningTiming
+  readonly timing: DowningTiming
   private readonly lease: LeaseHold
   private readonly headStart: HeadStart
   private observedMembers: readonly MemberEntry[] | undefined

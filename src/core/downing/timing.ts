@@ -107,6 +107,10 @@ export class DowningTiming {
     return !isJudgedAlone || nowMs > absence.sinceMs + this.stableAfterMs
   }
 
+  absentForMs(uid: Uid, nowMs: number): number {
+    return nowMs - (this.absences.get(uid)?.sinceMs ?? nowMs)
+  }
+
   /** The strategy has been asked, and `acted` when somebody was downed: the quiet time begins anew. */
   asked(nowMs: number, acted: boolean): void {
     this.quietMs = nowMs

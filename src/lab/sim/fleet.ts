@@ -3,7 +3,7 @@
  * node does by itself when its membership is over it does as the live shell.
  */
 import { type Comeback, Comebacks } from '../../cluster/comebacks.js'
-import { lastMembersOf, othersOf, stayersOf, withFormer } from '../../cluster/last-members.js'
+import { lastMembersOf, othersOf, stayersOf, withFormer, withMissed } from '../../cluster/last-members.js'
 import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../core/address.js'
 import type { Effect } from '../../core/machine-io.js'
 import type { LastMember } from '../../core/settings.js'
@@ -240,7 +240,11 @@ export class SimulatedFleet {
     // Who has moved is written down while a founding is waited for, and at an orderly end.
     const seen =
       members ??
-      (ended === 'crashed' ? undefined : (stayersOf(machine.fewThatStay()) ?? machine.movedMembers()))
+      (ended === 'crashed'
+        ? undefined
+        : (stayersOf(machine.fewThatStay()) ??
+          withMissed(host.lastMembers, machine.missedMembers()) ??
+          machine.movedMembers()))
     if (seen !== undefined) host.lastMembers = withFormer(seen, host.lastMembers)
   }
 

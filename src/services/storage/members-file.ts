@@ -18,6 +18,7 @@ export function membersFileIn(dataDir: string, cluster: string, onFault: OnFault
 interface LastMember extends Pick<UniqueAddress, 'nodeId' | 'address'> {
   readonly isFormer?: boolean
   readonly isJoining?: boolean
+  readonly missedForMs?: number
 }
 
 export class MembersFile {
@@ -121,7 +122,12 @@ function textOf(members: readonly LastMember[], cluster: string): string {
   const told = (isFormer: boolean) =>
     members
       .filter((member) => (member.isFormer ?? false) === isFormer)
-      .map(({ nodeId, address, isJoining }) => ({ nodeId, address: formatAddress(address), isJoining }))
+      .map(({ nodeId, address, isJoining, missedForMs }) => ({
+        nodeId,
+        address: formatAddress(address),
+        isJoining,
+        missedForMs,
+      }))
   // Whoever is only to be asked stands apart: releases that do not know of it would wait for its vote.
   const former = told(true)
   const file = { format: FORMAT, cluster, members: told(false), ...(former.length === 0 ? {} : { former }) }
@@ -148,10 +154,11 @@ function membersIn(text: string, cluster: string): readonly LastMember[] | strin
 
 function memberOf(member: unknown): LastMember | undefined {
   if (!isObject(member)) return undefined
-  const { nodeId, address: text, isJoining } = member
+  const { nodeId, address: text, isJoining, missedForMs } = member
   const address = typeof text === 'string' ? parseAddress(text) : undefined
   if (typeof nodeId !== 'string' || address === undefined) return undefined
-  return isJoining === true ? { nodeId, address, isJoining } : { nodeId, address }
+  const wasMissed = typeof missedForMs === 'number' && missedForMs > 0
+  return { nodeId, address, ...(isJoining === true && { isJoining }), ...(wasMissed && { missedForMs }) }
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
