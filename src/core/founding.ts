@@ -305,7 +305,8 @@ export class Founding {
 
   /**
    * Others that this node can ask, besides its last members, may have founded a cluster since: they are waited for a little where they are
-   * silent, and longer by whoever decides alone, since it was alone in its last cluster. Of several some may go on together behind a cut.
+   * silent, and longer by whoever decides alone, since it was alone in its last cluster. Several may have founded one while its
+   * process was gone: no quiet time ends that.
    */
   private listenMs(isAlone: boolean, silentCount: number): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
@@ -313,9 +314,10 @@ export class Founding {
     const calleeCount = this.callees().length
     if (!isAlone || calleeCount === 0) return silentCount === 0 ? 0 : LISTEN_MS
     if (silentCount === 0) return LISTEN_MS
-    if (this.mayPassForGone()) return this.foundsAloneMs() - this.startedMs
+    const aloneMs = this.foundsAloneMs() - this.startedMs
+    if (this.mayPassForGone()) return aloneMs
     if (calleeCount === 1) return seedNodeTimeoutMs
-    return Math.max(seedNodeTimeoutMs, this.quorum.quietMs())
+    return this.isReferee() ? Math.max(seedNodeTimeoutMs, this.quorum.quietMs()) : aloneMs
   }
 
   /** This node has moved, and somebody is silent who remembers it at its old address: that one finds no process there, and waits for nobody. */
@@ -357,10 +359,18 @@ export class Founding {
 
   /** It founds a cluster alone, also where it was no member of the last one that this node remembers. */
   private referee(): readonly Address[] {
-    const { downing, lastMembers } = this.env.settings
-    if (downing.keepsOne !== true || lastMembers.length === 0) return []
+    return this.env.settings.lastMembers.length === 0 ? [] : this.refereeAmong(this.called)
+  }
+
+  private isReferee(): boolean {
+    return this.refereeAmong(this.ownAddresses).length > 0
+  }
+
+  private refereeAmong(addresses: readonly Address[]): readonly Address[] {
+    const { downing } = this.env.settings
+    if (downing.keepsOne !== true) return []
     const referee = parseAddress(String(downing.settings?.['address']))
-    return this.called.filter((address) => referee !== undefined && sameAddress(address, referee))
+    return addresses.filter((address) => referee !== undefined && sameAddress(address, referee))
   }
 
   private foundsAloneMs(): number {
