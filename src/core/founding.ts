@@ -149,6 +149,11 @@ export class Founding {
     this.clusterAt = peer.address
   }
 
+  /** Nothing says that the member that has spoken last is gone. */
+  get isMemberSilent(): boolean {
+    return this.clusterAt !== undefined && this.isSilentAt(this.clusterAt)
+  }
+
   /** The peer is no outsider, or its link is new or gone. */
   forget(uid: Uid): void {
     this.outsiders.forget(uid)
@@ -457,7 +462,10 @@ export class Founding {
   private consents(): boolean {
     if (this.env.settings.lastMembers.length === 0) return true
     const others = this.standing()
-    return others.length === 0 || this.quorum.isMet(others, (voter) => this.isOutside(voter), this.startedMs)
+    // The cluster has gone on without this node: one of its members that names nobody knows better whether the silent still do.
+    const defers = this.electorate.hasLeft && others.some((voter) => !this.isOutside(voter))
+    const isOut = (voter: Voter) => this.isOutside(voter) && !(defers && this.namesNobody(voter))
+    return others.length === 0 || this.quorum.isMet(others, isOut, this.startedMs)
   }
 
   private isOutside(voter: Voter): boolean {
@@ -485,8 +493,12 @@ export class Founding {
 
   /** By a later cluster that it remembers, and that may go on: for as long as it takes to find that one. */
   private isAgainstAll(voter: Voter): boolean {
+    return this.namesNobody(voter) && this.env.nowMs < this.startedMs + this.quorum.quietMs()
+  }
+
+  private namesNobody(voter: Voter): boolean {
     const { named, remembers = false } = this.heard(voter) ?? {}
-    return remembers && named === NO_UID && this.env.nowMs < this.startedMs + this.quorum.quietMs()
+    return remembers && named === NO_UID
   }
 
   private isFirstSeed(): boolean {

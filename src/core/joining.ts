@@ -94,7 +94,8 @@ export class Joining {
   /** Whom this node, which is outside, would have found a cluster. */
   tell(): ReturnType<Founding['tell']> {
     // A member that does not hear this node has a cluster all the same.
-    return this.founding.tell(this.members.size > 0 && !this.isClosing && this.env.nowMs < this.memberGoneMs)
+    const isThere = this.members.size > 0 || this.founding.isMemberSilent
+    return this.founding.tell(isThere && !this.isClosing && this.env.nowMs < this.memberGoneMs)
   }
 
   askedBy(peer: UniqueAddress): void {
