@@ -206,6 +206,11 @@ export class Founding {
     return isSure ? why : undefined
   }
 
+  /** For members that have spoken, and are silent since. */
+  waitsFor(silent: readonly Address[], untilMs: number): void {
+    if (this.electorate.isVoter) this.tellOfWaiting([], silent, () => finite(untilMs - this.env.nowMs))
+  }
+
   private reason(hearsMember: boolean): string | undefined {
     if (hearsMember) return undefined
     this.call(this.nextVoters.due())
@@ -237,7 +242,7 @@ export class Founding {
     const { foundAloneAfterMs } = this.env.settings
     if (this.env.nowMs >= this.foundsAloneMs() && this.nomination.isLowest())
       return `the others were silent for ${foundAloneAfterMs} ms`
-    const missing = others.filter((voter) => this.heard(voter) === undefined)
+    const missing = others.filter((voter) => !this.isOutside(voter))
     const heard = others.filter((voter) => !missing.includes(voter))
     const further = this.areRestCalled ? silent.slice(0, VOTERS_MAX) : []
     this.tellOfWaiting(addressesOf(heard), differing([...addressesOf(missing), ...further]), () =>

@@ -365,7 +365,13 @@ export class Joining {
   }
 
   private get hearsMember(): boolean {
-    return this.members.size > 0 || this.env.nowMs < this.memberGoneMs
+    const { nowMs } = this.env
+    return nowMs < this.memberGoneMs || (this.members.size > 0 && nowMs < this.memberGivenUpMs)
+  }
+
+  /** The link to a process that is stopped stands for ever. */
+  private get memberGivenUpMs(): number {
+    return this.memberHeardMs + (this.env.settings.foundAloneAfterMs || Number.POSITIVE_INFINITY)
   }
 
   /** When whoever has spoken as a member last is taken for gone, or cut off: before the time to join is over. */
@@ -377,6 +383,10 @@ export class Joining {
     if (this.phase !== 'seeking') return
     const why = this.founding.decide(this.hearsMember)
     if (why !== undefined) return this.found(why)
+    if (this.hearsMember && this.env.nowMs >= this.memberGoneMs) {
+      const silent = [...this.members].flatMap((uid) => this.linked.get(uid)?.address ?? [])
+      this.founding.waitsFor(silent, this.memberGivenUpMs)
+    }
     if (!this.founding.asksAgain) return
     this.founding.asksAgain = false
     this.askVoters()

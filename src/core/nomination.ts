@@ -180,7 +180,7 @@ export class Nomination {
   }
 
   private lowest(): UniqueAddress | undefined {
-    const heard = this.voters.heard()
+    const heard = this.voters.heard().filter(({ uid }) => this.mayStand(uid))
     // Whoever has left the others leaves it to them: they may not know of it.
     const isFree = this.voters.electorate().isVoter && !(this.voters.electorate().hasLeft && heard.length > 0)
     let lowest = isFree ? this.env.settings.self : undefined
@@ -188,6 +188,15 @@ export class Nomination {
       if (lowest === undefined || compareAddress(peer.address, lowest.address) < 0) lowest = peer
     // Of all seeds none may be left where it was: whoever remembers the last cluster can found the next one.
     return lowest ?? this.outsiders.lowestThatRemembers()
+  }
+
+  /** Not a member that is left over, which answers like an outsider and asks nobody; nor whoever has been silent for as long as anybody waits. */
+  private mayStand(uid: Uid): boolean {
+    const { named, remembers, hasAsked, answeredMs } = this.outsiders.get(uid) as Outsider
+    const { foundAloneAfterMs } = this.env.settings
+    const silentMs = this.env.nowMs - answeredMs
+    if (foundAloneAfterMs > 0 && silentMs >= Math.max(foundAloneAfterMs, WORD_HOLDS_MS)) return false
+    return hasAsked || remembers || named !== NO_UID
   }
 
   isLowest(): boolean {

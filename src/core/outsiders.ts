@@ -12,6 +12,7 @@ export interface Outsider {
   readonly asked: number[]
   /** It has said that it is outside, or asked whether this node is. */
   isHeard: boolean
+  hasAsked: boolean
   /** When the newest answer was asked for; undefined before the first. */
   answerTurn: number | undefined
   answeredMs: number
@@ -46,6 +47,7 @@ export class Outsiders {
     const outsider = this.of(peer)
     if (!outsider.isHeard) this.voters.clear()
     outsider.isHeard = true
+    outsider.hasAsked = true
     outsider.answeredMs = nowMs
   }
 
@@ -129,6 +131,7 @@ export class Outsiders {
       peer,
       asked: [],
       isHeard: false,
+      hasAsked: false,
       answerTurn: undefined,
       answeredMs: Number.NEGATIVE_INFINITY,
       named: undefined,

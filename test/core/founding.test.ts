@@ -225,3 +225,38 @@ describe('a node that remembers its last cluster', () => {
     expect(again.eventsOf('clusterFounded')).toEqual([])
   })
 })
+
+describe('a process that is stopped while its link stands', () => {
+  const settings = { seeds: ports(2).map(at), foundAloneAfterMs: 60_000 }
+
+  function expectWaitsAsStated(sim: Simulation, node: SimNode): void {
+    sim.runFor(59_000)
+    expect([node.ended, hasFounded(node)]).toEqual([undefined, false])
+    expect(node.eventsOf('foundingWaits').at(-1)?.missing).toContainEqual(at(7000))
+    sim.runUntil(() => hasFounded(node), 3000, 'founded after the stated wait')
+  }
+
+  it('is waited for as long as stated, where it has spoken as a member', () => {
+    const sim = new Simulation({ seed: 1, settings })
+    const [member] = sim.form(1) as [SimNode]
+    const node = sim.start()
+    let hasSpoken = false
+    sim.rules.push({
+      name: 'listens',
+      step: ({ inputs }) => {
+        hasSpoken ||= inputs.some((one) => one.type === 'message' && one.message.type === 'initJoinAck')
+      },
+    })
+    sim.runUntil(() => hasSpoken, 1000, 'the member has answered')
+    sim.pause(member)
+    expectWaitsAsStated(sim, node)
+  })
+
+  it('is waited for as long as stated, where it was to found the cluster', () => {
+    const sim = new Simulation({ seed: 2, settings: { ...settings, seeds: ports(5).map(at) } })
+    const [lowest, node] = [sim.start(), sim.start()]
+    sim.runFor(1000)
+    sim.pause(lowest)
+    expectWaitsAsStated(sim, node)
+  })
+})
