@@ -217,6 +217,8 @@ export class Founding {
     this.replaceLostVoters()
     if (this.electorate.isVoter || this.mayBeNext()) this.silent.callIfDue()
     if (!this.electorate.isVoter) return void this.tellOfVoters()
+    // Without its disk the only seed founds a cluster as soon as it is back, and runs units whose state is here.
+    if (this.env.seeds.length === 1) this.refusals.expect(this.env.seeds[0] as Address)
     if (this.silent.oneWillSpeak) return undefined
     const expected = this.clustersExpectedAt()
     if (expected.length > 0) {

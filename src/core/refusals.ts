@@ -87,6 +87,11 @@ export class Refusals {
     return stale.length === 0
   }
 
+  /** Calls often while a process is still expected there, whatever the back-off. */
+  expect(address: Address): void {
+    if (this.has(address) && !this.isGone(address)) this.confirm(address)
+  }
+
   private confirm(address: Address): void {
     const name = formatAddress(address)
     if (this.env.nowMs < (this.confirmedMs.get(name) ?? Number.NEGATIVE_INFINITY) + CONFIRM_MS) return
