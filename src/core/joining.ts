@@ -50,8 +50,8 @@ export class Joining {
   private readonly linked = new Map<Uid, UniqueAddress>()
   /** Members asked again after admission, whose welcome is awaited. */
   private readonly askedAgain = new Set<Uid>()
-  /** Members given up for another. They may yet grant what was asked, and go on from there: their word must not be lost. */
-  private readonly givenUp = new Set<Uid>()
+  /** Members given up for another. They may yet grant what was asked, and go on from there: their word must not be lost. With when they last spoke. */
+  private readonly givenUp = new Map<Uid, number>()
   /** Since when the time to join runs: not while this node waits for others before it founds a cluster. */
   private patienceMs = 0
   /** Asks to be let in only where the configuration is the same. */
@@ -229,9 +229,17 @@ export class Joining {
   /** True when `from` was asked for admission and grants it: the state has this node in it. Each request is granted once. */
   expectsWelcome(from: Uid, state: Delta): boolean {
     const asked =
-      this.givenUp.has(from) ||
+      this.mayGrantLate(from) ||
       (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
     return asked && state.members.some((m) => m.uid === this.env.self && m.status !== 'removed')
+  }
+
+  /** A welcome that a cut has held back for a quiet time may be to a cluster that has removed this node, or has ended: it is asked for again. */
+  private mayGrantLate(from: Uid): boolean {
+    const heardMs = this.givenUp.get(from)
+    if (heardMs === undefined) return false
+    const { nowMs, settings } = this.env
+    return this.done || nowMs < heardMs + Math.max(CLUSTER_GONE_MS, settings.downing.stableAfterMs)
   }
 
   /** Admitted, or founder: from here on this node speaks for itself. */
@@ -294,7 +302,7 @@ export class Joining {
     // A link to somebody behind a cut, or stopped, may stand for long: whoever answers first now is asked instead.
     const isSilent = nowMs >= this.heardMs + settings.joinTimeoutMs * PATIENCE_SHARE
     if (this.phase === 'asking' && isSilent) {
-      this.givenUp.add(this.target as Uid)
+      this.givenUp.set(this.target as Uid, this.heardMs)
       this.seekAgain()
     }
     if (this.phase === 'asking') this.ask()
