@@ -10,10 +10,10 @@ const NOBODY: ReadonlySet<Uid> = new Set()
 export class Accusations {
   /** `rowsVersion` that they were read from. */
   readonly version: number
-  /** Members of whom anybody says that they are unreachable, with the number of those who do. */
-  readonly silent = new Map<Uid, number>()
+  /** As in `RowTally`. */
+  readonly silent: ReadonlyMap<Uid, number>
   /** Whoever says it of this node, and of whom this node says it. */
-  readonly accusers: Uid[] = []
+  readonly accusers: readonly Uid[]
   readonly own = new Set<Uid>()
   readonly isCutOff: boolean
   private untold: { readonly told: ToldStatus; readonly suspects: ReadonlyMap<Uid, number> } | undefined
@@ -22,16 +22,10 @@ export class Accusations {
   constructor(private readonly env: Env) {
     const { state, self, settings } = env
     this.version = state.rowsVersion
-    for (const { observer, rows } of state.rows.values()) {
-      for (const { subject, status } of rows) {
-        if (status !== 'unreachable') continue
-        this.silent.set(subject, (this.silent.get(subject) ?? 0) + 1)
-        if (observer === self) this.own.add(subject)
-        if (subject !== self) continue
-        const accuser = state.living(observer)
-        if (accuser !== undefined && accuser.status !== 'down') this.accusers.push(observer)
-      }
-    }
+    this.silent = state.tally.silent
+    for (const { subject, status } of state.rows.get(self)?.rows ?? [])
+      if (status === 'unreachable') this.own.add(subject)
+    this.accusers = this.silent.has(self) ? accusersOf(env) : []
     const watched = Math.min(settings.observersMax, env.living().length - 1)
     this.isCutOff = this.own.size > Math.max(0, watched) * CUT_SHARE
   }
@@ -39,7 +33,6 @@ export class Accusations {
   /** Those of `silent` of whom users have not been told. */
   suspects(): ReadonlyMap<Uid, number> {
     const { told } = this.env
-    if (told.size === 0) return this.silent
     if (this.untold?.told !== told) {
       const suspects = new Map([...this.silent].filter(([uid]) => told.get(uid) !== 'unreachable'))
       this.untold = { told, suspects }
@@ -65,4 +58,14 @@ export class Accusations {
     this.deafSet = { basis, uids }
     return uids
   }
+}
+
+function accusersOf({ state, self }: Env): readonly Uid[] {
+  const accusers: Uid[] = []
+  for (const { observer, rows } of state.rows.values()) {
+    if (!rows.some(({ subject, status }) => subject === self && status === 'unreachable')) continue
+    const accuser = state.living(observer)
+    if (accuser !== undefined && accuser.status !== 'down') accusers.push(observer)
+  }
+  return accusers
 }

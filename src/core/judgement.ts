@@ -51,11 +51,12 @@ export class Judgement {
       // Whoever was silent before the call is not alive by it.
       isAnswering: (uid) => !before.has(uid) && this.rollCall.isAnswering(uid),
       // Nobody of whom users were told is cleared by a new call, or by slow answers to it.
-      wasLate: env.isLarge
-        ? (uid, subject) =>
-            env.told.get(subject) !== 'unreachable' &&
-            (this.rollCall.owes(uid) || this.returns.mayHaveBeenAway(uid))
-        : undefined,
+      wasLate:
+        env.isLarge && (this.rollCall.isOwed || this.returns.wasAnybodyLate)
+          ? (uid, subject) =>
+              env.told.get(subject) !== 'unreachable' &&
+              (this.rollCall.owes(uid) || this.returns.mayHaveBeenAway(uid))
+          : undefined,
       isFresh,
       zones: env.zoneObservers(),
     })

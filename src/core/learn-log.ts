@@ -119,6 +119,15 @@ export class LearnLog implements Column {
     }
   }
 
+  /** Whether the neighbour has told all items from `cursor` on. */
+  isKnownBy(neighbour: Uid, cursor: number): boolean {
+    let isKnown = true
+    this.since(cursor, neighbour, () => {
+      isKnown = false
+    })
+    return isKnown
+  }
+
   reseat(move: Move): void {
     for (const marks of this.marks) marks?.reseat(move)
     if (move.kept === move.now.length) return

@@ -4,13 +4,13 @@
  * lacks is sent whole, and from then on pushes carry only news. Digests, compared now and then with any linked member, find what
  * should never happen: a difference nobody noticed.
  */
-import type { Uid, UniqueAddress } from './address.js'
+import { NO_UID, type Uid, type UniqueAddress } from './address.js'
 import { type Env, earliest } from './env.js'
 import { Following, type Places, placesOf } from './following.js'
 import { Inquiry, type Question } from './inquiry.js'
 import type { Delta, Message } from './model.js'
 import { PACE } from './pace.js'
-import { deltaOf } from './shapes.js'
+import { deltaOf, hasOnlyRows } from './shapes.js'
 import { Shorthand } from './shorthand.js'
 import type { Agreement } from './state.js'
 
@@ -49,6 +49,9 @@ const TOLD_WHOLE_MAX = 3
 
 /** Longer than the word of an admission takes to spread. */
 const STRANGER_AFTER_MS = 2000
+
+/** Up to so many observers' rows cost less to repeat to a neighbour that has told some of them, than a message of its own costs to encode. */
+const ALIKE_ROWS_MAX = 64
 
 type VectorMessage = Extract<Message, { type: 'vector' }>
 type DigestMessage = Extract<Message, { type: 'digest' }>
@@ -233,10 +236,32 @@ export class Links {
     this.inquiry.tick()
     this.followed = followed
     this.seenVersion = state.membersVersion
+    if (isDue) this.pushRowsAlike()
     for (const link of this.links.values()) this.serve(link, followed.has(link.uid), isDue)
     if (!isDue) return
     this.lastPushMs = nowMs
     this.pushedEnd = state.log.end
+  }
+
+  /** Words against a few members come from all sides, so that no two neighbours lack the same: they are all sent one message. */
+  private pushRowsAlike(): void {
+    const { env, pushedEnd } = this
+    const { state } = env
+    if (state.rowCount === 0 || !env.isLarge || state.log.end > pushedEnd + ALIKE_ROWS_MAX) return
+    const delta = state.deltaSince(pushedEnd, NO_UID)
+    if (delta === undefined || !hasOnlyRows(delta)) return
+    const agreement = state.agreement()
+    const links = [...this.links.values()].filter(
+      (link) => link.cursor === pushedEnd && this.mayTalk(link.uid),
+    )
+    const isTold = links.every(({ told }) => told === agreement)
+    const message: Message = { type: 'gossip', delta: isTold ? delta : deltaOf(delta, delta, agreement) }
+    for (const link of links) {
+      link.cursor = state.log.end
+      if (state.log.isKnownBy(link.uid, pushedEnd)) continue
+      link.told = agreement
+      env.send(link.uid, message)
+    }
   }
 
   private serve(link: Link, follows: boolean, isDue: boolean): void {

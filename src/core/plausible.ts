@@ -5,20 +5,33 @@
 import { NO_UID, sameAddress, type Uid } from './address.js'
 import { CORE_LIMITS } from './limits.js'
 import type { Delta, MemberEntry } from './model.js'
+import { hasOnlyRows } from './shapes.js'
 import type { ReplicatedState } from './state.js'
+
+type IsStamp = (origin: Uid, seq: number) => boolean
 
 export function isPlausible(state: ReplicatedState, delta: Delta): boolean {
   if (delta.members.length > CORE_LIMITS.membersMax + CORE_LIMITS.tombstonesMax) return false
   // Nobody else can have a stamp of ours that we have not made.
   const own = state.vector.get(state.self) ?? 0
-  const isStamp = (origin: Uid, seq: number): boolean =>
+  const isStamp: IsStamp = (origin, seq) =>
     origin !== NO_UID && seq > 0 && seq <= (origin === state.self ? own : CORE_LIMITS.sequenceMax)
+  return areRowsSound(delta.rows, isStamp) && (hasOnlyRows(delta) || areOthersSound(state, delta, isStamp))
+}
+
+function areRowsSound(entries: Delta['rows'], isStamp: IsStamp): boolean {
+  for (let i = 0; i < entries.length; i++) {
+    const { observer, seq, rows } = entries[i]!
+    if (!isStamp(observer, seq)) return false
+    for (let j = 0; j < rows.length; j++) if (rows[j]!.subject === observer) return false
+  }
+  return true
+}
+
+function areOthersSound(state: ReplicatedState, delta: Delta, isStamp: IsStamp): boolean {
   return (
     delta.vector.every(([, seq]) => seq <= CORE_LIMITS.sequenceMax) &&
     delta.members.every((entry) => isStamp(entry.origin, entry.seq) && isSound(state, entry)) &&
-    delta.rows.every(
-      (entry) => isStamp(entry.observer, entry.seq) && entry.rows.every((r) => r.subject !== entry.observer),
-    ) &&
     delta.presences.every((entry) => isStamp(entry.uid, entry.seq)) &&
     delta.metadata.every((entry) => isStamp(entry.uid, entry.seq)) &&
     delta.broadcasts.every((entry) => isStamp(entry.uid, entry.seq))

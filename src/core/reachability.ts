@@ -112,12 +112,13 @@ export function degradedLinks(
   { status, confirmed }: Verdicts,
 ): (readonly [observer: Uid, subject: Uid])[] {
   const links: (readonly [Uid, Uid])[] = []
+  const isShared = (subject: Uid) => subject !== state.self && status.get(subject) === 'unreachable'
+  if ([...state.tally.silent.keys()].every(isShared)) return links
   for (const { observer, rows } of state.rows.values()) {
     if (rows.length === 0 || !confirmed.has(observer) || state.living(observer)?.status === 'down') continue
     for (const row of rows) {
       if (row.status !== 'unreachable' || state.living(row.subject) === undefined) continue
-      if (row.subject === state.self || status.get(row.subject) !== 'unreachable')
-        links.push([observer, row.subject])
+      if (!isShared(row.subject)) links.push([observer, row.subject])
     }
   }
   return links.sort(([a, b], [c, d]) => (a === c ? (b < d ? -1 : 1) : a < c ? -1 : 1))

@@ -55,6 +55,10 @@ export class Returns {
     }
   }
 
+  get wasAnybodyLate(): boolean {
+    return this.answeredLate.size > 0
+  }
+
   mayHaveBeenAway(uid: Uid): boolean {
     return this.answeredLate.has(uid)
   }

@@ -178,6 +178,10 @@ export class RollCall {
     this.ports.returns.noteLate(owing, latecomers.splice(0), silent)
   }
 
+  get isOwed(): boolean {
+    return this.debts.size > 0
+  }
+
   owes(uid: Uid): boolean {
     return this.debts.has(uid)
   }
@@ -371,7 +375,7 @@ export class RollCall {
 
   /** Members that are suspected and of whom users have not been told, with the number of those who say so. */
   suspects(): ReadonlyMap<Uid, number> {
-    return this.accusations().suspects()
+    return this.env.told.size === 0 ? this.env.state.tally.silent : this.accusations().suspects()
   }
 
   /** Time that was not ours is not time that others were silent. */

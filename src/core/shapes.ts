@@ -32,3 +32,9 @@ export function deltaOf(
   if (yieldsTo !== undefined) delta.yieldsTo = yieldsTo
   return delta
 }
+
+/** As nearly all that is said while deaths become known. Code for the other lists is then neither run nor compiled. */
+export function hasOnlyRows({ members, presences, metadata, broadcasts, vector, settled }: Delta): boolean {
+  const others = members.length + presences.length + metadata.length + broadcasts.length + vector.length
+  return others === 0 && settled === undefined
+}

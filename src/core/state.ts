@@ -25,9 +25,10 @@ import {
   type RowsEntry,
 } from './model.js'
 import { Newest } from './newest.js'
+import { RowTally } from './row-tally.js'
 import { Seats } from './seats.js'
 import { Settled } from './settled.js'
-import { deltaOf, stamped } from './shapes.js'
+import { deltaOf, hasOnlyRows, stamped } from './shapes.js'
 import { Table } from './table.js'
 import { type Knowledge, VersionVector } from './version-vector.js'
 
@@ -137,8 +138,7 @@ export class ReplicatedState {
   membersVersion = 0
   /** Rises when a rows entry changes. */
   rowsVersion = 0
-  /** Of all observers together. */
-  rowCount = 0
+  readonly tally = new RowTally()
   /** Rises when a member's metadata changes. */
   metadataVersion = 0
   /** Rises when a broadcast arrives. */
@@ -164,6 +164,10 @@ export class ReplicatedState {
 
   constructor(self: Uid) {
     this.self = self
+  }
+
+  get rowCount(): number {
+    return this.tally.count
   }
 
   get newest(): Newest {
@@ -287,9 +291,22 @@ export class ReplicatedState {
    * else counts only of living ones.
    */
   merge(delta: Delta, from: Uid): void {
-    const floorBefore = this.floor
     this.lineage = mergeLineages(this.lineage, delta.lineage)
     if (this.yieldsTo.length === 0) this.yieldsTo = delta.yieldsTo ?? NOWHERE
+    if (hasOnlyRows(delta)) this.mergeRows(delta.rows, from)
+    else this.mergeEntries(delta, from)
+  }
+
+  private mergeRows(entries: readonly RowsEntry[], from: Uid): void {
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i] as RowsEntry
+      const known = this.rows.get(entry.observer)?.seq ?? 0
+      if (this.isNews('rows', entry.observer, entry.seq, known, from)) this.storeRows(entry, from)
+    }
+  }
+
+  private mergeEntries(delta: Delta, from: Uid): void {
+    const floorBefore = this.floor
     for (const { floor } of delta.presences) this.raiseFloor(floor)
     const strangers = this.strangersOf(delta, floorBefore)
     if (strangers.length > 0) this.seats.seat(strangers)
@@ -306,10 +323,7 @@ export class ReplicatedState {
         this.log.noteKnownBy(from, 'member', this.seats.placeOf(entry.uid) as number)
       this.hear(entry.origin, entry.seq, from, isNews)
     }
-    for (const entry of delta.rows) {
-      const known = this.rows.get(entry.observer)?.seq ?? 0
-      if (this.isNews('rows', entry.observer, entry.seq, known, from)) this.storeRows(entry, from)
-    }
+    this.mergeRows(delta.rows, from)
     for (const entry of delta.presences) {
       const known = this.presences.seqOf(entry.uid)
       if (this.isNews('presence', entry.uid, entry.seq, known, from)) this.storePresence(entry, from)
@@ -461,7 +475,7 @@ export class ReplicatedState {
     const isLiving = entry.status !== 'removed'
     if (wasLiving !== isLiving) this.note(place, this.vector.at(place), undefined)
     if (isLiving) return
-    this.rowCount -= this.rows.get(uid)?.rows.length ?? 0
+    this.tally.replace(this.rows.get(uid), undefined)
     if (this.rows.delete(uid)) this.rowsVersion++
     this.presences.delete(uid)
     this.summary = undefined
@@ -488,7 +502,7 @@ export class ReplicatedState {
   }
 
   private storeRows(entry: RowsEntry, from: Uid | undefined): void {
-    this.rowCount += entry.rows.length - (this.rows.get(entry.observer)?.rows.length ?? 0)
+    this.tally.replace(this.rows.get(entry.observer), entry)
     this.rows.set(entry.observer, entry)
     this.summary?.noteRows(entry)
     this.rowsVersion++

@@ -69,6 +69,7 @@ export function writeAddresses(
 
 /** Members that agree tell the same view: it is written once. */
 function writeViews(builder: Builder, { presences }: Delta): () => void {
+  if (presences.length === 0) return () => {}
   const known = new Map<string, number>()
   const views: Digest[] = []
   let latest: { readonly view: Digest; readonly reference: number } | undefined

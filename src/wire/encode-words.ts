@@ -12,6 +12,7 @@ import { PairRecord } from './generated/pair-record.js'
 
 /** Writes the vectors; the result adds them to the root, which must be under way by then. */
 export function writeWords(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
+  if (delta.metadata.length + delta.broadcasts.length === 0) return () => {}
   const pairs = writePairs(builder, tables, delta.metadata)
   const metadata = writeMetadata(builder, tables, delta.metadata)
   const broadcasts = writeBroadcasts(builder, tables, delta.broadcasts)
