@@ -13,6 +13,7 @@ import { PACE } from './pace.js'
 import { deltaOf, hasOnlyRows } from './shapes.js'
 import { Shorthand } from './shorthand.js'
 import type { Agreement } from './state.js'
+import { Surplus } from './surplus.js'
 
 interface Link {
   readonly uid: Uid
@@ -61,6 +62,7 @@ export class Links {
   private readonly links = new Map<Uid, Link>()
   private readonly following: Following
   private readonly shorthand: Shorthand
+  private readonly surplus: Surplus
   private followed: ReadonlySet<Uid> = new Set()
   private nextDigestMs: number | undefined
   private lastPushMs = Number.NEGATIVE_INFINITY
@@ -88,6 +90,7 @@ export class Links {
     this.env = env
     this.following = new Following(env)
     this.shorthand = new Shorthand(env.state)
+    this.surplus = new Surplus(env)
     this.inquiry = new Inquiry(env)
   }
 
@@ -241,6 +244,7 @@ export class Links {
     if (!isDue) return
     this.lastPushMs = nowMs
     this.pushedEnd = state.log.end
+    this.surplus.pushed()
   }
 
   /** Words against a few members come from all sides, so that no two neighbours lack the same: they are all sent one message. */
@@ -282,6 +286,7 @@ export class Links {
   private pushDueMs(): number | undefined {
     const { settings, state } = this.env
     if (state.log.end === this.pushedEnd) return undefined
+    if (this.surplus.isAllNews) return this.lastPushMs + state.members.size * PACE.surplusMs
     const paceMs = state.log.urgentEnd > this.pushedEnd ? PACE.pushMs : PACE.answerMs
     return (
       this.lastPushMs +

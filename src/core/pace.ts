@@ -16,6 +16,8 @@ export const PACE = {
   rowPushMs: 0.01,
   /** The same for answers, of which there are as many as members. */
   answerMs: 0.1,
+  /** Before further words against members that are convicted are pushed. */
+  surplusMs: 2,
   /** Between two roll calls: everybody answers each. */
   rollCallMs: 4,
   /** For the answers to a roll call, besides `rollCallTimeoutMs`: they pass several members, and wait for each other there. */
