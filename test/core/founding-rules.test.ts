@@ -112,7 +112,7 @@ it.each([
   [[1], [], 0],
   [[2], [2], 1000],
   [[2], [], 5000],
-  [[2, 3], [2], 22_000],
+  [[2, 3], [2], 120_000],
 ])('alone in its last cluster, with seeds %j of which %j refuse, listens for %i', (seeds, refusing, ms) => {
   const { s, founding, founds } = setUp({ ...remembering(1), seeds: seeds.map(at) })
   const foundsAt = (ms: number) => {
@@ -120,7 +120,7 @@ it.each([
     for (const n of refusing) founding.dialFailed(at(n), true)
     return founds()
   }
-  expect([0, 999, 1000, 4999, 5000, 21_999, 22_000].find(foundsAt)).toBe(ms)
+  expect([0, 999, 1000, 4999, 5000, 119_999, 120_000].find(foundsAt)).toBe(ms)
 })
 
 it.each<[Setup, number]>([
@@ -156,7 +156,9 @@ it('tells every ten seconds for whom it waits, and wakes for each of its times',
   names(2, 2)
   founds(999)
   for (const _ of range(1, 5)) {
-    founds(founding.nextDeadline())
+    s.time(founding.nextDeadline()!)
+    names(2, 2)
+    founds()
     times.push(s.env.nowMs)
   }
   expect(times).toEqual([1000, 5000, 11_000, 21_000, 22_000])
@@ -168,8 +170,9 @@ it('tells every ten seconds for whom it waits, and wakes for each of its times',
       foundsInMs,
     })),
   )
-  names(3, 2)
-  founds(40_000)
+  s.time(40_000)
+  for (const n of [2, 3]) names(n, 2)
+  founds()
   expect([s.events(), founding.nextDeadline()]).toEqual([[], 120_000])
 })
 
@@ -202,10 +205,11 @@ it('describes its voters, of which it is none by another name', () => {
   expect(founding.returning()).toEqual(['n2'])
 })
 
-it('leaves it to a lower one to found alone', () => {
-  const { names, founds } = setUp({ self: peer(2) })
+it('leaves it to a lower one to found alone, until that one has been silent for as long', () => {
+  const { s, names, founds } = setUp({ self: peer(2) })
+  s.time(119_000)
   names(1, 1)
-  expect(founds(120_000)).toBe(false)
+  expect([120_000, 238_999, 239_000].map(founds)).toEqual([false, false, true])
 })
 
 it('names somebody only when enough of its last members are outside', () => {
@@ -253,7 +257,8 @@ it.each([
   [2, 9, 2],
   [0, 9, 1],
 ])('where the lowest names %i, and a stranger %i, names %i', (byLowest, byStranger, expected) => {
-  const { names, choice } = setUp({ self: peer(2) })
+  const { founding, names, choice } = setUp({ self: peer(2) })
+  founding.askedBy(peer(1))
   names(1, byLowest)
   names(9, byStranger)
   expect(choice()).toBe(expected)
@@ -413,4 +418,46 @@ it('beside a silent voter that had named one without a vote, founds only when th
   expect(foundsAt(22_100)).toBe(false)
   names(4, 4, true)
   expect(foundsAt(22_100)).toBe(true)
+})
+
+it('does not name a member that is left over, which asks nobody', () => {
+  const { names, choice } = setUp({ self: peer(2) })
+  names(1, 0)
+  expect(choice()).toBe(2)
+})
+
+it.each([
+  [[0, 5000], 22_000],
+  [[3000, 5000], 19_000],
+  [[60_000, 60_000], 17_000],
+])('that had missed the silent ones for %j ms agrees to a founding at %i', (missed, expected) => {
+  const silent = missed.map((missedForMs, i) => ({ ...peer(4 + i), missedForMs }))
+  const { s, names, choice } = setUp({ lastMembers: [...remembering(3).lastMembers, ...silent] })
+  const choiceAt = (ms: number) => {
+    s.time(ms)
+    for (const n of [2, 3]) names(n, 1, true)
+    return choice()
+  }
+  expect([expected - 1, expected].map(choiceAt)).toEqual([0, 1])
+})
+
+it('as a newcomer of its last cluster names nobody while a member of that waits for the silent', () => {
+  const { s, names, choice } = setUp({ ...remembering(3), self: peer(9) })
+  s.time(60_000)
+  names(2, 2, true)
+  names(3, 0, true)
+  expect(choice()).toBe(0)
+  names(3, 2, true)
+  expect(choice()).toBe(2)
+})
+
+it('calls its only seed each second while that refuses, until it is taken for gone', () => {
+  const { s, founding, founds } = setUp({ ...remembering(3), self: peer(2), seeds: [at(1)] })
+  const callsAt = (ms: number) => {
+    s.time(ms)
+    founding.dialFailed(at(1), true)
+    founds()
+    return s.did().includes('probe 1')
+  }
+  expect([0, 500, 1000, 14_000, 15_000, 30_000].filter(callsAt)).toEqual([0, 1000, 14_000])
 })

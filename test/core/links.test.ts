@@ -260,3 +260,35 @@ it('follows the nearest on both sides of each ring', () => {
   ].map((places, n) => ({ uid: uid(n), places }))
   expect([...neighboursOf([10, 10, 10], peers)].map(numberOf)).toEqual([1, 2, 3, 5, 4])
 })
+
+it('among many sends words against members as one message, to the neighbours that lack any', () => {
+  const { s, links, step, vector } = setUp(50)
+  links.up(peer(3), 2)
+  links.receiveFollow(uid(3), true)
+  step()
+  vector(3)
+  step().did()
+  for (const n of [2, 3]) s.accuses(n, [20])
+  const [one, other] = step(200)
+    .sent()
+    .filter(({ type }) => type === 'gossip')
+  expect(one).toEqual({ type: 'gossip', delta: delta({ rows: [...s.state.rows.values()] }) })
+  expect(other).toBe(one)
+  s.accuses(2, [20, 21])
+  expect(step(300).did()).toEqual(['gossip 3'])
+})
+
+it.each<[string, number, (s: Scene) => void]>([
+  ['a further word against it', 200, (s) => s.accuses(9, [20])],
+  ['a word against another', 110, (s) => s.accuses(9, [20, 21])],
+  ['a word that is taken back', 110, (s) => s.accuses(3, [])],
+  ['a stall', 110, (s) => s.accuses(9, [20], 'stalled')],
+  ['other news', 110, (s) => s.state.putMetadata([])],
+])('after it has told of a convicted member at 100 pushes %s at %i', (_, expected, change) => {
+  const { s, step } = setUp(50)
+  for (const n of range(3, 8)) s.accuses(n, [20])
+  s.misses([20])
+  expect(step(100).did()).toEqual(['gossip 2'])
+  change(s)
+  expect([110, 199, 200].filter((ms) => step(ms).did().includes('gossip 2'))).toEqual([expected])
+})

@@ -125,6 +125,15 @@ describe('a snapshot of another cluster', () => {
     }
   })
 
+  it.each([
+    [1, 'a'],
+    [4, 'b'],
+  ])('whose versions fit, with %i origins that are all elsewhere, lets %s go first', (length, first) => {
+    const origins = Array.from({ length }, () => originOf(markOf('c', 7)))
+    const other = { ...markOf('b', 9, 60), from: own.version, origins }
+    expect(ownFirst([other, own], [], affiliationOf)[0]?.owner.nodeId).toBe(first)
+  })
+
   it('hands on the last four origins', () => {
     const origins = [4, 3, 2, 1].map((fence) => originOf(markOf('c', fence)))
     const after = originsAfter({ ...markOf('b', 5), origins }, affiliationOf)

@@ -32,6 +32,14 @@ test('a node remembers the last members, and nobody where nobody remained', asyn
   expect([...first.faults, ...second.faults]).toEqual([])
 })
 
+test('for how long a member was missed outlasts the process', async () => {
+  const { file, path } = await fileIn()
+  const remembered = [B, { ...C, missedForMs: 20_001 }]
+  file.write(remembered)
+  await file.settled()
+  expect(await (await fileIn(join(path, '..'))).file.read()).toEqual(remembered)
+})
+
 test('those that are only to be asked stand apart, where older releases do not look', async () => {
   const { file, path, faults } = await fileIn()
   const remembered = [
