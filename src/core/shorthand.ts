@@ -4,10 +4,11 @@
  * up, or was removed, meanwhile: it then asks for the list itself, by a vector.
  */
 import type { Uid } from './address.js'
+import { compareMemberEntries } from './entry-order.js'
 import { half, VectorDigest } from './hash.js'
 import type { Delta, Digest, MemberEntry } from './model.js'
 import { deltaOf } from './shapes.js'
-import { compareMemberEntries, type ReplicatedState } from './state.js'
+import type { ReplicatedState } from './state.js'
 
 /** Shorter lists are told as they are. */
 const LISTED_MAX = 2

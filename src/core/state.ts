@@ -8,21 +8,20 @@
  * become one. So what was removed stays out for good, and remembering it costs nothing.
  */
 import { type Address, NO_UID, type Uid } from './address.js'
+import { compareMemberEntries, hidesThatItWasUp, statusRank } from './entry-order.js'
 import { VectorDigest } from './hash.js'
 import { type ItemKind, LearnLog } from './learn-log.js'
 import { mergeLineages } from './lineage.js'
-import {
-  type Broadcast,
-  type BroadcastsEntry,
-  type Delta,
-  type Lineage,
-  MEMBER_STATUSES,
-  type MemberEntry,
-  type MemberStatus,
-  type Metadata,
-  type MetadataEntry,
-  type PresenceEntry,
-  type RowsEntry,
+import type {
+  Broadcast,
+  BroadcastsEntry,
+  Delta,
+  Lineage,
+  MemberEntry,
+  Metadata,
+  MetadataEntry,
+  PresenceEntry,
+  RowsEntry,
 } from './model.js'
 import { Newest } from './newest.js'
 import { RowTally } from './row-tally.js'
@@ -31,14 +30,6 @@ import { Settled } from './settled.js'
 import { deltaOf, hasOnlyRows, stamped } from './shapes.js'
 import { Table } from './table.js'
 import { type Knowledge, VersionVector } from './version-vector.js'
-
-const STATUS_RANK: ReadonlyMap<MemberStatus, number> = new Map(
-  MEMBER_STATUSES.map((status, rank) => [status, rank]),
-)
-
-export function statusRank(status: MemberStatus): number {
-  return STATUS_RANK.get(status) as number
-}
 
 /** What a member entry may be given locally; identity and stamp are not among it. */
 export type MemberChange = Partial<Pick<MemberEntry, 'status' | 'upNumber' | 'cause' | 'downReason'>>
@@ -60,32 +51,6 @@ const SILENT = {
 const ADMISSION_SEQ = 1
 
 type VectorComponent = readonly [origin: Uid, seq: number]
-
-/**
- * Positive when `a` wins over `b`: higher status; of removals the one by `down`; then the lower upNumber (0 is none), then
- * the lower stamp. A total order over entries of one uid, so the maximum is a semilattice join.
- */
-export function compareMemberEntries(a: MemberEntry, b: MemberEntry): number {
-  const rank = statusRank(a.status) - statusRank(b.status)
-  if (rank !== 0) return rank
-  if (a.cause !== b.cause)
-    return a.cause === 'downed' ? 1 : b.cause === 'downed' ? -1 : a.cause === 'left' ? 1 : -1
-  if (a.upNumber !== b.upNumber) return upOrder(b) - upOrder(a)
-  if (a.origin !== b.origin) return a.origin < b.origin ? 1 : -1
-  return b.seq - a.seq
-}
-
-function upOrder(entry: MemberEntry): number {
-  return entry.upNumber === 0 ? Number.MAX_SAFE_INTEGER : entry.upNumber
-}
-
-/**
- * One has marked as down whom it took for a newcomer, and another has brought it up: the mark wins, and with it a number that says that it
- * never was up. It counts all the same.
- */
-function hidesThatItWasUp(a: MemberEntry, b: MemberEntry): boolean {
-  return (a.status === 'down' || b.status === 'down') && a.upNumber > 0 !== b.upNumber > 0
-}
 
 /** Whether a presence only answers: a roll call, or a cut. There are as many answers as members, and they can wait for each other. */
 function onlyAnswers(before: PresenceEntry | undefined, after: PresenceEntry): boolean {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { addressKey, isUid, lastUidOf, makeUid, NO_UID, parseAddress } from '../../src/core/address.js'
 import { digestOf } from '../../src/core/configuration.js'
+import { compareMemberEntries } from '../../src/core/entry-order.js'
 import { placesOf } from '../../src/core/following.js'
 import { checkInvariants } from '../../src/core/invariants.js'
 import type { MemberEntry, PresenceEntry } from '../../src/core/model.js'
@@ -8,7 +9,6 @@ import { Newest } from '../../src/core/newest.js'
 import { isPlausible } from '../../src/core/plausible.js'
 import { rosterOf } from '../../src/core/roster.js'
 import { Shorthand } from '../../src/core/shorthand.js'
-import { compareMemberEntries } from '../../src/core/state.js'
 import { at, delta, entry, numberOf, peer, presence, range, Scene, uid } from './scene.js'
 
 const wordsOf = (n: number, seq = 5) => ({
