@@ -401,7 +401,7 @@ export class Links {
   /** What this node's own rules and all links have been told need not be found again. */
   private forgetOrder(): void {
     const { state } = this.env
-    let told = state.viewedEnd
+    let told = Math.min(state.viewedEnd, this.pushedEnd)
     for (const { cursor } of this.links.values()) if (cursor !== undefined && cursor < told) told = cursor
     state.log.letGo(told)
   }

@@ -292,3 +292,13 @@ it.each<[string, number, (s: Scene) => void]>([
   change(s)
   expect([110, 199, 200].filter((ms) => step(ms).did().includes('gossip 2'))).toEqual([expected])
 })
+
+it('keeps the order of words that wait to be pushed, though all neighbours have asked for them', () => {
+  const { s, step, vector } = setUp(1200)
+  for (const n of range(3, 8)) s.accuses(n, [20])
+  s.misses([20])
+  step(100).accuses(9, [20])
+  s.state.changedSince(0)
+  vector(2)
+  expect(() => [200, 1000, 2000, 2500].map(step)).not.toThrow()
+})
