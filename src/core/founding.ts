@@ -242,7 +242,7 @@ export class Founding {
     const isChosen = choice?.uid === this.env.self
     if (isChosen && this.isAgreed(others)) return 'more than half of those that decide on it agree'
     const { foundAloneAfterMs } = this.env.settings
-    if (this.env.nowMs >= this.foundsAloneMs() && this.nomination.isLowest())
+    if (this.env.nowMs >= Math.max(this.foundsAloneMs(), this.staleUntilMs) && this.nomination.isLowest())
       return `the others were silent for ${foundAloneAfterMs} ms`
     const missing = others.filter((voter) => !this.isOutside(voter))
     const heard = others.filter((voter) => !missing.includes(voter))

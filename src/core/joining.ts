@@ -238,8 +238,11 @@ export class Joining {
   private mayGrantLate(from: Uid): boolean {
     const heardMs = this.givenUp.get(from)
     if (heardMs === undefined) return false
-    const { nowMs, settings } = this.env
-    return this.done || nowMs < heardMs + Math.max(CLUSTER_GONE_MS, settings.downing.stableAfterMs)
+    return this.done || this.env.nowMs < heardMs + this.welcomeHoldsMs
+  }
+
+  private get welcomeHoldsMs(): number {
+    return Math.max(CLUSTER_GONE_MS, this.env.settings.downing.stableAfterMs || Number.POSITIVE_INFINITY)
   }
 
   /** Admitted, or founder: from here on this node speaks for itself. */
@@ -300,7 +303,8 @@ export class Joining {
     if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return
     this.retryAtMs = nowMs + settings.joinRetryMs
     // A link to somebody behind a cut, or stopped, may stand for long: whoever answers first now is asked instead.
-    const isSilent = nowMs >= this.heardMs + settings.joinTimeoutMs * PATIENCE_SHARE
+    const isSilent =
+      nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * PATIENCE_SHARE, this.welcomeHoldsMs)
     if (this.phase === 'asking' && isSilent) {
       this.givenUp.set(this.target as Uid, this.heardMs)
       this.seekAgain()

@@ -207,6 +207,16 @@ describe('the members that are kept', () => {
     expect(told('closed')).toHaveLength(1)
   })
 
+  it('tell the next incarnation for how long each was missed', async () => {
+    const { life, run } = await member(rejoin, { lastMembers: keeper([OTHER]) })
+    life().missed.set(OTHER.nodeId, 20_000)
+    life().end('downed')
+    await run(5000)
+    expect(life().made?.facts?.lastMembers).toContainEqual(
+      expect.objectContaining({ nodeId: OTHER.nodeId, missedForMs: 20_000 }),
+    )
+  })
+
   it('are the few that stay, where it was sent off with most', async () => {
     const lastMembers = keeper()
     const { life, run } = await member({}, { lastMembers })

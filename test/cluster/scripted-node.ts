@@ -28,6 +28,7 @@ export class Life {
   made: { seeds: readonly Address[]; facts: MachineFacts | undefined } | undefined
   removed: Member[] = []
   staying: Member[] = []
+  missed = new Map<string, number>()
   #sink: ((batch: readonly TransportEvent[]) => void) | undefined
   #effects: Effect[] = []
 
@@ -55,6 +56,7 @@ export class Life {
     self: () => this.state.self,
     memberCount: () => this.state.members.length,
     recentlyRemoved: () => this.removed,
+    missedMembers: () => this.missed,
     fewThatStay: () => this.staying,
     broadcastRoomInMs: () => 0,
     explain: unscripted,

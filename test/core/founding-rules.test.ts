@@ -461,3 +461,12 @@ it('calls its only seed each second while that refuses, until it is taken for go
   }
   expect([0, 500, 1000, 14_000, 15_000, 30_000].filter(callsAt)).toEqual([0, 1000, 14_000])
 })
+
+it('does not take its own standstill for the silence of a lower one', () => {
+  const { s, founding, names, founds } = setUp({ self: peer(2) })
+  s.time(120_000)
+  names(1, 1)
+  s.time(300_000)
+  founding.excuse(180_000)
+  expect([300_000, 302_000].map(founds)).toEqual([false, true])
+})
