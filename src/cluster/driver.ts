@@ -18,6 +18,7 @@ import type {
   Metadata,
   TerminationReason,
 } from '../core/model.js'
+import { BACKLOG_MS } from '../core/pace.js'
 import type { IdentityRules, LastMember } from '../core/settings.js'
 import type { Troubles } from '../core/troubles.js'
 import type { ShellClock } from '../time/clock.js'
@@ -92,9 +93,6 @@ export interface DriverOutlet {
 
 /** To ask for the present age of loops is to wait for the transport's thread: after a shorter standstill that is not worth it. */
 const STANDSTILL_MS = 4000
-
-/** What has come during a standstill is read within this time. */
-const BACKLOG_MS = 1000
 
 export class Driver {
   readonly #machine: DrivenMachine

@@ -59,3 +59,6 @@ export const LARGE_FROM_MEMBERS = 32
 
 /** How late a deadline may fire before it counts as a pause of our own. */
 export const LATE_MS = 500
+
+/** What has come during a standstill is read within this time. */
+export const BACKLOG_MS = 1000

@@ -9,6 +9,7 @@
 import { lastUidOf, NO_UID, startOf, type Uid } from './address.js'
 import type { Env } from './env.js'
 import type { Epochs } from './epochs.js'
+import { BACKLOG_MS } from './pace.js'
 
 /** Looks so many times in the life of a tombstone: each raise costs every member one report. */
 const LOOKS = 8
@@ -45,6 +46,13 @@ export class Pruning {
     env.state.raiseFloor(floor)
     env.state.putPresence(env.state.ownPresence)
     this.heedFloor()
+  }
+
+  /** Last words of a member that has left may wait to be read: once it is forgotten they would have it quarantined. */
+  excuse(gapMs: number): void {
+    const { nowMs, settings } = this.env
+    if (this.nextLookMs !== undefined && gapMs >= settings.fenceAfterMs)
+      this.nextLookMs = Math.max(this.nextLookMs, nowMs + BACKLOG_MS)
   }
 
   nextDeadline(): number | undefined {
