@@ -314,7 +314,9 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
       // Whoever answers at a seed's address could say so, and this node would take itself for the only one.
       if (event.reason === 'sameUid' && event.isUnproven !== true)
         return { type: 'selfFound', address: event.address }
-      return { type: 'dialFailed', address: event.address, isRefused: event.reason === 'clusterMismatch' }
+      if (event.reason === 'clusterMismatch')
+        return { type: 'dialFailed', address: event.address, isRefused: true, isForeign: true }
+      return { type: 'dialFailed', address: event.address, isRefused: false }
     case 'badInput': {
       const address = event.reason === 'quarantined' ? parseAddress(event.remote) : undefined
       return address === undefined ? undefined : { type: 'quarantinedAnswers', address }

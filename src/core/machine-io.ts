@@ -48,7 +48,13 @@ export type Input =
   /** The whole cluster is to be shut down. */
   | { readonly type: 'prepareShutdown' }
   /** A dial has failed. `isRefused`: the host answers, and no process of this cluster is there. */
-  | { readonly type: 'dialFailed'; readonly address: Address; readonly isRefused: boolean }
+  | {
+      readonly type: 'dialFailed'
+      readonly address: Address
+      readonly isRefused: boolean
+      /** By a node of another cluster name. */
+      readonly isForeign?: boolean
+    }
   /** This node itself answers there, under another name. */
   | { readonly type: 'selfFound'; readonly address: Address }
   /** An operator's word: this node, which is outside, founds a cluster without those that it does not hear. */

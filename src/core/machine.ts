@@ -348,6 +348,8 @@ export class Machine {
         return this.downing.leaseAnswered(input.answer)
       case 'dialFailed':
         if (input.isRefused) this.restarts.refused(input.address)
+        if (input.isRefused && input.isForeign !== true) this.meeting.unaware.refused(input.address)
+        this.settling.wantedBy(this.meeting.unaware.nextDeadline())
         return this.joining.dialFailed(input.address, input.isRefused)
       case 'selfFound':
         return this.joining.selfFound(input.address)

@@ -12,6 +12,7 @@ import { givesWay, isSameCluster, precedes } from './lineage.js'
 import type { Links } from './links.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from './model.js'
 import { prepareShutdown, shutdownPhase } from './shutdown.js'
+import { UnawareSeeds } from './unaware-seeds.js'
 
 /** Between two words to a member of another cluster: one of the two may have grown. */
 const GREET_INTERVAL_MS = 1000
@@ -68,6 +69,7 @@ export class Meeting {
   /** By lineage: what users were told last, and when it was heard of last. */
   private readonly told = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
   private readonly estrangement: Estrangement
+  readonly unaware: UnawareSeeds
   private list: readonly OtherCluster[] = []
   /** Where this node has quarantined whoever answers, or is quarantined there; and when the next incarnation may be there. */
   private readonly closed = new Map<string, { readonly address: Address; readonly untilMs: number }>()
@@ -93,6 +95,7 @@ export class Meeting {
     this.isFenced = isFenced
     this.configuration = digestOf(env.settings.configuration)
     this.estrangement = new Estrangement(env)
+    this.unaware = new UnawareSeeds(env)
   }
 
   /** Other clusters that are in contact with this node; the same list until it changes. */
@@ -257,6 +260,7 @@ export class Meeting {
     this.search()
     this.remindSought()
     this.callAgain()
+    this.unaware.callIfDue()
     this.judge()
     const { env } = this
     const { yieldsTo } = env.state
@@ -277,7 +281,11 @@ export class Meeting {
       if (this.contacts.size > 0 && !isSameCluster(lineage, this.env.state.lineage)) ends.push(untilMs)
     if (this.remindMs !== undefined) ends.push(this.remindMs)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
-    return earliest(this.estrangement.nextDeadline(), ...ends.filter((at) => at > nowMs))
+    return earliest(
+      this.estrangement.nextDeadline(),
+      this.unaware.nextDeadline(),
+      ...ends.filter((at) => at > nowMs),
+    )
   }
 
   private get leads(): boolean {
@@ -306,6 +314,7 @@ export class Meeting {
     this.searchedFor = basis
     const isFree = (address: Address) =>
       !this.env.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
+    this.unaware.choose(leads && seeds.every(isFree))
     if (!leads && !(maySearch && seeds.every(isFree))) return calls.only('search', [])
     const elsewhere = [...seeds, ...this.estrangement.addresses(), ...this.missed()]
     calls.only('search', elsewhere.filter(isFree))

@@ -1,0 +1,60 @@
+/**
+ * Seeds that could not find this cluster: it has no seed, and they do not know its leader. One that was the last member of an earlier cluster founds
+ * the next a second after its start, while the transport may leave ten between two dials. So they are called more often, as long as a restart is likely.
+ */
+import { type Address, sameAddress } from './address.js'
+import type { Env } from './env.js'
+import { LISTEN_MS } from './founding-quorum.js'
+
+const CALL_INTERVAL_MS = LISTEN_MS / 2
+
+/** Supervisors start again sooner. */
+const CALLS_FOR_MS = 300_000
+
+/** Discovery may have named hundreds. */
+const CALLED_MAX = 5
+
+export class UnawareSeeds {
+  private seeds: readonly Address[] = []
+  private untilMs: number | undefined
+  private readonly refusing = new Set<Address>()
+  private callMs: number | undefined
+
+  constructor(private readonly env: Env) {}
+
+  /** To be called when members change. `isWanted`: this node leads a cluster without a seed. */
+  choose(isWanted: boolean): void {
+    const { seeds, nowMs } = this.env
+    this.seeds = isWanted ? seeds.slice(0, CALLED_MAX).filter((seed) => !this.knowsThisNode(seed)) : []
+    this.untilMs = isWanted ? (this.untilMs ?? nowMs + CALLS_FOR_MS) : undefined
+  }
+
+  /** No process is there. Whoever answers is left alone: it may be a member by another name. */
+  refused(address: Address): void {
+    const seed = this.seeds.find((one) => sameAddress(one, address))
+    if (seed === undefined || this.env.nowMs >= (this.untilMs ?? 0)) return
+    this.refusing.add(seed)
+    this.callMs ??= this.env.nowMs + CALL_INTERVAL_MS
+  }
+
+  callIfDue(): void {
+    if (this.callMs === undefined || this.env.nowMs < this.callMs) return
+    this.callMs = undefined
+    for (const seed of this.refusing) this.env.calls.again(seed)
+    this.refusing.clear()
+  }
+
+  nextDeadline(): number | undefined {
+    return this.callMs
+  }
+
+  /** It has been a member beside this node at its present address. */
+  private knowsThisNode(seed: Address): boolean {
+    const { state, settings } = this.env
+    const isRemembered = (at: Address) => settings.lastMembers.some(({ address }) => sameAddress(address, at))
+    return (
+      state.members.values().some(({ address }) => sameAddress(address, seed)) ||
+      (isRemembered(seed) && isRemembered(settings.self.address))
+    )
+  }
+}

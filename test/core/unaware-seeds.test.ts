@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest'
+import { UnawareSeeds } from '../../src/core/unaware-seeds.js'
+import { at, peer, Scene, type Setup } from './scene.js'
+
+/** Node 2 was a member, and only node 9 answers. */
+function setUp(setup: Setup = {}) {
+  const s = new Scene(2, { seeds: [2, 7, 8, 9].map(at), ...setup })
+  s.remove(2)
+  const seeds = new UnawareSeeds(s.env)
+  seeds.choose(true)
+  const step = s.stepper(() => {
+    seeds.callIfDue()
+    for (const n of [2, 7, 8]) seeds.refused(at(n))
+  })
+  step()
+  return { seeds, step }
+}
+
+it.each([
+  [[peer(1), peer(7)], ['probe 8']],
+  [
+    [peer(1, 1, 5), peer(7)],
+    ['probe 7', 'probe 8'],
+  ],
+])('calls the seeds that do not know this node where it is now: %#', (lastMembers, calls) => {
+  expect(setUp({ lastMembers }).step(500).did()).toEqual(calls)
+})
+
+it('calls twice a second for five minutes, and again when the last seed is lost once more', () => {
+  const { seeds, step } = setUp()
+  const callsAt = (ms: number) => step(ms).did().length > 0
+  expect([499, 500, 999, 300_000, 301_000].filter(callsAt)).toEqual([500, 300_000])
+  seeds.choose(true)
+  expect([302_000, 302_500].filter(callsAt)).toEqual([])
+  seeds.choose(false)
+  seeds.choose(true)
+  expect([303_000, 303_500].filter(callsAt)).toEqual([303_500])
+})
