@@ -25,6 +25,8 @@ export interface AdmissionHooks {
   names(): { readonly named: Uid; readonly remembers?: boolean }
   /** This node stood still while all others of its cluster ended, and cannot go on alone. */
   isLeftOver(): boolean
+  /** It stood still alone, and may be about to find the next cluster: a newcomer would confirm it beside that one. */
+  isLooking?(): boolean
   /** This node itself holds the process for gone. */
   seesGone(uid: Uid): boolean
   /** This node itself watches and hears it. Then it is not replaced, whatever others say: right after a cut old accusations are still about. */
@@ -56,8 +58,8 @@ export class Admission {
   private readonly env: Env
   private readonly hooks: AdmissionHooks
   private readonly pending = new Map<Uid, PendingJoin>()
-  /** Of whom it is not known yet whether the nodeId is theirs; nothing is done for them. */
-  private readonly unidentified = new Map<Uid, PendingJoin>()
+  /** Of whom it is not known yet whether the nodeId is theirs, or whether this cluster goes on; nothing is done for them. */
+  private readonly postponed = new Map<Uid, PendingJoin>()
   /** Outsiders that asked while this node was one itself; told as soon as it is a member. */
   private readonly asked = new Set<Uid>()
 
@@ -133,7 +135,7 @@ export class Admission {
 
   linkDown(uid: Uid): void {
     this.pending.delete(uid)
-    this.unidentified.delete(uid)
+    this.postponed.delete(uid)
     this.asked.delete(uid)
     this.expected.delete(uid)
     this.newcomers.delete(uid)
@@ -155,7 +157,7 @@ export class Admission {
     const { nowMs } = this.env
     const join = { peer, request, sinceMs: this.pending.get(peer.uid)?.sinceMs ?? nowMs, askedMs: nowMs }
     const verdict = this.env.settings.identify?.(peer, request.proof) ?? 'owner'
-    if (verdict === 'unknown') return this.postpone(join)
+    if (verdict === 'unknown' || this.hooks.isLooking?.() === true) return this.postpone(join)
     const refusal = verdict === 'impostor' ? 'notTheOwner' : this.refusalOf(peer, known, request)
     if (refusal !== undefined) this.refuse(peer, refusal)
     else this.consider(join)
@@ -163,7 +165,7 @@ export class Admission {
 
   /** Whoever is not let in here in time asks elsewhere by itself. */
   private postpone(join: PendingJoin): void {
-    if (this.unidentified.size < CORE_LIMITS.pendingJoinsMax) this.unidentified.set(join.peer.uid, join)
+    if (this.postponed.size < CORE_LIMITS.pendingJoinsMax) this.postponed.set(join.peer.uid, join)
   }
 
   probed(uid: Uid, outcome: 'alive' | 'gone' | 'unknown'): void {
@@ -192,10 +194,10 @@ export class Admission {
       this.invited.delete(uid)
       this.env.calls.disconnect('invitation', address)
     }
-    if (this.unidentified.size === 0 && this.pending.size === 0) return
-    const unidentified = [...this.unidentified.values()]
-    this.unidentified.clear()
-    for (const { peer, request } of unidentified) this.join(peer, request)
+    if (this.postponed.size === 0 && this.pending.size === 0) return
+    const postponed = [...this.postponed.values()]
+    this.postponed.clear()
+    for (const { peer, request } of postponed) this.join(peer, request)
     for (const [joiner, request] of [...this.pending]) {
       const conflicts = this.conflicts(request.peer)
       // Whoever still wants in has asked again meanwhile: it may have gone, and nobody is to make room for it.
@@ -253,12 +255,12 @@ export class Admission {
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
-    if (this.pending.size + this.invited.size + this.newcomers.size + this.unidentified.size === 0)
+    if (this.pending.size + this.invited.size + this.newcomers.size + this.postponed.size === 0)
       return undefined
     const ends = [...this.pending.values()].map(({ sinceMs }) => sinceMs + VERIFY_TIMEOUT_MS)
     for (const { untilMs } of this.invited.values()) ends.push(untilMs)
     if (this.newcomers.size > 0) ends.push(this.welcomeAtMs())
-    if (this.unidentified.size > 0) ends.push(nowMs + IDENTIFY_AGAIN_MS)
+    if (this.postponed.size > 0) ends.push(nowMs + IDENTIFY_AGAIN_MS)
     return earliest(...ends.filter((at) => at > nowMs))
   }
 

@@ -65,6 +65,11 @@ export class Fence {
     return this.up
   }
 
+  /** It has nobody to ask, and waits a moment for a cluster that others may have founded meanwhile. */
+  get isLooking(): boolean {
+    return this.up && !this.hasOthers()
+  }
+
   /** It has just gone up, and work must stop, or a neighbour has answered: the rules are to be applied at once. */
   get isUrgent(): boolean {
     return (this.answered && this.longGap?.rollCall === undefined) || this.isNew

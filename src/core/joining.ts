@@ -411,7 +411,8 @@ export class Joining {
   private found(why: string): void {
     const { self, roles, appVersion, site } = this.env.settings
     const alone = this.env.isEnough([{ uid: self.uid, status: 'up', roles }])
-    this.env.state.lineage = { generation: 0, founder: self.uid, peak: 0 }
+    // From its first word on it goes before a member that is left over from the last cluster, which has no peak.
+    this.env.state.lineage = { generation: 0, founder: self.uid, peak: alone ? 1 : 0 }
     this.env.state.addMember({
       uid: self.uid,
       nodeId: self.nodeId,

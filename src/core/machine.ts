@@ -128,6 +128,7 @@ export class Machine {
     this.admission = parts.add(
       new Admission(env, {
         names: () => this.joining.tell(),
+        isLooking: () => this.fence.isLooking,
         seesGone: (uid) => this.observation.seesGone(uid),
         isLeftOver: () => this.meeting.isLeftOver && !env.agreement.isEnough((uid) => uid === env.self),
         hears: (uid) => this.observation.isWatching(uid) && this.observation.sees(uid) === undefined,

@@ -287,7 +287,7 @@ it('founds alone later by the time that it stood still, and says who waits to re
   joining.excuse(500)
   expect(step(2499).status(1)).toBeUndefined()
   expect(step(2500).events().at(-1)).toMatchObject({ type: 'clusterFounded', returning: ['n2'] })
-  expect(s.state.lineage).toEqual({ generation: 0, founder: uid(1), peak: 0 })
+  expect(s.state.lineage).toEqual({ generation: 0, founder: uid(1), peak: 1 })
 })
 
 it('forgets the refusals of an address that is linked, and not that a member was there', () => {
