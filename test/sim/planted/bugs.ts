@@ -148,7 +148,7 @@ export const BUGS: readonly Bug[] = [
     replace: `const isUnfinished = (c) => c !== connection && ['connecting', 'helloSent', 'awaitReady'].includes(c.phase) && (c.expected ?? c.hello?.uid) === hello.uid
     if (isLink && ([...this.links.connections.all()].some(isUnfinished) || !this.links.wouldWin(this.peers.get(hello.uid), hello.dial, hello.uid))) {`,
     rule: 'verdictsAreTrue',
-    from: 22,
+    from: 23,
     // Both ends dial at once when the cut heals, and news travels so slowly that the dials cross.
     aim: (plan) =>
       struckBy(
@@ -209,13 +209,13 @@ export const BUGS: readonly Bug[] = [
     find: 'Math.min(gift, GIFTS_MAX)',
     replace: '0',
     rule: 'fencesRise',
-    from: 2,
+    from: 13,
     // Nobody hears that a node has begun with a unit: else the directory tells the next owner of its fence.
     aim: ({ seed }) => ({
       seed,
       nodes: 3,
       settings: { ...PLAN_DEFAULTS, latencyMinMs: 200, latencyMaxMs: 200, shards: 6 },
-      faults: [{ kind: 'cut', atMs: 4600 + seed * 100, forMs: 40_000, nodes: [2], others: [] }],
+      faults: [{ kind: 'cut', atMs: 2000 + seed * 100, forMs: 40_000, nodes: [2], others: [] }],
       faultsMs: 45_000,
     }),
   },

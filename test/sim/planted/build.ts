@@ -28,17 +28,21 @@ export class PlantedBuild {
     cpSync(join(ROOT, 'dist'), this.dir, { recursive: true, filter: isCode })
   }
 
-  /** Plants the bug, runs the plans until a rule is violated, and takes the bug out again. */
-  async runWith(bug: Edit, plans: readonly Plan[]): Promise<Caught | undefined> {
-    const path = join(this.dir, bug.file.replace(/\.ts$/, '.js'))
-    const before = readFileSync(path)
-    writeFileSync(path, transpile(sourceWith(bug)))
+  /** Makes the edits, runs the plans until a rule is violated, and takes the edits back. */
+  async runWith(edits: readonly Edit[], plans: readonly Plan[]): Promise<Caught | undefined> {
+    const sources = new Map<string, string>()
+    for (const edit of edits) {
+      const path = join(this.dir, edit.file.replace(/\.ts$/, '.js'))
+      sources.set(path, sourceWith(edit, sources.get(path)))
+    }
+    const before = [...sources.keys()].map((path) => [path, readFileSync(path)] as const)
+    for (const [path, source] of sources) writeFileSync(path, transpile(source))
     const runner = new PlanRunner(this.dir)
     try {
       return await runner.firstCaught(plans)
     } finally {
       runner.end()
-      writeFileSync(path, before)
+      for (const [path, bytes] of before) writeFileSync(path, bytes)
     }
   }
 
@@ -53,8 +57,11 @@ export class PlantedBuild {
 }
 
 /** Throws where the source has moved on, and the edit has no place any more. */
-export function sourceWith({ file, find, replace }: Edit): string {
-  const parts = readFileSync(join(ROOT, 'src', file), 'utf8').split(find)
+export function sourceWith(
+  { file, find, replace }: Edit,
+  source = readFileSync(join(ROOT, 'src', file), 'utf8'),
+): string {
+  const parts = source.split(find)
   if (parts.length !== 2)
     throw new Error(`src/${file} has this text ${parts.length - 1} times, not once: ${find}`)
   return parts.join(replace)

@@ -34,7 +34,7 @@ export const LOST_WORK: readonly Bug[] = [
     find: 'const awaits = isNew ? this.#awaited : this.#overdue()',
     replace: 'const awaits = undefined',
     rule: 'keptStateGoesOn',
-    from: 1,
+    from: 2,
     aim: underPlan('founder-stands-still-with-an-older-state'),
   },
 ]

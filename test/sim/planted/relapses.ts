@@ -33,7 +33,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'unit-is-left-from-a-cluster-that-gave-way',
     'oneOwner',
-    12,
+    1,
     'services/units/runner.ts',
     'gifts[at] !== 0',
     'true',
@@ -41,7 +41,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'quorum-changes-between-two-saves',
     'keptStateGoesOn',
-    7,
+    3,
     'services/snapshots/witnesses.ts',
     'this.#known.clear()',
     '{}',
@@ -65,7 +65,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'empty-holder-is-given-an-older-copy',
     'keptStateGoesOn',
-    4,
+    3,
     'services/snapshots/copy-care.ts',
     'record.missing?.at ?? []',
     '[]',
@@ -106,7 +106,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'exiting-witness-counts-again',
     'keptStateGoesOn',
-    173,
+    4,
     'services/snapshots/witnesses.ts',
     "'memberDowned', ",
     '',
@@ -146,7 +146,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    25,
+    6,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -154,7 +154,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'last-words-beside-a-marked-member',
     'oneCluster',
-    3,
+    1,
     'core/agreement.ts',
     "member.downReason === 'operator' || !isOut",
     "(member.status === 'down' && member.origin !== member.uid) || !isOut",
@@ -162,7 +162,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'two-die-before-any-roll-call',
     'verdictsAreTrue',
-    3,
+    1,
     'core/roll-call.ts',
     'verdicts.culprits.has(this.env.self)',
     'false',
@@ -235,7 +235,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'state-comes-back-from-a-second-cluster',
     'everyUnitHasAnOwner',
-    1,
+    5,
     'services/snapshots/copied-shelf.ts',
     'return originsAfter(mark, this.#parts.affiliationOf)',
     'return undefined',
@@ -260,7 +260,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'member-has-not-heard-of-the-new-lineage',
     'endsHaveCauses',
-    1,
+    2,
     'core/lineage.ts',
     'a.generation < b.generation && (',
     'false && (',
@@ -268,7 +268,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'lineage-begins-anew-after-it-was-told',
     'oneCluster',
-    1,
+    4,
     'core/meeting.ts',
     'this.claim(lineage)',
     'void 0',
@@ -292,7 +292,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'holders-come-back-from-a-second-cluster',
     'keptStateGoesOn',
-    1,
+    12,
     'services/snapshots/holders.ts',
     'owns.filter(isHolding).sort(newestFirst)[0] ?? noted',
     'noted',
@@ -308,7 +308,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'lone-member-wakes-in-a-back-off',
     'oneCluster',
-    1,
+    5,
     'core/meeting.ts',
     'this.searchAnewIfLeftOver()',
     '',
@@ -362,4 +362,36 @@ export const RELAPSES: readonly Bug[] = [
     'true',
   ),
   relapse('only-seed-wakes-beside-those-it-lost', 'oneCluster', 1, 'core/fence.ts', 'hasLostSome ||', ''),
+  relapse(
+    'two-loops-block-at-once',
+    'verdictsAreTrue',
+    1,
+    'cluster/driver.ts',
+    '!batch.some(isStall)',
+    'true',
+  ),
+  relapse(
+    'place-comes-free-in-the-last-second',
+    'newcomersComeIn',
+    1,
+    'core/admission.ts',
+    "this.env.calls.keep('welcome', peer.address)",
+    '',
+  ),
+  relapse(
+    'leader-wakes-and-forgets-who-has-left',
+    'leavingIsNoFault',
+    1,
+    'core/pruning.ts',
+    'gapMs >= settings.fenceAfterMs',
+    'false',
+  ),
+  relapse(
+    'disk-returns-with-a-state-of-the-same-version',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/strangers.ts',
+    'namesAll ? false : undefined',
+    'undefined',
+  ),
 ]
