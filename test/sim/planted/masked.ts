@@ -18,6 +18,7 @@ const SHORTER_WAIT_ALONE = edit('core/founding.ts', 'return this.isReferee() ?',
 const FORGETS_ON_WAKING = edit('core/pruning.ts', 'gapMs >= settings.fenceAfterMs', 'false')
 const OLD_STALLS = edit('cluster/driver.ts', '!batch.some(isStall)', 'true')
 const NAMES_THE_LEFT_OVER = edit('core/nomination.ts', 'return hasAsked ||', 'return true ||')
+const ADMITS_ON_WAKING = edit('core/fence.ts', 'this.up && !this.hasOthers()', 'false')
 
 /** By their titles. */
 export const MASKED: Readonly<Record<string, readonly Edit[]>> = {
@@ -25,6 +26,7 @@ export const MASKED: Readonly<Record<string, readonly Edit[]>> = {
   'copy on a newcomer never welcomed': [LINK_LOST, NAMES_THE_LEFT_OVER],
   'namesake is remembered as moved': [STRANGERS_CALLED_SELDOM],
   'voter is lost to a former member': [LINK_LOST, LONGER_WAIT],
+  'leader wakes and forgets who has left': [ADMITS_ON_WAKING],
   'link outlives a removal': [LINK_LOST, FORGETS_ON_WAKING],
   'founder waits long for min members': [LINK_LOST, SEED_CALLED_SELDOM],
   'former holder comes late and first': [LINK_LOST, SEED_CALLED_SELDOM],
@@ -36,7 +38,6 @@ export const MASKED: Readonly<Record<string, readonly Edit[]>> = {
   'place comes free in the last moment': [LINK_LOST],
   'members wake after their referee is back': [LINK_LOST],
   'newcomer is up when it wakes': [LINK_LOST],
-  'founder stands still with an older state': [LINK_LOST],
   'old beats let a restart pass': [LINK_LOST],
   'restart is removed and votes': [LINK_LOST],
   'owner that reaches nobody hands on': [LINK_LOST],
