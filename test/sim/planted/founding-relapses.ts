@@ -71,7 +71,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'two-newcomers-are-left-alone',
     'oneCluster',
-    57,
+    1,
     'core/nomination.ts',
     'TURNS_MAX = 3',
     'TURNS_MAX = 0',
@@ -186,7 +186,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'namesake-is-remembered-as-moved',
     'oneCluster',
-    7,
+    1,
     'core/moves.ts',
     '!this.forgetful.has(nodeId)',
     'true',
@@ -231,17 +231,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'this.env.agreement.forgetRestarts()',
     '',
   ),
-  {
-    ...relapse(
-      'members-wake-after-their-referee-is-back',
-      'oneCluster',
-      1,
-      'core/fence.ts',
-      'this.paused(earlyGapMs)',
-      '{}',
-    ),
-    title: 'newcomer is up when it wakes',
-  },
+  relapse('newcomer-is-up-when-it-wakes', 'oneCluster', 1, 'core/fence.ts', 'this.paused(earlyGapMs)', '{}'),
   relapse(
     'two-leave-the-founding-to-each-other',
     'oneClusterAgain',

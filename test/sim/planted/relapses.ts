@@ -81,7 +81,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'former-holder-comes-late-and-first',
     'keptStateGoesOn',
-    40,
+    1,
     'services/snapshots/witnesses.ts',
     'at.some(hasJustCome)',
     'false',
