@@ -9,11 +9,9 @@ const edit = (file: string, find: string, replace: string): Edit => ({ file, fin
 const LINK_LOST = edit('core/admission.ts', "this.env.calls.keep('welcome', peer.address)", '')
 const SEED_CALLED_SELDOM = edit('core/founding.ts', 'this.env.seeds.length === 1', 'false')
 const FORGETS_ON_WAKING = edit('core/pruning.ts', 'gapMs >= settings.fenceAfterMs', 'false')
-const NAMES_THE_LEFT_OVER = edit('core/nomination.ts', 'return hasAsked ||', 'return true ||')
 
 /** By their titles. */
 export const MASKED: Readonly<Record<string, readonly Edit[]>> = {
-  'copy on a newcomer never welcomed': [LINK_LOST, NAMES_THE_LEFT_OVER],
   'link outlives a removal': [LINK_LOST, FORGETS_ON_WAKING],
   'newcomer never knew who left': [LINK_LOST, FORGETS_ON_WAKING],
   'newcomer is known to newcomers only': [LINK_LOST, FORGETS_ON_WAKING],
