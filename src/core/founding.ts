@@ -317,7 +317,7 @@ export class Founding {
 
   /**
    * Others that this node can ask, besides its last members, may have founded a cluster since: they are waited for a little where they are
-   * silent, and longer by whoever decides alone, since it was alone in its last cluster. Several may have founded one while its
+   * silent, and longer by whoever decides alone, since it was alone in its last cluster. They may have founded one while its
    * process was gone: no quiet time ends that.
    */
   private listenMs(isAlone: boolean, silentCount: number): number {
@@ -327,18 +327,7 @@ export class Founding {
     if (!isAlone || calleeCount === 0) return silentCount === 0 ? 0 : LISTEN_MS
     if (silentCount === 0) return LISTEN_MS
     const aloneMs = this.foundsAloneMs() - this.startedMs
-    if (this.mayPassForGone()) return aloneMs
-    if (calleeCount === 1) return seedNodeTimeoutMs
     return this.isReferee() ? Math.max(seedNodeTimeoutMs, this.quorum.quietMs()) : aloneMs
-  }
-
-  /** This node has moved, and somebody is silent who remembers it at its old address: that one finds no process there, and waits for nobody. */
-  private mayPassForGone(): boolean {
-    const { lastMembers, self } = this.env.settings
-    return (
-      lastMembers.some(({ nodeId, address }) => nodeId === self.nodeId && !this.isOwn(address)) &&
-      lastMembers.some(({ nodeId, address }) => nodeId !== self.nodeId && this.isSilentAt(address))
-    )
   }
 
   private isSilentAt(address: Address): boolean {

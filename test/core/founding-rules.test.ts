@@ -111,7 +111,7 @@ it('left alone asks a rival once more, each time', () => {
 it.each([
   [[1], [], 0],
   [[2], [2], 1000],
-  [[2], [], 5000],
+  [[2], [], 120_000],
   [[2, 3], [2], 120_000],
 ])('alone in its last cluster, with seeds %j of which %j refuse, listens for %i', (seeds, refusing, ms) => {
   const { s, founding, founds } = setUp({ ...remembering(1), seeds: seeds.map(at) })

@@ -148,8 +148,16 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'oneCluster',
     1,
     'core/founding.ts',
-    'if (this.mayPassForGone())',
-    'if (false)',
+    ': aloneMs',
+    ': seedNodeTimeoutMs',
+  ),
+  relapse(
+    'only-other-seed-founds-meanwhile',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    ': aloneMs',
+    ': calleeCount === 1 ? seedNodeTimeoutMs : aloneMs',
   ),
   relapse(
     'moved-member-is-heard-before-a-restart',
