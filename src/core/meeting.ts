@@ -351,7 +351,7 @@ export class Meeting {
           this.contacts.delete(peer.uid)
         if (!this.isElsewhere(peer.uid)) continue
       }
-      const judgement = this.isInDoubt ? undefined : this.judgementOf(contact)
+      const judgement = this.isInDoubt && !this.hasNothingToLose(card) ? undefined : this.judgementOf(contact)
       if (judgement === undefined) continue
       const other: OtherCluster = { ...peer, lineage: card.lineage, ...judgement }
       list.push(other)
@@ -378,6 +378,13 @@ export class Meeting {
     const leaders = [...this.contacts.values()].flatMap(({ card }) => card.leader ?? [])
     env.calls.only('meeting', this.leads ? leaders : [])
     if (!isSameList(list, this.list)) this.list = list
+  }
+
+  /** Nobody is up here, and nobody is in reach who could end the doubt: this node would wait beside that cluster until it gives up. */
+  private hasNothingToLose(card: ClusterCard): boolean {
+    const { env } = this
+    const isLost = ({ uid }: MemberEntry) => uid === env.self || env.isUnreachable(uid)
+    return !env.formed && this.isAhead(card) && env.living().every(isLost)
   }
 
   private judgementOf(contact: Contact): Judgement | undefined {

@@ -394,4 +394,12 @@ export const RELAPSES: readonly Bug[] = [
     'namesAll ? false : undefined',
     'undefined',
   ),
+  relapse(
+    'newcomer-wakes-beside-the-next-cluster',
+    'newcomersComeIn',
+    1,
+    'core/meeting.ts',
+    '!this.hasNothingToLose(card)',
+    'true',
+  ),
 ]
