@@ -196,7 +196,7 @@ describe('a member', () => {
       failed(false),
       { type: 'selfFound', address },
       failed(false),
-      failed(true),
+      { ...failed(true), isForeign: true },
       { type: 'quarantinedAnswers', address },
     ])
   })

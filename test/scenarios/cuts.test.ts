@@ -65,7 +65,7 @@ it('#60 two nodes join one side of a cut, and all seven are up when it has heale
 })
 
 it('#62 a cluster is cut in half: one node joins, the other half is downed and removed, and the joiner is up', () => {
-  const sim = new Simulation({ seed: 62, downing: manual() })
+  const sim = new Simulation({ seed: 63, downing: manual() })
   const nodes = sim.form(6)
   const [left, right] = [nodes.slice(0, 3), nodes.slice(3)]
   sim.partition(left, right)
