@@ -317,7 +317,9 @@ export class Meeting {
     this.unaware.choose(leads && seeds.every(isFree))
     if (!leads && !(maySearch && seeds.every(isFree))) return calls.only('search', [])
     const elsewhere = [...seeds, ...this.estrangement.addresses(), ...this.missed()]
-    calls.only('search', elsewhere.filter(isFree))
+    // Its own address is free, too, in the step in which this node goes down.
+    const isOther = (address: Address) => !sameAddress(address, this.env.settings.self.address)
+    calls.only('search', elsewhere.filter(isFree).filter(isOther))
     this.remindMs = this.env.nowMs
   }
 
