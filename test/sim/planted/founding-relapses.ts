@@ -30,7 +30,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
-    7,
+    12,
     'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',
@@ -38,7 +38,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-has-lost-its-disk',
     'keptStateGoesOn',
-    5,
+    16,
     'core/joining.ts',
     'this.founding.returning()',
     '[]',
@@ -46,7 +46,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'only-a-newcomer-remembers',
     'comesToRest',
-    121,
+    138,
     'core/nomination.ts',
     '!(isAlike && this.leavesItTo(other))',
     '(!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)',
@@ -226,7 +226,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-wakes-to-old-questions',
     'oneCluster',
-    7,
+    49,
     'core/founding.ts',
     'this.env.nowMs < this.staleUntilMs',
     'false',

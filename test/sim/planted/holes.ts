@@ -141,7 +141,7 @@ export const HOLES: readonly Bug[] = [
     find: 'return own.peak < other.peak',
     replace: 'return true',
     rule: 'oneCluster',
-    from: 12,
+    from: 18,
     // Else the smaller one would be gone before the others hear of it.
     aim: (plan) =>
       supervised(plan, 7, [{ forMs: 70_000, nodes: [1, 2, 3] }], {
