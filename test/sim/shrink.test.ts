@@ -74,7 +74,7 @@ describe('shrinking', () => {
     expect(shrunk.outcome.violation?.rule).toBe(failed.violation?.rule)
     expect(shrunk.plan).toMatchObject({
       faults: [],
-      settings: { ...PLAN_DEFAULTS, joinTimeoutMs: 1, latencyMaxMs: 200, minMembers: 2 },
+      settings: { ...PLAN_DEFAULTS, joinTimeoutMs: 1, minMembers: 4 },
     })
     expect((await shrink(plan, failed)).plan).toEqual(shrunk.plan)
   })
