@@ -12,7 +12,7 @@ import { type Comeback, Comebacks } from './comebacks.js'
 import { CounterSums } from './counter-sums.js'
 import type { DeathWatches } from './death-watches.js'
 import { Deferred } from './deferred.js'
-import type { Closed, ShellEvent, ShellEventType } from './events.js'
+import type { Closed, ShellEvent } from './events.js'
 import {
   type Ending,
   type Holder,
@@ -21,7 +21,14 @@ import {
   type NodeIdentity,
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
-import { type LastMembersKeeper, lastMembersOf, othersOf, stayersOf, withMissed } from './last-members.js'
+import {
+  changesLastMembers,
+  type LastMembersKeeper,
+  lastMembersOf,
+  othersOf,
+  stayersOf,
+  withMissed,
+} from './last-members.js'
 import type { ResolvedOptions } from './member-options.js'
 import { MembersMemory } from './members-memory.js'
 import type { Membership } from './membership.js'
@@ -63,16 +70,6 @@ export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' 
   /** From now on `next` stands for it. */
   moveTo(next: Incarnation): void
 }
-
-const COMES_OR_GOES: ReadonlySet<ShellEventType> = new Set([
-  'memberJoined',
-  'memberWeaklyUp',
-  'memberUp',
-  'memberExited',
-  'memberRemoved',
-  // From then on all know who was removed.
-  'convergenceReached',
-])
 
 export class Incarnations {
   readonly #options: ResolvedOptions
@@ -220,9 +217,7 @@ export class Incarnations {
 
   #note(event: ClusterEvent): void {
     this.#staying.noted(event)
-    // Of who comes up quickly, and of those that a newcomer finds, nothing earlier is told.
-    if (COMES_OR_GOES.has(event.type) || event.type === 'foundingWaits')
-      this.#memory.changed(this.#membersNow)
+    if (changesLastMembers(event)) this.#memory.changed(this.#membersNow)
   }
 
   readonly #membersNow = (): readonly LastMember[] | undefined =>

@@ -1,10 +1,27 @@
 /** What a node remembers of the last cluster that it was in, so that it finds that one again before it founds another. */
 import type { Uid } from '../core/address.js'
-import type { ClusterState, Member, MemberStatus } from '../core/model.js'
+import type { ClusterEvent, ClusterState, Member, MemberStatus } from '../core/model.js'
 import type { LastMember } from '../core/settings.js'
 
 /** Of those that are asked without a vote: those of a large cluster are too many. */
 const FORMER_MAX = 15
+
+const CHANGES: ReadonlySet<ClusterEvent['type']> = new Set([
+  'memberJoined',
+  'memberWeaklyUp',
+  // Of who comes up quickly, and of those that a newcomer finds, nothing earlier is told.
+  'memberUp',
+  'memberExited',
+  'memberRemoved',
+  // From then on all know who was removed.
+  'convergenceReached',
+  // Somebody may have been heard at a new address.
+  'foundingWaits',
+])
+
+export function changesLastMembers({ type }: ClusterEvent): boolean {
+  return CHANGES.has(type)
+}
 
 export interface LastMembersKeeper {
   /** Read once, before the first join. Empty where nothing is remembered. */

@@ -4,8 +4,12 @@ import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import { type LastMembersKeeper, withFormer } from './last-members.js'
 
-/** A cluster that forms or changes is written down once. */
-const SETTLE_MS = 1000
+/**
+ * Whoever is killed before it has written remembers too few, and may take them for a majority. Among few members each one decides that, and a look
+ * costs nothing; among many it is the reverse, and changes are gathered.
+ */
+const SETTLE_PER_MEMBER_MS = 2
+const SETTLE_MAX_MS = 1000
 
 /** Undefined: this node is in no cluster, and what is remembered stands. */
 type Look = () => readonly LastMember[] | undefined
@@ -49,7 +53,8 @@ export class MembersMemory {
   /** Looks in a moment. */
   changed(look: Look): void {
     if (this.#keeper === undefined && !this.#comesBack) return
-    this.#timer ??= this.#clock.schedule(SETTLE_MS, () => this.settle(look))
+    const settleMs = Math.min(SETTLE_MAX_MS, this.#members.length * SETTLE_PER_MEMBER_MS)
+    this.#timer ??= this.#clock.schedule(settleMs, () => this.settle(look))
   }
 
   /** Its cluster has given way to another one, and must not be founded anew. */

@@ -72,6 +72,24 @@ describe('the memory of members', () => {
     expect(write.mock.calls).toEqual([[[known(2), { ...known(1), isFormer: true }]], [[]]])
   })
 
+  it.each([
+    [3, 6],
+    [2000, 1000],
+  ])('writes a change among %i members after %i ms, each time', (count, afterMs) => {
+    const [clock, write] = [new VirtualClock(), vi.fn()]
+    const memory = new MembersMemory({ read: async () => [], write }, clock, silent)
+    const members = Array.from({ length: count }, (_, i) => known(i + 1))
+    memory.settle(() => members)
+    for (const next of [members.toReversed(), members]) {
+      write.mockClear()
+      memory.changed(() => next)
+      clock.runFor(afterMs - 1)
+      expect(write).not.toHaveBeenCalled()
+      clock.runFor(1)
+      expect(write.mock.calls).toEqual([[next]])
+    }
+  })
+
   it('is empty where it cannot be read, and says so', async () => {
     const { lines, logger } = recordingLogger()
     const memory = new MembersMemory(

@@ -1,5 +1,6 @@
 /** Runs a plan under all rules: faults, then healing, then the cluster must come to rest in time. */
 
+import { changesLastMembers } from '../../cluster/last-members.js'
 import { formatAddress, type Uid } from '../../core/address.js'
 import { strategyOf } from '../../core/downing/choice.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
@@ -22,14 +23,6 @@ import { type SimNode, Simulation } from './simulation.js'
 import { siteSettings } from './sites/layout.js'
 import { Sites } from './sites/sites.js'
 import { Truth } from './truth.js'
-
-/** As in a live node (`cluster/incarnations.ts`). */
-const CHANGES_MEMORY: ReadonlySet<string> = new Set([
-  'memberUp',
-  'memberExited',
-  'memberRemoved',
-  'convergenceReached',
-])
 
 export interface RunResult {
   readonly plan: Plan
@@ -144,8 +137,7 @@ export class Run {
         name: 'triggers',
         step: ({ node, events }) => {
           for (const event of events) this.injector.heard(event)
-          if (events.some(({ type }) => CHANGES_MEMORY.has(type) || type === 'foundingWaits'))
-            fleet().noteMembers(node)
+          if (events.some(changesLastMembers)) fleet().noteMembers(node)
         },
       },
       {
