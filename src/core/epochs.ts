@@ -38,6 +38,9 @@ const VIEWS_MAX = 32
 /** Two nodes that both take themselves for the leader must not outbid each other at the speed of the network. */
 const OUTBID_INTERVAL_MS = 100
 
+/** Time for gossip to even out two views. */
+const ASK_AGAIN_MS = 1000
+
 const NEWCOMERS: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp'])
 
 /** Who leads before whom. */
@@ -323,12 +326,8 @@ export class Epochs {
     if (outbid && nowMs < this.lastOutbidMs + OUTBID_INTERVAL_MS) return
     if (outbid) this.lastOutbidMs = nowMs
     if (current !== undefined && !outbid) {
-      // Whoever came up by the last one need not report it: the next one is for them too.
-      const isOver = current.isDone || this.hasConverged
-      // Somebody may have reported in a view that was never the leader's.
-      const isOutdated = !isOver && current.views.length > 1
-      if (!isOutdated && !(isOver && this.isStale(current))) return
-      const waitMs = isOutdated ? OUTBID_INTERVAL_MS : 0
+      const waitMs = this.nextCutAfterMs(current)
+      if (waitMs === undefined) return
       const dueMs = current.atMs + waitMs + current.reporters * PACE.cutMs
       if (nowMs < dueMs) {
         this.cutDueMs = dueMs
@@ -366,6 +365,22 @@ export class Epochs {
     const { nowMs } = this.env
     // What is due already waits for something else.
     return nextAfter(nowMs, this.lastOutbidMs + OUTBID_INTERVAL_MS, this.cutDueMs)
+  }
+
+  /** Undefined where this one will do. */
+  private nextCutAfterMs(cut: Cut): number | undefined {
+    // Whoever came up by the last one need not report it: the next one is for them too.
+    if (cut.isDone || this.hasConverged) return this.isStale(cut) ? 0 : undefined
+    // Somebody may have reported in a view that was never the leader's.
+    if (cut.views.length > 1) return OUTBID_INTERVAL_MS
+    return this.isReportedInOtherView(cut) ? ASK_AGAIN_MS : undefined
+  }
+
+  /** By whoever is in the way. An epoch is reported once, also by a member that knew less than the leader then, and has caught up since. */
+  private isReportedInOtherView({ number, views }: Cut): boolean {
+    const member = this.env.living()[this.lastObstacle]
+    if (member === undefined || !this.hasReported(member.uid)) return false
+    return this.reasonAgainst(member, { number, leader: this.env.self }, false, views) === 'unseen'
   }
 
   private cutAbove(ceiling: Epoch, own: ReplicatedState['ownPresence']): void {

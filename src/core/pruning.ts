@@ -31,7 +31,7 @@ export class Pruning {
 
   settle(): void {
     const { env } = this
-    this.startedMs ??= env.nowMs
+    if (this.startedMs === undefined) this.start()
     this.note()
     this.heedFloor()
     if (this.since.size === 0) this.nextLookMs = undefined
@@ -57,6 +57,15 @@ export class Pruning {
 
   nextDeadline(): number | undefined {
     return this.nextLookMs
+  }
+
+  /** What came with the welcome, and lies below the floor, goes at the next raise: else newcomers would hand it on to each other for ever. */
+  private start(): void {
+    const { state, nowMs, settings } = this.env
+    this.startedMs = nowMs
+    this.heededFloor = state.floor
+    for (const { uid } of state.tombstones())
+      if (uid <= state.floor) this.since.set(uid, nowMs - settings.tombstoneKeepMs / 2)
   }
 
   private lookEveryMs(): number {

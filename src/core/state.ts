@@ -244,7 +244,7 @@ export class ReplicatedState {
       if (uid > floor) break
       if (vector.has(uid) || status === 'removed') continue
       if ((vector.get(origin) ?? (origin > floor ? 0 : seq)) < seq) continue
-      // A newcomer keeps no removal below the floor, however fresh: this one may have left a moment ago.
+      // A newcomer of 9bb8f11 keeps no removal below the floor, however fresh: this one may have left a moment ago.
       const downReason = this.presences.get(uid)?.exitConfirmed === true ? 'none' : 'strategy'
       if (status === 'exiting') this.changeMember(uid, { status: 'removed', cause: 'left', downReason })
       else this.changeMember(uid, { status: 'removed', cause: 'downed' })
@@ -272,13 +272,14 @@ export class ReplicatedState {
 
   private mergeEntries(delta: Delta, from: Uid): void {
     const floorBefore = this.floor
+    const isNewcomer = this.members.size === 0
     for (const { floor } of delta.presences) this.raiseFloor(floor)
-    const strangers = this.strangersOf(delta, floorBefore)
+    const strangers = this.strangersOf(delta, floorBefore, isNewcomer)
     if (strangers.length > 0) this.seats.seat(strangers)
     const hidden: Uid[] = []
     for (const entry of delta.members) {
-      // An old word on somebody forgotten. A newcomer, which knows nothing yet, takes all members that it is given.
-      const isPast = entry.status === 'removed' || entry.uid <= floorBefore
+      // An old word on somebody forgotten. A newcomer takes all that it is given: a removal below the floor may be fresh, and others may hear of it here.
+      const isPast = (entry.status === 'removed' && !isNewcomer) || entry.uid <= floorBefore
       if (isPast && this.isForgotten(entry.uid)) continue
       const current = this.members.get(entry.uid)
       const isNews = current === undefined || (current !== entry && compareMemberEntries(entry, current) > 0)
@@ -315,14 +316,14 @@ export class ReplicatedState {
   }
 
   /** Uids that have no place yet and are to get one: all at once, since everybody moves. */
-  private strangersOf(delta: Delta, floorBefore: Uid): readonly Uid[] {
+  private strangersOf(delta: Delta, floorBefore: Uid, isNewcomer: boolean): readonly Uid[] {
     const strangers: Uid[] = []
     const note = (uid: Uid, isWelcome: boolean): void => {
       if (this.seats.placeOf(uid) === undefined && (isWelcome || !this.isForgotten(uid))) strangers.push(uid)
     }
     let last: Uid | undefined
     for (const { uid, origin, status } of delta.members) {
-      note(uid, status !== 'removed' && uid > floorBefore)
+      note(uid, (status !== 'removed' || isNewcomer) && uid > floorBefore)
       if (origin !== last) note(origin, false)
       last = origin
     }

@@ -56,6 +56,21 @@ it('takes no report in a view that it never had, and cuts anew when its own has 
   expect([102, 103].map(cut)).toEqual([1, 2])
 })
 
+it('asks again for a report in another view, though its own has not changed, and not for one that is missing', () => {
+  const { s, epochs, cut } = setUp()
+  cut()
+  s.report(2)
+  expect(cut(5000)).toBe(1)
+  s.report(3)
+  s.says(3, { view: { high: 1, low: 1 } })
+  expect(cut()).toBe(2)
+  s.report(2, 3)
+  s.says(3, { view: { high: 1, low: 1 } })
+  expect([cut(6001), epochs.nextDeadline(), cut(6002)]).toEqual([2, 6002, 3])
+  s.report(2, 3)
+  expect([epochs.hasConverged, cut(9000)]).toEqual([true, 3])
+})
+
 it.each([
   [31, true],
   [32, false],

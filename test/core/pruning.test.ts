@@ -45,6 +45,31 @@ describe('forgetting removed incarnations', () => {
     }
   })
 
+  it('has a newcomer keep a fresh removal below the floor, until the floor rises', () => {
+    const sim = new Simulation({ seed: 2, settings })
+    const old = sim.form(5)
+    const comeAndGo = (count: number) => {
+      sim.runFor(1000)
+      const guest = sim.start()
+      sim.runUntil(() => sim.agree(count + 1), 10_000, 'a guest is up')
+      sim.crash(guest)
+      sim.runUntil(() => sim.agree(count), 20_000, 'the guest is removed')
+    }
+    comeAndGo(5)
+    sim.runFor(2 * KEEP_MS)
+    for (const gone of old.slice(3)) {
+      sim.crash(gone)
+      sim.runUntil(() => sim.agree(4), 20_000, 'it is removed')
+      comeAndGo(4)
+      sim.runFor(0.8 * KEEP_MS)
+      const newcomer = sim.start()
+      sim.runUntil(() => sim.agree(5), 10_000, 'the newcomer is up')
+      expect(remembers(newcomer, gone)).toBe(true)
+      sim.runFor(0.4 * KEEP_MS)
+      expect(sim.running.some((n) => remembers(n, gone))).toBe(false)
+    }
+  })
+
   it('lets newcomers in as before', () => {
     const sim = new Simulation({ seed: 2, settings })
     const nodes = sim.form(5)
