@@ -105,11 +105,10 @@ export class Founding {
     return heard
   }
 
-  /** The nodeIds of those outside that were in a cluster before; or may have been let into the one that this node has heard of, without knowing. */
-  returning(): readonly string[] {
+  /** Those outside that were in a cluster before; or may have been let into the one that this node has heard of, without knowing. */
+  returning(): readonly UniqueAddress[] {
     const wasCluster = this.clusterAt !== undefined || this.env.settings.clusterAt.length > 0
-    const peers = [...this.outsiders.thatRemember(), ...(wasCluster ? this.heardVoters() : [])]
-    return [...new Set(peers.map(({ nodeId }) => nodeId))]
+    return [...this.outsiders.thatRemember(), ...(wasCluster ? this.heardVoters() : [])]
   }
 
   /** True while it may come to this node to found a cluster: the time to join does not run out meanwhile. */

@@ -425,8 +425,17 @@ export class Joining {
       cause: 'none',
       downReason: 'none',
     })
-    const returning = this.founding.returning()
-    this.env.publish({ type: 'clusterFounded', why, ...(returning.length > 0 && { returning }) })
+    const peers = this.founding.returning()
+    const returning = [...new Set(peers.map(({ nodeId }) => nodeId))]
+    const newestUid = peers
+      .map(({ uid }) => uid)
+      .sort()
+      .at(-1)
+    this.env.publish({
+      type: 'clusterFounded',
+      why,
+      ...(newestUid !== undefined && { returning, newestUid }),
+    })
     // Whoever grants admission only now belongs to another cluster: its state must not be mixed with this one.
     this.givenUp.clear()
     this.enter()

@@ -431,8 +431,13 @@ export type ClusterEvent =
       /** Present on members of a large cluster that leave the founding to others; `heard` and `missing` are those others. */
       readonly hasVote?: false
     }
-  /** This node has founded a cluster. `why` is a sentence. `returning`: the nodeIds of members of an earlier one that wait to join. */
-  | { readonly type: 'clusterFounded'; readonly why: string; readonly returning?: readonly string[] }
+  /** This node has founded a cluster. `why` is a sentence. `returning`: the nodeIds of members of an earlier one that wait to join; `newestUid`: the highest of their uids. */
+  | {
+      readonly type: 'clusterFounded'
+      readonly why: string
+      readonly returning?: readonly string[]
+      readonly newestUid?: Uid
+    }
   | { readonly type: 'convergenceReached' }
   | { readonly type: 'convergenceBlocked'; readonly by: readonly Blocker[] }
   | {

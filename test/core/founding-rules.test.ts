@@ -202,7 +202,7 @@ it('describes its voters, of which it is none by another name', () => {
   }
   founding.linkUp(peer(5))
   expect(founding.describe().match(/\d+/g)).toEqual(['1', '2', '3'])
-  expect(founding.returning()).toEqual(['n2'])
+  expect(founding.returning()).toMatchObject([{ nodeId: 'n2' }])
 })
 
 it('leaves it to a lower one to found alone, until that one has been silent for as long', () => {

@@ -160,10 +160,9 @@ export class WorkMachine {
   #note(event: ClusterEvent, nowMs: number): void {
     if (event.type === 'clusterFounded' && event.returning !== undefined)
       this.#returning = { nodeIds: event.returning, untilMs: nowMs + WORK_LIMITS.returningMs }
-    // Another process has taken its name, and may have another clock.
-    const isNameTaken = event.type === 'joinRejected' && event.reason === 'duplicateNodeId'
-    if (isNameTaken && this.#returning?.nodeIds.includes(event.node.nodeId))
-      this.#date.see(event.node.uid, nowMs)
+    // Its clock counts, whether or not it gets in: another process may take its name first.
+    if (event.type === 'clusterFounded' && event.newestUid !== undefined)
+      this.#date.see(event.newestUid, nowMs)
     if (event.type !== 'memberRemoved') return
     const { uid, nodeId, address } = event.member
     const marginMs = (event.downRemovalMarginMs ?? 0) + WORK_LIMITS.laterMs
