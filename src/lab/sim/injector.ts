@@ -99,8 +99,9 @@ export class Injector {
   }
 
   /** True when the fault has an end that concerns this node. */
-  private strike({ kind, forMs, others }: Fault, node: SimNode): boolean {
+  private strike(fault: Fault, node: SimNode): boolean {
     const { sim } = this
+    const { kind, forMs } = fault
     const isWell = node.ended === undefined && !node.frozen
     switch (kind) {
       case 'crash':
@@ -129,13 +130,20 @@ export class Injector {
         if (isWell) sim.command(node, { type: 'leave', uid: node.uid })
         return false
       case 'down':
-        for (const issuer of this.fleet.newest(others).slice(0, 1))
-          if (issuer.ended === undefined && !issuer.frozen)
-            sim.command(issuer, { type: 'down', uid: node.uid })
+        this.orderDown(fault, node)
         return false
       default:
         return false
     }
+  }
+
+  /** At the first of `others`; where none is named, at any member that knows the node. */
+  private orderDown({ others, atMs }: Fault, { uid }: SimNode): void {
+    const knows = (one: SimNode) => one.uid !== uid && one.state.members.some((m) => m.uid === uid)
+    const asked = others.length > 0 ? this.fleet.newest(others).slice(0, 1) : this.sim.running.filter(knows)
+    const able = asked.filter(({ ended, frozen }) => ended === undefined && !frozen)
+    const issuer = able[Math.floor(atMs) % able.length]
+    if (issuer !== undefined) this.sim.command(issuer, { type: 'down', uid })
   }
 
   private end(fault: Fault): void {

@@ -87,7 +87,7 @@ export const FAULT_KINDS = {
   join: 'a new node starts',
   copy: 'a second node starts with the nodeId of a living one',
   leave: 'leaves',
-  down: 'an operator marks it as down at another member',
+  down: 'an operator marks it as down at the first of others, else at any other member',
 } as const
 export type FaultKind = keyof typeof FAULT_KINDS
 
