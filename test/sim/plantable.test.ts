@@ -2,15 +2,15 @@
 import { expect, it } from 'vitest'
 import { ALL_BUGS } from './planted/all.js'
 import { sourceWith } from './planted/build.js'
-import { MASKED } from './planted/masked.js'
+import { SECOND_GUARDS } from './planted/second-guards.js'
 
 it('every planted bug has its one place in the source', () => {
   for (const bug of ALL_BUGS) expect(sourceWith(bug), bug.title).toContain(bug.replace)
 })
 
-it('so has each fix that is taken back beside one', () => {
-  for (const [title, edits] of Object.entries(MASKED)) {
+it('so has each second guard', () => {
+  for (const [title, edit] of Object.entries(SECOND_GUARDS)) {
     expect(ALL_BUGS.map((bug) => bug.title)).toContain(title)
-    for (const edit of edits) expect(sourceWith(edit), title).toContain(edit.replace)
+    expect(sourceWith(edit), title).toContain(edit.replace)
   }
 })

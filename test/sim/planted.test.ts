@@ -7,8 +7,8 @@ import { drawSwarm } from '../../src/lab/sim/plan/swarm.js'
 import { ALL_BUGS } from './planted/all.js'
 import type { Bug } from './planted/bugs.js'
 import { PlantedBuild } from './planted/build.js'
-import { MASKED } from './planted/masked.js'
 import { RELAPSES } from './planted/relapses.js'
+import { SECOND_GUARDS } from './planted/second-guards.js'
 
 const SEEDS = 200
 const isFull = process.env['SKEIN_PLANTED'] === 'all'
@@ -31,17 +31,17 @@ describe('planted bugs', () => {
     'catches: $title',
     async (bug) => {
       const plans = plansFor(bug)
-      const unmasking = MASKED[bug.title] ?? []
-      const caught = await build.runWith([bug, ...unmasking], plans)
+      const second = SECOND_GUARDS[bug.title]
+      const caught = await build.runWith(second === undefined ? [bug] : [bug, second], plans)
       expect(caught, 'no rule was violated').toBeDefined()
       expect(caught?.rule).toBe(bug.rule)
       const from = bug.from + plans.findIndex(({ seed }) => seed === caught?.seed)
       // A change of the protocol moves what a seed brings about, and each plan before the right one costs CI a second.
       if (!isFull && from !== bug.from) console.log(`'${bug.title}' is caught sooner with from: ${from}`)
       const tried = isFull ? plans : plans.filter(({ seed }) => seed <= (caught?.seed ?? 0))
-      if (unmasking.length > 0) {
+      if (second !== undefined) {
         const same = plans.filter(({ seed }) => seed === caught?.seed)
-        expect(await build.runWith(unmasking, same), 'with the other edits alone').toBeUndefined()
+        expect(await build.runWith([second], same), 'with the second edit alone').toBeUndefined()
       }
       // `plans.test.ts` runs the very same.
       if (RELAPSES.includes(bug) && caught?.seed === bug.aim(drawPlan(1)).seed && !isFull) return

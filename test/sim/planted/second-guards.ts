@@ -1,22 +1,32 @@
 /**
- * Bugs whose plans no longer lead to them, since another fix changes the run before it gets there. That one is taken back with them, and must break
- * no rule by itself. This shows that the rule notices the bug, not that its plan would: whoever finds a plan that does strikes it off here.
+ * Holes that are closed in two places, so that it takes two edits to open them. The second must break no rule under that plan by itself. A bug that its
+ * plan merely does not reach any more needs a new plan, not a line here.
  */
 import type { Edit } from './build.js'
 
-const edit = (file: string, find: string, replace: string): Edit => ({ file, find, replace })
-
-const LINK_LOST = edit('core/admission.ts', "this.env.calls.keep('welcome', peer.address)", '')
-const SEED_CALLED_SELDOM = edit('core/founding.ts', 'this.env.seeds.length === 1', 'false')
-const FORGETS_ON_WAKING = edit('core/pruning.ts', 'gapMs >= settings.fenceAfterMs', 'false')
-
-/** By their titles. */
-export const MASKED: Readonly<Record<string, readonly Edit[]>> = {
-  'link outlives a removal': [LINK_LOST, FORGETS_ON_WAKING],
-  'newcomer never knew who left': [LINK_LOST, FORGETS_ON_WAKING],
-  'newcomer is known to newcomers only': [LINK_LOST, FORGETS_ON_WAKING],
-  'disk returns with a state of the same version': [LINK_LOST, SEED_CALLED_SELDOM],
-  'place comes free in the last moment': [LINK_LOST],
-  'owner that reaches nobody hands on': [LINK_LOST],
-  'namesake keeps the latest clock out': [LINK_LOST],
+/** By the titles of their bugs. */
+export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
+  // Whoever wakes reads that the link is gone before it forgets the removal.
+  'link outlives a removal': {
+    file: 'core/pruning.ts',
+    find: 'gapMs >= settings.fenceAfterMs',
+    replace: 'false',
+  },
+  // Only a newcomer of 9bb8f11 drops the removal.
+  'newcomer never knew who left': {
+    file: 'core/state.ts',
+    find: 'this.members.size === 0',
+    replace: 'false',
+  },
+  'report is made in a view that lacks a removal': {
+    file: 'core/state.ts',
+    find: 'this.members.size === 0',
+    replace: 'false',
+  },
+  // Whoever makes room keeps the link to the one that is waiting for it.
+  'place comes free in the last moment': {
+    file: 'core/admission.ts',
+    find: "this.env.calls.keep('welcome', peer.address)",
+    replace: '',
+  },
 }
