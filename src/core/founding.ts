@@ -9,6 +9,7 @@
 import { type Address, NO_UID, parseAddress, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { type Env, earliest } from './env.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
+import { FoundingVotes } from './founding-votes.js'
 import type { Message } from './model.js'
 import { Moves } from './moves.js'
 import { NextVoters } from './next-voters.js'
@@ -30,6 +31,7 @@ export class Founding {
   readonly moves: Moves
   private readonly nomination: Nomination
   private readonly quorum: FoundingQuorum
+  readonly votes: FoundingVotes
   private readonly silent: SilentCallees
   private readonly nextVoters: NextVoters
   /** Other names of this node. */
@@ -42,10 +44,6 @@ export class Founding {
   private startedMs = 0
   /** What is read after a standstill may be as old as that, and whoever founds alone has nobody say it again. */
   private staleUntilMs = Number.NEGATIVE_INFINITY
-  /** Since when enough agree, also as `turn`; and whether they are to be asked once more. */
-  private agreedTurn: number | undefined
-  private agreedMs = 0
-  asksAgain = false
   /** Since when nothing speaks against founding. */
   private readyMs: number | undefined
   private toldMs: number | undefined
@@ -72,6 +70,14 @@ export class Founding {
     this.quorum = new FoundingQuorum(env, {
       heard: (voter) => this.heard(voter),
       refuses: (address) => this.refusals.has(address),
+    })
+    this.votes = new FoundingVotes(env, this.outsiders, this.quorum, {
+      sinceMs: () => this.startedMs,
+      standing: () => this.standing(),
+      areRestOut: () => this.areRestOut(),
+      mayAnswer: () => this.silent.mayAnswer,
+      candidateTurn: () => this.nomination.candidateTurn,
+      isFirstSeed: () => this.isFirstSeed(),
     })
   }
 
@@ -189,7 +195,7 @@ export class Founding {
   tell(hearsMember: boolean): { readonly named: Uid; readonly remembers?: boolean } {
     const remembers = this.nomination.remembers ? { remembers: true } : {}
     const choice = this.nomination.choose()
-    if (choice === undefined || hearsMember || this.clustersExpectedAt().length > 0 || !this.consents())
+    if (choice === undefined || hearsMember || this.clustersExpectedAt().length > 0 || !this.votes.consents())
       return { named: NO_UID, ...remembers }
     this.nomination.name(choice)
     return { named: choice.uid, ...remembers }
@@ -239,11 +245,11 @@ export class Founding {
         : 'no process answers where the others were'
     const choice = this.nomination.choose()
     const isChosen = choice?.uid === this.env.self
-    if (isChosen && this.isAgreed(others)) return 'more than half of those that decide on it agree'
+    if (isChosen && this.votes.isAgreed(others)) return 'more than half of those that decide on it agree'
     const { foundAloneAfterMs } = this.env.settings
     if (this.env.nowMs >= Math.max(this.foundsAloneMs(), this.staleUntilMs) && this.nomination.isLowest())
       return `the others were silent for ${foundAloneAfterMs} ms`
-    const missing = others.filter((voter) => !this.isOutside(voter))
+    const missing = others.filter((voter) => !this.votes.isOutside(voter))
     const heard = others.filter((voter) => !missing.includes(voter))
     const further = this.areRestCalled ? silent.slice(0, VOTERS_MAX) : []
     this.tellOfWaiting(addressesOf(heard), differing([...addressesOf(missing), ...further]), () =>
@@ -424,78 +430,6 @@ export class Founding {
     return this.outsiders.heard(voter)
   }
 
-  /**
-   * Those that agree have said so once more since they were enough. What a process said before a cut, and before it was restarted, may come late,
-   * and the new one may have named another since. And the others that are heard have answered as well: they may remember a later cluster than
-   * this node.
-   */
-  private isAgreed(others: readonly Voter[]): boolean {
-    const isFor = (voter: Voter): boolean => this.supports(voter)
-    if (!this.quorum.isMet(others, isFor, this.startedMs) || !this.areRestOut()) {
-      this.agreedTurn = undefined
-      return false
-    }
-    if (this.agreedTurn === undefined) {
-      this.asksAgain = true
-      this.agreedTurn = this.outsiders.turn
-      this.agreedMs = this.env.nowMs
-    }
-    const turn = this.agreedTurn
-    const hasAnswered = (voter: Voter): boolean => (this.heard(voter)?.answerTurn ?? 0) > turn
-    const mayKnowBetter = (voter: Voter): boolean =>
-      this.isOutside(voter) && (!hasAnswered(voter) || this.isForItself(voter) || this.isAgainstAll(voter))
-    if (others.some(mayKnowBetter)) return false
-    if (this.silent.mayAnswer) return false
-    const isSure = (voter: Voter): boolean => this.supports(voter) && hasAnswered(voter)
-    return this.quorum.isMet(others, isSure, this.startedMs)
-  }
-
-  /**
-   * Whether those that are outside could found a cluster by what this node remembers. Whoever is named may remember an older one: most of its
-   * members may have ended, while others have come that go on.
-   */
-  private consents(): boolean {
-    if (this.env.settings.lastMembers.length === 0) return true
-    const others = this.standing()
-    // The cluster has gone on without this node: one of its members that names nobody knows better whether the silent still do.
-    const defers = this.electorate.hasLeft && others.some((voter) => !this.isOutside(voter))
-    const isOut = (voter: Voter) => this.isOutside(voter) && !(defers && this.namesNobody(voter))
-    return others.length === 0 || this.quorum.isMet(others, isOut, this.startedMs)
-  }
-
-  private isOutside(voter: Voter): boolean {
-    const outsider = this.heard(voter)
-    return outsider !== undefined && this.env.nowMs < outsider.answeredMs + WORD_HOLDS_MS
-  }
-
-  private supports(voter: Voter): boolean {
-    const outsider = this.heard(voter)
-    if (outsider === undefined || !this.isOutside(voter)) return false
-    const { named, answerTurn } = outsider
-    // It has only asked yet.
-    if (answerTurn === undefined) return false
-    // An older node leaves the founding to the first seed.
-    if (named === undefined) return this.isFirstSeed()
-    return named === this.env.self && answerTurn > (this.nomination.candidateTurn ?? Number.POSITIVE_INFINITY)
-  }
-
-  /** It founds a cluster in a moment, or lacks what it takes. */
-  private isForItself(voter: Voter): boolean {
-    const outsider = this.heard(voter)
-    const isNamed = outsider !== undefined && outsider.named === outsider.peer.uid
-    return isNamed && this.env.nowMs < this.agreedMs + WORD_HOLDS_MS
-  }
-
-  /** By a later cluster that it remembers, and that may go on: for as long as it takes to find that one. */
-  private isAgainstAll(voter: Voter): boolean {
-    return this.namesNobody(voter) && this.env.nowMs < this.startedMs + this.quorum.quietMs()
-  }
-
-  private namesNobody(voter: Voter): boolean {
-    const { named, remembers = false } = this.heard(voter) ?? {}
-    return remembers && named === NO_UID
-  }
-
   private isFirstSeed(): boolean {
     const [first] = this.env.seeds
     return first !== undefined && this.isOwn(first)
@@ -530,7 +464,7 @@ export class Founding {
     const silentMs = this.isCandidate
       ? Math.max(
           restMs,
-          this.quorum.waitMs(others, (voter) => this.supports(voter)),
+          this.quorum.waitMs(others, (voter) => this.votes.supports(voter)),
         )
       : Number.POSITIVE_INFINITY
     if (Number.isFinite(silentMs)) ends.push(this.startedMs + silentMs)

@@ -399,8 +399,8 @@ export class Joining {
       const silent = [...this.members].flatMap((uid) => this.linked.get(uid)?.address ?? [])
       this.founding.waitsFor(silent, this.memberGivenUpMs)
     }
-    if (!this.founding.asksAgain) return
-    this.founding.asksAgain = false
+    if (!this.founding.votes.asksAgain) return
+    this.founding.votes.asksAgain = false
     this.askVoters()
   }
 

@@ -349,8 +349,8 @@ export class Machine {
         return this.downing.leaseAnswered(input.answer)
       case 'dialFailed':
         if (input.isRefused) this.restarts.refused(input.address)
-        if (input.isRefused && input.isForeign !== true) this.meeting.unaware.refused(input.address)
-        this.settling.wantedBy(this.meeting.unaware.nextDeadline())
+        if (input.isRefused && input.isForeign !== true) this.meeting.search.unaware.refused(input.address)
+        this.settling.wantedBy(this.meeting.search.unaware.nextDeadline())
         return this.joining.dialFailed(input.address, input.isRefused)
       case 'selfFound':
         return this.joining.selfFound(input.address)
@@ -376,7 +376,7 @@ export class Machine {
     this.seeking.linkUp(peer.uid)
     this.joining.linkUp(peer)
     this.meeting.linkUp(peer)
-    if (this.meeting.isSought(peer)) {
+    if (this.meeting.search.isSought(peer)) {
       this.admission.initJoin(peer.uid)
       this.settling.wantedBy(this.meeting.nextDeadline())
     } else this.admission.linkUp(peer)

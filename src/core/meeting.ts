@@ -1,10 +1,11 @@
 /**
  * Finding other clusters of this name, and becoming one with them. They come about where a founder is restarted alone, where seeds are the
- * smaller side of a cut, where lists of seeds differ. The leader calls at the addresses of all seeds, and of members that were lost, that are no
- * members now. Whoever answers there from outside is let in; a member of another cluster is told which cluster this is, and tells the
+ * smaller side of a cut, where lists of seeds differ. Whoever answers a call (`cluster-search.ts`) from outside is let in;
+ * a member of another cluster is told which cluster this is, and tells the
  * same. Both find the same one that gives way (`lineage.ts`): its members stop what they run and join the other.
  */
-import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, formatAddress, type Uid, type UniqueAddress } from './address.js'
+import { ClusterSearch } from './cluster-search.js'
 import { digestOf } from './configuration.js'
 import { type Env, earliest } from './env.js'
 import { Estrangement } from './estrangement.js'
@@ -12,7 +13,6 @@ import { givesWay, isSameCluster, precedes } from './lineage.js'
 import type { Links } from './links.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from './model.js'
 import { prepareShutdown, shutdownPhase } from './shutdown.js'
-import { UnawareSeeds } from './unaware-seeds.js'
 
 /** Between two words to a member of another cluster: one of the two may have grown. */
 const GREET_INTERVAL_MS = 1000
@@ -26,19 +26,7 @@ const NEWS_AFTER_MS = 60_000
 /** All members of a cluster that gives way hear of it within this time; who does not is in another one as well. */
 const YIELD_WAIT_MS = 5000
 
-/** An address where an incarnation that was removed has answered is not called any more, unless for another one. */
-const ANSWERS_AGAIN_MS = 10_000
-
-/** For so long after it was asked the transport dials often. */
-const BACKS_OFF_MS = 3000
-
 const CONTACTS_MAX = 64
-
-/** Of the last cluster, that are called: a founder of a large one would call for ever at the addresses of all that are gone. */
-const MISSED_MAX = 15
-
-/** A cluster without a seed is found by nobody, and its leader may be new. So in one of up to so many each member calls those that it remembers. */
-const ALL_SEARCH_UP_TO = 16
 
 interface Contact {
   readonly peer: UniqueAddress
@@ -69,18 +57,12 @@ export class Meeting {
   /** By lineage: what users were told last, and when it was heard of last. */
   private readonly told = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
   private readonly estrangement: Estrangement
-  readonly unaware: UnawareSeeds
+  readonly search: ClusterSearch
   private list: readonly OtherCluster[] = []
-  /** Where this node has quarantined whoever answers, or is quarantined there; and when the next incarnation may be there. */
-  private readonly closed = new Map<string, { readonly address: Address; readonly untilMs: number }>()
   /** Since when this cluster gives way. */
   private yieldingSinceMs: number | undefined
   /** What this node has said of its cluster of late, once for each lineage: others may be giving way by that. */
   private claims: readonly { readonly lineage: Lineage; readonly untilMs: number }[] = []
-  /** What the addresses to call were chosen by. */
-  private searchedFor: readonly unknown[] = []
-  private remindMs: number | undefined
-  private searchedAnewMs = Number.NEGATIVE_INFINITY
   private readonly configuration: Digest
 
   /** `isFenced`: this node stood still, and what it missed is not known yet. */
@@ -95,7 +77,13 @@ export class Meeting {
     this.isFenced = isFenced
     this.configuration = digestOf(env.settings.configuration)
     this.estrangement = new Estrangement(env)
-    this.unaware = new UnawareSeeds(env)
+    this.search = new ClusterSearch(env, {
+      leads: () => this.leads,
+      isLeftOver: () => this.isLeftOver,
+      peers: () => links.peers(),
+      lostAt: () => this.estrangement.addresses(),
+      answer: (uid) => this.answer(uid),
+    })
   }
 
   /** Other clusters that are in contact with this node; the same list until it changes. */
@@ -142,14 +130,6 @@ export class Meeting {
 
   private hasClaimedMore(lineage: Lineage): boolean {
     return this.claims.some((one) => this.env.nowMs < one.untilMs && givesWay(lineage, one.lineage))
-  }
-
-  /** True for somebody who is no member, at an address where one is looked for. */
-  isSought({ uid, address }: UniqueAddress): boolean {
-    const { calls, state } = this.env
-    return (
-      !state.members.has(uid) && (calls.isCalled('search', address) || calls.isCalled('meeting', address))
-    )
   }
 
   /** Somebody speaks as a member. */
@@ -215,34 +195,19 @@ export class Meeting {
 
   /** Somebody who was called has quarantined this node. */
   refusedBy(uid: Uid, address: Address): void {
-    this.noteClosed(address)
+    this.search.noteClosed(address)
     this.estrangement.refusedBy(uid, address)
   }
 
   /** Somebody answers a call whom this node has quarantined. */
   quarantinedAnswers(address: Address): void {
-    this.noteClosed(address)
+    this.search.noteClosed(address)
     this.estrangement.answers(address)
-  }
-
-  private noteClosed(address: Address): void {
-    const name = formatAddress(address)
-    // The calls of the other side must not put off those of this one: only they tell that it is refused there.
-    if (!this.env.calls.isCalled('search', address) || this.closed.has(name)) return
-    this.closed.set(name, { address, untilMs: this.env.nowMs + ANSWERS_AGAIN_MS })
-  }
-
-  private callAgain(): void {
-    for (const [name, { address, untilMs }] of this.closed) {
-      if (this.env.nowMs < untilMs) continue
-      this.closed.delete(name)
-      if (this.env.calls.isCalled('search', address)) this.env.calls.again(address)
-    }
   }
 
   linkUp(peer: UniqueAddress): void {
     this.estrangement.succeeded(peer)
-    if (this.isSought(peer)) this.remindMs ??= this.env.nowMs + STRANGE_AFTER_MS
+    this.search.linkUp(peer)
   }
 
   linkDown(uid: Uid): void {
@@ -256,11 +221,7 @@ export class Meeting {
    * cluster that gives way they have gone ahead, and this node follows them instead.
    */
   settle(isDowningDue = false): void {
-    this.searchAnewIfLeftOver()
-    this.search()
-    this.remindSought()
-    this.callAgain()
-    this.unaware.callIfDue()
+    this.search.settle()
     this.judge()
     const { env } = this
     const { yieldsTo } = env.state
@@ -275,71 +236,19 @@ export class Meeting {
     const ends: number[] = []
     for (const { greetedMs, sinceMs } of this.contacts.values())
       ends.push(greetedMs + GREET_INTERVAL_MS, sinceMs + STRANGE_AFTER_MS)
-    for (const { untilMs } of this.closed.values()) ends.push(untilMs)
     // What was said of the present lineage holds nothing up.
     for (const { lineage, untilMs } of this.claims)
       if (this.contacts.size > 0 && !isSameCluster(lineage, this.env.state.lineage)) ends.push(untilMs)
-    if (this.remindMs !== undefined) ends.push(this.remindMs)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(
       this.estrangement.nextDeadline(),
-      this.unaware.nextDeadline(),
+      this.search.nextDeadline(),
       ...ends.filter((at) => at > nowMs),
     )
   }
 
   private get leads(): boolean {
     return this.leader()?.uid === this.env.self
-  }
-
-  /** Work waits only a moment for the next cluster to be found, and the transport may have backed off for much longer: it dials at once for a new wish. */
-  private searchAnewIfLeftOver(): void {
-    if (!this.isLeftOver || this.env.nowMs < this.searchedAnewMs + BACKS_OFF_MS) return
-    this.searchedAnewMs = this.env.nowMs
-    const linked = this.links.peers().filter(({ address }) => this.env.calls.isCalled('search', address))
-    this.env.calls.only(
-      'search',
-      linked.map(({ address }) => address),
-    )
-    this.searchedFor = []
-  }
-
-  private search(): void {
-    const { state, calls, seeds } = this.env
-    const { leads } = this
-    const maySearch = leads || this.env.living().length <= ALL_SEARCH_UP_TO
-    const basis = maySearch ? [state.membersVersion, leads, seeds] : [leads]
-    const isSame = basis.length === this.searchedFor.length
-    if (isSame && basis.every((value, i) => value === this.searchedFor[i])) return
-    this.searchedFor = basis
-    const isFree = (address: Address) =>
-      !this.env.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
-    this.unaware.choose(leads && seeds.every(isFree))
-    if (!leads && !(maySearch && seeds.every(isFree))) return calls.only('search', [])
-    const elsewhere = [...seeds, ...this.estrangement.addresses(), ...this.missed()]
-    // Its own address is free, too, in the step in which this node goes down.
-    const isOther = (address: Address) => !sameAddress(address, this.env.settings.self.address)
-    calls.only('search', elsewhere.filter(isFree).filter(isOther))
-    this.remindMs = this.env.nowMs
-  }
-
-  /** A link may be older than the search, and whoever was outside when it opened may be in another cluster by now. */
-  private remindSought(): void {
-    const { nowMs } = this.env
-    if (this.remindMs === undefined || nowMs < this.remindMs) return
-    const sought = this.links.peers().filter((peer) => this.isSought(peer))
-    for (const { uid } of sought) this.answer(uid)
-    this.remindMs = sought.length > 0 ? nowMs + STRANGE_AFTER_MS : undefined
-  }
-
-  /** Members of the last cluster that have not come back: they may have founded one as well. */
-  private missed(): readonly Address[] {
-    const { settings } = this.env
-    const here = new Set(this.env.living().map((m) => m.nodeId))
-    return settings.lastMembers
-      .filter((m) => !here.has(m.nodeId))
-      .slice(0, MISSED_MAX)
-      .map((m) => m.address)
   }
 
   private judge(): void {

@@ -97,7 +97,7 @@ it('greets a smaller cluster, calls its leader, and lists it as it is', () => {
   const { node, meeting, step } = setUp()
   meeting.hear(peer(9), { ...cardOf(1), leader: at(8) })
   expect(step().did()).toEqual(['otherCluster', 'initJoinAck 9', 'connect 8'])
-  expect(meeting.isSought(peer(8))).toBe(true)
+  expect(meeting.search.isSought(peer(8))).toBe(true)
   const list = meeting.others()
   expect(step(999).did()).toEqual([])
   expect(meeting.nextDeadline()).toBe(1000)

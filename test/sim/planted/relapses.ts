@@ -325,7 +325,7 @@ export const RELAPSES: readonly Bug[] = [
     'lone-member-wakes-in-a-back-off',
     'oneCluster',
     5,
-    'core/meeting.ts',
+    'core/cluster-search.ts',
     'this.searchAnewIfLeftOver()',
     '',
   ),
