@@ -60,6 +60,8 @@ export class Epochs {
   private cut: Cut | undefined
   /** Among the living: who was found in the way last. */
   private lastObstacle = 0
+  /** Who kept this node's own cut from converging when it last looked. */
+  private dissenter: MemberEntry | undefined
   private lastOutbidMs = Number.NEGATIVE_INFINITY
   private agreed: { readonly basis: readonly unknown[]; readonly isSo: boolean } | undefined
   private led:
@@ -279,8 +281,11 @@ export class Epochs {
     for (let asked = 0; asked < living.length; asked++, this.lastObstacle++) {
       if (this.lastObstacle >= living.length) this.lastObstacle = 0
       const member = living[this.lastObstacle] as MemberEntry
-      if (this.reasonAgainst(member, epoch, false, cut.views) !== undefined) return false
+      if (this.reasonAgainst(member, epoch, false, cut.views) === undefined) continue
+      this.dissenter = member
+      return false
     }
+    this.dissenter = undefined
     return agreement.isEnough((uid) => this.isAwaited(state.members.get(uid) as MemberEntry))
   }
 
@@ -378,8 +383,10 @@ export class Epochs {
 
   /** By whoever is in the way. An epoch is reported once, also by a member that knew less than the leader then, and has caught up since. */
   private isReportedInOtherView({ number, views }: Cut): boolean {
-    const member = this.env.living()[this.lastObstacle]
+    const member = this.dissenter
     if (member === undefined || !this.hasReported(member.uid)) return false
+    // Nothing could converge then, and a strategy may be counting the reports of this cut.
+    if (this.isAnybodyMissing()) return false
     return this.reasonAgainst(member, { number, leader: this.env.self }, false, views) === 'unseen'
   }
 

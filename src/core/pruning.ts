@@ -59,13 +59,13 @@ export class Pruning {
     return this.nextLookMs
   }
 
-  /** What came with the welcome, and lies below the floor, goes at the next raise: else newcomers would hand it on to each other for ever. */
+  /** What came with the welcome, and lies below the floor, goes at the first raise that was not under way then: else newcomers would hand it on to each other for ever. */
   private start(): void {
     const { state, nowMs, settings } = this.env
     this.startedMs = nowMs
     this.heededFloor = state.floor
     for (const { uid } of state.tombstones())
-      if (uid <= state.floor) this.since.set(uid, nowMs - settings.tombstoneKeepMs / 2)
+      if (uid <= state.floor) this.since.set(uid, nowMs - settings.tombstoneKeepMs / 2 + this.lookEveryMs())
   }
 
   private lookEveryMs(): number {

@@ -71,6 +71,22 @@ it('asks again for a report in another view, though its own has not changed, and
   expect([epochs.hasConverged, cut(9000)]).toEqual([true, 3])
 })
 
+it('asks the oldest member again as well, but nobody while one is missing', () => {
+  const { s, epochs, cut } = setUp(0, { self: peer(2) })
+  s.add(1, { address: at(9) })
+  s.add(2)
+  s.add(3)
+  for (const number of [1, 2]) {
+    expect(cut()).toBe(number)
+    s.report(1, 3)
+    s.says(1, { view: { high: 1, low: 1 } })
+    if (number === 2) s.misses([3])
+    cut()
+    epochs.isClear(epochs.highest())
+    expect(cut(number * 5000)).toBe(2)
+  }
+})
+
 it.each([
   [31, true],
   [32, false],

@@ -109,7 +109,7 @@ export class LiveWork {
     cluster.on('closed', () => this.#end())
     cluster.beforeExit(() => this.#release())
     // Whoever has never run anything still answers, and knows who was removed, should it become the oldest.
-    for (const type of ['memberRemoved', 'clusterFounded', 'joinRejected'] as const)
+    for (const type of ['memberRemoved', 'clusterFounded'] as const)
       cluster.on(type, (event) => this.#learn({ type: 'event', event }))
     cluster.handle(WORK_TOPIC, (bytes, { from }) => {
       const message = decodeWork(bytes)
