@@ -28,6 +28,7 @@ export const networkSpelling = spellingOf<WayOptions & LatencyRange & Parameters
   maxMs: true,
   downMs: true,
   upMs: true,
+  elapsedMs: true,
 })
 
 /** Each takes two ends, then numbers and objects. */

@@ -4,13 +4,16 @@ import { FAULT_KINDS, type Fault } from '../../src/lab/sim/plan/plan.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { Run } from '../../src/lab/sim/run-plan.js'
 
+async function nodesAfter(faultsMs: number, ...faults: readonly object[]) {
+  const run = new Run(readPlan(JSON.stringify({ seed: 1, nodes: 3, faults, faultsMs })))
+  await run.go()
+  return run.sim.nodes
+}
+
 /** A restart follows: it makes for traffic, and reads the date. */
 async function eventsUnder(...faults: readonly object[]) {
   const restart: Partial<Fault> = { kind: 'crash', atMs: 9000, forMs: 500, nodes: [2] }
-  const plan = { seed: 1, nodes: 3, faults: [...faults, restart], faultsMs: 12_000 }
-  const run = new Run(readPlan(JSON.stringify(plan)))
-  await run.go()
-  return run.sim.nodes.flatMap(({ events }) => events)
+  return (await nodesAfter(12_000, ...faults, restart)).flatMap(({ events }) => events)
 }
 
 it.each(Object.keys(FAULT_KINDS))('%s changes a run, also where it names no others', async (kind) => {
@@ -18,4 +21,31 @@ it.each(Object.keys(FAULT_KINDS))('%s changes a run, also where it names no othe
   const plain = await eventsUnder()
   expect(await eventsUnder()).toEqual(plain)
   expect(await eventsUnder(fault)).not.toEqual(plain)
+})
+
+it('a flap keeps its rhythm while other faults come and go', async () => {
+  const others = [4000, 6000, 8000, 10_000, 12_000].map((atMs) => ({
+    kind: 'slow',
+    atMs,
+    forMs: 10,
+    nodes: [1],
+    others: [2],
+  }))
+  const nodes = await nodesAfter(20_000, { kind: 'flap', atMs: 2000, forMs: 18_000, nodes: [3] }, ...others)
+  expect(nodes.map(({ ended }) => ended)).toEqual([undefined, undefined, undefined])
+})
+
+it('a clog without an end lasts', async () => {
+  const nodes = await nodesAfter(20_000, { kind: 'clog', atMs: 2000, nodes: [3] })
+  expect(nodes[2]?.ended).toBe('downed')
+})
+
+it('a node that is killed while it is about to come back stays down for its time', async () => {
+  const nodes = await nodesAfter(
+    20_000,
+    { kind: 'down', atMs: 2000, nodes: [3] },
+    { kind: 'crash', atMs: 3000, forMs: 15_000, nodes: [3] },
+  )
+  expect(nodes).toHaveLength(4)
+  expect(nodes[3]?.events[0]?.atMs).toBeGreaterThanOrEqual(18_000)
 })

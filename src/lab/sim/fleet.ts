@@ -147,6 +147,11 @@ export class SimulatedFleet {
     this.started()
   }
 
+  /** It stays down until it is started again, also where it was about to come back. */
+  killed(node: SimNode): void {
+    this.returning.delete(node)
+  }
+
   /** After a crash, by whoever looks after it. */
   startAgain(node: SimNode, isElsewhere: boolean): void {
     const host = this.hostOf(node)
@@ -174,13 +179,12 @@ export class SimulatedFleet {
     this.returning.add(node)
     const delayMs = comeback === undefined ? restartAfterMs : CLOSED_MS + comeback.delayMs
     this.sim.clock.schedule(delayMs, () => {
-      this.returning.delete(node)
+      if (!this.returning.delete(node)) return
       // Two processes have its nodeId, and the other one its place: nobody goes on trying.
       if (ending.reason === 'joinRefused' && this.isHeldByCopy(host)) return
       if (comeback === undefined) return this.startAgain(node, false)
       if (host.lives.at(-1) !== node) return
       this.remember(host, node)
-      if (ending.reason === 'yielded') host.lastMembers = []
       this.run(host, node.address, comeback)
     })
   }
@@ -234,6 +238,10 @@ export class SimulatedFleet {
   }
 
   private remember(host: Host, { state, ended, machine }: SimNode): void {
+    if (ended === 'yielded') {
+      host.lastMembers = []
+      return
+    }
     const { minMembers } = this.plan.settings
     const members =
       ended === 'left' ? othersOf(state) : lastMembersOf(state, minMembers, machine.recentlyRemoved())

@@ -26,8 +26,11 @@ export class Injector {
   readonly fleet: SimulatedFleet
   private readonly ways = new WayFaults()
   private readonly waiting = new Set<Fault>()
-  /** Faults that have an end, and whom they have struck. */
-  private readonly active = new Map<Fault, readonly SimNode[]>()
+  /** Faults that have an end, whom they have struck, and when. */
+  private readonly active = new Map<
+    Fault,
+    { readonly struck: readonly SimNode[]; readonly sinceMs: number }
+  >()
   private isOver = false
   /** When a fault last began or ended. */
   struckMs = 0
@@ -91,7 +94,7 @@ export class Injector {
     const isOfWays = fault.kind in WAY_FAULTS
     if (fault.kind === 'join') for (const number of fault.nodes) this.fleet.start(number)
     if (fault.kind === 'reset') this.reset(fault)
-    if (isOfWays || struck.length > 0) this.active.set(fault, struck)
+    if (isOfWays || struck.length > 0) this.active.set(fault, { struck, sinceMs: this.sim.nowMs })
     if (isOfWays) this.renewWays()
     this.struckMs = this.sim.nowMs
     this.changed()
@@ -109,6 +112,7 @@ export class Injector {
         if (node.ended === undefined) sim.crash(node)
         // Its membership is over, and its process about to end.
         else sim.network.crash(node.address)
+        this.fleet.killed(node)
         return forMs > 0
       case 'pause':
         if (isWell) sim.pause(node)
@@ -147,7 +151,7 @@ export class Injector {
   }
 
   private end(fault: Fault): void {
-    const struck = this.active.get(fault)
+    const struck = this.active.get(fault)?.struck
     if (struck === undefined) return
     this.active.delete(fault)
     for (const node of struck) this.release(fault, node)
@@ -170,13 +174,13 @@ export class Injector {
     const { sim } = this
     sim.network.healAll()
     this.ways.clear()
-    for (const fault of this.active.keys()) {
+    for (const [fault, { sinceMs }] of this.active) {
       const what = WAY_FAULTS[fault.kind]
       if (what === undefined) continue
       const [nodes, others] = this.sides(fault)
       for (const a of nodes) {
         for (const b of others) {
-          this.disturb(fault, a, b)
+          this.disturb(fault, a, b, sim.nowMs - sinceMs)
           this.ways.add(b, a, what)
           if (!ONE_WAY.has(fault.kind)) this.ways.add(a, b, what)
         }
@@ -184,15 +188,15 @@ export class Injector {
     }
   }
 
-  private disturb({ kind, forMs }: Fault, a: SimNode, b: SimNode): void {
+  private disturb({ kind, forMs }: Fault, a: SimNode, b: SimNode, elapsedMs: number): void {
     const { sim } = this
     if (kind === 'cut') sim.cut(a, b)
     else if (kind === 'deaf') sim.cut(b, a, { oneWay: true })
     else if (kind === 'loss') sim.loss(a, b, LOSS)
     else if (kind === 'lossIn') sim.loss(b, a, LOSS, { oneWay: true })
     else if (kind === 'slow') sim.reorder(a, b, 1, SLOW_MS)
-    else if (kind === 'flap') sim.flap(a, b, FLAP)
-    else if (kind === 'clog') sim.clog(a, b, forMs)
+    else if (kind === 'flap') sim.flap(a, b, { ...FLAP, elapsedMs })
+    else if (kind === 'clog') sim.clog(a, b, forMs || this.plan.faultsMs)
   }
 
   private reset(fault: Fault): void {

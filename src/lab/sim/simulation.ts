@@ -16,7 +16,7 @@ import { createRandom, forkRandom, type Random } from '../../time/random.js'
 import { VirtualClock } from '../../time/virtual-clock.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../../transport/defaults.js'
 import { type EngineKind, MemoryNetwork } from '../../transport/memory/memory-network.js'
-import type { End, LatencyRange, WayOptions } from '../../transport/memory/ways.js'
+import type { End, FlapTimes, LatencyRange, WayOptions } from '../../transport/memory/ways.js'
 import { nativeAvailable } from '../../transport/native/load.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../wire/messages.js'
@@ -282,7 +282,7 @@ export class Simulation {
     this.network.cut(endOf(a), endOf(b), options)
   }
 
-  flap(a: SimEnd, b: SimEnd, times: { readonly downMs: number; readonly upMs: number }): void {
+  flap(a: SimEnd, b: SimEnd, times: FlapTimes): void {
     this.network.flap(endOf(a), endOf(b), times)
   }
 

@@ -36,6 +36,13 @@ interface Limit {
   freeAtMs: number
 }
 
+export interface FlapTimes {
+  readonly downMs: number
+  readonly upMs: number
+  /** It has been flapping for so long already. */
+  readonly elapsedMs?: number
+}
+
 interface Flap {
   readonly a: string
   readonly b: string
@@ -72,18 +79,20 @@ export abstract class Ways implements Fabric {
   }
 
   /** Cuts and heals a link by turns, beginning with the cut. */
-  flap(a: End, b: End, { downMs, upMs }: { readonly downMs: number; readonly upMs: number }): void {
+  flap(a: End, b: End, { downMs, upMs, elapsedMs = 0 }: FlapTimes): void {
     const flap: Flap = { a: nameOf(a), b: nameOf(b), timer: undefined }
     this.flaps.add(flap)
-    const turn = (down: boolean): void => {
+    const turn = (down: boolean, forMs = down ? downMs : upMs): void => {
       eachWay(a, b, {}, (from, to) => {
         if (down) this.flapped.set(from, to, true)
         else this.flapped.delete(from, to)
       })
       if (!down) this.releaseHeld()
-      flap.timer = this.clock.schedule(down ? downMs : upMs, () => turn(!down))
+      flap.timer = this.clock.schedule(forMs, () => turn(!down))
     }
-    turn(true)
+    const phaseMs = elapsedMs % (downMs + upMs)
+    if (phaseMs < downMs) turn(true, downMs - phaseMs)
+    else flap.timer = this.clock.schedule(downMs + upMs - phaseMs, () => turn(true))
   }
 
   /** For so long the link takes no bytes further, though connects still pass; then all that waited arrives. */

@@ -332,7 +332,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-has-the-earliest-clock',
     'fencesRise',
-    1,
+    2,
     'services/units/machine.ts',
     ' && this.#returning === undefined',
     '',

@@ -108,7 +108,7 @@ const joinInCut: Teller = (random, cast) => {
   return { faults: [fault('cut', 400, forMs, part(random, cast)), ...faults], lastsMs: forMs, joins }
 }
 
-/** An operator at one side marks somebody of the other one as down, or of the own one. */
+/** An operator at one side marks somebody of the other one as down. */
 const orderInCut: Teller = (random, cast) => {
   const nodes = part(random, cast)
   const others = outsideOf(nodes, cast)
