@@ -38,15 +38,15 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-has-lost-its-disk',
     'keptStateGoesOn',
-    16,
+    1,
     'core/joining.ts',
     'this.founding.returning()',
     '[]',
   ),
   relapse(
     'only-a-newcomer-remembers',
-    'comesToRest',
-    138,
+    'oneClusterAgain',
+    1,
     'core/nomination.ts',
     '!(isAlike && this.leavesItTo(other))',
     '(!hasLeft || compareAddress(this.env.settings.self.address, other.address) < 0)',
@@ -209,7 +209,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-dies-after-it-has-told-of-its-cluster',
     'oneCluster',
-    12,
+    1,
     'core/founding.ts',
     ', ...died]',
     ']',
@@ -233,7 +233,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-wakes-to-old-questions',
     'oneCluster',
-    49,
+    1,
     'core/founding.ts',
     'this.env.nowMs < this.staleUntilMs',
     'false',
@@ -290,7 +290,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomers-name-a-founder-beside-their-cluster',
     'oneCluster',
-    31,
+    1,
     'core/founding-votes.ts',
     'const defers = ',
     'const defers = false && ',

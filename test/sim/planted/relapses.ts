@@ -25,7 +25,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'link-outlives-a-removal',
     'quarantineHolds',
-    9,
+    1,
     'core/links.ts',
     'return this.down(link.uid, link.session)',
     '{}',
@@ -413,7 +413,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-wakes-beside-the-next-cluster',
     'newcomersComeIn',
-    1,
+    21,
     'core/meeting.ts',
     '!this.hasNothingToLose(card)',
     'true',

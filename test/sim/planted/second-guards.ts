@@ -6,12 +6,6 @@ import type { Edit } from './build.js'
 
 /** By the titles of their bugs. */
 export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
-  // Whoever wakes reads that the link is gone before it forgets the removal.
-  'link outlives a removal': {
-    file: 'core/pruning.ts',
-    find: 'gapMs >= settings.fenceAfterMs',
-    replace: 'false',
-  },
   // Only a newcomer of 9bb8f11 drops the removal.
   'newcomer never knew who left': {
     file: 'core/state.ts',
