@@ -95,11 +95,14 @@ export class Pruning {
     const { state, nowMs, self, settings } = this.env
     const elapsedMs = nowMs - (this.startedMs as number)
     const newest = lastUidOf(startOf(self) + elapsedMs - settings.tombstoneKeepMs)
+    // Its removal may follow in this very step: whoever heard of both at once, and of that member never, would drop it as forgotten.
+    const going = this.env.living().find(({ status }) => status === 'down' || status === 'exiting')
     let floor: Uid | undefined
     for (const uid of [...this.since.keys()].sort()) {
       const entry = state.members.get(uid)
       const kept = nowMs - (this.since.get(uid) as number)
       if (entry === undefined || kept < settings.tombstoneKeepMs || !this.epochs.covers(entry)) break
+      if (going !== undefined && going.uid < uid) break
       if (uid <= newest) floor = uid
     }
     return floor

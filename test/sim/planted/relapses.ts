@@ -256,6 +256,14 @@ export const RELAPSES: readonly Bug[] = [
     'this.isReportedInOtherView(cut)',
     'false',
   ),
+  relapse(
+    'floor-rises-over-a-member-that-goes',
+    'forgetsTheKnown',
+    1,
+    'core/pruning.ts',
+    'going.uid < uid',
+    'false',
+  ),
   relapse('newcomer-is-known-to-newcomers-only', 'verdictsAreTrue', 1, 'core/state.ts', 'isStray(e) ||', ''),
   relapse(
     'owner-that-reaches-nobody-hands-on',
