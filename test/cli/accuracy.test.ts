@@ -83,6 +83,7 @@ describe('skein accuracy', () => {
     [['--detectors', './none.mjs'], /ENOENT.*none\.mjs/],
     [['export', '--scenario', 'S6', '--out', 'a.csv'], /choose a --case of S6: 1 \(subtracted\), 2 /],
     [['--seed', '-1'], /expected a whole number/],
+    [['--seed', '1000000000'], /from 0 to 999999999/],
     [['--report', 'no-such-folder/a.html'], /the report cannot be written: ENOENT/],
     [['--fast'], /unknown option '--fast'/],
     [['replay'], /required option '--trace <file>' not specified/],
