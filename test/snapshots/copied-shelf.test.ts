@@ -294,6 +294,26 @@ describe('witnesses', () => {
     },
   )
 
+  test('of a node that had to wait for its cluster wait for others, where no state is known', async () => {
+    const { a } = linked('ab')
+    await (await a.claim()).save(BYTES)
+    for (const [unit, outsideMs, isLate] of [
+      ['x', 3000, true],
+      ['y', 2999, false],
+      ['z', 9000, true],
+    ] as const) {
+      a.emit('rejoining', {})
+      await a.pass(outsideMs)
+      a.emit('memberUp', { member: a.self })
+      const claim = a.claim(unit)
+      expect(await outcome(a.claim())).toHaveProperty('fence')
+      await a.pass(2999)
+      expect((await outcome(claim)) === 'pending').toBe(isLate)
+      await a.pass(1)
+      expect(await outcome(claim)).toMatchObject({ fence: 1 })
+    }
+  })
+
   test('of a new cluster wait from when its founder is up, however long that takes', async () => {
     const { a, b } = linked('ab')
     a.change('a', { status: 'joining' })

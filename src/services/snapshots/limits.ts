@@ -40,6 +40,8 @@ export const SNAPSHOT_LIMITS = {
   witnessesMs: 10_000,
   /** For so long a new cluster waits for all that had units or snapshots in the one before. */
   foundedMs: 5000,
+  /** Whoever has waited so long to be let in begins no unit from nothing for as long again. */
+  lateEntryMs: 3000,
   /** For a copy: so long, and as long as it takes at this speed. */
   copyTimeoutMs: 10_000,
   copyBytesPerMs: 5000,

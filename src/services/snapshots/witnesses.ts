@@ -12,6 +12,7 @@ import type { Testimony } from './copy-keeper.js'
 import { formerNames, readNames } from './former-names.js'
 import type { Holders } from './holders.js'
 import { forgetFirst } from './known-units.js'
+import { LateEntry } from './late-entry.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { Answer, PeerShelves } from './peer-shelves.js'
 import type { SnapshotPlace } from './shelf.js'
@@ -43,6 +44,7 @@ export class Witnesses {
   #founder: Uid | undefined
   /** Since each of the awaited has first come into it. */
   readonly #came = new Map<string, AwakeTime>()
+  readonly #entry: LateEntry
   #awaited: readonly string[] = []
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
@@ -53,6 +55,7 @@ export class Witnesses {
     this.#holders = holders
     this.#downing = downing
     this.#founded = new AwakeTime(runtime.clock)
+    this.#entry = new LateEntry(runtime)
     // Nobody goes on after a cut there, and anybody may be the first to begin again.
     this.#isEnough = downing.name === 'downAll' ? () => false : downing.isEnough?.bind(downing)
     runtime.cluster.once('listening', () => {
@@ -143,7 +146,8 @@ export class Witnesses {
     await this.#until(`unit ${unit} was not claimed`, async () => {
       const heard = await this.hearOnce(unit)
       answers = heard ?? []
-      return heard !== undefined
+      const isTooEarly = this.#entry.mayOthersFollow && this.#holders.of(unit) === undefined
+      return heard !== undefined && !isTooEarly
     })
     return answers
   }

@@ -227,7 +227,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'disk-of-a-cluster-with-later-clocks-returns',
     'keptStateGoesOn',
-    1,
+    3,
     'services/snapshots/strangers.ts',
     'own <= 0',
     'true',
@@ -263,6 +263,14 @@ export const RELAPSES: readonly Bug[] = [
     'core/pruning.ts',
     'going.uid < uid',
     'false',
+  ),
+  relapse(
+    'newcomer-is-let-in-before-the-holder',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    ' && !isTooEarly',
+    '',
   ),
   relapse('newcomer-is-known-to-newcomers-only', 'verdictsAreTrue', 1, 'core/state.ts', 'isStray(e) ||', ''),
   relapse(
