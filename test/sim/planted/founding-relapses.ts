@@ -314,7 +314,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'only-seed-is-back-without-its-disk',
     'keptStateGoesOn',
-    1,
+    5,
     'core/founding.ts',
     'this.env.seeds.length === 1',
     'false',
