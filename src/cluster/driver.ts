@@ -17,6 +17,7 @@ import type {
   Message,
   Metadata,
   TerminationReason,
+  ToldDate,
 } from '../core/model.js'
 import { BACKLOG_MS } from '../core/pace.js'
 import type { IdentityRules, LastMember } from '../core/settings.js'
@@ -43,6 +44,7 @@ export interface DrivenMachine {
   /** While it is outside: the members of its last cluster, where some were heard at new addresses. */
   movedMembers?(): readonly LastMember[] | undefined
   affiliationOf?(uid: Uid): Affiliation
+  toldDate?(): ToldDate | undefined
   /** Until when the member that was asked for admission has time to answer. */
   readonly answerDueMs?: number
   /** It waits for the removal of a member that has its nodeId or address. */

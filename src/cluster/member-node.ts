@@ -316,6 +316,7 @@ export class MemberNode extends NodeEvents implements Membership {
       logger,
       publish: (event) => this.#hub.publish(event),
       affiliationOf: (uid) => this.#life.machine.affiliationOf?.(uid) ?? 'forgotten',
+      toldDate: () => this.#life.machine.toldDate?.(),
       setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),
     }
   }

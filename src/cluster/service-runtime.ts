@@ -1,6 +1,6 @@
 /** What a node gives to whatever stands on it: sessions, the directory, units. */
 import type { Uid } from '../core/address.js'
-import type { Affiliation } from '../core/model.js'
+import type { Affiliation, ToldDate } from '../core/model.js'
 import type { Handler } from '../messaging/messaging.js'
 import type { Reach } from '../messaging/reach.js'
 import type { Logger } from '../options/types.js'
@@ -21,6 +21,8 @@ export interface ServiceRuntime {
   readonly logger: Logger
   publish(event: ShellEvent): void
   affiliationOf?(uid: Uid): Affiliation
+  /** That of the member which has let this node in. */
+  toldDate?(): ToldDate | undefined
   /** What is sent to this topic goes to `handler` while nothing else handles it; undefined ends that. */
   setSubscribers?(topic: string, handler: Handler | undefined): void
 }

@@ -224,10 +224,11 @@ export class Admission {
    */
   welcomeNewcomers(): void {
     if (this.newcomers.size === 0 || this.isGathering) return
+    const { state, dates, self, nowMs } = this.env
     // Not taken for known by them yet: they may have asked elsewhere meanwhile, and then drop this.
-    const message: Message = { type: 'welcome', state: this.env.state.whole() }
+    const message: Message = { type: 'welcome', state: state.whole(), date: dates.own(self, nowMs) }
     for (const uid of this.newcomers) {
-      this.welcomedMs.set(uid, this.env.nowMs)
+      this.welcomedMs.set(uid, nowMs)
       this.env.send(uid, message)
     }
     this.newcomers.clear()

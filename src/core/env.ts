@@ -8,6 +8,7 @@ import { Agreement } from './agreement.js'
 import { Calls } from './calls.js'
 import { type Census, type Counted, countMembers } from './census.js'
 import { Chronicle } from './chronicle.js'
+import { Dates } from './dates.js'
 import type { Effect, NextIncarnation } from './machine-io.js'
 import type {
   ClusterEvent,
@@ -51,6 +52,7 @@ export class Env {
   readonly agreement: Agreement
   readonly overlay: Overlay
   readonly chronicle: Chronicle
+  readonly dates = new Dates()
   readonly calls = new Calls((effect) => this.emit(effect))
   /** Where this node joined, or is to join. */
   seeds: readonly Address[]

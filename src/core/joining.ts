@@ -74,6 +74,7 @@ export class Joining {
     const { settings, nowMs } = this.env
     this.phase = 'seeking'
     this.startedMs = nowMs
+    this.env.dates.start(nowMs)
     this.patienceMs = nowMs
     this.retryAtMs = nowMs + settings.joinRetryMs
     this.founding.start()

@@ -39,6 +39,7 @@ import type {
   Message,
   Notice,
   TerminationReason,
+  ToldDate,
 } from './model.js'
 import { Observation } from './observation.js'
 import { OwnQuarantine } from './own-quarantine.js'
@@ -273,6 +274,10 @@ export class Machine {
     return this.joining.movedMembers()
   }
 
+  toldDate(): ToldDate | undefined {
+    return this.env.dates.told
+  }
+
   affiliationOf(uid: Uid): Affiliation {
     if (this.env.state.members.has(uid)) return 'member'
     return this.env.state.isForgotten(uid) ? 'forgotten' : 'stranger'
@@ -411,7 +416,7 @@ export class Machine {
         return this.admission.join(peer, message.request)
       case 'welcome':
         if (!isPlausible(this.env.state, message.state)) return this.env.drop(from, 'malformed')
-        return this.welcomed(from, message.state)
+        return this.welcomed(from, message.state, message.date)
       case 'joinRefused':
         return this.joining.refused(from, message.reason, message.configuration, message.above)
       case 'joinPending':
@@ -465,8 +470,9 @@ export class Machine {
     }
   }
 
-  private welcomed(from: Uid, state: Delta): void {
+  private welcomed(from: Uid, state: Delta, date: Uid | undefined): void {
     if (!this.joining.expectsWelcome(from, state)) return this.env.drop(from, 'unexpected')
+    this.env.dates.hear(date, this.env.nowMs)
     this.env.state.merge(state, from)
     if (!this.joining.done) this.joining.enter()
   }

@@ -214,8 +214,8 @@ export type Message =
     }
   /** Asks to become a member. The sender's identity is that of the link. */
   | { readonly type: 'join'; readonly request: JoinRequest }
-  /** Accepted; the whole state. */
-  | { readonly type: 'welcome'; readonly state: Delta }
+  /** Accepted; the whole state. `date`: a uid as the sender would draw it now. */
+  | { readonly type: 'welcome'; readonly state: Delta; readonly date?: Uid }
   /**
    * `configuration`: of the refusing node, where the reason is a difference in it; else empty. `above`: the newcomer may come as an
    * incarnation with a higher uid than this one.
@@ -482,3 +482,9 @@ export type { Address, Uid, UniqueAddress }
 
 /** Of an incarnation with this cluster. `member`: it is or was one. `forgotten`: it is too old to tell. */
 export type Affiliation = 'member' | 'forgotten' | 'stranger'
+
+/** The date of another host, as a uid that is drawn there, and when it was heard. */
+export interface ToldDate {
+  readonly date: Uid
+  readonly atMs: number
+}

@@ -81,7 +81,11 @@ function readMessage(root: Root): Message {
     case MessageKind.join:
       return { type: 'join', request: readJoin(root, new DecodeTables(root)) }
     case MessageKind.welcome:
-      return { type: 'welcome', state: readDelta(root, new DecodeTables(root)) }
+      return {
+        type: 'welcome',
+        state: readDelta(root, new DecodeTables(root)),
+        ...optional('date', readUid(root.above(), 'above')),
+      }
     case MessageKind.joinRefused:
       return {
         type: 'joinRefused',

@@ -88,7 +88,9 @@ function encode(message: Message): Uint8Array {
     case 'join':
       return encodeJoin(builder, tables, message.request)
     case 'welcome':
-      return encodeDelta(builder, tables, message.type, message.state, false)
+      return encodeDelta(builder, tables, message.type, message.state, false, () => {
+        if (message.date !== undefined) Root.addAbove(builder, createHalves(builder, halvesOf(message.date)))
+      })
     case 'joinRefused': {
       const lines = configuration(tables, message.configuration)
       const texts = lines.length === 0 ? 0 : Root.createTextsVector(builder, lines)

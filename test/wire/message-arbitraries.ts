@@ -252,7 +252,11 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
       ...{ type: 'digest' as const, high, low },
       ...(number > 0 && (isQuestion ? { asks: number } : { answers: number })),
     })),
-  deltas.map((state) => ({ type: 'welcome' as const, state })),
+  deltas.map((state) => ({
+    type: 'welcome' as const,
+    state,
+    ...(state.members[1] && { date: state.members[1].uid }),
+  })),
   deltas.map((delta) => ({ type: 'gossip' as const, delta })),
   fc.tuple(deltas, fc.boolean()).map(([{ vector }, reply]) => ({
     type: 'vector' as const,

@@ -299,7 +299,8 @@ export class LiveWork {
   }
 
   #state(): WorkInput[] {
-    return this.#isAwake ? [{ type: 'state', state: this.#given.runtime.cluster.state }] : []
+    const { runtime } = this.#given
+    return this.#isAwake ? [{ type: 'state', state: runtime.cluster.state, told: runtime.toldDate?.() }] : []
   }
 
   #submit(inputs: readonly WorkInput[]): void {

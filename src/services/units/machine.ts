@@ -115,6 +115,7 @@ export class WorkMachine {
   #take(input: WorkInput, nowMs: number): void {
     switch (input.type) {
       case 'state':
+        if (input.told !== undefined) this.#date.see(input.told.date, input.told.atMs)
         return this.#see(input.state, nowMs)
       case 'event':
         return this.#note(input.event, nowMs)

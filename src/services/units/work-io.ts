@@ -1,6 +1,6 @@
 /** What goes into the machine of the units and what comes out of it, and what the machines of two members say to each other. */
 import type { Address, Uid } from '../../core/address.js'
-import type { ClusterEvent, ClusterState } from '../../core/model.js'
+import type { ClusterEvent, ClusterState, ToldDate } from '../../core/model.js'
 import type { Offer } from './offer.js'
 
 /** Who allocates, and for the how-manieth time somebody does. */
@@ -57,7 +57,7 @@ export type WorkMessage =
     }
 
 export type WorkInput =
-  | { readonly type: 'state'; readonly state: ClusterState }
+  | { readonly type: 'state'; readonly state: ClusterState; readonly told?: ToldDate | undefined }
   | { readonly type: 'event'; readonly event: ClusterEvent }
   | { readonly type: 'offer'; readonly offer: Offer }
   | { readonly type: 'withdraw'; readonly group: string }

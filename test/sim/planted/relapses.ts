@@ -272,6 +272,14 @@ export const RELAPSES: readonly Bug[] = [
     ' && !isTooEarly',
     '',
   ),
+  relapse(
+    'newcomer-is-left-alone-with-an-earlier-clock',
+    'fencesRise',
+    1,
+    'core/dates.ts',
+    'date !== undefined',
+    'false',
+  ),
   relapse('newcomer-is-known-to-newcomers-only', 'verdictsAreTrue', 1, 'core/state.ts', 'isStray(e) ||', ''),
   relapse(
     'owner-that-reaches-nobody-hands-on',

@@ -63,6 +63,7 @@ export class Workshop {
       random,
       logger,
       affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
+      toldDate: () => member.node.machine.toldDate(),
       publish: (event) => {
         if (event.type === 'snapshotMissing') this.missed.set(event.unit, event)
         if (event.type === 'unitFailed' && event.error instanceof TypeError) sim.pace.fail(event.error)
