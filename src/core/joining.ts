@@ -35,6 +35,8 @@ export class Joining {
   private target: Uid | undefined
   /** The cluster that was asked last for admission. */
   private asked: { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number } | undefined
+  /** A member of another cluster than that, which would let this node in. */
+  private otherOffer: Uid | undefined
   /** When the target was chosen, or last spoke. */
   private heardMs = 0
   private pendingMs = Number.NEGATIVE_INFINITY
@@ -172,6 +174,8 @@ export class Joining {
     if (!this.linked.has(from)) return
     this.speaks(from)
     this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress)
+    if (this.phase === 'asking' && founder !== undefined && this.asked?.founder !== undefined)
+      if (this.isElsewhere(from, founder)) this.otherOffer = from
     if (this.phase !== 'seeking') return
     if (this.isElsewhere(from, founder)) {
       // Making room for this node may cost the link: it would go from one cluster to the next for ever.
@@ -191,6 +195,17 @@ export class Joining {
     const { nowMs, settings } = this.env
     this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
     this.patienceMs = Math.max(this.patienceMs, this.answerDueMs - settings.joinTimeoutMs)
+  }
+
+  /**
+   * Whoever holds the place for half of the time may be all that is left of its cluster, and unable to make room. A node that was sent here stays: it
+   * would go from one cluster to the next for ever.
+   */
+  private betterOffer(): Address | undefined {
+    const { nowMs, settings } = this.env
+    if (this.otherOffer === undefined || !this.isPlaceHeld || settings.clusterAt.length > 0) return undefined
+    if (nowMs < this.patienceMs + settings.joinTimeoutMs / 2) return undefined
+    return this.linked.get(this.otherOffer)?.address
   }
 
   /** Another cluster was asked before, and may have let this incarnation in: nobody must be a member of two. */
@@ -299,6 +314,8 @@ export class Joining {
       this.env.end('joinTimeout', this.founding.describe())
       return
     }
+    const better = this.betterOffer()
+    if (better !== undefined) return this.startOver(better, 'olderIncarnation', this.env.self)
     this.foundIfDue()
     if (this.phase === 'seeking' && nowMs >= (this.canvassAtMs ?? Number.POSITIVE_INFINITY)) this.askVoters()
     if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return

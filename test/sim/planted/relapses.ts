@@ -280,6 +280,14 @@ export const RELAPSES: readonly Bug[] = [
     'date !== undefined',
     'false',
   ),
+  relapse(
+    'place-is-held-by-a-member-that-is-left-over',
+    'newcomersComeIn',
+    1,
+    'core/joining.ts',
+    'better !== undefined',
+    'false',
+  ),
   relapse('newcomer-is-known-to-newcomers-only', 'verdictsAreTrue', 1, 'core/state.ts', 'isStray(e) ||', ''),
   relapse(
     'owner-that-reaches-nobody-hands-on',
