@@ -2,7 +2,7 @@
  * The way in, from the newcomer's side: find a member, by the seeds and by the members of the last cluster, ask it for admission, take its
  * state. Whoever answers as a member lets this node in, and that goes before founding a cluster at any time (`founding.ts`).
  */
-import type { Address, Uid, UniqueAddress } from './address.js'
+import { type Address, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { differences, digestOf } from './configuration.js'
 import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
@@ -198,12 +198,15 @@ export class Joining {
   }
 
   /**
-   * Whoever holds the place for half of the time may be all that is left of its cluster, and unable to make room. A node that was sent here stays: it
+   * Whoever holds the place for half of the time may be all that is left of its cluster, and unable to make room. A node that was sent to it stays: it
    * would go from one cluster to the next for ever.
    */
   private betterOffer(): Address | undefined {
     const { nowMs, settings } = this.env
-    if (this.otherOffer === undefined || !this.isPlaceHeld || settings.clusterAt.length > 0) return undefined
+    if (this.otherOffer === undefined || !this.isPlaceHeld) return undefined
+    const asked = this.linked.get(this.target as Uid)
+    if (asked === undefined || settings.clusterAt.some((at) => sameAddress(at, asked.address)))
+      return undefined
     if (nowMs < this.patienceMs + settings.joinTimeoutMs / 2) return undefined
     return this.linked.get(this.otherOffer)?.address
   }

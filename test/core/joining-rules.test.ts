@@ -322,3 +322,17 @@ it('waits as a newcomer for as long as nobody is up, or somebody who is can be r
   s.add(2)
   expect(step().did()).toEqual([])
 })
+
+it.each([
+  ['goes to another cluster', 3, [], true],
+  ['goes to the cluster that it was sent to', 3, [at(3)], true],
+  ['stays where it was sent', 3, [at(2)], false],
+  ['stays where there is no other cluster', 2, [], false],
+])('whose place is held for half of its time %s', (_, founder, clusterAt, goes) => {
+  const { s, joining, ack, step } = setUp({ clusterAt, joinTimeoutMs: 10_000 })
+  ack(2)
+  ack(3, founder)
+  s.time(4500)
+  joining.pending(uid(2))
+  expect([4999, 5000].map((ms) => step(ms).env.ended)).toEqual([false, goes])
+})
