@@ -88,17 +88,14 @@ function encode(message: Message): Uint8Array {
     case 'join':
       return encodeJoin(builder, tables, message.request)
     case 'welcome':
-      return encodeDelta(builder, tables, message.type, message.state, false, () => {
-        if (message.date !== undefined) Root.addAbove(builder, createHalves(builder, halvesOf(message.date)))
-      })
+      return encodeDelta(builder, tables, message.type, message.state, false, () => addAbove(message.date))
     case 'joinRefused': {
       const lines = configuration(tables, message.configuration)
       const texts = lines.length === 0 ? 0 : Root.createTextsVector(builder, lines)
       return finishWith(builder, tables.write(builder), message.type, () => {
         Root.addRefusal(builder, JoinRefusal[message.reason])
         Root.addTexts(builder, texts)
-        if (message.above !== undefined)
-          Root.addAbove(builder, createHalves(builder, halvesOf(message.above)))
+        addAbove(message.above)
       })
     }
     case 'joinPending':
@@ -142,6 +139,10 @@ function encode(message: Message): Uint8Array {
       )
   }
   return finish(builder, message.type, () => {})
+}
+
+function addAbove(above: Uid | undefined): void {
+  if (above !== undefined) Root.addAbove(builder, createHalves(builder, halvesOf(above)))
 }
 
 function encodeDataCenter(
