@@ -181,14 +181,12 @@ describe('the members that are kept', () => {
     'memberExited',
     'memberRemoved',
     'convergenceReached',
-  ] as const)('are written a second after %s', async (type) => {
+  ] as const)('are written moments after %s', async (type) => {
     const lastMembers = keeper()
     const { life, run } = await member({}, { lastMembers })
     life().removed = [aMember(9)]
     life().publish({ type, member: OTHER, cause: 'left' } as ClusterEvent)
-    await run(999)
-    expect(lastMembers.written).toEqual([])
-    await run(1)
+    await run(10)
     expect(lastMembers.written).toEqual(['n1,n200,n9'])
   })
 
