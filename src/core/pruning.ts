@@ -76,6 +76,8 @@ export class Pruning {
   private heedFloor(): void {
     const { state, nowMs, settings } = this.env
     if (state.floor === this.heededFloor) return
+    // Whoever wakes may read of a removal and of the floor at once: its users hear of the first at the end of this step.
+    if (this.since.get(state.floor) === nowMs) return
     this.heededFloor = state.floor
     // The one at the floor itself is old wherever it was heard of late: it was raised to there because everybody knows of that removal.
     for (const [uid, sinceMs] of this.since)

@@ -288,6 +288,14 @@ export const RELAPSES: readonly Bug[] = [
     'better !== undefined',
     'false',
   ),
+  relapse(
+    'removal-is-forgotten-before-it-is-told',
+    'eventsTellAll',
+    1,
+    'core/pruning.ts',
+    'this.since.get(state.floor) === nowMs',
+    'false',
+  ),
   relapse('newcomer-is-known-to-newcomers-only', 'verdictsAreTrue', 1, 'core/state.ts', 'isStray(e) ||', ''),
   relapse(
     'owner-that-reaches-nobody-hands-on',
