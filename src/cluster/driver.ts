@@ -36,7 +36,7 @@ export interface DrivenMachine {
   memberCount(): number
   self(): Member
   /** Members whose removal others may not know of. */
-  recentlyRemoved(): readonly Pick<Member, 'nodeId' | 'address'>[]
+  recentlyRemoved(): readonly LastMember[]
   /** Where it was sent off with most others: those that go on. */
   fewThatStay?(): readonly LastMember[]
   /** Where it has gone down: for how long it had missed each nodeId. */

@@ -53,7 +53,7 @@ export function lastMembersOf(
       : members.map((member) => ({ ...identityOf(member), isJoining: true }))
   const present = newestOf(members)
   const gone = recentlyRemoved.filter(({ nodeId }) => !present.some((m) => m.nodeId === nodeId))
-  const counted = [...present, ...gone.map(({ nodeId, address }) => ({ nodeId, address }))]
+  const counted = [...present, ...gone]
   const here = new Set([self.nodeId, ...counted.map(({ nodeId }) => nodeId)])
   const newcomers = members.filter(({ nodeId, status }) => isOnItsWayIn(status) && !here.has(nodeId))
   return [...counted, ...newcomers.slice(0, FORMER_MAX).map((m) => ({ ...identityOf(m), isFormer: true }))]

@@ -10,6 +10,7 @@ import type { DowningStrategy } from './downing/strategy.js'
 import { VectorDigest } from './hash.js'
 import type { Digest, MemberEntry } from './model.js'
 import { Quorum } from './quorum.js'
+import type { LastMember } from './settings.js'
 import type { ReplicatedState } from './state.js'
 
 /** What a view holds of one member; 0: nothing. */
@@ -67,7 +68,7 @@ export class Agreement {
   /** Its process has been restarted: it counts as having said its last word. Not part of the view, since only this node knows it. */
   noteRestart(uid: Uid): void {
     for (const known of this.restarted)
-      if (this.state.living(known) === undefined) this.restarted.delete(known)
+      if (!this.state.members.has(known) || this.buried?.has(known)) this.restarted.delete(known)
     this.restarted.add(uid)
     this.findings++
   }
@@ -121,7 +122,21 @@ export class Agreement {
     for (const { uid } of all) if (reached(uid)) here.add(uid)
     if (!quorum.isMetBy(here) || (!this.isSettled && !this.isQuorum(settled, here))) return false
     const removed = this.recentlyRemoved()
-    return removed.length === 0 || this.isQuorum([...all, ...removed], here)
+    for (const member of removed) if (this.isBackAsNewcomer(member)) here.add(member.uid)
+    return removed.length === 0 || !this.areTooFew(here, all)
+  }
+
+  /** Whoever has spoken as a newcomer remembers this cluster without itself, and founds none with those that have not heard of its removal. */
+  private isBackAsNewcomer(removed: MemberEntry): boolean {
+    const { members, presences } = this.state
+    return members.values().some((m) => m.upNumber === 0 && presences.has(m.uid) && this.succeeds(m, removed))
+  }
+
+  /** At another address it may be a copy, unless the restart was proven. */
+  private succeeds({ nodeId, address }: MemberEntry, removed: MemberEntry): boolean {
+    return (
+      sameAddress(address, removed.address) || (nodeId === removed.nodeId && this.isRestarted(removed.uid))
+    )
   }
 
   /** All that count know the same: nobody who ends now could found another cluster with those that were removed. */
@@ -138,11 +153,20 @@ export class Agreement {
     return this.removedBeside(this.counted())
   }
 
+  /** They are remembered like members. Where this node has reported a removal to a leader, that one may have seen all report it. */
+  rememberedRemoved(): readonly LastMember[] {
+    const { self, ownPresence: own } = this.state
+    const hasReported = own.reportLeader !== self && own.reportNumber >= own.cut
+    return this.recentlyRemoved().map(({ nodeId, address, origin }) =>
+      origin !== self || hasReported ? { nodeId, address, isRemoved: true } : { nodeId, address },
+    )
+  }
+
   private removedBeside(members: readonly MemberEntry[]): readonly MemberEntry[] {
     const { buried, strategy, state } = this
     if (buried === undefined || strategy.decidesByLease === true) return []
-    // Whoever is back at its address has one vote in a founding, not two.
-    const isBack = ({ address }: MemberEntry) => members.some((m) => sameAddress(m.address, address))
+    // Whoever is back has one vote in a founding, not two.
+    const isBack = (removed: MemberEntry) => members.some((m) => this.succeeds(m, removed))
     return state
       .tombstones()
       .filter((m) => m.cause === 'downed' && !buried.has(m.uid))

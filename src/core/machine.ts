@@ -257,8 +257,8 @@ export class Machine {
   }
 
   /** Members whose removal others may not know of: they are remembered like members. */
-  recentlyRemoved(): readonly MemberEntry[] {
-    return this.env.agreement.recentlyRemoved()
+  recentlyRemoved(): readonly LastMember[] {
+    return this.env.agreement.rememberedRemoved()
   }
 
   /** Of a node that was sent off with most others: it leaves the next founding to these. */

@@ -29,6 +29,8 @@ export interface LastMember {
   readonly isFormer?: boolean
   /** It was joining with the first members: whether these came up is not known. */
   readonly isJoining?: boolean
+  /** It was removed, and this node has said that it knows. Some may still count it, and others go on without counting it. */
+  readonly isRemoved?: boolean
   /** For so long nothing had been heard of it, through anybody, when this node went down. */
   readonly missedForMs?: number
 }

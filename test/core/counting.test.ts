@@ -44,6 +44,37 @@ it('counts whom a strategy has removed until all know, each time', () => {
   expect(removed()).toEqual([])
 })
 
+it.each([
+  ['at its address', 1, false, true],
+  ['elsewhere', 9, false, false],
+  ['elsewhere, after a proven restart', 9, true, true],
+])('a removed member that has spoken as a newcomer %s', (_, place, isProven, isOnThisSide) => {
+  const s = new Scene(3, { self: peer(2) })
+  s.env.agreement.noteConverged()
+  if (isProven) s.env.agreement.noteRestart(uid(1))
+  s.move(1, 'removed', { cause: 'downed', downReason: 'replaced' })
+  s.admit(4, peer(4, 1, place))
+  expect(isEnough(s, 2)).toBe(false)
+  s.says(4, {})
+  expect(isEnough(s, 2)).toBe(isOnThisSide)
+  s.remove(4)
+  expect(isEnough(s, 2)).toBe(false)
+})
+
+it('remembers of which removals it has told a leader', () => {
+  const s = new Scene(5)
+  const { agreement } = s.env
+  const told = () => agreement.rememberedRemoved().map(({ isRemoved }) => isRemoved === true)
+  const removal = { cause: 'downed', downReason: 'strategy' } as const
+  agreement.noteConverged()
+  s.state.putPresence({ ...s.state.ownPresence, cut: 1 })
+  s.move(4, 'removed', removal)
+  s.state.merge(delta({ members: [entry(5, { status: 'removed', ...removal, origin: uid(2) })] }), uid(2))
+  expect(told()).toEqual([false, true])
+  s.state.putPresence({ ...s.state.ownPresence, reportNumber: 2, reportLeader: uid(2) })
+  expect(told()).toEqual([true, true])
+})
+
 it('counts nobody whom the holder of a lease has downed', () => {
   const s = new Scene(3, { downing: leaseMajorityRule() })
   s.env.agreement.noteConverged()

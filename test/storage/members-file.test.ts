@@ -34,7 +34,7 @@ test('a node remembers the last members, and nobody where nobody remained', asyn
 
 test('for how long a member was missed outlasts the process', async () => {
   const { file, path } = await fileIn()
-  const remembered = [B, { ...C, missedForMs: 20_001 }]
+  const remembered = [B, { ...C, isRemoved: true, missedForMs: 20_001 }]
   file.write(remembered)
   await file.settled()
   expect(await (await fileIn(join(path, '..'))).file.read()).toEqual(remembered)

@@ -18,6 +18,7 @@ export function membersFileIn(dataDir: string, cluster: string, onFault: OnFault
 interface LastMember extends Pick<UniqueAddress, 'nodeId' | 'address'> {
   readonly isFormer?: boolean
   readonly isJoining?: boolean
+  readonly isRemoved?: boolean
   readonly missedForMs?: number
 }
 
@@ -122,10 +123,11 @@ function textOf(members: readonly LastMember[], cluster: string): string {
   const told = (isFormer: boolean) =>
     members
       .filter((member) => (member.isFormer ?? false) === isFormer)
-      .map(({ nodeId, address, isJoining, missedForMs }) => ({
+      .map(({ nodeId, address, isJoining, isRemoved, missedForMs }) => ({
         nodeId,
         address: formatAddress(address),
         isJoining,
+        isRemoved,
         missedForMs,
       }))
   // Whoever is only to be asked stands apart: releases that do not know of it would wait for its vote.
@@ -154,11 +156,17 @@ function membersIn(text: string, cluster: string): readonly LastMember[] | strin
 
 function memberOf(member: unknown): LastMember | undefined {
   if (!isObject(member)) return undefined
-  const { nodeId, address: text, isJoining, missedForMs } = member
+  const { nodeId, address: text, isJoining, isRemoved, missedForMs } = member
   const address = typeof text === 'string' ? parseAddress(text) : undefined
   if (typeof nodeId !== 'string' || address === undefined) return undefined
   const wasMissed = typeof missedForMs === 'number' && missedForMs > 0
-  return { nodeId, address, ...(isJoining === true && { isJoining }), ...(wasMissed && { missedForMs }) }
+  return {
+    nodeId,
+    address,
+    ...(isJoining === true && { isJoining }),
+    ...(isRemoved === true && { isRemoved }),
+    ...(wasMissed && { missedForMs }),
+  }
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
