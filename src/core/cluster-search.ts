@@ -3,7 +3,9 @@
  * comes of an answer is up to `meeting.ts`.
  */
 import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { isReached } from './downing/shown.js'
 import { type Env, earliest } from './env.js'
+import type { MemberEntry } from './model.js'
 import { UnawareSeeds } from './unaware-seeds.js'
 
 /** An address where an incarnation that was removed has answered is not called any more, unless for another one. */
@@ -106,19 +108,28 @@ export class ClusterSearch {
     const { state, calls, seeds } = this.env
     const leads = this.parts.leads()
     const maySearch = leads || this.env.living().length <= ALL_SEARCH_UP_TO
-    const basis = maySearch ? [state.membersVersion, leads, seeds] : [leads]
+    const basis = maySearch
+      ? [state.membersVersion, leads, seeds, leads && this.env.verdicts.status]
+      : [leads]
     const isSame = basis.length === this.searchedFor.length
     if (isSame && basis.every((value, i) => value === this.searchedFor[i])) return
     this.searchedFor = basis
     const isFree = (address: Address) =>
       !this.env.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
-    this.unaware.choose(leads && seeds.every(isFree))
+    this.unaware.choose(leads && this.areSeedsMissed())
     if (!leads && !(maySearch && seeds.every(isFree))) return calls.only('search', [])
     const elsewhere = [...seeds, ...this.parts.lostAt(), ...this.missed()]
     // Its own address is free, too, in the step in which this node goes down.
     const isOther = (address: Address) => !sameAddress(address, this.env.settings.self.address)
     calls.only('search', elsewhere.filter(isFree).filter(isOther))
     this.remindMs = this.env.nowMs
+  }
+
+  /** No seed is a member that can be reached. */
+  private areSeedsMissed(): boolean {
+    const { env } = this
+    const isSeed = ({ address }: MemberEntry) => env.seeds.some((seed) => sameAddress(seed, address))
+    return !env.living().some((member) => isReached(env, member) && isSeed(member))
   }
 
   /** A link may be older than the search, and whoever was outside when it opened may be in another cluster by now. */

@@ -21,13 +21,15 @@ interface Hearing {
   heard(voter: Voter): Outsider | undefined
   /** No process answers there, now. */
   refuses(address: Address): boolean
+  /** It has refused from the first call on. */
+  wasNeverThere(address: Address): boolean
 }
 
 export class FoundingQuorum {
   /** This node has left the others, who decide without it. */
   hasLeft = false
   /** Besides this node, also those whose processes are gone. */
-  voterCount = 0
+  voters: readonly Voter[] = []
 
   constructor(
     private readonly env: Env,
@@ -36,46 +38,53 @@ export class FoundingQuorum {
 
   /** Whether those that are `isFor` it are enough, with this node. `others`: all voters that may be there. */
   isMet(others: readonly Voter[], isFor: (voter: Voter) => boolean, startedMs: number): boolean {
-    const share = this.shareOf(others, isFor)
-    if (share === undefined) return false
-    const { nowMs } = this.env
-    return (
-      nowMs >= startedMs + this.silentMs(share, others, this.voterCount) || this.areOutside(share, others)
-    )
-  }
-
-  /**
-   * The voters of a large cluster say little of where most of its members are: the smaller side of a cut may have most of them. So the same has to hold
-   * of `all` members that may be there, of `count` besides this node. Undefined where it does; else after how long it would, whoever is silent.
-   */
-  restWaitMs(all: readonly Voter[], count: number, startedMs: number): number | undefined {
-    if (this.mayHaveFormed(all)) return Number.POSITIVE_INFINITY
-    if (this.areOutside('most', all)) return undefined
-    const silentMs = this.silentMs('most', all, count)
-    return this.env.nowMs >= startedMs + silentMs ? undefined : silentMs
+    return this.env.nowMs >= startedMs + this.waitMs(others, isFor)
   }
 
   /** After which they would be, whoever is silent; infinite where that does not help. */
   waitMs(others: readonly Voter[], isFor: (voter: Voter) => boolean): number {
-    const share = this.shareOf(others, isFor)
-    return share === undefined ? Number.POSITIVE_INFINITY : this.silentMs(share, others, this.voterCount)
+    const ownMs = this.waitAmongMs(others, this.voters.length, this.shareOf(others, isFor))
+    return Math.max(ownMs, this.stayersWaitMs(others, this.voters))
+  }
+
+  /**
+   * The voters of a large cluster say little of where most of its members are: the smaller side of a cut may have most of them. So the same has to hold
+   * of the `others` that may be there, of `all` members besides this node. Undefined where it does; else after how long it would, whoever is silent.
+   */
+  restWaitMs(others: readonly Voter[], all: readonly Voter[], startedMs: number): number | undefined {
+    if (this.mayHaveFormed(others)) return Number.POSITIVE_INFINITY
+    const waitMs = Math.max(this.waitAmongMs(others, all.length, 'most'), this.stayersWaitMs(others, all))
+    return this.env.nowMs >= startedMs + waitMs ? undefined : waitMs
+  }
+
+  /** Whoever has heard that all know of a removal counts without the removed. So those that are outside must be enough of the rest as well. */
+  private stayersWaitMs(others: readonly Voter[], all: readonly Voter[]): number {
+    if (!all.some(({ isRemoved }) => isRemoved)) return 0
+    const stays = ({ isRemoved }: Voter): boolean => isRemoved !== true
+    const stayers = others.filter(stays)
+    if (stayers.length === 0) return 0
+    const share = this.shareOf(stayers, (voter) => this.heard(voter) !== undefined)
+    return this.waitAmongMs(stayers, all.filter(stays).length, share)
+  }
+
+  private waitAmongMs(others: readonly Voter[], count: number, share: Share | undefined): number {
+    if (share === undefined) return Number.POSITIVE_INFINITY
+    return this.areOutside(share, others) ? 0 : this.silentMs(share, others, count)
   }
 
   /**
    * A single refusal is enough of whoever could do nothing alone when its process is back. But other members of the last cluster may go on without
    * this side where it is only half of them, has not got the one that the strategy keeps, or a lease decides: they have to be heard, or gone for long enough not
-   * to stand among them.
+   * to stand among them. So has a seed that was silent first, where half found: it may have had a cluster until now, whose members need time to call here.
    */
   private areOutside(share: Share, others: readonly Voter[]): boolean {
     const { lastMembers, downing } = this.env.settings
     const mayGoOn =
       lastMembers.length > 0 &&
       (share === 'half' || downing.decidesByLease === true || (this.keepsOne && !this.mayEndSilent(others)))
-    return others.every((voter) =>
-      mayGoOn
-        ? this.heard(voter) !== undefined
-        : this.heard(voter) !== undefined || this.hearing.refuses(voter.address),
-    )
+    const isAway = ({ address }: Voter) =>
+      share === 'half' ? this.hearing.wasNeverThere(address) : this.hearing.refuses(address)
+    return others.every((voter) => this.heard(voter) !== undefined || (!mayGoOn && isAway(voter)))
   }
 
   /** What those that are `isFor` it are, with this node, of all that may be there; undefined where that is too little. */
@@ -135,6 +144,11 @@ export class FoundingQuorum {
     return (
       address !== undefined && (sameAddress(address, voter.address) || this.hearing.refuses(voter.address))
     )
+  }
+
+  /** Neither a process nor its host answers. */
+  isSilent(voter: Voter): boolean {
+    return this.heard(voter) === undefined && !this.hearing.refuses(voter.address)
   }
 
   /** After which those that were cut off from more than half have ended. */

@@ -1,7 +1,7 @@
 /** What the words of voters amount to: whether enough name this node as the founder, and whether it may name anybody itself. */
-import { NO_UID } from './address.js'
+import { type Address, NO_UID } from './address.js'
 import type { Env } from './env.js'
-import type { FoundingQuorum } from './founding-quorum.js'
+import { type FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import { WORD_HOLDS_MS } from './nomination.js'
 import type { Outsiders } from './outsiders.js'
 import type { Voter } from './voters.js'
@@ -51,8 +51,9 @@ export class FoundingVotes {
     }
     const turn = this.agreedTurn
     const hasAnswered = (voter: Voter): boolean => (this.outsiders.heard(voter)?.answerTurn ?? 0) > turn
+    const isAgainst = (voter: Voter): boolean => this.namesNobody(voter) && this.heedsObjections(others)
     const mayKnowBetter = (voter: Voter): boolean =>
-      this.isOutside(voter) && (!hasAnswered(voter) || this.isForItself(voter) || this.isAgainstAll(voter))
+      this.isOutside(voter) && (!hasAnswered(voter) || this.isForItself(voter) || isAgainst(voter))
     if (others.some(mayKnowBetter)) return false
     if (this.parts.mayAnswer()) return false
     const isSure = (voter: Voter): boolean => this.supports(voter) && hasAnswered(voter)
@@ -88,16 +89,28 @@ export class FoundingVotes {
     return named === this.env.self && answerTurn > (this.parts.candidateTurn() ?? Number.POSITIVE_INFINITY)
   }
 
-  /** It founds a cluster in a moment, or lacks what it takes. */
+  /** It founds a cluster in a moment, after leaving another one to this node, or lacks what it takes. */
   private isForItself(voter: Voter): boolean {
     const outsider = this.outsiders.heard(voter)
     const isNamed = outsider !== undefined && outsider.named === outsider.peer.uid
-    return isNamed && this.env.nowMs < this.agreedMs + WORD_HOLDS_MS
+    return isNamed && this.env.nowMs < this.agreedMs + WORD_HOLDS_MS + LISTEN_MS
   }
 
-  /** By a later cluster that it remembers, and that may go on: for as long as it takes to find that one. */
-  private isAgainstAll(voter: Voter): boolean {
-    return this.namesNobody(voter) && this.env.nowMs < this.parts.sinceMs() + this.quorum.quietMs()
+  /**
+   * Whoever names nobody may remember a later cluster that goes on. That one is found within the quiet time, unless it is behind a cut: the silent voters
+   * may be all that it has shrunk to.
+   */
+  private heedsObjections(others: readonly Voter[]): boolean {
+    return this.isEarly || others.some((voter) => this.quorum.isSilent(voter))
+  }
+
+  /** Where others remember a cluster and name nobody, though they have no vote. For whoever has nothing else to go by. */
+  objectors(): readonly Address[] {
+    return this.isEarly ? this.outsiders.thatObject(this.env.nowMs - WORD_HOLDS_MS) : []
+  }
+
+  private get isEarly(): boolean {
+    return this.env.nowMs < this.parts.sinceMs() + this.quorum.quietMs()
   }
 
   private namesNobody(voter: Voter): boolean {

@@ -17,6 +17,7 @@ import { Nomination, WORD_HOLDS_MS } from './nomination.js'
 import { type Outsider, Outsiders } from './outsiders.js'
 import { Refusals } from './refusals.js'
 import { SilentCallees } from './silent-callees.js'
+import { CALLED_MAX } from './unaware-seeds.js'
 import { calleesOf, differing, type Electorate, electorateOf, VOTERS_MAX, type Voter } from './voters.js'
 
 /** An address must refuse for so long where a process that is starting again is expected there. */
@@ -56,7 +57,11 @@ export class Founding {
     this.ownAddresses = [env.settings.self.address]
     this.refusals = new Refusals(env, () => this.refusesMs())
     this.moves = new Moves(env.settings, this.refusals)
-    this.silent = new SilentCallees(env, () => this.silentCallees())
+    this.silent = new SilentCallees(
+      env,
+      () => this.silentCallees(),
+      () => this.refusingSeeds(),
+    )
     this.nextVoters = new NextVoters({
       electorateAfter: (passed) => electorateOf(env.settings, env.seeds, this.isOwn, passed),
       seemsGone: (voter) => this.refusals.has(voter.address) && this.heard(voter) === undefined,
@@ -70,6 +75,7 @@ export class Founding {
     this.quorum = new FoundingQuorum(env, {
       heard: (voter) => this.heard(voter),
       refuses: (address) => this.refusals.has(address),
+      wasNeverThere: (address) => this.refusals.hasSince(address, this.startedMs + LISTEN_MS),
     })
     this.votes = new FoundingVotes(env, this.outsiders, this.quorum, {
       sinceMs: () => this.startedMs,
@@ -237,6 +243,11 @@ export class Founding {
       this.tellOfWaiting([], silent, () => finite(listensUntilMs - this.env.nowMs))
       return undefined
     }
+    const objectors = others.length === 0 || !this.nomination.remembers ? this.votes.objectors() : []
+    if (objectors.length > 0 && this.env.nowMs < this.foundsAloneMs()) {
+      this.tellOfWaiting([], objectors, () => this.startedMs + this.quorum.quietMs() - this.env.nowMs)
+      return undefined
+    }
     if (others.length > 0) this.nomination.alone = undefined
     else if (this.nomination.mayBeForestalled() || this.env.nowMs < this.staleUntilMs) return undefined
     else if (this.areRestOut())
@@ -311,7 +322,7 @@ export class Founding {
   private restWaitMs(): number | undefined {
     const { others, rest } = this.electorate
     const all = [...others, ...rest]
-    return this.quorum.restWaitMs(this.standing(all), all.length, this.startedMs)
+    return this.quorum.restWaitMs(this.standing(all), all, this.startedMs)
   }
 
   private call(voters: readonly Voter[]): void {
@@ -322,14 +333,15 @@ export class Founding {
 
   /**
    * Others that this node can ask, besides its last members, may have founded a cluster since: they are waited for a little where they are
-   * silent, and longer by whoever decides alone, since it was alone in its last cluster. They may have founded one while its
+   * not heard, since whoever has joined one that is dead now calls here; and longer by whoever decides alone, since it was alone in its last cluster. They may have founded one while its
    * process was gone: no quiet time ends that.
    */
   private listenMs(isAlone: boolean, silentCount: number): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
     if (lastMembers.length === 0) return 0
     const calleeCount = this.callees().length
-    if (!isAlone || calleeCount === 0) return silentCount === 0 ? 0 : LISTEN_MS
+    if (calleeCount === 0) return 0
+    if (!isAlone) return this.called.every((address) => this.outsiders.isHeardAt(address)) ? 0 : LISTEN_MS
     if (silentCount === 0) return LISTEN_MS
     const aloneMs = this.foundsAloneMs() - this.startedMs
     return this.isReferee() ? Math.max(seedNodeTimeoutMs, this.quorum.quietMs()) : aloneMs
@@ -341,6 +353,13 @@ export class Founding {
 
   private silentCallees(): readonly Address[] {
     return this.callees().filter((address) => !this.hasSpokenAt(address))
+  }
+
+  /** One that starts knows nothing of the cluster that this node remembers, and founds another unless it hears of it. */
+  private refusingSeeds(): readonly Address[] {
+    return this.nomination.remembers
+      ? this.env.seeds.filter((seed) => this.refusals.has(seed)).slice(0, CALLED_MAX)
+      : []
   }
 
   /** Where there was one, and nobody denies it: a short while where members are remembered, who decide then; else until nobody waits any more. */
@@ -409,7 +428,7 @@ export class Founding {
     this.nextVoters.reached(this.electorate, this.passed.length)
     const known = this.called.filter((address) => !this.isOwn(address))
     this.called = differing([...calleesOf(this.env.settings, this.env.seeds, this.isOwn), ...known])
-    this.quorum.voterCount = this.electorate.others.length
+    this.quorum.voters = this.electorate.others
     this.quorum.hasLeft = this.electorate.hasLeft
   }
 

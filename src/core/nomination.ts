@@ -1,6 +1,7 @@
 /** Whom a node outside any cluster names as the founder of the next one, and when it is free to name another. */
 import { type Address, compareAddress, NO_UID, type Uid, type UniqueAddress } from './address.js'
 import type { Env } from './env.js'
+import { LISTEN_MS } from './founding-quorum.js'
 import type { Outsider, Outsiders } from './outsiders.js'
 import type { Refusals } from './refusals.js'
 import type { Electorate, Voter } from './voters.js'
@@ -67,9 +68,17 @@ export class Nomination {
     const alike = this.voters.electorate().hasLeft ? this.outsiders.thatRemember() : []
     const before = alike.filter(({ address }) => compareAddress(address, settings.self.address) < 0)
     if (nowMs < sinceMs + Math.min(before.length, TURNS_MAX) * WORD_HOLDS_MS) return true
+    const mayFound = (rival: Outsider): boolean =>
+      (rival.answerTurn ?? 0) <= turn ||
+      (this.goesBefore(rival) && rival.answeredMs < Math.max(sinceMs, rival.namedMs) + LISTEN_MS)
     return this.outsiders
       .rivals()
-      .some(({ answerTurn = 0, answeredMs }) => answerTurn <= turn && nowMs < answeredMs + WORD_HOLDS_MS)
+      .some((rival) => mayFound(rival) && nowMs < rival.answeredMs + WORD_HOLDS_MS)
+  }
+
+  /** Two that decide alone would each hear that the other is still outside, and found in the same moment: one is given time to. */
+  private goesBefore({ remembers, peer }: Outsider): boolean {
+    return remembers && (!this.remembers || compareAddress(peer.address, this.env.settings.self.address) < 0)
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Linked peers that are outside any cluster, too, and what they have said of whom they would have found one. */
-import { type Address, addressKey, compareAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, addressKey, compareAddress, NO_UID, type Uid, type UniqueAddress } from './address.js'
 import type { Message } from './model.js'
 import type { Voter } from './voters.js'
 
@@ -107,6 +107,14 @@ export class Outsiders {
   /** Those that remember a cluster. */
   thatRemember(): readonly UniqueAddress[] {
     return [...this.all.values()].filter(({ remembers }) => remembers).map(({ peer }) => peer)
+  }
+
+  /** Where those of them are that have named nobody, after this. */
+  thatObject(atMs: number): readonly Address[] {
+    const objectors = [...this.all.values()].filter(
+      ({ remembers, named, answeredMs }) => remembers && named === NO_UID && answeredMs > atMs,
+    )
+    return objectors.map(({ peer }) => peer.address)
   }
 
   /** Where those of them are that have said nothing after this. */

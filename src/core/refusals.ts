@@ -63,6 +63,11 @@ export class Refusals {
     return this.refusals.has(formatAddress(address))
   }
 
+  /** Without a break, since then or longer. */
+  hasSince(address: Address, atMs: number): boolean {
+    return (this.refusals.get(formatAddress(address))?.sinceMs ?? Number.POSITIVE_INFINITY) <= atMs
+  }
+
   /** When nobody will be expected there, if it goes on refusing. */
   goneAtMs(address: Address): number | undefined {
     const refusal = this.refusals.get(formatAddress(address))

@@ -23,6 +23,8 @@ export class SilentCallees {
   constructor(
     private readonly env: Env,
     private readonly addresses: () => readonly Address[],
+    /** Called with them, though nobody waits for their answers. */
+    private readonly others: () => readonly Address[],
   ) {}
 
   start(): void {
@@ -32,7 +34,7 @@ export class SilentCallees {
 
   /** Each round of questions leads here. */
   callIfDue(): void {
-    if (this.env.nowMs >= this.calledMs + CALL_INTERVAL_MS) this.call(this.addresses())
+    if (this.env.nowMs >= this.calledMs + CALL_INTERVAL_MS) this.call([...this.addresses(), ...this.others()])
   }
 
   /** A cut may have ended, also towards a cluster. */

@@ -12,7 +12,7 @@ const CALL_INTERVAL_MS = LISTEN_MS / 2
 const CALLS_FOR_MS = 300_000
 
 /** Discovery may have named hundreds. */
-const CALLED_MAX = 5
+export const CALLED_MAX = 5
 
 export class UnawareSeeds {
   private seeds: readonly Address[] = []

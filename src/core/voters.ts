@@ -14,6 +14,7 @@ export interface Voter {
   readonly nodeId: string | undefined
   /** As in `LastMember`. */
   readonly missedForMs?: number
+  readonly isRemoved?: boolean
 }
 
 export interface Electorate {

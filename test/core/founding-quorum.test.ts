@@ -14,8 +14,8 @@ import { at, peer, range, Scene, type Setup, uid } from './scene.js'
 
 const NEVER = Number.POSITIVE_INFINITY
 
-/** One letter for each of nodes 1, 2 and so on: `s` this one, `f` for it, `a` for another, `n` for nobody, `w` waits for a cluster, `r` refuses, `-` silent, `g` gone. */
-function judged(nodes: string, setup: Setup, hasLeft = false) {
+/** One letter for each of nodes 1, 2 and so on: `s` this one, `f` for it, `a` for another, `n` for nobody, `w` waits for a cluster, `r` refuses, `l` refuses of late, `-` silent, `g` gone. */
+function judged(nodes: string, setup: Setup, hasLeft = false, removed: readonly number[] = []) {
   const all = range(1, nodes.length)
   const kind = ({ port }: Address) => nodes.charAt(port - 1)
   const s = new Scene(0, {
@@ -24,7 +24,10 @@ function judged(nodes: string, setup: Setup, hasLeft = false) {
     ...setup,
   })
   const outsiders = new Outsiders()
-  const others = all.map((n) => peer(n)).filter(({ address }) => !'sg'.includes(kind(address)))
+  const voters = all
+    .map((n) => ({ ...peer(n), isRemoved: removed.includes(n) }))
+    .filter(({ address }) => kind(address) !== 's')
+  const others = voters.filter(({ address }) => kind(address) !== 'g')
   for (const other of others) {
     const named = { f: s.env.self, a: other.uid, n: NO_UID, w: NO_UID }[kind(other.address)]
     outsiders.asked(other)
@@ -37,10 +40,11 @@ function judged(nodes: string, setup: Setup, hasLeft = false) {
   }
   const quorum = new FoundingQuorum(s.env, {
     heard: (voter) => outsiders.heard(voter),
-    refuses: (address) => kind(address) === 'r',
+    refuses: (address) => 'rl'.includes(kind(address)),
+    wasNeverThere: (address) => kind(address) === 'r',
   })
   const isFor = ({ address }: Voter) => kind(address) === 'f'
-  quorum.voterCount = nodes.length - 1
+  quorum.voters = voters
   quorum.hasLeft = hasLeft
   return (
     [0, 999, 1000, 4999, 5000, 21_999, 22_000, 52_000, 1e9].find((ms) => {
@@ -54,6 +58,8 @@ it.each([
   ['sf-', 1000],
   ['sfr', 0],
   ['sr', 0],
+  ['sl', NEVER],
+  ['sfl', 0],
   ['rs', NEVER],
   ['s-', NEVER],
   ['sfn-', 5000],
@@ -94,6 +100,18 @@ it.each([
   ['sff-g', NEVER],
 ])('has no vote among %s once it has left', (nodes, ms) => {
   expect(judged(nodes, {}, true)).toBe(ms)
+})
+
+it.each([
+  ['-fs', [2], NEVER],
+  ['rfs', [2], NEVER],
+  ['gfs', [2], 0],
+  ['nfs', [2], 0],
+  ['sf-', [3], 22_000],
+  ['sf---', [4, 5], NEVER],
+  ['sf-f-', [4, 5], 22_000],
+])('needs enough of %s with and without the removed %j', (nodes, removed, ms) => {
+  expect(judged(nodes, {}, false, removed)).toBe(ms)
 })
 
 it('takes an address for gone by a refusal at the end, and asks for one each second', () => {

@@ -50,13 +50,13 @@ it('founds when all that are heard have answered once more since enough agree, e
 })
 
 it.each([
-  [3, false, 2100],
-  [0, true, 22_000],
+  [3, false, 3100],
+  [0, true, 22_001],
   [0, false, 101],
 ])('beside a voter that names %i and remembers (%s) founds at %i', (named, remembers, expected) => {
   const { s, names, founds } = setUp()
   expect(
-    [100, 101, 2099, 2100, 21_999, 22_000].find((ms) => {
+    [100, 101, 3099, 3100, 21_999, 22_000, 22_001].find((ms) => {
       s.time(ms)
       names(2, 1)
       names(3, named, remembers)
@@ -451,7 +451,7 @@ it('as a newcomer of its last cluster names nobody while a member of that waits 
   expect(choice()).toBe(2)
 })
 
-it('calls its only seed each second while that refuses, until it is taken for gone', () => {
+it('calls its only seed each second while that refuses, and less often once it is taken for gone', () => {
   const { s, founding, founds } = setUp({ ...remembering(3), self: peer(2), seeds: [at(1)] })
   const callsAt = (ms: number) => {
     s.time(ms)
@@ -459,7 +459,7 @@ it('calls its only seed each second while that refuses, until it is taken for go
     founds()
     return s.did().includes('probe 1')
   }
-  expect([0, 500, 1000, 14_000, 15_000, 30_000].filter(callsAt)).toEqual([0, 1000, 14_000])
+  expect([0, 500, 1000, 14_000, 15_000, 30_000, 31_000].filter(callsAt)).toEqual([0, 1000, 14_000, 30_000])
 })
 
 it('does not take its own standstill for the silence of a lower one', () => {

@@ -1,10 +1,12 @@
 /** All relapses; here are those of members and of their work. */
 import type { Bug } from './bugs.js'
 import { FOUNDING_RELAPSES } from './founding-relapses.js'
+import { MEMORY_RELAPSES } from './memory-relapses.js'
 import { relapse } from './relapse.js'
 
 export const RELAPSES: readonly Bug[] = [
   ...FOUNDING_RELAPSES,
+  ...MEMORY_RELAPSES,
   relapse(
     'last-words-beside-a-dead-member',
     'oneCluster',

@@ -1,0 +1,86 @@
+/** Relapses in which a cluster ends, or goes on, while others remember an earlier or a later one. */
+import type { Bug } from './bugs.js'
+import { relapse } from './relapse.js'
+
+export const MEMORY_RELAPSES: readonly Bug[] = [
+  relapse(
+    'member-restarts-while-another-is-silent',
+    'oneClusterAgain',
+    1,
+    'core/agreement.ts',
+    'if (this.isBackAsNewcomer(member))',
+    'if (false)',
+  ),
+  relapse(
+    'member-moves-while-another-is-silent',
+    'oneClusterAgain',
+    1,
+    'core/agreement.ts',
+    'this.isRestarted(removed.uid)',
+    'false',
+  ),
+  relapse(
+    'half-go-on-right-after-a-removal',
+    'oneClusterAgain',
+    1,
+    'core/agreement.ts',
+    '!this.areTooFew(here, all)',
+    'this.isQuorum([...all, ...removed], here)',
+  ),
+  relapse(
+    'seed-was-silent-before-it-refused',
+    'oneCluster',
+    1,
+    'core/founding-quorum.ts',
+    'this.hearing.wasNeverThere(address)',
+    'this.hearing.refuses(address)',
+  ),
+  relapse(
+    'only-the-leader-knows-that-all-know',
+    'oneCluster',
+    1,
+    'core/founding-quorum.ts',
+    '!all.some(({ isRemoved }) => isRemoved)',
+    'true',
+  ),
+  relapse(
+    'two-last-members-return-together',
+    'oneCluster',
+    1,
+    'core/nomination.ts',
+    'this.goesBefore(rival)',
+    'false',
+  ),
+  relapse(
+    'cluster-shrinks-behind-a-cut',
+    'oneCluster',
+    1,
+    'core/founding-votes.ts',
+    'this.quorum.isSilent(voter)',
+    'false',
+  ),
+  relapse(
+    'last-member-is-told-of-a-later-cluster',
+    'oneCluster',
+    1,
+    'core/founding-votes.ts',
+    'return this.isEarly ?',
+    'return false ?',
+  ),
+  relapse(
+    'most-return-when-the-next-founder-is-dead',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    'this.outsiders.isHeardAt(address)) ? 0',
+    'this.hasSpokenAt(address)) ? 0',
+  ),
+  relapse(
+    'new-seed-starts-while-holders-wait',
+    'keptStateGoesOn',
+    1,
+    'core/silent-callees.ts',
+    ', ...this.others()',
+    '',
+  ),
+]
