@@ -12,6 +12,8 @@ export interface Comeback {
   readonly aheadMs?: number | undefined
   /** Where to ask first. */
   readonly firstSeeds: readonly Address[]
+  /** The cluster there was founded while this node was outside. */
+  readonly isClusterLater?: boolean
 }
 
 /** What is known of the incarnation that has ended, and of those before. */
@@ -52,7 +54,7 @@ export class Comebacks {
   #redraws = 0
   #refusals = 0
   /** Of the cluster that this node was to join last, until it has. */
-  #seeds: readonly Address[] = []
+  #sentTo: Pick<Comeback, 'firstSeeds' | 'isClusterLater'> = { firstSeeds: [] }
 
   /** `rejoins`: also when it was downed or quarantined. */
   constructor(rejoins: boolean, random: () => number) {
@@ -65,10 +67,11 @@ export class Comebacks {
     const { reason, detail, next } = ending
     if (past.memberForMs !== undefined) this.#joined(past.memberForMs)
     if (reason === 'left' || ending.isFault === true) return undefined
-    this.#seeds = next?.seeds ?? this.#seeds
+    if (next?.seeds !== undefined)
+      this.#sentTo = { firstSeeds: next.seeds, ...(next.isClusterLater && { isClusterLater: true }) }
     if (reason === 'joinRefused' && PAST.has(refusalOf(detail))) {
       const draw = this.#redraw(next?.above)
-      if (draw !== undefined) return { delayMs: 0, ...draw, firstSeeds: this.#seeds }
+      if (draw !== undefined) return { delayMs: 0, ...draw, ...this.#sentTo }
     }
     const isLost = reason === 'downed' || reason === 'quarantined'
     // Weakly up, and the cluster has gone before it was more.
@@ -80,13 +83,13 @@ export class Comebacks {
     if (reason === 'joinRefused' && this.#isFinal(refusalOf(detail))) return undefined
     const delayMs = this.#delayMs()
     this.#attempts += 1
-    return { delayMs, above: next?.above, firstSeeds: this.#seeds }
+    return { delayMs, above: next?.above, ...this.#sentTo }
   }
 
   #joined(memberForMs: number): void {
     this.#redraws = 0
     this.#refusals = 0
-    this.#seeds = []
+    this.#sentTo = { firstSeeds: [] }
     if (memberForMs >= SETTLED_AFTER_MS) this.#attempts = 0
   }
 

@@ -60,6 +60,7 @@ export interface DrivenMachine {
 export interface MachineFacts extends IdentityRules {
   readonly lastMembers?: readonly LastMember[]
   readonly clusterAt?: readonly Address[]
+  readonly isClusterLater?: boolean
   readonly metadata?: Metadata
 }
 

@@ -85,6 +85,13 @@ export interface Holder {
 
 const HAS_LAST_WORDS: ReadonlySet<TerminationReason> = new Set(['left', 'downed', 'yielded'])
 
+/** What an incarnation has from the one before. */
+interface Predecessor {
+  readonly address?: Address
+  readonly firstSeeds?: readonly Address[]
+  readonly isClusterLater?: boolean
+}
+
 export class Incarnation {
   readonly identity: NodeIdentity
   readonly transport: Transport
@@ -95,6 +102,7 @@ export class Incarnation {
   readonly #holder: Holder
   /** Asked before all others. */
   readonly #firstSeeds: readonly Address[]
+  readonly #isClusterLater: boolean
   readonly #wishes: LinkWishes
   readonly #live: LiveEndpoint
   readonly #lease: LeaseKeeper
@@ -125,7 +133,7 @@ export class Incarnation {
     identity: NodeIdentity,
     parts: IncarnationParts,
     holder: Holder,
-    { address, firstSeeds = [] }: { address?: Address; firstSeeds?: readonly Address[] } = {},
+    { address, firstSeeds = [], isClusterLater = false }: Predecessor = {},
   ) {
     this.identity = identity
     this.transport = parts.transport
@@ -133,6 +141,7 @@ export class Incarnation {
     this.#parts = parts
     this.#holder = holder
     this.#firstSeeds = firstSeeds
+    this.#isClusterLater = isClusterLater
     this.#wishes = new LinkWishes(parts.transport)
     const { clock, defer, random, transport } = parts
     const dialler = {
@@ -280,6 +289,7 @@ export class Incarnation {
     return this.#parts.makeMachine(self, this.#seedsFrom([address]), {
       ...this.#holder.factsOf(self),
       clusterAt: this.#firstSeeds,
+      isClusterLater: this.#isClusterLater,
     })
   }
 

@@ -264,12 +264,12 @@ export class Incarnations {
   }
 
   /** The next incarnation stands in for the last one at once, and begins when that one has given its address back. */
-  #comeBack(ending: Ending, { delayMs, firstSeeds, ...draw }: Comeback): void {
+  #comeBack(ending: Ending, { delayMs, firstSeeds, isClusterLater = false, ...draw }: Comeback): void {
     const last = this.#current
     const place = { ...draw, address: this.#address, tls: this.#tls }
     const { uid, transport } = this.#parts.again!(place)
     const identity = { nodeId: this.#nodeId, uid }
-    const from = { firstSeeds, ...(this.#address && { address: this.#address }) }
+    const from = { firstSeeds, isClusterLater, ...(this.#address && { address: this.#address }) }
     const next = new Incarnation(this.#options, identity, { ...this.#parts, transport }, this.#holder, from)
     this.#closing.add(last)
     this.#current = next

@@ -21,8 +21,8 @@ interface Hearing {
   heard(voter: Voter): Outsider | undefined
   /** No process answers there, now. */
   refuses(address: Address): boolean
-  /** It has refused from the first call on. */
-  wasNeverThere(address: Address): boolean
+  /** It has only just begun to refuse. */
+  refusesOfLate(address: Address): boolean
 }
 
 export class FoundingQuorum {
@@ -75,7 +75,7 @@ export class FoundingQuorum {
   /**
    * A single refusal is enough of whoever could do nothing alone when its process is back. But other members of the last cluster may go on without
    * this side where it is only half of them, has not got the one that the strategy keeps, or a lease decides: they have to be heard, or gone for long enough not
-   * to stand among them. So has a seed that was silent first, where half found: it may have had a cluster until now, whose members need time to call here.
+   * to stand among them. Half of the seeds give a cluster that the other half may have left behind the time to call.
    */
   private areOutside(share: Share, others: readonly Voter[]): boolean {
     const { lastMembers, downing } = this.env.settings
@@ -83,7 +83,7 @@ export class FoundingQuorum {
       lastMembers.length > 0 &&
       (share === 'half' || downing.decidesByLease === true || (this.keepsOne && !this.mayEndSilent(others)))
     const isAway = ({ address }: Voter) =>
-      share === 'half' ? this.hearing.wasNeverThere(address) : this.hearing.refuses(address)
+      this.hearing.refuses(address) && !(share === 'half' && this.hearing.refusesOfLate(address))
     return others.every((voter) => this.heard(voter) !== undefined || (!mayGoOn && isAway(voter)))
   }
 

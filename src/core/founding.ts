@@ -50,6 +50,10 @@ export class Founding {
   private toldMs: number | undefined
   /** Where a member has spoken last. */
   private clusterAt: Address | undefined
+  /** It was outside together with this node, and has founded a cluster. */
+  private newFounder: Uid | undefined
+  /** That is the cluster which has spoken last: the members of an earlier one have no say on whether it goes on. */
+  isClusterLater = false
   private ordered = false
 
   constructor(env: Env) {
@@ -75,7 +79,7 @@ export class Founding {
     this.quorum = new FoundingQuorum(env, {
       heard: (voter) => this.heard(voter),
       refuses: (address) => this.refusals.has(address),
-      wasNeverThere: (address) => this.refusals.hasSince(address, this.startedMs + LISTEN_MS),
+      refusesOfLate: (address) => this.refusals.isFresh(address),
     })
     this.votes = new FoundingVotes(env, this.outsiders, this.quorum, {
       sinceMs: () => this.startedMs,
@@ -154,7 +158,9 @@ export class Founding {
   /**
    * The peer is a member. When it is heard no more, its cluster may be behind a cut: whoever has nobody of its last one left to ask has nothing else to go by.
    */
-  speaksAsMember(peer: UniqueAddress): void {
+  speaksAsMember(peer: UniqueAddress, founder?: Uid): void {
+    if (founder !== undefined && this.outsiders.get(founder)?.isHeard === true) this.newFounder = founder
+    this.isClusterLater = founder !== undefined && founder === this.newFounder
     this.forget(peer.uid)
     this.moves.spoke(peer, true)
     this.clusterAt = peer.address
@@ -212,8 +218,9 @@ export class Founding {
     if (this.ordered) return 'an operator has told it to'
     const why = this.reason(hearsMember)
     this.readyMs = why === undefined ? undefined : (this.readyMs ?? this.env.nowMs)
-    const isSure =
-      this.readyMs !== undefined && this.refusals.holdSince(this.called, this.readyMs - WORD_HOLDS_MS)
+    // A process that is back founds a cluster with others after it has listened, and may not know this address.
+    const holdsMs = this.nomination.remembers ? LISTEN_MS / 2 : WORD_HOLDS_MS
+    const isSure = this.readyMs !== undefined && this.refusals.holdSince(this.called, this.readyMs - holdsMs)
     return isSure ? why : undefined
   }
 
@@ -223,13 +230,11 @@ export class Founding {
   }
 
   private reason(hearsMember: boolean): string | undefined {
-    if (hearsMember) return undefined
+    if (hearsMember) return void this.callAgain()
     this.call(this.nextVoters.due())
     this.replaceLostVoters()
-    if (this.electorate.isVoter || this.mayBeNext()) this.silent.callIfDue()
+    this.callAgain()
     if (!this.electorate.isVoter) return void this.tellOfVoters()
-    // Without its disk the only seed founds a cluster as soon as it is back, and runs units whose state is here.
-    if (this.env.seeds.length === 1) this.refusals.expect(this.env.seeds[0] as Address)
     if (this.silent.oneWillSpeak) return undefined
     const expected = this.clustersExpectedAt()
     if (expected.length > 0) {
@@ -250,6 +255,7 @@ export class Founding {
     }
     if (others.length > 0) this.nomination.alone = undefined
     else if (this.nomination.mayBeForestalled() || this.env.nowMs < this.staleUntilMs) return undefined
+    else if (this.called.some((at) => this.refusals.isFresh(at, this.startedMs + LISTEN_MS))) return undefined
     else if (this.areRestOut())
       return this.electorate.others.length === 0
         ? 'there is nobody to ask'
@@ -267,6 +273,14 @@ export class Founding {
       this.foundsInMs(others),
     )
     return undefined
+  }
+
+  /** Also while a member is heard: that one may be about to end. */
+  private callAgain(): void {
+    const { isVoter } = this.electorate
+    if (isVoter || this.mayBeNext()) this.silent.callIfDue()
+    // Without its disk the only seed founds a cluster as soon as it is back, and runs units whose state is here.
+    if (isVoter && this.env.seeds.length === 1) this.refusals.expect(this.env.seeds[0] as Address)
   }
 
   /**
@@ -332,9 +346,8 @@ export class Founding {
   }
 
   /**
-   * Others that this node can ask, besides its last members, may have founded a cluster since: they are waited for a little where they are
-   * not heard, since whoever has joined one that is dead now calls here; and longer by whoever decides alone, since it was alone in its last cluster. They may have founded one while its
-   * process was gone: no quiet time ends that.
+   * Whoever is not heard may have founded a cluster while this process was gone. Where it is dead by now, its members call here within a moment. Where it is
+   * silent, a node that decides alone waits much longer: no quiet time ends that cluster.
    */
   private listenMs(isAlone: boolean, silentCount: number): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
@@ -366,7 +379,8 @@ export class Founding {
   private clustersExpectedAt(): readonly Address[] {
     const { nowMs, settings } = this.env
     const isEarly = nowMs < this.startedMs + settings.seedNodeTimeoutMs
-    const hasNoVoters = settings.lastMembers.length === 0 || this.standing().length === 0
+    const isLater = this.clusterAt === undefined ? settings.isClusterLater : this.isClusterLater
+    const hasNoVoters = isLater || settings.lastMembers.length === 0 || this.standing().length === 0
     const waits = hasNoVoters && nowMs < this.foundsAloneMs()
     const known = isEarly || waits ? [...settings.clusterAt] : []
     if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)

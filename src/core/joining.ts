@@ -173,7 +173,7 @@ export class Joining {
     if (this.done) return this.askAgain(from)
     if (!this.linked.has(from)) return
     this.speaks(from)
-    this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress)
+    this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress, founder)
     if (this.phase === 'asking' && founder !== undefined && this.asked?.founder !== undefined)
       if (this.isElsewhere(from, founder)) this.otherOffer = from
     if (this.phase !== 'seeking') return
@@ -283,7 +283,12 @@ export class Joining {
 
   /** There is a cluster `at` this address: the next incarnation is to ask there, and must not help others to found one. */
   private startOver(at: Address | undefined, reason: JoinRefusal, above: Uid | undefined): void {
-    const next = { ...(above !== undefined && { above }), ...(at !== undefined && { seeds: [at] }) }
+    const isClusterLater = at !== undefined && !this.done && this.founding.isClusterLater
+    const next = {
+      ...(above !== undefined && { above }),
+      ...(at !== undefined && { seeds: [at] }),
+      ...(isClusterLater && { isClusterLater }),
+    }
     this.env.end('joinRefused', reason, next)
   }
 

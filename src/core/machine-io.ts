@@ -110,4 +110,6 @@ export interface NextIncarnation {
   readonly above?: Uid | undefined
   /** Where to ask first. */
   readonly seeds?: readonly Address[] | undefined
+  /** As in `MachineSettings`, of the cluster at `seeds`. */
+  readonly isClusterLater?: boolean
 }

@@ -8,6 +8,9 @@ const CONFIRM_MS = 1000
 /** The transport may leave so long between two dials: what else happens between two refusals is not seen then either. */
 const DIALS_APART_MS = 10_000
 
+/** A cluster that has lost its seeds calls them twice a second (`unaware-seeds.ts`), and is heard within this time. */
+const FRESH_MS = 2000
+
 interface Refusal {
   sinceMs: number
   lastMs: number
@@ -63,9 +66,10 @@ export class Refusals {
     return this.refusals.has(formatAddress(address))
   }
 
-  /** Without a break, since then or longer. */
-  hasSince(address: Address, atMs: number): boolean {
-    return (this.refusals.get(formatAddress(address))?.sinceMs ?? Number.POSITIVE_INFINITY) <= atMs
+  /** It has only just begun to, after `atMs`. A process that was there may have left a cluster behind, whose members have yet to call here. */
+  isFresh(address: Address, atMs = Number.NEGATIVE_INFINITY): boolean {
+    const refusal = this.refusals.get(formatAddress(address))
+    return refusal !== undefined && refusal.sinceMs > Math.max(atMs, this.env.nowMs - FRESH_MS)
   }
 
   /** When nobody will be expected there, if it goes on refusing. */

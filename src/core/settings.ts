@@ -60,6 +60,8 @@ export interface MachineSettings extends IdentityRules {
   readonly lastMembers: readonly LastMember[]
   /** Where there was a cluster a moment ago, by the word of an earlier incarnation: it was sent there, or refused there. It may be on the list of seeds, too. */
   readonly clusterAt: readonly Address[]
+  /** That cluster was founded while this node was outside: it may go on, however many of `lastMembers` are outside as well. */
+  readonly isClusterLater: boolean
   /** How long a node that hears too few of those that decide with it waits before it founds a cluster without them; 0: for ever. */
   readonly foundAloneAfterMs: number
   /** False: where this cluster meets another of its name it only tells, and never gives way. */
@@ -120,6 +122,7 @@ export const MACHINE_DEFAULTS = {
   maxLoopStallMs: 30_000,
   lastMembers: [],
   clusterAt: [],
+  isClusterLater: false,
   foundAloneAfterMs: 120_000,
   yieldsToOthers: true,
   seedNodeTimeoutMs: 5000,

@@ -26,7 +26,10 @@ export class UnawareSeeds {
   choose(isWanted: boolean): void {
     const { seeds, nowMs } = this.env
     this.seeds = isWanted ? seeds.slice(0, CALLED_MAX).filter((seed) => !this.knowsThisNode(seed)) : []
+    // The transport may have backed off already, and would tell of the first refusal seconds later.
+    const isNew = isWanted && this.untilMs === undefined
     this.untilMs = isWanted ? (this.untilMs ?? nowMs + CALLS_FOR_MS) : undefined
+    if (isNew) for (const seed of this.seeds) this.refused(seed)
   }
 
   /** No process is there. Whoever answers is left alone: it may be a member by another name. */

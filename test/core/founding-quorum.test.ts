@@ -41,7 +41,7 @@ function judged(nodes: string, setup: Setup, hasLeft = false, removed: readonly 
   const quorum = new FoundingQuorum(s.env, {
     heard: (voter) => outsiders.heard(voter),
     refuses: (address) => 'rl'.includes(kind(address)),
-    wasNeverThere: (address) => kind(address) === 'r',
+    refusesOfLate: (address) => kind(address) === 'l',
   })
   const isFor = ({ address }: Voter) => kind(address) === 'f'
   quorum.voters = voters

@@ -45,7 +45,7 @@ function founds(cast: string, downing: DowningStrategy): boolean {
     const lastMembers = [...cast].map((role, i) => ({ ...peer(i + 1), isRemoved: knows && role === 'r' }))
     const s = new Scene(0, { self: peer(self), downing, lastMembers })
     const heard = (voter: Voter) => outsiders.heard(voter)
-    const quorum = new FoundingQuorum(s.env, { heard, refuses: () => false, wasNeverThere: () => false })
+    const quorum = new FoundingQuorum(s.env, { heard, refuses: () => false, refusesOfLate: () => false })
     quorum.voters = lastMembers.filter(({ address }) => address.port !== self)
     return Number.isFinite(quorum.waitMs(quorum.voters, ({ address }) => outside.includes(address.port)))
   }

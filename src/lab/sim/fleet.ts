@@ -215,7 +215,8 @@ export class SimulatedFleet {
       isFirst: host.lives.length === 0,
       isComeback: comeback !== undefined,
     }
-    const node = this.sim.start({ nodeId, ...address, uid, settings: { seeds, lastMembers, clusterAt } })
+    const settings = { seeds, lastMembers, clusterAt, isClusterLater: comeback?.isClusterLater ?? false }
+    const node = this.sim.start({ nodeId, ...address, uid, settings })
     this.acquaintance.learn(node, asks)
     this.starts.set(node, this.latest)
     host.lives.push(node)
