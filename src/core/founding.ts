@@ -6,8 +6,9 @@
  *
  * Whoever refuses connections is no voter: there is no process, while in a cut there is silence.
  */
-import { type Address, NO_UID, parseAddress, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { type Env, earliest } from './env.js'
+import { ExpectedClusters } from './expected-clusters.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import { FoundingVotes } from './founding-votes.js'
 import type { Message } from './model.js'
@@ -30,6 +31,7 @@ export class Founding {
   private readonly outsiders = new Outsiders()
   private readonly refusals: Refusals
   readonly moves: Moves
+  readonly expected: ExpectedClusters
   private readonly nomination: Nomination
   private readonly quorum: FoundingQuorum
   readonly votes: FoundingVotes
@@ -48,12 +50,6 @@ export class Founding {
   /** Since when nothing speaks against founding. */
   private readyMs: number | undefined
   private toldMs: number | undefined
-  /** Where a member has spoken last. */
-  private clusterAt: Address | undefined
-  /** It was outside together with this node, and has founded a cluster. */
-  private newFounder: Uid | undefined
-  /** That is the cluster which has spoken last: the members of an earlier one have no say on whether it goes on. */
-  isClusterLater = false
   private ordered = false
 
   constructor(env: Env) {
@@ -75,6 +71,14 @@ export class Founding {
       heard: () => this.heardVoters(),
       standing: () => this.standing(),
       sinceMs: () => this.startedMs,
+    })
+    this.expected = new ExpectedClusters(env, this.outsiders, this.refusals, {
+      sinceMs: () => this.startedMs,
+      foundsAloneMs: () => this.foundsAloneMs(),
+      standing: () => this.standing(),
+      called: () => this.called,
+      isSilentAt: (address) => this.isSilentAt(address),
+      lostToStrangers: () => this.nomination.lostToStrangers(),
     })
     this.quorum = new FoundingQuorum(env, {
       heard: (voter) => this.heard(voter),
@@ -123,7 +127,7 @@ export class Founding {
 
   /** Those outside that were in a cluster before; or may have been let into the one that this node has heard of, without knowing. */
   returning(): readonly UniqueAddress[] {
-    const wasCluster = this.clusterAt !== undefined || this.env.settings.clusterAt.length > 0
+    const wasCluster = this.expected.wasOne
     return [...this.outsiders.thatRemember(), ...(wasCluster ? this.heardVoters() : [])]
   }
 
@@ -159,16 +163,14 @@ export class Founding {
    * The peer is a member. When it is heard no more, its cluster may be behind a cut: whoever has nobody of its last one left to ask has nothing else to go by.
    */
   speaksAsMember(peer: UniqueAddress, founder?: Uid): void {
-    if (founder !== undefined && this.outsiders.get(founder)?.isHeard === true) this.newFounder = founder
-    this.isClusterLater = founder !== undefined && founder === this.newFounder
+    this.expected.heard(peer.address, founder)
     this.forget(peer.uid)
     this.moves.spoke(peer, true)
-    this.clusterAt = peer.address
   }
 
   /** Nothing says that the member that has spoken last is gone. */
   get isMemberSilent(): boolean {
-    return this.clusterAt !== undefined && this.isSilentAt(this.clusterAt)
+    return this.expected.isMemberSilent
   }
 
   /** The peer is no outsider, or its link is new or gone. */
@@ -207,7 +209,7 @@ export class Founding {
   tell(hearsMember: boolean): { readonly named: Uid; readonly remembers?: boolean } {
     const remembers = this.nomination.remembers ? { remembers: true } : {}
     const choice = this.nomination.choose()
-    if (choice === undefined || hearsMember || this.clustersExpectedAt().length > 0 || !this.votes.consents())
+    if (choice === undefined || hearsMember || this.expected.at().length > 0 || !this.votes.consents())
       return { named: NO_UID, ...remembers }
     this.nomination.name(choice)
     return { named: choice.uid, ...remembers }
@@ -236,7 +238,7 @@ export class Founding {
     this.callAgain()
     if (!this.electorate.isVoter) return void this.tellOfVoters()
     if (this.silent.oneWillSpeak) return undefined
-    const expected = this.clustersExpectedAt()
+    const expected = this.expected.at()
     if (expected.length > 0) {
       this.tellOfWaiting([], expected, () => finite(this.foundsAloneMs() - this.env.nowMs))
       return undefined
@@ -375,41 +377,8 @@ export class Founding {
       : []
   }
 
-  /** Where there was one, and nobody denies it: a short while where members are remembered, who decide then; else until nobody waits any more. */
-  private clustersExpectedAt(): readonly Address[] {
-    const { nowMs, settings } = this.env
-    const isEarly = nowMs < this.startedMs + settings.seedNodeTimeoutMs
-    const isLater = this.clusterAt === undefined ? settings.isClusterLater : this.isClusterLater
-    const hasNoVoters = isLater || settings.lastMembers.length === 0 || this.standing().length === 0
-    const waits = hasNoVoters && nowMs < this.foundsAloneMs()
-    const known = isEarly || waits ? [...settings.clusterAt] : []
-    if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
-    if (nowMs < this.foundsAloneMs()) known.push(...this.referee())
-    const named = nowMs < this.foundsAloneMs() ? this.nomination.lostToStrangers() : []
-    if (named.length > 0) return named
-    // They have heard that this node is outside, which may be all that they lacked.
-    const cutOff =
-      waits && settings.lastMembers.length > 0 ? this.outsiders.silentSince(nowMs - WORD_HOLDS_MS) : []
-    if (cutOff.length > 1) return cutOff
-    // The member that has told of it may have died since: the others need a moment to miss it, and to call here.
-    const died = isEarly ? settings.clusterAt.filter((address) => this.refusals.has(address)) : []
-    return [...known.filter((address) => this.isSilentAt(address)), ...died]
-  }
-
-  /** It founds a cluster alone, also where it was no member of the last one that this node remembers. */
-  private referee(): readonly Address[] {
-    return this.env.settings.lastMembers.length === 0 ? [] : this.refereeAmong(this.called)
-  }
-
   private isReferee(): boolean {
-    return this.refereeAmong(this.ownAddresses).length > 0
-  }
-
-  private refereeAmong(addresses: readonly Address[]): readonly Address[] {
-    const { downing } = this.env.settings
-    if (downing.keepsOne !== true) return []
-    const referee = parseAddress(String(downing.settings?.['address']))
-    return addresses.filter((address) => referee !== undefined && sameAddress(address, referee))
+    return this.expected.refereeAmong(this.ownAddresses).length > 0
   }
 
   private foundsAloneMs(): number {

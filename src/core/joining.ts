@@ -283,7 +283,7 @@ export class Joining {
 
   /** There is a cluster `at` this address: the next incarnation is to ask there, and must not help others to found one. */
   private startOver(at: Address | undefined, reason: JoinRefusal, above: Uid | undefined): void {
-    const isClusterLater = at !== undefined && !this.done && this.founding.isClusterLater
+    const isClusterLater = at !== undefined && !this.done && this.founding.expected.isLater
     const next = {
       ...(above !== undefined && { above }),
       ...(at !== undefined && { seeds: [at] }),

@@ -131,7 +131,13 @@ describe('the last members', () => {
       aMember(3, { status: 'exiting' }),
       aMember(4, { status: 'down', upNumber: 0 }),
     ])
-    expect(lastMembersOf(state, 1, [aMember(2), aMember(5)])).toEqual([1, 2, 5].map(known))
+    expect(
+      lastMembersOf(
+        state,
+        1,
+        [2, 5].map((n) => ({ nodeId: `n${n}`, address: aMember(n).address })),
+      ),
+    ).toEqual([1, 2, 5].map(known))
   })
 
   it('have a node that restarts where its newest incarnation is', () => {

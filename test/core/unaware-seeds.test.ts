@@ -17,14 +17,22 @@ function setUp(setup: Setup = {}) {
 }
 
 it.each([
-  [[peer(1), peer(7)], ['probe 8']],
+  [
+    [peer(1), peer(7)],
+    ['probe 8', 'probe 9'],
+  ],
   [
     [peer(1, 1, 5), peer(7)],
-    ['probe 7', 'probe 8'],
+    ['probe 7', 'probe 8', 'probe 9'],
   ],
-])('calls the seeds that do not know this node where it is now: %#', (lastMembers, calls) => {
-  expect(setUp({ lastMembers }).step(500).did()).toEqual(calls)
-})
+])(
+  'calls the seeds that do not know this node where it is now, and again those that refuse: %#',
+  (lastMembers, calls) => {
+    const { step } = setUp({ lastMembers })
+    expect(step(500).did()).toEqual(calls)
+    expect(step(1000).did()).toEqual(calls.filter((call) => call !== 'probe 9'))
+  },
+)
 
 it('calls twice a second for five minutes, and again when the last seed is lost once more', () => {
   const { seeds, step } = setUp()
@@ -34,5 +42,5 @@ it('calls twice a second for five minutes, and again when the last seed is lost 
   expect([302_000, 302_500].filter(callsAt)).toEqual([])
   seeds.choose(false)
   seeds.choose(true)
-  expect([303_000, 303_500].filter(callsAt)).toEqual([303_500])
+  expect([302_999, 303_000, 303_500].filter(callsAt)).toEqual([303_000, 303_500])
 })

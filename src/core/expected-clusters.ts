@@ -1,0 +1,85 @@
+/** Where a node that is outside has reason to expect a cluster that it does not hear: it founds none beside that one, and names no founder. */
+import { type Address, parseAddress, sameAddress, type Uid } from './address.js'
+import type { Env } from './env.js'
+import { WORD_HOLDS_MS } from './nomination.js'
+import type { Outsiders } from './outsiders.js'
+import type { Refusals } from './refusals.js'
+import type { Voter } from './voters.js'
+
+interface Parts {
+  /** When this node began to wait, and when it waits no more. */
+  sinceMs(): number
+  foundsAloneMs(): number
+  /** Voters besides this node whose processes may be there. */
+  standing(): readonly Voter[]
+  called(): readonly Address[]
+  isSilentAt(address: Address): boolean
+  /** As in `Nomination`. */
+  lostToStrangers(): readonly Address[]
+}
+
+export class ExpectedClusters {
+  /** Where a member has spoken last. */
+  private clusterAt: Address | undefined
+  /** It was outside together with this node, and has founded a cluster. */
+  private newFounder: Uid | undefined
+  /** That is the cluster which has spoken last: the members of an earlier one have no say on whether it goes on. */
+  isLater = false
+
+  constructor(
+    private readonly env: Env,
+    private readonly outsiders: Outsiders,
+    private readonly refusals: Refusals,
+    private readonly parts: Parts,
+  ) {}
+
+  /** A member has spoken there. To be told before it is forgotten as an outsider. */
+  heard(address: Address, founder: Uid | undefined): void {
+    if (founder !== undefined && this.outsiders.get(founder)?.isHeard === true) this.newFounder = founder
+    this.isLater = founder !== undefined && founder === this.newFounder
+    this.clusterAt = address
+  }
+
+  /** This node, or an earlier incarnation, has been told of one. */
+  get wasOne(): boolean {
+    return this.clusterAt !== undefined || this.env.settings.clusterAt.length > 0
+  }
+
+  /** Nothing says that the member that has spoken last is gone. */
+  get isMemberSilent(): boolean {
+    return this.clusterAt !== undefined && this.parts.isSilentAt(this.clusterAt)
+  }
+
+  /** Where there was one, and nobody denies it: a short while where members are remembered, who decide then; else until nobody waits any more. */
+  at(): readonly Address[] {
+    const { nowMs, settings } = this.env
+    const isEarly = nowMs < this.parts.sinceMs() + settings.seedNodeTimeoutMs
+    const isLater = this.clusterAt === undefined ? settings.isClusterLater : this.isLater
+    const hasNoVoters = isLater || settings.lastMembers.length === 0 || this.parts.standing().length === 0
+    const waits = hasNoVoters && nowMs < this.parts.foundsAloneMs()
+    const known = isEarly || waits ? [...settings.clusterAt] : []
+    if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
+    if (nowMs < this.parts.foundsAloneMs()) known.push(...this.referee())
+    const named = nowMs < this.parts.foundsAloneMs() ? this.parts.lostToStrangers() : []
+    if (named.length > 0) return named
+    // They have heard that this node is outside, which may be all that they lacked.
+    const cutOff =
+      waits && settings.lastMembers.length > 0 ? this.outsiders.silentSince(nowMs - WORD_HOLDS_MS) : []
+    if (cutOff.length > 1) return cutOff
+    // The member that has told of it may have died since: the others need a moment to miss it, and to call here.
+    const died = isEarly ? settings.clusterAt.filter((address) => this.refusals.has(address)) : []
+    return [...known.filter((address) => this.parts.isSilentAt(address)), ...died]
+  }
+
+  /** It founds a cluster alone, also where it was no member of the last one that this node remembers. */
+  private referee(): readonly Address[] {
+    return this.env.settings.lastMembers.length === 0 ? [] : this.refereeAmong(this.parts.called())
+  }
+
+  refereeAmong(addresses: readonly Address[]): readonly Address[] {
+    const { downing } = this.env.settings
+    if (downing.keepsOne !== true) return []
+    const referee = parseAddress(String(downing.settings?.['address']))
+    return addresses.filter((address) => referee !== undefined && sameAddress(address, referee))
+  }
+}
