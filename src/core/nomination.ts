@@ -157,7 +157,7 @@ export class Nomination {
       .rivals()
       .filter(({ remembers, answeredMs }) => remembers && nowMs < answeredMs + WORD_HOLDS_MS)
       .map(({ peer }) => peer)
-    if (!this.standsWithoutMemory(candidate)) rivals.push(candidate)
+    if (!this.isWithoutMemory(candidate)) rivals.push(candidate)
     else if (this.remembers && this.voters.electorate().isVoter) rivals.push(settings.self)
     return rivals.toSorted((a, b) => compareAddress(a.address, b.address))[0] ?? candidate
   }
@@ -167,11 +167,14 @@ export class Nomination {
     return this.env.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
   }
 
-  /** Nodes of 9bb8f11 name nobody, and their first seed founds whatever others say. */
-  private standsWithoutMemory({ uid }: UniqueAddress): boolean {
+  /**
+   * Whomever it names: it follows those that stand, who must not follow it in turn. Nodes of 9bb8f11 name nobody, and their first seed founds whatever
+   * others say.
+   */
+  private isWithoutMemory({ uid }: UniqueAddress): boolean {
     if (uid === this.env.self) return !this.remembers
     const outsider = this.outsiders.get(uid)
-    return outsider?.named === uid && !outsider.remembers
+    return outsider?.named !== undefined && !outsider.remembers
   }
 
   /** `other` has named this node. Of two that have left, and leave it to each other, it is the lower one; whoever remembers nothing may have no vote at all. */

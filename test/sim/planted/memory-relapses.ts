@@ -62,7 +62,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'last-member-is-told-of-a-later-cluster',
     'oneCluster',
-    1,
+    2,
     'core/founding-votes.ts',
     'return this.isEarly ?',
     'return false ?',
@@ -122,5 +122,13 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'core/founding.ts',
     'this.refusals.isFresh(at, this.startedMs + LISTEN_MS)',
     'false',
+  ),
+  relapse(
+    'voters-follow-one-that-follows-them',
+    'oneClusterAgain',
+    3,
+    'core/nomination.ts',
+    'outsider?.named !== undefined',
+    'outsider?.named === uid',
   ),
 ]
