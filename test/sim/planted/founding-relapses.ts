@@ -14,7 +14,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-sees-a-removal',
     'oneCluster',
-    67,
+    136,
     'core/joining.ts',
     'this.env.agreement.noteConverged()',
     '',
@@ -30,7 +30,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
-    20,
+    1,
     'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',
@@ -59,7 +59,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'minMembers < 3',
     'true',
   ),
-  relapse('referee-was-no-member', 'oneCluster', 38, 'core/expected-clusters.ts', '...this.referee()', ''),
+  relapse('referee-was-no-member', 'oneCluster', 1, 'core/expected-clusters.ts', '...this.referee()', ''),
   relapse(
     'referee-is-killed-while-it-exits',
     'oneCluster',
@@ -95,7 +95,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'voters-meet-as-a-cut-ends',
     'oneCluster',
-    12,
+    1,
     'core/silent-callees.ts',
     'CALLS_RARE_MS = 5000',
     'CALLS_RARE_MS = Infinity',
@@ -119,7 +119,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'names-a-founder-beside-a-deaf-member',
     'oneCluster',
-    3,
+    1,
     'core/founding.ts',
     '|| hearsMember ||',
     '||',
@@ -148,11 +148,11 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'this.passed = [...this.passed, ...others]',
     'return',
   ),
-  relapse('lowest-has-no-vote', 'oneClusterAgain', 1, 'core/nomination.ts', ' && mayStand', ''),
+  relapse('lowest-has-no-vote', 'oneClusterAgain', 2, 'core/nomination.ts', ' && mayStand', ''),
   relapse(
     'voter-is-back-since-it-refused',
     'oneCluster',
-    14,
+    1,
     'core/refusals.ts',
     'return stale.length === 0',
     'return true',
@@ -267,7 +267,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'oneClusterAgain',
     1,
     'core/nomination.ts',
-    'if (!this.standsWithoutMemory(candidate))',
+    'if (!this.isWithoutMemory(candidate))',
     'if (true)',
   ),
   relapse(
@@ -289,7 +289,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'last-member-returns-beside-a-silent-cluster',
     'oneCluster',
-    113,
+    1,
     'core/founding.ts',
     'return this.isReferee() ?',
     'return true ?',
@@ -313,7 +313,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'last-member-returns-to-strangers',
     'oneCluster',
-    1,
+    9,
     'core/cluster-search.ts',
     'this.unaware.choose(leads',
     'this.unaware.choose(false',
@@ -329,7 +329,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'lone-member-wakes-as-others-found',
     'oneCluster',
-    9,
+    20,
     'core/fence.ts',
     'this.up && !this.hasOthers()',
     'false',

@@ -148,7 +148,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    6,
+    1,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -237,7 +237,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'state-comes-back-from-a-second-cluster',
     'everyUnitHasAnOwner',
-    5,
+    4,
     'services/snapshots/copied-shelf.ts',
     'return originsAfter(mark, this.#parts.affiliationOf)',
     'return undefined',
@@ -269,7 +269,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-let-in-before-the-holder',
     'keptStateGoesOn',
-    1,
+    7,
     'services/snapshots/witnesses.ts',
     ' && !isTooEarly',
     '',
@@ -326,7 +326,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'lineage-begins-anew-after-it-was-told',
     'oneCluster',
-    4,
+    1,
     'core/meeting.ts',
     'this.claim(lineage)',
     'void 0',
@@ -366,7 +366,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'lone-member-wakes-in-a-back-off',
     'oneCluster',
-    5,
+    22,
     'core/cluster-search.ts',
     'this.searchAnewIfLeftOver()',
     '',
@@ -455,7 +455,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-wakes-beside-the-next-cluster',
     'newcomersComeIn',
-    21,
+    1,
     'core/meeting.ts',
     '!this.hasNothingToLose(card)',
     'true',

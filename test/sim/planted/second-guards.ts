@@ -17,6 +17,30 @@ export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
     find: 'this.members.size === 0',
     replace: 'false',
   },
+  // After 5 s whoever remembers stands, whomever the other one names.
+  'only a newcomer remembers': {
+    file: 'core/nomination.ts',
+    find: 'outsider?.named !== undefined',
+    replace: 'outsider?.named === uid',
+  },
+  // The member's objection stands by itself while voters are silent.
+  'newcomers name a founder beside their cluster': {
+    file: 'core/founding-votes.ts',
+    find: 'this.quorum.isSilent(voter)',
+    replace: 'false',
+  },
+  // All seeds that refuse are called, if less often.
+  'only seed is back without its disk': {
+    file: 'core/silent-callees.ts',
+    find: ', ...this.others()',
+    replace: '',
+  },
+  // Every founder that remembers a cluster listens for a second.
+  'founder dies after it has told of its cluster': {
+    file: 'core/founding.ts',
+    find: 'this.outsiders.isHeardAt(address)) ? 0',
+    replace: 'this.hasSpokenAt(address)) ? 0',
+  },
   // Whoever makes room keeps the link to the one that is waiting for it.
   'place comes free in the last moment': {
     file: 'core/admission.ts',
