@@ -2,10 +2,16 @@
  * Where a member looks for other clusters of its name: at the addresses of all seeds, and of members that were lost, that are no members now. What
  * comes of an answer is up to `meeting.ts`.
  */
-import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import {
+  type Address,
+  addressKey,
+  formatAddress,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from './address.js'
 import { isReached } from './downing/shown.js'
 import { type Env, earliest } from './env.js'
-import type { MemberEntry } from './model.js'
 import { UnawareSeeds } from './unaware-seeds.js'
 
 /** An address where an incarnation that was removed has answered is not called any more, unless for another one. */
@@ -40,6 +46,7 @@ export class ClusterSearch {
   private readonly closed = new Map<string, { readonly address: Address; readonly untilMs: number }>()
   /** What the addresses to call were chosen by. */
   private searchedFor: readonly unknown[] = []
+  private seedsJudgedBy: unknown
   private remindMs: number | undefined
   private searchedAnewMs = Number.NEGATIVE_INFINITY
 
@@ -105,18 +112,19 @@ export class ClusterSearch {
   }
 
   private search(): void {
-    const { state, calls, seeds } = this.env
+    const { state, calls, seeds, verdicts } = this.env
     const leads = this.parts.leads()
     const maySearch = leads || this.env.living().length <= ALL_SEARCH_UP_TO
-    const basis = maySearch
-      ? [state.membersVersion, leads, seeds, leads && this.env.verdicts.status]
-      : [leads]
-    const isSame = basis.length === this.searchedFor.length
-    if (isSame && basis.every((value, i) => value === this.searchedFor[i])) return
+    const basis = maySearch ? [state.membersVersion, leads, seeds] : [leads]
+    const isSame =
+      basis.length === this.searchedFor.length && basis.every((value, i) => value === this.searchedFor[i])
+    if (!isSame || (leads && verdicts.status !== this.seedsJudgedBy))
+      this.unaware.choose(leads && this.areSeedsMissed())
+    this.seedsJudgedBy = verdicts.status
+    if (isSame) return
     this.searchedFor = basis
     const isFree = (address: Address) =>
       !this.env.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
-    this.unaware.choose(leads && this.areSeedsMissed())
     if (!leads && !(maySearch && seeds.every(isFree))) return calls.only('search', [])
     const elsewhere = [...seeds, ...this.parts.lostAt(), ...this.missed()]
     // Its own address is free, too, in the step in which this node goes down.
@@ -128,8 +136,8 @@ export class ClusterSearch {
   /** No seed is a member that can be reached. */
   private areSeedsMissed(): boolean {
     const { env } = this
-    const isSeed = ({ address }: MemberEntry) => env.seeds.some((seed) => sameAddress(seed, address))
-    return !env.living().some((member) => isReached(env, member) && isSeed(member))
+    const seeds = new Set(env.seeds.map(addressKey))
+    return !env.living().some((member) => seeds.has(addressKey(member.address)) && isReached(env, member))
   }
 
   /** A link may be older than the search, and whoever was outside when it opened may be in another cluster by now. */

@@ -1,5 +1,5 @@
 /** Where a node that is outside has reason to expect a cluster that it does not hear: it founds none beside that one, and names no founder. */
-import { type Address, parseAddress, sameAddress, type Uid } from './address.js'
+import { type Address, NO_UID, parseAddress, sameAddress, type Uid } from './address.js'
 import type { Env } from './env.js'
 import { WORD_HOLDS_MS } from './nomination.js'
 import type { Outsiders } from './outsiders.js'
@@ -24,18 +24,22 @@ export class ExpectedClusters {
   /** It was outside together with this node, and has founded a cluster. */
   private newFounder: Uid | undefined
   /** That is the cluster which has spoken last: the members of an earlier one have no say on whether it goes on. */
-  isLater = false
+  isLater: boolean
 
   constructor(
     private readonly env: Env,
     private readonly outsiders: Outsiders,
     private readonly refusals: Refusals,
     private readonly parts: Parts,
-  ) {}
+  ) {
+    this.isLater = env.settings.isClusterLater
+  }
 
   /** A member has spoken there. To be told before it is forgotten as an outsider. */
   heard(address: Address, founder: Uid | undefined): void {
-    if (founder !== undefined && this.outsiders.get(founder)?.isHeard === true) this.newFounder = founder
+    const { isClusterLater, clusterAt } = this.env.settings
+    const wasSent = isClusterLater && clusterAt.some((at) => sameAddress(at, address))
+    if (wasSent || this.outsiders.get(founder ?? NO_UID)?.isHeard === true) this.newFounder = founder
     this.isLater = founder !== undefined && founder === this.newFounder
     this.clusterAt = address
   }
@@ -54,8 +58,8 @@ export class ExpectedClusters {
   at(): readonly Address[] {
     const { nowMs, settings } = this.env
     const isEarly = nowMs < this.parts.sinceMs() + settings.seedNodeTimeoutMs
-    const isLater = this.clusterAt === undefined ? settings.isClusterLater : this.isLater
-    const hasNoVoters = isLater || settings.lastMembers.length === 0 || this.parts.standing().length === 0
+    const hasNoVoters =
+      this.isLater || settings.lastMembers.length === 0 || this.parts.standing().length === 0
     const waits = hasNoVoters && nowMs < this.parts.foundsAloneMs()
     const known = isEarly || waits ? [...settings.clusterAt] : []
     if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)

@@ -104,9 +104,16 @@ export class FoundingVotes {
     return this.isEarly || others.some((voter) => this.quorum.isSilent(voter))
   }
 
-  /** Where others remember a cluster and name nobody, though they have no vote. For whoever has nothing else to go by. */
+  /**
+   * Where others remember a cluster and name nobody, though they have no vote: for whoever has nothing else to go by. Not those that this node has seen
+   * go: they wait for the members that went after them.
+   */
   objectors(): readonly Address[] {
-    return this.isEarly ? this.outsiders.thatObject(this.env.nowMs - WORD_HOLDS_MS) : []
+    const { nowMs, settings } = this.env
+    const all = this.isEarly ? this.outsiders.thatObject(nowMs - WORD_HOLDS_MS) : []
+    return all
+      .filter(({ nodeId }) => !settings.lastMembers.some((member) => member.nodeId === nodeId))
+      .map(({ address }) => address)
   }
 
   private get isEarly(): boolean {

@@ -31,6 +31,8 @@ export class Outsiders {
   private readonly byNodeId = new Map<string, Outsider[]>()
   /** Which of them each voter is. Many ask while a large cluster forms, and few of those are voters. */
   private readonly voters = new Map<Voter, Outsider | undefined>()
+  /** At a first start there are none among however many. */
+  private readonly remembering = new Set<Outsider>()
   /** Counts questions, and words that this node gives, to tell what came first. */
   turn = 0
 
@@ -72,6 +74,8 @@ export class Outsiders {
     if (outsider.named !== named) outsider.namedMs = nowMs
     outsider.named = named
     outsider.remembers = remembers
+    if (remembers) this.remembering.add(outsider)
+    else this.remembering.delete(outsider)
   }
 
   /** The peer is no outsider, or its link is new or gone. */
@@ -79,6 +83,7 @@ export class Outsiders {
     const outsider = this.all.get(uid)
     if (outsider === undefined) return
     this.all.delete(uid)
+    this.remembering.delete(outsider)
     remove(this.byAddress, addressKey(outsider.peer.address), outsider)
     remove(this.byNodeId, outsider.peer.nodeId, outsider)
     this.voters.clear()
@@ -109,12 +114,11 @@ export class Outsiders {
     return [...this.all.values()].filter(({ remembers }) => remembers).map(({ peer }) => peer)
   }
 
-  /** Where those of them are that have named nobody, after this. */
-  thatObject(atMs: number): readonly Address[] {
-    const objectors = [...this.all.values()].filter(
-      ({ remembers, named, answeredMs }) => remembers && named === NO_UID && answeredMs > atMs,
-    )
-    return objectors.map(({ peer }) => peer.address)
+  /** Those of them that have named nobody, after this. */
+  thatObject(atMs: number): readonly UniqueAddress[] {
+    return [...this.remembering]
+      .filter(({ named, answeredMs }) => named === NO_UID && answeredMs > atMs)
+      .map(({ peer }) => peer)
   }
 
   /** Where those of them are that have said nothing after this. */

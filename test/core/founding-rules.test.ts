@@ -470,3 +470,30 @@ it('does not take its own standstill for the silence of a lower one', () => {
   founding.excuse(180_000)
   expect([300_000, 302_000].map(founds)).toEqual([false, true])
 })
+
+it.each([
+  ['a stranger', 3, 22_000],
+  ['one that it has seen go', 2, 1000],
+])('as the last member, beside %s who remembers a cluster and names nobody', (_, objector, expected) => {
+  const lastMembers = [peer(1), { ...peer(2), isFormer: true }]
+  const { s, founding, names, founds } = setUp({ lastMembers, seeds: [at(1)] })
+  const foundsAt = (ms: number) => {
+    s.time(ms)
+    if (objector !== 2) founding.dialFailed(at(2), true)
+    names(objector, 0, true)
+    return founds()
+  }
+  expect([0, 999, 1000, 21_999, 22_000].find(foundsAt)).toBe(expected)
+})
+
+it.each([
+  [true, 0],
+  [false, 2],
+])('sent to a cluster that falls silent again, a later one (%s), names %i', (isClusterLater, expected) => {
+  const setup = { ...remembering(3), self: peer(2), clusterAt: [at(1)], isClusterLater }
+  const { s, founding, names, choice } = setUp(setup)
+  founding.speaksAsMember(peer(1), uid(1))
+  s.time(30_000)
+  names(3, 2, true)
+  expect([choice(), founding.expected.isLater]).toEqual([expected, isClusterLater])
+})

@@ -47,7 +47,7 @@ it('reminds whoever is sought and linked, every five seconds', () => {
   const { node, meeting, step } = setUp(3, { seeds: [at(8)] })
   node.peers = [peer(2, 2, 8), peer(7), peer(8)]
   expect(step().did()).toEqual(['connect 8', 'initJoinAck 8'])
-  expect(step(4999).did()).toEqual([])
+  expect(step(4999).did()).toEqual(['probe 8'])
   expect(step(5000).did()).toEqual(['initJoinAck 8'])
   node.peers = []
   step(10_000)
@@ -61,18 +61,19 @@ it('reminds whoever is sought and linked, every five seconds', () => {
 
 it('calls once more where a quarantine stood in the way, if it still looks there', () => {
   const { s, meeting, step } = setUp(3, { seeds: [6, 7, 8].map(at) })
-  step()
+  step().did()
+  expect(step(500).did(), 'no seed is a member').toEqual(['probe 6', 'probe 7', 'probe 8'])
   meeting.quarantinedAnswers(at(5))
   expect(meeting.nextDeadline()).toBeUndefined()
   meeting.quarantinedAnswers(at(6))
   meeting.refusedBy(uid(2), at(7))
   meeting.quarantinedAnswers(at(8))
   s.add(8)
-  step(9999).did()
+  step(10_499).did()
   // The other side calls as well.
   meeting.quarantinedAnswers(at(6))
-  expect(meeting.nextDeadline()).toBe(10_000)
-  expect(step(10_000).did()).toEqual(['probe 6', 'probe 7'])
+  expect(meeting.nextDeadline()).toBe(10_500)
+  expect(step(10_500).did()).toEqual(['probe 6', 'probe 7'])
   expect(step().did()).toEqual([])
 })
 

@@ -64,8 +64,8 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'oneCluster',
     2,
     'core/founding-votes.ts',
-    'return this.isEarly ?',
-    'return false ?',
+    '= this.isEarly ?',
+    '= false ?',
   ),
   relapse(
     'most-return-when-the-next-founder-is-dead',
