@@ -1,7 +1,7 @@
 /**
  * What each strategy promises when the network breaks into parts that are whole in themselves, and stays so: whose side goes on. The
- * promise holds for members that knew the same of each other when the cut began, and had nobody unreachable: cuts that move while
- * sides decide can split a cluster under any strategy that has no lease.
+ * promise holds for members that knew the same of each other when the cut began, and had nobody unreachable. Where cuts move
+ * while sides decide nobody may go on; that never two do is up to `one-cluster.ts`.
  */
 import { type Address, sameAddress } from '../../../core/address.js'
 import type { Member } from '../../../core/model.js'
