@@ -76,6 +76,14 @@ export class Witnesses {
     runtime.cluster.on('memberUp', ({ member }) => {
       if (member.uid === this.#founder) this.#beginWaiting()
     })
+    // After a standstill it lets nobody in until it is confirmed, and others have to find it again.
+    let wasWaiting = false
+    runtime.cluster.on('selfFenced', () => {
+      wasWaiting = this.#founded.elapsedMs <= SNAPSHOT_LIMITS.foundedMs
+    })
+    runtime.cluster.on('selfConfirmed', () => {
+      if (wasWaiting) this.#beginWaiting()
+    })
     for (const type of ['memberJoined', 'memberUp'] as const)
       runtime.cluster.on(type, ({ member }) => this.#noteComing(member.nodeId))
     // Those who know may be too few among the members from now on. One that is marked as down while it exits counts again.

@@ -131,4 +131,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'outsider?.named !== undefined',
     'outsider?.named === uid',
   ),
+  relapse(
+    'founder-wakes-before-its-holder-is-in',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    'if (wasWaiting)',
+    'if (false)',
+  ),
 ]
