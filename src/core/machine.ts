@@ -411,6 +411,7 @@ export class Machine {
         else this.meeting.hearOf(peer, message.founder)
         return this.joining.ack(from, message.founder ?? message.lineage?.founder)
       case 'initJoinNack':
+        this.meeting.declinedBy(from)
         return this.joining.nack(from, message)
       case 'join':
         return this.admission.join(peer, message.request)

@@ -59,6 +59,7 @@ export class Meeting {
   private readonly estrangement: Estrangement
   readonly search: ClusterSearch
   private list: readonly OtherCluster[] = []
+  private leftOverMs: number | undefined
   /** Since when this cluster gives way. */
   private yieldingSinceMs: number | undefined
   /** What this node has said of its cluster of late, once for each lineage: others may be giving way by that. */
@@ -107,6 +108,10 @@ export class Meeting {
   /** This node stood still, and does not know yet whether its cluster is still there: others must not give way to it. */
   private get isInDoubt(): boolean {
     return this.isFenced() && !this.isLeftOver
+  }
+
+  private get isYielding(): boolean {
+    return this.env.state.yieldsTo.length > 0
   }
 
   /** What this node tells outsiders and others of its cluster. */
@@ -187,10 +192,15 @@ export class Meeting {
 
   private answer(uid: Uid): void {
     const { env } = this
-    if (this.isInDoubt) return
+    if (this.isInDoubt || this.isYielding) return
     if (env.nowMs < (this.answeredMs.get(uid) ?? Number.NEGATIVE_INFINITY) + GREET_INTERVAL_MS) return
     this.answeredMs.set(uid, env.nowMs)
     env.send(uid, { type: 'initJoinAck', ...this.card() })
+  }
+
+  /** The peer has no cluster that could be joined. */
+  declinedBy(uid: Uid): void {
+    this.contacts.delete(uid)
   }
 
   /** Somebody who was called has quarantined this node. */
@@ -239,6 +249,8 @@ export class Meeting {
     // What was said of the present lineage holds nothing up.
     for (const { lineage, untilMs } of this.claims)
       if (this.contacts.size > 0 && !isSameCluster(lineage, this.env.state.lineage)) ends.push(untilMs)
+    if (this.leftOverMs !== undefined && this.contacts.size > 0)
+      ends.push(this.leftOverMs + GREET_INTERVAL_MS)
     if (this.yieldingSinceMs !== undefined) ends.push(this.yieldingSinceMs + YIELD_WAIT_MS)
     return earliest(
       this.estrangement.nextDeadline(),
@@ -253,6 +265,7 @@ export class Meeting {
 
   private judge(): void {
     const { env } = this
+    this.leftOverMs = this.isLeftOver ? (this.leftOverMs ?? env.nowMs) : undefined
     const list: OtherCluster[] = []
     for (const contact of [...this.contacts.values()]) {
       const { peer, card } = contact
@@ -332,6 +345,7 @@ export class Meeting {
     if (!yields) this.claim(own)
     // This lineage has just begun anew, and the others may be giving way to the last one.
     if (yields && this.hasClaimedMore(other) && !this.isLeftOver) return undefined
+    if (yields && this.isOvertaken(contact)) return void this.greet(contact)
     return yields
       ? {
           outcome: 'yields',
@@ -343,6 +357,12 @@ export class Meeting {
           outcome: 'waits',
           why: `it has had ${other.peak} members, and this one ${own.peak}: it gives way and joins this one`,
         }
+  }
+
+  /** It spoke while this cluster had other members, and may have given way to them. Then its link closes in a moment; else it speaks again. */
+  private isOvertaken({ heardMs }: Contact): boolean {
+    const { leftOverMs } = this
+    return leftOverMs !== undefined && heardMs < leftOverMs && this.env.nowMs < leftOverMs + GREET_INTERVAL_MS
   }
 
   /** It may never hear of the other cluster: where that one has quarantined it, say. */
@@ -362,11 +382,14 @@ export class Meeting {
       this.env.publish({ type: 'otherCluster', by: { uid, nodeId, address }, lineage, outcome, why })
   }
 
+  /** A cluster that gives way has nobody give way to it: that may be all that is left of the one that it follows. */
   private greet(contact: Contact): void {
     const { env } = this
     if (env.nowMs < contact.greetedMs + GREET_INTERVAL_MS) return
     contact.greetedMs = env.nowMs
-    env.send(contact.peer.uid, { type: 'initJoinAck', ...this.card() })
+    if (this.isYielding && !this.isAhead(contact.card))
+      env.send(contact.peer.uid, { type: 'initJoinNack', reason: 'closing' })
+    else env.send(contact.peer.uid, { type: 'initJoinAck', ...this.card() })
   }
 
   /** Alone at once; else all together, as soon as everybody knows. The leader alone decides, for it alone may raise the peak. */

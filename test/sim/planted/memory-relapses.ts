@@ -139,4 +139,20 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'if (wasWaiting)',
     'if (false)',
   ),
+  relapse(
+    'left-over-member-follows-an-old-word',
+    'oneCluster',
+    1,
+    'core/meeting.ts',
+    'this.isOvertaken(contact)',
+    'false',
+  ),
+  relapse(
+    'left-over-member-follows-a-cluster-that-gives-way',
+    'oneCluster',
+    1,
+    'core/meeting.ts',
+    'this.isYielding && !this.isAhead(contact.card)',
+    'false',
+  ),
 ]
