@@ -1,6 +1,7 @@
 /** Mistakes that once left two clusters of one name, or none: each as one edit of the source, and the plans that bring it out. */
 import type { Fault, Plan } from '../../../src/lab/sim/plan/plan.js'
 import type { Bug } from './bugs.js'
+import { underPlan } from './relapse.js'
 import { struckBy } from './struck-by.js'
 
 /** A supervised cluster of at least this size, with these faults only. */
@@ -141,13 +142,8 @@ export const HOLES: readonly Bug[] = [
     find: 'return own.peak < other.peak',
     replace: 'return true',
     rule: 'oneCluster',
-    from: 18,
-    // Else the smaller one would be gone before the others hear of it.
-    aim: (plan) =>
-      supervised(plan, 7, [{ forMs: 70_000, nodes: [1, 2, 3] }], {
-        foundAloneAfterMs: 20_000,
-        latencyMaxMs: 200,
-      }),
+    from: 1,
+    aim: underPlan('two-clusters-meet-and-each-waits'),
   },
   {
     title: 'of two clusters that meet neither gives way',
