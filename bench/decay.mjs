@@ -75,7 +75,7 @@ for (let round = 1; round <= rounds; round += 1) {
 }
 let isWorse = false
 for (const { what, read, isCost } of subject.figures) {
-  const [now, then] = [taken.here, taken.there].map((all) => all.map(read).sort((a, b) => a - b))
+  const [now, then] = ['here', 'there'].map((side) => valuesOf(side, what, read))
   const change = median(now) / median(then)
   const isApart = isCost ? now[0] > then.at(-1) : now.at(-1) < then[0]
   const isBad = isApart && (isCost ? change > 1 + worse : change < 1 - worse)
@@ -95,6 +95,18 @@ function measure(checkout) {
   const times = [...lines.at(-1).matchAll(/(\d+)m([\d.]+)s/g)]
   const cpuSeconds = times.reduce((sum, [, minutes, seconds]) => sum + 60 * minutes + Number(seconds), 0)
   return [...lines.slice(0, -2).map((line) => JSON.parse(line)), { cpuSeconds }]
+}
+
+/** In order. A run in which not all nodes came to see it has no time. */
+function valuesOf(side, what, read) {
+  const values = taken[side].map(read).filter(Number.isFinite)
+  if (values.length === 0)
+    wrong(`no run of ${checkouts[side]} has a figure for "${what}"; nothing more is compared`)
+  if (values.length < rounds)
+    process.stderr.write(
+      `bench: ${rounds - values.length} of ${rounds} runs ${side} have no figure for "${what}"\n`,
+    )
+  return values.sort((a, b) => a - b)
 }
 
 function lineOf({ what, change, isWorse }, now, then) {
