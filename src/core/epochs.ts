@@ -23,6 +23,9 @@ interface Cut {
   isDone: boolean
   /** The leader's knowledge when it cut. */
   readonly vector: ReadonlyMap<Uid, number>
+  /** The living members then; as a set once that is asked for. */
+  readonly living: readonly MemberEntry[]
+  entries?: ReadonlySet<MemberEntry>
   readonly membersVersion: number
   readonly rowsVersion: number
   /**
@@ -313,9 +316,13 @@ export class Epochs {
 
   /** True for an entry that everybody knew when the cut converged. */
   covers(entry: MemberEntry): boolean {
-    if (this.cut === undefined) return false
-    const known = this.cut.vector.get(entry.origin)
-    return known === undefined ? this.env.state.knowsAllOf(entry.origin) : known >= entry.seq
+    const { cut } = this
+    if (cut === undefined) return false
+    const known = cut.vector.get(entry.origin)
+    if (known !== undefined) return known >= entry.seq
+    // A member that was removed and forgotten may have let somebody in behind a cut, of whom word comes only now.
+    cut.entries ??= new Set(cut.living)
+    return cut.entries.has(entry)
   }
 
   /** Cuts a new epoch when there is something that the last one, now done or outbid, does not cover. */
@@ -400,6 +407,7 @@ export class Epochs {
       reporters: Math.max(0, this.env.count('up', 'leaving') - 1),
       isDone: false,
       vector: new Map(state.vector),
+      living: this.env.living(),
       membersVersion: state.membersVersion,
       rowsVersion: state.rowsVersion,
       views: [this.env.agreement.view()],
