@@ -52,6 +52,8 @@ export class Joining {
   private readonly linked = new Map<Uid, UniqueAddress>()
   /** Members asked again after admission, whose welcome is awaited. */
   private readonly askedAgain = new Set<Uid>()
+  /** Since when those refuse it. */
+  private refusedMs: number | undefined
   /** Members given up for another. They may yet grant what was asked, and go on from there: their word must not be lost. With when they last spoke. */
   private readonly givenUp = new Map<Uid, number>()
   /** Since when the time to join runs: not while this node waits for others before it founds a cluster. */
@@ -294,7 +296,7 @@ export class Joining {
 
   /** `above`: an incarnation with a higher uid is let in, also where this one was by somebody who did not live to tell. */
   refused(from: Uid, reason: JoinRefusal, configuration: readonly string[], above: Uid | undefined): void {
-    const isAskedAgain = this.done && this.askedAgain.delete(from) && above !== undefined
+    const isAskedAgain = this.done && this.askedAgain.delete(from) && this.isFinal(above)
     if (!isAskedAgain && (this.phase !== 'asking' || from !== this.target)) return
     if (reason !== 'incompatibleConfiguration') {
       this.startOver(this.linked.get(from)?.address, reason, above)
@@ -309,6 +311,13 @@ export class Joining {
     this.checked = false
     this.env.publish({ type: 'configurationDiffers', by, here, there })
     this.ask()
+  }
+
+  /** For a node that was let in elsewhere. Word of that may be under way, and of the end of whoever holds its place: it has the time to join. */
+  private isFinal(above: Uid | undefined): boolean {
+    const { nowMs, settings } = this.env
+    this.refusedMs ??= nowMs
+    return above !== undefined || nowMs >= this.refusedMs + settings.joinTimeoutMs
   }
 
   tick(): void {
