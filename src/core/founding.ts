@@ -81,7 +81,7 @@ export class Founding {
       lostToStrangers: () => this.nomination.lostToStrangers(),
     })
     this.quorum = new FoundingQuorum(env, {
-      heard: (voter) => this.heard(voter),
+      heard: (voter) => (this.votes.isOutside(voter) ? this.heard(voter) : undefined),
       refuses: (address) => this.refusals.has(address),
       refusesOfLate: (address) => this.refusals.isFresh(address),
     })

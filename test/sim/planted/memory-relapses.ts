@@ -155,4 +155,28 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'this.isYielding && !this.isAhead(contact.card)',
     'false',
   ),
+  relapse(
+    'voter-founds-alone-and-falls-silent',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    '(this.votes.isOutside(voter) ? this.heard(voter) : undefined)',
+    'this.heard(voter)',
+  ),
+  relapse(
+    'admitted-copy-is-refused-without-end',
+    'comesToRest',
+    1,
+    'core/joining.ts',
+    'this.isFinal(above)',
+    'above !== undefined',
+  ),
+  relapse(
+    'newcomer-of-a-forgotten-member',
+    'leaderActsOnAgreement',
+    1,
+    'core/epochs.ts',
+    'cut.entries.has(entry)',
+    'true',
+  ),
 ]
