@@ -62,6 +62,8 @@ export class Joining {
   private checked = true
   /** Until when the first member that was asked, or the one that has made room, has time to answer. */
   answerDueMs = Number.NEGATIVE_INFINITY
+  /** When this node first asked anybody to let it in. */
+  firstAskedMs = Number.POSITIVE_INFINITY
 
   constructor(env: Env) {
     this.env = env
@@ -403,6 +405,7 @@ export class Joining {
   }
 
   private ask(): void {
+    this.firstAskedMs = Math.min(this.firstAskedMs, this.env.nowMs)
     this.env.send(this.target as Uid, { type: 'join', request: this.request() })
   }
 

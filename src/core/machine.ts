@@ -475,7 +475,9 @@ export class Machine {
     if (!this.joining.expectsWelcome(from, state)) return this.env.drop(from, 'unexpected')
     this.env.dates.hear(date, this.env.nowMs)
     this.env.state.merge(state, from)
-    if (!this.joining.done) this.joining.enter()
+    if (this.joining.done) return
+    this.joining.enter()
+    this.restarts.welcomed(this.joining.firstAskedMs)
   }
 
   private paused(gapMs: number): void {

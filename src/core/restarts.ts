@@ -130,6 +130,11 @@ export class Restarts {
     for (const uid of this.silentSinceMs.keys()) this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
+  /** This node is in, and first asked for that at `askedMs`. A welcome that took long may be as old, and tell of members that have died since. */
+  welcomed(askedMs: number): void {
+    if (this.env.nowMs - askedMs >= HEARD_WITHIN * this.env.settings.downing.stableAfterMs) this.forget()
+  }
+
   settle(): void {
     const { state } = this.env
     if (this.env.count('down') > 0)
