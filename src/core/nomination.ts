@@ -71,9 +71,9 @@ export class Nomination {
     const mayFound = (rival: Outsider): boolean =>
       (rival.answerTurn ?? 0) <= turn ||
       (this.goesBefore(rival) && rival.answeredMs < Math.max(sinceMs, rival.namedMs) + LISTEN_MS)
-    return this.outsiders
-      .rivals()
-      .some((rival) => mayFound(rival) && nowMs < rival.answeredMs + WORD_HOLDS_MS)
+    // Whoever names nobody may have lost its own last voter in this same moment.
+    const rivals = [...this.outsiders.rivals(), ...this.outsiders.objectors()]
+    return rivals.some((rival) => mayFound(rival) && nowMs < rival.answeredMs + WORD_HOLDS_MS)
   }
 
   /** Two that decide alone would each hear that the other is still outside, and found in the same moment: one is given time to. */

@@ -114,10 +114,15 @@ export class Outsiders {
     return [...this.all.values()].filter(({ remembers }) => remembers).map(({ peer }) => peer)
   }
 
-  /** Those of them that have named nobody, after this. */
+  /** Those of them that name nobody. */
+  objectors(): readonly Outsider[] {
+    return [...this.remembering].filter(({ named }) => named === NO_UID)
+  }
+
+  /** Those that have said so after this. */
   thatObject(atMs: number): readonly UniqueAddress[] {
-    return [...this.remembering]
-      .filter(({ named, answeredMs }) => named === NO_UID && answeredMs > atMs)
+    return this.objectors()
+      .filter(({ answeredMs }) => answeredMs > atMs)
       .map(({ peer }) => peer)
   }
 
