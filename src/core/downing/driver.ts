@@ -286,9 +286,16 @@ export class DowningDriver {
   /** Whoever finds itself in the note was removed by another side, and whoever else is in it is out here as well. */
   private heedNote(removed: readonly Uid[]): void {
     const { env } = this
-    if (!removed.includes(env.self)) return this.ruleOut(removed)
-    const why = 'others have removed this node, by the note that the lease keeps'
-    this.endOneself({ decision: 'downReachable', evidence: { lease: 'removed', why } })
+    if (removed.includes(env.self)) {
+      const why = 'others have removed this node, by the note that the lease keeps'
+      return this.endOneself({ decision: 'downReachable', evidence: { lease: 'removed', why } })
+    }
+    // Whoever wrote the note may have ended before it told anybody of its decision.
+    const unmarked = removed.filter((uid) => (env.state.living(uid)?.status ?? 'down') !== 'down')
+    this.ruleOut(removed)
+    const why = 'an earlier holder has removed them, by the note that the lease keeps'
+    if (unmarked.length > 0)
+      this.tell({ decision: 'downUnreachable', evidence: { lease: 'removed', why } }, unmarked)
   }
 
   /** The lease has noted that they are removed. */
