@@ -66,10 +66,16 @@ export class Refusals {
     return this.refusals.has(formatAddress(address))
   }
 
-  /** It has only just begun to, after `atMs`. A process that was there may have left a cluster behind, whose members have yet to call here. */
+  /**
+   * It has only just begun to, after `atMs`. A process that was there may have left a cluster behind, whose members have yet to call here. It may also be
+   * back before they do: that time ends with another refusal.
+   */
   isFresh(address: Address, atMs = Number.NEGATIVE_INFINITY): boolean {
     const refusal = this.refusals.get(formatAddress(address))
-    return refusal !== undefined && refusal.sinceMs > Math.max(atMs, this.env.nowMs - FRESH_MS)
+    if (refusal === undefined || refusal.sinceMs <= atMs) return false
+    if (refusal.lastMs >= refusal.sinceMs + FRESH_MS) return false
+    if (this.env.nowMs >= refusal.sinceMs + FRESH_MS) this.confirm(address)
+    return true
   }
 
   /** When nobody will be expected there, if it goes on refusing. */

@@ -472,8 +472,8 @@ it('does not take its own standstill for the silence of a lower one', () => {
 })
 
 it.each([
-  ['a stranger', 3, 22_000],
-  ['one that it has seen go', 2, 1000],
+  ['a stranger', 3, 22_001],
+  ['one that it has seen go', 2, 1001],
 ])('as the last member, beside %s who remembers a cluster and names nobody', (_, objector, expected) => {
   const lastMembers = [peer(1), { ...peer(2), isFormer: true }]
   const { s, founding, names, founds } = setUp({ lastMembers, seeds: [at(1)] })
@@ -483,7 +483,8 @@ it.each([
     names(objector, 0, true)
     return founds()
   }
-  expect([0, 999, 1000, 21_999, 22_000].find(foundsAt)).toBe(expected)
+  // It is asked once more: it may have been left alone in the same moment.
+  expect([0, 999, 1000, 1001, 21_999, 22_000, 22_001].find(foundsAt)).toBe(expected)
 })
 
 it.each([
