@@ -49,6 +49,11 @@ export class ExpectedClusters {
     return this.clusterAt !== undefined || this.env.settings.clusterAt.length > 0
   }
 
+  /** The member that has spoken last did so there. */
+  isAt(address: Address): boolean {
+    return this.clusterAt !== undefined && sameAddress(this.clusterAt, address)
+  }
+
   /** Nothing says that the member that has spoken last is gone. */
   get isMemberSilent(): boolean {
     return this.clusterAt !== undefined && this.parts.isSilentAt(this.clusterAt)

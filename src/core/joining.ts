@@ -151,8 +151,12 @@ export class Joining {
 
   linkDown(uid: Uid): void {
     const peer = this.linked.get(uid)
-    // Some member had called this node in, and will not do so again: it may have removed it meanwhile, and say so.
-    if (!this.done && peer !== undefined && this.members.has(uid))
+    // Some member had called this node in, and will not do so again: it may have removed it meanwhile, and say so. Or it has ended, which only a call shows.
+    if (
+      !this.done &&
+      peer !== undefined &&
+      (this.members.has(uid) || this.founding.expected.isAt(peer.address))
+    )
       this.env.calls.connect('joining', peer.address)
     this.linked.delete(uid)
     this.founding.forget(uid)

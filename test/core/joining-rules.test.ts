@@ -106,16 +106,15 @@ it('takes a welcome or a refusal only from whom it has asked', () => {
   ])
 })
 
-it('calls back a member whose link has gone, and no outsider', () => {
+it('calls back a member whose link has gone, and the last that was one, and no other outsider', () => {
   const { s, joining, ack, nack } = setUp()
-  for (const n of [7, 8, 9]) joining.linkUp(peer(n))
-  ack(7)
-  ack(8)
-  nack(8)
+  for (const n of [6, 7, 8, 9]) joining.linkUp(peer(n))
+  for (const n of [7, 6, 8]) ack(n)
+  for (const n of [6, 8]) nack(n)
   joining.pending(uid(9))
   s.did()
-  for (const n of [7, 8, 9]) joining.linkDown(uid(n))
-  expect(ack(2).did()).toEqual(['connect 7', 'connect 9', 'join 2'])
+  for (const n of [6, 7, 8, 9]) joining.linkDown(uid(n))
+  expect(ack(2).did()).toEqual(['connect 7', 'connect 8', 'connect 9', 'join 2'])
 })
 
 it.each([
