@@ -36,6 +36,8 @@ export interface SearchParts {
   peers(): readonly UniqueAddress[]
   /** Where members were that have been removed as down. */
   lostAt(): readonly Address[]
+  /** The same of those whose names are back. */
+  vacated(): readonly Address[]
   /** Tells a peer which cluster this is. */
   answer(uid: Uid): void
 }
@@ -127,6 +129,8 @@ export class ClusterSearch {
       !this.env.living().some((m) => m.status !== 'down' && sameAddress(m.address, address))
     if (!leads && !(maySearch && seeds.every(isFree))) return calls.only('search', [])
     const elsewhere = [...seeds, ...this.parts.lostAt(), ...this.missed()]
+    // Whoever starts there finds the cluster by itself as long as it has a seed.
+    if (seeds.every(isFree)) elsewhere.push(...this.parts.vacated())
     // Its own address is free, too, in the step in which this node goes down.
     const isOther = (address: Address) => !sameAddress(address, this.env.settings.self.address)
     calls.only('search', elsewhere.filter(isFree).filter(isOther))

@@ -7,6 +7,7 @@
 import { type Address, formatAddress, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { type Env, earliest } from './env.js'
 import type { OtherCluster } from './model.js'
+import { differing } from './voters.js'
 
 /** The addresses of lost members are called at least once in ten seconds. */
 const GATHER_MS = 10_000
@@ -19,6 +20,8 @@ const GIVES_WAY_WITHIN_MS = 5000
 
 /** Lost members that are looked for, those lost last. They are remembered for longer than their removals: a cut may last. */
 const LOST_MAX = 32
+
+const VACATED_MAX = 15
 
 interface Lost {
   readonly node: UniqueAddress
@@ -49,6 +52,8 @@ export class Estrangement {
    * Members of the other side, and since when they are known: removed ones that are alive, and whoever came to them since and refuses this node.
    */
   private readonly others = new Map<Uid, Other>()
+  /** Where lost members were whose names are back, the latest first. A copy may have taken the name, and the member start again where it was. */
+  vacated: readonly Address[] = []
   private seenVersion = -1
   /** By somebody who was never here. */
   private refusal: (Omit<Other, 'lost' | 'refuses'> & { readonly uid: Uid }) | undefined
@@ -221,8 +226,11 @@ export class Estrangement {
     }
     for (const uid of this.known) if (!state.members.has(uid)) this.known.delete(uid)
     for (const uid of this.ended) if (!state.members.has(uid)) this.ended.delete(uid)
-    for (const [uid, { node }] of this.lost)
-      if (this.lost.size > LOST_MAX || this.isBack(node)) this.forget(uid)
+    for (const [uid, { node }] of this.lost) {
+      if (this.lost.size <= LOST_MAX && !this.isBack(node)) continue
+      this.forget(uid)
+      this.vacated = differing([node.address, ...this.vacated]).slice(0, VACATED_MAX)
+    }
   }
 
   private forget(uid: Uid): void {

@@ -83,6 +83,7 @@ export class Meeting {
       isLeftOver: () => this.isLeftOver,
       peers: () => links.peers(),
       lostAt: () => this.estrangement.addresses(),
+      vacated: () => this.estrangement.vacated,
       answer: (uid) => this.answer(uid),
     })
   }
