@@ -71,6 +71,8 @@ export interface Holder {
   /** Its user's word before the first join; undefined where there is none, or none any more. */
   takeSetup(): (() => unknown) | undefined
   factsOf(self: UniqueAddress): MachineFacts
+  /** Where an earlier process was to join a cluster. */
+  sentTo(): readonly Address[]
   /** Undefined: the seeds of the options. */
   findSeeds(self: UniqueAddress): Promise<readonly Address[] | undefined> | undefined
   /** Told before everybody else. */
@@ -101,7 +103,7 @@ export class Incarnation {
   readonly #parts: IncarnationParts
   readonly #holder: Holder
   /** Asked before all others. */
-  readonly #firstSeeds: readonly Address[]
+  #firstSeeds: readonly Address[]
   readonly #isClusterLater: boolean
   readonly #wishes: LinkWishes
   readonly #live: LiveEndpoint
@@ -300,6 +302,7 @@ export class Incarnation {
   /** Binds, then makes the machine and lets it join. What peers said in between is handled in order. */
   async #begin(): Promise<void> {
     const { transport, clock, codec } = this.#parts
+    if (this.#firstSeeds.length === 0) this.#firstSeeds = this.#holder.sentTo()
     const address = await transport.start((batch) => this.#receive(batch))
     // Given up or closed while it was binding: whoever did that closes the transport.
     if (this.#ending !== undefined) return

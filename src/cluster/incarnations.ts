@@ -63,7 +63,7 @@ export type FindSeeds = (
 ) => Promise<readonly Address[] | undefined>
 
 /** What stays of a node while its incarnations come and go. */
-export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
+export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'sentTo' | 'entered' | 'ended'> {
   readonly watches: DeathWatches
   /** Tells to stop whatever it may do as a member only. */
   stopWork(): void
@@ -207,6 +207,7 @@ export class Incarnations {
       },
       takeSetup: () => staying.takeSetup(),
       factsOf: (self) => ({ ...staying.factsOf(self), lastMembers: this.#memory.members }),
+      sentTo: () => this.#memory.sentTo,
       findSeeds: (self) => staying.findSeeds(self),
       noted: (event) => this.#note(event),
       finishWork: (done) => staying.finishWork(done),
@@ -247,7 +248,7 @@ export class Incarnations {
   #ended(ending: Ending): void {
     this.#staying.stopWork()
     this.#address = this.#current.address ?? this.#address
-    if (ending.reason === 'yielded') this.#memory.forget()
+    if (ending.reason === 'yielded') this.#memory.forget(ending.next?.seeds)
     else if (ending.reason === 'left') this.#memory.settle(() => othersOf(this.state))
     else this.#memory.settle(() => this.#membersWhenDown() ?? this.#membersNow())
     const comeback = this.#comebackAfter(ending)

@@ -1,4 +1,5 @@
 /** The members of the cluster that this node is in, or was in last: where its next incarnation looks first. */
+import type { Address } from '../core/address.js'
 import type { LastMember } from '../core/settings.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
@@ -11,6 +12,9 @@ import { type LastMembersKeeper, withFormer } from './last-members.js'
 const SETTLE_PER_MEMBER_MS = 2
 const SETTLE_MAX_MS = 1000
 
+/** The nodeId under which an address is kept where a cluster is known to be. */
+const SOMEBODY = ''
+
 /** Undefined: this node is in no cluster, and what is remembered stands. */
 type Look = () => readonly LastMember[] | undefined
 
@@ -20,6 +24,7 @@ export class MembersMemory {
   readonly #clock: ShellClock
   readonly #logger: Logger
   #members: readonly LastMember[] = []
+  #sentTo: readonly Address[] = []
   #written = '[]'
   #timer: { cancel(): void } | undefined
 
@@ -35,11 +40,18 @@ export class MembersMemory {
     return this.#members
   }
 
+  /** Where the cluster is that the last one has given way to, until this node has members to remember again. */
+  get sentTo(): readonly Address[] {
+    return this.#sentTo
+  }
+
   /** What an earlier process has kept. A node that cannot read it is one that remembers nothing. */
   async load(): Promise<void> {
     try {
-      this.#members = (await this.#keeper?.read()) ?? []
-      this.#written = JSON.stringify(this.#members)
+      const kept = (await this.#keeper?.read()) ?? []
+      this.#members = kept.filter(({ nodeId }) => nodeId !== SOMEBODY)
+      this.#sentTo = kept.filter(({ nodeId }) => nodeId === SOMEBODY).map(({ address }) => address)
+      this.#written = JSON.stringify(kept)
     } catch (err) {
       this.#logger.warn({ err }, 'the members of the last cluster cannot be read; the seeds are asked alone')
     }
@@ -57,8 +69,9 @@ export class MembersMemory {
     this.#timer ??= this.#clock.schedule(settleMs, () => this.settle(look))
   }
 
-  /** Its cluster has given way to another one, and must not be founded anew. */
-  forget(): void {
+  /** Its cluster has given way to the one at `sentTo`, and must not be founded anew: nor by a process that starts before this one has got there. */
+  forget(sentTo: readonly Address[] = []): void {
+    this.#sentTo = sentTo
     this.settle(() => [])
   }
 
@@ -68,10 +81,13 @@ export class MembersMemory {
     this.#timer = undefined
     const seen = look()
     if (seen !== undefined) this.#members = withFormer(seen, this.#members)
+    if (this.#members.length > 0) this.#sentTo = []
     if (this.#keeper === undefined) return
-    const text = JSON.stringify(this.#members)
+    const asked = this.#sentTo.map((address) => ({ nodeId: SOMEBODY, address, isFormer: true }))
+    const kept = [...this.#members, ...asked]
+    const text = JSON.stringify(kept)
     if (text === this.#written) return
     this.#written = text
-    this.#keeper.write(this.#members)
+    this.#keeper.write(kept)
   }
 }

@@ -4,6 +4,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { Comebacks } from '../../src/cluster/comebacks.js'
 import { lastMembersOf, othersOf } from '../../src/cluster/last-members.js'
 import { MembersMemory } from '../../src/cluster/members-memory.js'
+import type { LastMember } from '../../src/core/settings.js'
 import { silent } from '../../src/options/network.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { recordingLogger } from './support.js'
@@ -70,6 +71,26 @@ describe('the memory of members', () => {
     for (const seen of [[known(1)], undefined, [known(2)]]) memory.settle(() => seen)
     memory.forget()
     expect(write.mock.calls).toEqual([[[known(2), { ...known(1), isFormer: true }]], [[]]])
+  })
+
+  it('tells the next process where its cluster has gone, until there are members again', async () => {
+    let kept: readonly LastMember[] = [known(1)]
+    const keeper = {
+      read: async () => kept,
+      write(members: readonly LastMember[]) {
+        kept = members
+      },
+    }
+    const started = async () => {
+      const memory = new MembersMemory(keeper, new VirtualClock(), silent)
+      await memory.load()
+      memory.settle(() => undefined)
+      return memory
+    }
+    ;(await started()).forget([known(2).address])
+    for (const _ of [1, 2]) expect(await started()).toMatchObject({ members: [], sentTo: [known(2).address] })
+    ;(await started()).settle(() => [known(3)])
+    expect(await started()).toMatchObject({ members: [known(3)], sentTo: [] })
   })
 
   it.each([

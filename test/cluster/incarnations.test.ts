@@ -100,6 +100,18 @@ describe('the next incarnation', () => {
     },
   )
 
+  it('asks there as well where it is of another process', async () => {
+    const write = vi.fn()
+    const first = await member({}, { lastMembers: { read: async () => [OTHER], write } })
+    const seeds = [aMember(9).address]
+    first.life().end('yielded', '', { seeds })
+    const { life } = await joining({}, { lastMembers: { read: async () => write.mock.lastCall?.[0], write } })
+    expect(life().made).toMatchObject({
+      seeds: [...seeds, OWN],
+      facts: { clusterAt: seeds, lastMembers: [] },
+    })
+  })
+
   it('counts on from the last, at every moment', async () => {
     const { node, life, run } = await member(rejoin)
     for (const round of [1, 2]) {

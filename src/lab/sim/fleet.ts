@@ -32,6 +32,8 @@ interface Host {
   aheadMs: number
   /** On its disk: the other members, as its node last saw them. */
   lastMembers: readonly LastMember[]
+  /** There, too: where the cluster is that its last one has given way to, until it has members again. */
+  sentTo: readonly Address[]
   /** All incarnations of its node, the newest last. */
   readonly lives: SimNode[]
   process: Process
@@ -133,6 +135,7 @@ export class SimulatedFleet {
       seeds: this.seedsOf(address),
       aheadMs: errorMs === 0 ? 0 : randomInteger(this.random, -errorMs, errorMs),
       lastMembers: [],
+      sentTo: [],
       lives: [],
       process: this.newProcess(),
     }
@@ -158,7 +161,10 @@ export class SimulatedFleet {
     // Somebody else has started it again already, or it was a copy that nobody is to have.
     if (host?.lives.at(-1) !== node) return
     this.remember(host, node)
-    if (this.plan.settings.dataDir === 'lost') host.lastMembers = []
+    if (this.plan.settings.dataDir === 'lost') {
+      host.lastMembers = []
+      host.sentTo = []
+    }
     host.process = this.newProcess()
     this.run(host, isElsewhere ? this.nextAddress() : node.address)
   }
@@ -173,6 +179,7 @@ export class SimulatedFleet {
   ending(node: SimNode, ending: Ending): void {
     const host = this.hostOf(node)
     if (host === undefined || ending.reason === 'left') return
+    if (ending.reason === 'yielded') host.sentTo = ending.next?.seeds ?? []
     const comeback = this.comebackOf(host, node, ending)
     const { restartAfterMs } = this.plan.settings
     if (comeback === undefined && restartAfterMs === 0) return
@@ -205,7 +212,8 @@ export class SimulatedFleet {
 
   private run(host: Host, address: Address, comeback?: Comeback): void {
     const { nodeId, lastMembers } = host
-    const clusterAt = comeback?.firstSeeds ?? []
+    const { firstSeeds = [] } = comeback ?? {}
+    const clusterAt = firstSeeds.length > 0 ? firstSeeds : host.sentTo
     const seeds = [...clusterAt, ...host.seeds]
     const uid = this.drawUid(host, comeback)
     const asks = [...seeds, ...lastMembers.map(({ address }) => address)]
@@ -255,6 +263,7 @@ export class SimulatedFleet {
           withMissed(host.lastMembers, machine.missedMembers()) ??
           machine.movedMembers()))
     if (seen !== undefined) host.lastMembers = withFormer(seen, host.lastMembers)
+    if (host.lastMembers.length > 0) host.sentTo = []
   }
 
   private isHeldByCopy({ nodeId, lives }: Host): boolean {
