@@ -88,7 +88,7 @@ export const BUGS: readonly Bug[] = [
   {
     title: 'a leader acts on entries after its cut',
     file: 'core/epochs.ts',
-    find: 'return known === undefined ? this.env.state.knowsAllOf(entry.origin) : known >= entry.seq',
+    find: 'return known >= entry.seq',
     replace: 'return true',
     rule: 'leaderActsOnAgreement',
     from: 1,

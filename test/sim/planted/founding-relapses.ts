@@ -71,7 +71,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'two-newcomers-are-left-alone',
     'oneCluster',
-    1,
+    20,
     'core/nomination.ts',
     'TURNS_MAX = 3',
     'TURNS_MAX = 0',
@@ -87,7 +87,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'lone-member-is-passed-over',
     'oneCluster',
-    3,
+    1,
     'core/expected-clusters.ts',
     'cutOff.length > 1',
     'false',
@@ -289,7 +289,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'last-member-returns-beside-a-silent-cluster',
     'oneCluster',
-    1,
+    10,
     'core/founding.ts',
     'return this.isReferee() ?',
     'return true ?',

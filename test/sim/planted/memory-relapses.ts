@@ -62,7 +62,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'last-member-is-told-of-a-later-cluster',
     'oneCluster',
-    2,
+    11,
     'core/founding-votes.ts',
     '= this.isEarly ?',
     '= false ?',

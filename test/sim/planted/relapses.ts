@@ -148,7 +148,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    1,
+    2,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
