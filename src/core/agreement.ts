@@ -121,9 +121,23 @@ export class Agreement {
     const here = new Set<Uid>()
     for (const { uid } of all) if (reached(uid)) here.add(uid)
     if (!quorum.isMetBy(here) || (!this.isSettled && !this.isQuorum(settled, here))) return false
+    if (this.mayGoOnWithoutExiting(all, here)) return false
     const removed = this.recentlyRemoved()
     for (const member of removed) if (this.isBackAsNewcomer(member)) here.add(member.uid)
     return removed.length === 0 || !this.areTooFew(here, all)
+  }
+
+  /**
+   * A member that exits is removed without a mark, by reports that may be older than a cut. So the other side may have done that to those that exit
+   * `here`, and be a quorum of the rest.
+   */
+  private mayGoOnWithoutExiting(all: readonly MemberEntry[], here: ReadonlySet<Uid>): boolean {
+    const rest = all.filter(({ uid, status }) => status !== 'exiting' || !here.has(uid))
+    if (rest.length === all.length) return false
+    const others = rest.filter(({ uid }) => !here.has(uid))
+    if (others.every(({ status }) => status === 'exiting')) return false
+    // To a strategy that does not say who is enough both sides are.
+    return this.isQuorum(rest, new Set(others.map(({ uid }) => uid))) && !this.isQuorum(rest, here)
   }
 
   /** Whoever has spoken as a newcomer remembers this cluster without itself, and founds none with those that have not heard of its removal. */

@@ -235,4 +235,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'if (seeds.every(isFree)) elsewhere',
     'if (false) elsewhere',
   ),
+  relapse(
+    'other-side-has-removed-the-one-that-exits',
+    'oneSideSurvives',
+    1,
+    'core/agreement.ts',
+    'if (this.mayGoOnWithoutExiting(all, here))',
+    'if (false)',
+  ),
 ]
