@@ -15,6 +15,11 @@ constexpr double kCubic = 0.070566;
 constexpr int kNewtonStepsMax = 64;
 // A beat that comes so many intervals after the one before was held up.
 constexpr double kHeldUpIntervals = 1.5;
+// Among fewer samples one outage widens the deviation so much that a longer one is learnt next, and then a
+// crash goes unnoticed. So until then none counts for more than the interval and the acceptable pause, or than
+// so many intervals.
+constexpr uint32_t kYoungSamples = 30;
+constexpr double kYoungIntervalsMax = 3;
 
 double PhiOf(double y) {
   const double s = y * (kLinear + kCubic * y * y);
@@ -99,13 +104,19 @@ void PhiAccrual::Heartbeat(double now_ms, double sent_ms, bool learn) {
     // A beat sooner than the sender's rhythm was held back on its way. Bounded by what was asked for, since the
     // sender's clock is its own word.
     const double rhythm_ms = options_.send_times ? std::min(sent_gap_ms_, options_.interval_ms) : 0;
-    const double sample_ms = std::max(now_ms - last_ms_, rhythm_ms);
+    const double sample_ms = std::max(std::min(now_ms - last_ms_, SampleMsMax()), rhythm_ms);
     window_.Add(sample_ms);
     if (!held_up) timely_.Add(sample_ms);
   }
   last_ms_ = now_ms;
   last_sent_ms_ = sent_ms;
   started_ = true;
+}
+
+double PhiAccrual::SampleMsMax() const {
+  if (window_.Count() >= std::min(kYoungSamples, options_.window_size)) return HUGE_VAL;
+  return std::max(options_.interval_ms + options_.acceptable_pause_ms,
+                  kYoungIntervalsMax * options_.interval_ms);
 }
 
 double PhiAccrual::FlooredDeviation() const {

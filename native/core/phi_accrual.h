@@ -29,6 +29,7 @@ class ArrivalWindow {
   explicit ArrivalWindow(uint32_t size);
 
   void Add(double interval_ms);
+  size_t Count() const { return count_; }
   double Mean() const { return sum_ / static_cast<double>(count_); }
   // Of the whole population; never NaN, whatever rounding does to the sums.
   double Deviation() const;
@@ -76,6 +77,7 @@ class PhiAccrual {
   }
   const ArrivalWindow& Counted() const { return hold_ups_.AreOver() ? timely_ : window_; }
   void Seed();
+  double SampleMsMax() const;
   double FlooredDeviation() const;
 
   PhiOptions options_;

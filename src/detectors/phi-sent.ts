@@ -16,6 +16,12 @@ export interface PhiSentOptions extends PhiAkkaOptions {
 /** A beat that comes so many intervals after the one before was held up. */
 const HELD_UP_INTERVALS = 1.5
 
+/**
+ * Among fewer samples one outage widens the deviation so much that a longer one is learnt next, and then a crash goes unnoticed. So until then none
+ * counts for more than the interval and the acceptable pause, or than so many intervals.
+ */
+const YOUNG = { samples: 30, intervalsMax: 3 } as const
+
 /** O(1) a beat, without allocation. */
 export class PhiSentDetector extends IntervalDetector {
   private options: PhiSentOptions
@@ -87,9 +93,15 @@ export class PhiSentDetector extends IntervalDetector {
     const { sendTimes = true, expectedIntervalMs } = this.options
     // Bounded by what was asked for, since the sender's clock is its own word.
     const rhythmMs = sendTimes ? Math.min(this.sentGapMs, expectedIntervalMs) : 0
-    const sampleMs = Math.max(intervalMs, rhythmMs)
+    const sampleMs = Math.max(Math.min(intervalMs, this.sampleMsMax), rhythmMs)
     this.intervals.add(sampleMs)
     if (!this.isHeldUp(intervalMs)) this.timely.add(sampleMs)
+  }
+
+  private get sampleMsMax(): number {
+    const { expectedIntervalMs, acceptablePauseMs, windowSize } = this.options
+    if (this.intervals.count >= Math.min(YOUNG.samples, windowSize)) return Number.POSITIVE_INFINITY
+    return Math.max(expectedIntervalMs + acceptablePauseMs, YOUNG.intervalsMax * expectedIntervalMs)
   }
 
   private isHeldUp(intervalMs: number): boolean {

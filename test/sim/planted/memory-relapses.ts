@@ -243,4 +243,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'if (this.mayGoOnWithoutExiting(all, here))',
     'if (false)',
   ),
+  relapse(
+    'two-short-cuts-hide-a-long-one',
+    'verdictsAreTrue',
+    1,
+    'detectors/phi-sent.ts',
+    'Math.min(intervalMs, this.sampleMsMax)',
+    'intervalMs',
+  ),
 ]
