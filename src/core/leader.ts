@@ -19,7 +19,12 @@ export class Leadership {
   /** Since when somebody waits to come up and convergence does not come. */
   private stuckSinceMs: number | undefined
 
-  constructor(env: Env, epochs: Epochs) {
+  /** `unheard`: those that have left a roll call unanswered for its whole time. */
+  constructor(
+    env: Env,
+    epochs: Epochs,
+    private readonly unheard: () => ReadonlySet<Uid>,
+  ) {
     this.env = env
     this.epochs = epochs
   }
@@ -49,7 +54,14 @@ export class Leadership {
     // A newcomer that has died since it was let in may not be missed yet: the first ones are counted by what they have said.
     if (!mayPromote(env, env.formed ? covered : covered.filter((m) => epochs.hasReported(m.uid)))) return
     const newcomers = covered.filter((m) => isEntering(m) && !env.isUnreachable(m.uid))
-    if (newcomers.length > 0) promote(env, epochs, newcomers)
+    if (newcomers.length === 0) return
+    // Observers that have never heard a newcomer take long to accuse it. Brought up behind a cut, it would count for the other side.
+    const unheard = this.unheard()
+    promote(
+      env,
+      epochs,
+      newcomers.filter(({ uid }) => !unheard.has(uid)),
+    )
   }
 
   /** Time that was not ours is not time in which others failed to agree. Only where there are many does one more step for each newcomer matter. */

@@ -135,7 +135,7 @@ export class Machine {
         hears: (uid) => this.observation.isWatching(uid) && this.observation.sees(uid) === undefined,
       }),
     )
-    this.leadership = parts.add(new Leadership(env, this.epochs))
+    this.leadership = parts.add(new Leadership(env, this.epochs, () => this.rollCall.unheard()))
     this.pruning = parts.add(new Pruning(env, this.epochs))
     this.downing = parts.add(new DowningDriver(env, this.epochs, () => this.fence.isUp))
     const deliver = this.notified.bind(this)

@@ -14,7 +14,7 @@ import { numberOf, peer, range, Scene, type Setup, uid } from './scene.js'
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, setup)
   const epochs = new Epochs(s.env, new Reports(s.env, () => []))
-  const leader = new Leadership(s.env, epochs)
+  const leader = new Leadership(s.env, epochs, () => new Set())
   const formation = new Formation(s.env, epochs)
   const pruning = new Pruning(s.env, epochs)
   const agree = (...members: number[]) => {

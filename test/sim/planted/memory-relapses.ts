@@ -251,4 +251,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'Math.min(intervalMs, this.sampleMsMax)',
     'intervalMs',
   ),
+  relapse(
+    'newcomer-is-brought-up-behind-a-cut',
+    'oneClusterAgain',
+    1,
+    'core/leader.ts',
+    '!unheard.has(uid)',
+    'true',
+  ),
 ]
