@@ -74,21 +74,28 @@ export class HeadStart {
       reachable: m.reachable && epochs.hasReported(m.uid),
     }))
     const { lease: terms, evidence } = decide(env.settings.downing, { ...observation, members })
-    if (terms === undefined || evidence['minority'] !== false) return
+    if (terms === undefined) return
+    const isMost = evidence['minority'] === false
+    if (!isMost && !this.isMostWithRestarted(({ uid }) => epochs.hasReported(uid))) return
     this.askedForMs = atMs
-    this.lease.request(terms, 'headStart')
+    this.lease.request({ ...terms, acquireDelayMs: 0 }, 'headStart')
   }
 
   /** A member that was restarted on this side is missed on the other one, and not counted for this one: both would let the other go first. */
   withRestarted(terms: LeaseTerms): LeaseTerms {
+    return terms.acquireDelayMs > 0 && this.isMostWithRestarted() ? { ...terms, acquireDelayMs: 0 } : terms
+  }
+
+  private isMostWithRestarted(hasAnswered: (member: MemberEntry) => boolean = () => true): boolean {
     const { env } = this
-    if (terms.acquireDelayMs === 0) return terms
     const role = env.settings.downing.settings?.['role']
     const members = env.living().filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
-    if (!members.some((member) => this.isBackHere(member))) return terms
+    if (!members.some((member) => this.isBackHere(member))) return false
     const all = members.filter((member) => env.agreement.counts(member) || this.isBackHere(member))
-    const here = all.filter((member) => isReached(env, member) || this.isBackHere(member))
-    return here.length * 2 > all.length ? { ...terms, acquireDelayMs: 0 } : terms
+    const here = all.filter(
+      (member) => (isReached(env, member) && hasAnswered(member)) || this.isBackHere(member),
+    )
+    return here.length * 2 > all.length
   }
 
   /** Its next process has asked somebody on this side to be let in. */

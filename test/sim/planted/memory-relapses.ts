@@ -259,4 +259,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     '!unheard.has(uid)',
     'true',
   ),
+  relapse(
+    'leader-restarts-while-the-lease-is-due',
+    'oneClusterAgain',
+    1,
+    'core/downing/head-start.ts',
+    '!this.isMostWithRestarted(({ uid }) => epochs.hasReported(uid))',
+    'true',
+  ),
 ]

@@ -344,7 +344,7 @@ export const RELAPSES: readonly Bug[] = [
     'oneClusterAgain',
     36,
     'core/downing/head-start.ts',
-    "this.lease.request(terms, 'headStart')",
+    "this.lease.request({ ...terms, acquireDelayMs: 0 }, 'headStart')",
     '',
   ),
   relapse(
