@@ -174,7 +174,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-of-a-forgotten-member',
     'leaderActsOnAgreement',
-    1,
+    8,
     'core/epochs.ts',
     'cut.entries.has(entry)',
     'true',

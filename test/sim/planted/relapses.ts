@@ -43,7 +43,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'quorum-changes-between-two-saves',
     'keptStateGoesOn',
-    3,
+    9,
     'services/snapshots/witnesses.ts',
     'this.#known.clear()',
     '{}',
