@@ -7,7 +7,7 @@ import { differences, digestOf } from './configuration.js'
 import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
 import { Founding } from './founding.js'
-import type { Delta, JoinRefusal, JoinRequest, Message } from './model.js'
+import type { Delta, JoinRefusal, JoinRequest, MemberEntry, Message } from './model.js'
 import type { LastMember } from './settings.js'
 import { Stranding } from './stranding.js'
 
@@ -259,6 +259,15 @@ export class Joining {
       this.mayGrantLate(from) ||
       (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
     return asked && state.members.some((m) => m.uid === this.env.self && m.status !== 'removed')
+  }
+
+  /** This newcomer was let in by members that were left behind: it takes one for up whose successor is up there, and of whom nobody would tell it. */
+  isOutdatedBy({ members }: Delta): boolean {
+    if (this.env.selfEntry?.upNumber !== 0) return false
+    const known = new Set(members.map(({ uid }) => uid))
+    const isSucceeded = ({ uid, nodeId }: MemberEntry) =>
+      members.some((m) => m.status === 'up' && m.nodeId === nodeId && m.uid > uid)
+    return this.env.living().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
   }
 
   /** A welcome that a cut has held back for a quiet time may be to a cluster that has removed this node, or has ended: it is asked for again. */

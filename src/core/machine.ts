@@ -473,6 +473,7 @@ export class Machine {
 
   private welcomed(from: Uid, state: Delta, date: Uid | undefined): void {
     if (!this.joining.expectsWelcome(from, state)) return this.env.drop(from, 'unexpected')
+    if (this.joining.isOutdatedBy(state)) return this.joining.removed(this.links.peer(from)?.address)
     this.env.dates.hear(date, this.env.nowMs)
     this.env.state.merge(state, from)
     if (this.joining.done) return
