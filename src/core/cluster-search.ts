@@ -36,7 +36,7 @@ export interface SearchParts {
   peers(): readonly UniqueAddress[]
   /** Where members were that have been removed as down. */
   lostAt(): readonly Address[]
-  /** The same of those whose names are back. */
+  /** The same of those that are looked for no more. */
   vacated(): readonly Address[]
   /** Tells a peer which cluster this is. */
   answer(uid: Uid): void

@@ -52,7 +52,7 @@ export class Estrangement {
    * Members of the other side, and since when they are known: removed ones that are alive, and whoever came to them since and refuses this node.
    */
   private readonly others = new Map<Uid, Other>()
-  /** Where lost members were whose names are back, the latest first. A copy may have taken the name, and the member start again where it was. */
+  /** Where those were that are lost no more, or too long ago, the latest first. A copy may have taken the name, and the member start again where it was. */
   vacated: readonly Address[] = []
   private seenVersion = -1
   /** By somebody who was never here. */
