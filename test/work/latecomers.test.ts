@@ -1,4 +1,4 @@
-/** A unit that has begun from nothing, and members that come afterwards. */
+/** A unit that has saved nothing yet, and members that come afterwards. */
 import { expect, test } from 'vitest'
 import type { Member } from '../../src/core/model.js'
 import { type Cluster, manual } from '../../src/index.js'
@@ -37,8 +37,8 @@ function live(first?: Snapshot, isFull = () => false) {
         save: async () => (isFull() ? Promise.reject(failure('ERR_SKEIN_STORAGE')) : log.push('saved')),
         discard: async () => {},
       }),
-      isKeptAt: ({ nodeId }) => {
-        log.push(`asked ${nodeId}`)
+      isKeptAt: ({ nodeId }, after) => {
+        log.push(`asked ${nodeId}${after ? ` after ${after.version}` : ''}`)
         return answer.passed
       },
       fence: 1,
@@ -91,12 +91,14 @@ test('goes on asking where its first snapshot was not kept', async () => {
   expect(log).toEqual(['from undefined', 'asked holder'])
 })
 
-test('asks nobody where it has begun from a state', async () => {
-  const { life, log } = live(KEPT)
-  life.meet(holder)
+test('starts again where it has begun from a state, and somebody brings a later one', async () => {
+  const { node, life, log, answer } = live({ ...KEPT, bytes: Uint8Array.of(6), version: 3 })
   await settled()
   life.meet(holder)
-  expect(log).toEqual(['from 7'])
+  answer.open(true)
+  await settled()
+  await node.pass(WORK_LIMITS.retryMs)
+  expect(log).toEqual(['from 6', 'asked holder after 3', 'from 7'])
 })
 
 const start = realNodes('latecomers', manual)

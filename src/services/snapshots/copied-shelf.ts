@@ -78,13 +78,24 @@ export class CopiedShelf implements Shelf {
     return answers && this.#recordOf(unit, answers)
   }
 
-  async isKeptAt(unit: string, member: Member): Promise<boolean> {
-    const { local, peers, self } = this.#parts
-    const theirs = member.uid === self().uid ? undefined : await peers.lookAt(member, unit)
+  async isKeptAt(unit: string, member: Member, after?: SnapshotPlace): Promise<boolean> {
+    const { local, peers, witnesses, self } = this.#parts
+    if (member.uid === self().uid || (after !== undefined && !this.#mayHaveGoneOn(unit, member, after)))
+      return false
+    const theirs = await peers.insistAt(member, unit, witnesses.patienceMs)
     if (theirs === undefined || theirs.snapshots.length === 0) return false
     // This node's claim says what was discarded while that member was away.
     const own = await local.look(unit).catch(() => undefined)
-    return own !== undefined && mergeRecords([own, theirs]).snapshots.length > 0
+    const isTheirs = (mark: SnapshotMark) => theirs.snapshots.some((one) => newestFirst(one, mark) === 0)
+    const newest = own && mergeRecords([own, theirs]).snapshots.find(isTheirs)
+    return newest !== undefined && (after === undefined || goesOnFrom(newest, after))
+  }
+
+  /** Within a cluster a claim hears of the last snapshot. The cluster before may have shrunk to holders that its founders have not heard. */
+  #mayHaveGoneOn(unit: string, { nodeId }: Member, { owner }: SnapshotPlace): boolean {
+    const { holders, affiliationOf } = this.#parts
+    const wasHolder = nodeId === owner.nodeId || holders.of(unit)?.at.includes(nodeId) === true
+    return wasHolder && affiliationOf(owner.uid) === 'stranger'
   }
 
   async #recordOf(unit: string, answers: readonly Answer[]): Promise<UnitRecord> {
@@ -221,6 +232,12 @@ export class CopiedShelf implements Shelf {
 
 interface Kept extends Verdict {
   readonly nodeId: string
+}
+
+/** A higher fence alone does not say so: its owner may have begun from less, in a cluster of its own. */
+function goesOnFrom(mark: SnapshotMark, earlier: SnapshotPlace): boolean {
+  const order = compareClaims(mark, earlier)
+  return order === 0 ? mark.version > earlier.version : order > 0 && mark.from >= earlier.version
 }
 
 function later(a: ClaimMark, b: ClaimMark): ClaimMark {

@@ -11,7 +11,7 @@ import { Holders } from './holders.js'
 import { keptFacts } from './kept-facts.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { PeerShelves } from './peer-shelves.js'
-import type { OwnShelf, SnapshotMark } from './shelf.js'
+import type { OwnShelf, SnapshotMark, SnapshotPlace } from './shelf.js'
 import { type OnMissing, ShelfStore } from './shelf-store.js'
 import type { SnapshotStore } from './snapshot-store.js'
 import type { AffiliationOf } from './strangers.js'
@@ -22,8 +22,11 @@ import { Witnesses } from './witnesses.js'
 export interface LeavingStore extends SnapshotStore {
   /** After the last write, and before the member leaves: others have copies of all that is kept here. */
   handOver(): Promise<void>
-  /** Whether that member has a snapshot of the unit that was not discarded; false where it does not answer. */
-  isKeptAt(unit: string, member: Member): Promise<boolean>
+  /**
+   * Whether that member has a snapshot of the unit that was not discarded; false where it does not answer. With `after`, one that goes on from that:
+   * only its holders are asked, and only where it is of an earlier cluster.
+   */
+  isKeptAt(unit: string, member: Member, after?: SnapshotPlace): Promise<boolean>
   facts(): Explained<SnapshotFacts>
   /** `snapshotsElsewhere`: kept by others only, since this disk did not take them. `snapshotsUncopied`: kept on this disk only. */
   counters(): Readonly<Record<string, number>>
@@ -88,7 +91,7 @@ export function copiedSnapshots(
     },
     history: (unit) => store.history(unit),
     holders: (unit) => holders.of(unit)?.at,
-    isKeptAt: (unit, member) => copied.isKeptAt(unit, member),
+    isKeptAt: (unit, member, after) => copied.isKeptAt(unit, member, after),
     handOver: () => care.handOver(),
     facts: () => keptFacts(directory, cluster.self.nodeId, disk.fault),
     counters: () => {

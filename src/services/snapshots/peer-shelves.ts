@@ -1,4 +1,4 @@
-/** The snapshots of other members, as this one reaches them. Whoever fails to answer is gone on without. */
+/** The snapshots of other members, as this one reaches them. As a rule, whoever fails to answer is gone on without. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/address.js'
 import type { Member, MemberStatus } from '../../core/model.js'
@@ -96,6 +96,27 @@ export class PeerShelves {
   /** What one member has. */
   async lookAt({ uid }: Member, unit: string): Promise<UnitRecord | undefined> {
     return readRecord(await this.#tryAsking(uid, { type: 'look', unit }))
+  }
+
+  /** The same, where a slow or stalled member must not pass for an empty disk: it is asked again for `forMs`, unless it is missed or this node goes. */
+  async insistAt({ uid }: Member, unit: string, forMs: number): Promise<UnitRecord | undefined> {
+    const cluster = this.#cluster
+    const asker = cluster.self.uid
+    const endMs = this.#clock.nowMs() + forMs
+    const stays = () => cluster.self.uid === asker && !GOES.has(cluster.self.status)
+    const isThere = () => cluster.state.members.some((m) => m.uid === uid && m.reachability !== 'unreachable')
+    do {
+      try {
+        return readRecord(await this.#ask(uid, { type: 'look', unit }))
+      } catch (error) {
+        this.#noteFailure(uid, error)
+        if (isRefusal(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER', 'ERR_SKEIN_CLOSED')) break
+      }
+      await new Promise<void>(
+        (resolve) => void this.#clock.schedule(SNAPSHOT_LIMITS.witnessesAgainMs, resolve),
+      )
+    } while (this.#clock.nowMs() < endMs && stays() && isThere())
+    return undefined
   }
 
   /** `refused`: that member is there, and has no disk that would do it. */

@@ -100,6 +100,11 @@ export class Witnesses {
     return this.#isEnough !== undefined
   }
 
+  /** As long as the strategy takes to end a cut one way or the other. */
+  get patienceMs(): number {
+    return this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs
+  }
+
   async testimony(unit: string): Promise<Testimony> {
     const formerly = await this.#formerly
     const { uid, status } = this.#runtime.cluster.self
@@ -113,9 +118,7 @@ export class Witnesses {
 
   #beginWaiting(): void {
     this.#awaited = [...new Set([...this.#holders.everybody(), ...this.#awaited])]
-    const { foundedMs, witnessesMs } = SNAPSHOT_LIMITS
-    if (this.#awaited.length > 0)
-      this.#founded.start(Math.max(foundedMs, this.#downing.stableAfterMs + witnessesMs))
+    if (this.#awaited.length > 0) this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.patienceMs))
   }
 
   #stopWaiting(): void {
@@ -141,7 +144,7 @@ export class Witnesses {
 
   /** Those that have come back may fall silent before they have said all that they know: they are waited for until they can have been removed. */
   #overdue(): readonly string[] | undefined {
-    if (this.#founded.elapsedMs >= this.#downing.stableAfterMs + SNAPSHOT_LIMITS.witnessesMs) return undefined
+    if (this.#founded.elapsedMs >= this.patienceMs) return undefined
     const { cluster } = this.#runtime
     const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
     const overdue = this.#awaited.filter((nodeId) => here.has(nodeId))
@@ -228,12 +231,11 @@ export class Witnesses {
     return counted.every(({ reachable }) => reachable) || (this.#isEnough?.(counted, reached) ?? true)
   }
 
-  /** For as long as the strategy takes to end a cut one way or the other. */
   async #until(failed: string, isDone: () => Promise<boolean>): Promise<void> {
     const { clock, cluster } = this.#runtime
-    const { witnessesMs, witnessesAgainMs } = SNAPSHOT_LIMITS
+    const { witnessesAgainMs } = SNAPSHOT_LIMITS
     const { uid } = cluster.self
-    const endMs = clock.nowMs() + this.#downing.stableAfterMs + witnessesMs
+    const endMs = clock.nowMs() + this.patienceMs
     const isMember = () => !this.#isClosed && cluster.self.uid === uid && cluster.self.status !== 'down'
     while (isMember() && clock.nowMs() < endMs) {
       if ((await isDone()) && isMember()) return

@@ -1,15 +1,15 @@
 /**
- * A unit begins from nothing where those that are there know of no state: also in a cluster whose founder has lost its disk, a moment before
- * the members come back that have theirs. Until its first snapshot that can be made good. So whoever comes up meanwhile is asked, and where
- * it has a state the unit starts again from that one.
+ * A unit begins from what those know that are there: from nothing in a cluster whose founder has lost its disk, from an older state where the
+ * last members of the cluster before are away. Until its first snapshot that can be made good. So where somebody comes up meanwhile
+ * with a later state, the unit starts again from that one.
  */
 import type { Member } from '../../core/model.js'
 import { SkeinError } from '../../errors.js'
-import type { SnapshotClaim } from '../snapshots/snapshot-store.js'
+import type { Snapshot, SnapshotClaim } from '../snapshots/snapshot-store.js'
 
 export interface LatecomerPorts {
-  /** Whether that member has a state of the unit. It never rejects. */
-  isKeptAt(member: Member): Promise<boolean>
+  /** Whether that member has a state of the unit, or one `after` this. It never rejects. */
+  isKeptAt(member: Member, after: Snapshot | undefined): Promise<boolean>
   /** Ends the incarnation. */
   abort(error: SkeinError): void
 }
@@ -22,6 +22,7 @@ export class Latecomers {
   /** They may have come too late for the claim to hear them. */
   readonly #duringClaim: Member[] = []
   readonly #questions = new Set<Promise<void>>()
+  #begunFrom: Snapshot | undefined
   #error: SkeinError | undefined
 
   constructor(unit: string, ports: LatecomerPorts) {
@@ -50,7 +51,8 @@ export class Latecomers {
   guard(claim: SnapshotClaim | undefined): SnapshotClaim | undefined {
     const came = this.#duringClaim.splice(0)
     this.#phase = 'over'
-    if (claim === undefined || claim.snapshot !== undefined) return claim
+    if (claim === undefined) return claim
+    this.#begunFrom = claim.snapshot
     this.#phase = 'unsaved'
     for (const member of came) this.came(member)
     let isKept = false
@@ -68,7 +70,8 @@ export class Latecomers {
     }
     return {
       fence: claim.fence,
-      snapshot: undefined,
+      snapshot: claim.snapshot,
+      damaged: claim.damaged,
       save: (bytes) => write(() => claim.save(bytes)),
       discard: () => write(() => claim.discard()),
     }
@@ -83,11 +86,14 @@ export class Latecomers {
   }
 
   async #ask(member: Member): Promise<void> {
-    if (!(await this.#ports.isKeptAt(member)) || this.#error !== undefined) return
+    const from = this.#begunFrom
+    if (!(await this.#ports.isKeptAt(member, from)) || this.#error !== undefined) return
     this.#phase = 'over'
+    const [began, brought] =
+      from === undefined ? ['without a state', 'one'] : [`from snapshot ${from.version}`, 'a later one']
     this.#error = new SkeinError(
       'ERR_SKEIN_ABORTED',
-      `${this.#unit} began without a state, and ${member.nodeId} has come with one. Nothing of this start was kept; the unit starts again from that state`,
+      `${this.#unit} began ${began}, and ${member.nodeId} has come with ${brought}. Nothing of this start was kept; the unit starts again from that state`,
     )
     this.#ports.abort(this.#error)
   }

@@ -12,7 +12,7 @@ import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
 import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
-import type { SnapshotStore } from '../snapshots/snapshot-store.js'
+import type { Snapshot, SnapshotStore } from '../snapshots/snapshot-store.js'
 import { Assurance } from './assurance.js'
 import { fenceAgain, firstFence, lastFence, termOf } from './fence.js'
 import { WORK_LIMITS } from './limits.js'
@@ -57,8 +57,8 @@ export interface WorkRuntime {
   readonly directory: RankedDirectory
   /** Undefined: there is nowhere to keep the state of units. */
   readonly snapshots: SnapshotStore | undefined
-  /** Where members keep them on their disks: whether that one has a state of the unit. */
-  readonly isKeptAt?: ((unit: string, member: Member) => Promise<boolean>) | undefined
+  /** Where members keep them on their disks: whether that one has a state of the unit, or one `after` this. */
+  readonly isKeptAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
   /** What is kept on this node gets copies elsewhere, before it leaves. */
   readonly handOver?: (() => Promise<void>) | undefined
   /** How long others wait with the units of a member that was removed. */
@@ -348,7 +348,7 @@ export class LiveWork {
         await this.#assurance.await(unit, isOver)
         return this.#assurance.guard(unit, await snapshots.claim(unit, { nodeId, uid }, fence), isOver)
       },
-      isKeptAt: async (member) => (await this.#given.isKeptAt?.(unit, member)) ?? false,
+      isKeptAt: async (member, after) => (await this.#given.isKeptAt?.(unit, member, after)) ?? false,
       copies: () =>
         snapshots
           ?.holders?.(unit)

@@ -31,8 +31,8 @@ export interface UnitPorts {
   claim(fence: number): Promise<SnapshotClaim | undefined>
   /** Other members that have its last snapshot. */
   copies?(): readonly string[] | undefined
-  /** Whether that member has a state of it on its disk. */
-  isKeptAt?(member: Member): Promise<boolean>
+  /** Whether that member has a state of it on its disk, or one `after` this. */
+  isKeptAt?(member: Member, after?: Snapshot): Promise<boolean>
   /** Of its first incarnation here. */
   readonly fence: number
   /** It runs here now. `isStarting`: its messages are to wait with their senders, until this is said again. */
@@ -311,7 +311,7 @@ export class UnitLife {
   async #claim(fence: number): Promise<SnapshotClaim | undefined> {
     const control = this.#control
     const latecomers = new Latecomers(this.name, {
-      isKeptAt: async (member) => (await this.#ports.isKeptAt?.(member)) ?? false,
+      isKeptAt: async (member, after) => (await this.#ports.isKeptAt?.(member, after)) ?? false,
       abort: (error) => control.abort(error),
     })
     this.#latecomers = latecomers
