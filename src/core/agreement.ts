@@ -260,7 +260,10 @@ export class Agreement {
     const others = new Set<Uid>()
     for (const member of members)
       if (member.downReason === 'operator' || !isOut(member)) others.add(member.uid)
-    return this.areTooFew(others, members)
+    if (this.areTooFew(others, members)) return true
+    // Those that have ended do not remember a member that exits, and may be most without it.
+    const stayers = members.filter(({ status }) => status !== 'exiting')
+    return stayers.length < members.length && this.couldFound(stayers, isOut)
   }
 
   /** To keep the rest of these `members` from founding a cluster. */

@@ -75,9 +75,12 @@ export class Fence {
     return (this.answered && this.longGap?.rollCall === undefined) || this.isNew
   }
 
-  /** The loop did not turn: others may have ended this membership as well. What they say of it may wait to be read. */
-  late(lateMs: number): void {
-    if (lateMs < this.env.settings.fenceAfterMs) this.minority.late(lateMs)
+  /**
+   * The loop did not turn, for `lateMs` at least and `atMostMs` at most: others may have ended this membership as well. What they say of it may wait to
+   * be read.
+   */
+  late(lateMs: number, atMostMs = lateMs): void {
+    if (lateMs < this.env.settings.fenceAfterMs) this.minority.late(atMostMs)
     if (!this.isUp || this.isLong(lateMs)) this.paused(lateMs)
   }
 

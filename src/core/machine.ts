@@ -354,7 +354,8 @@ export class Machine {
         return this.downing.leaseAnswered(input.answer)
       case 'dialFailed':
         if (input.isRefused) this.restarts.refused(input.address)
-        if (input.isRefused && input.isForeign !== true) this.meeting.search.unaware.refused(input.address)
+        this.downing.headStart.dialFailed(input.address, input.isRefused)
+        if (input.isAnswered !== true) this.meeting.search.unaware.missed(input.address)
         this.settling.wantedBy(this.meeting.search.unaware.nextDeadline())
         return this.joining.dialFailed(input.address, input.isRefused)
       case 'selfFound':
@@ -493,11 +494,12 @@ export class Machine {
   /** A deadline that fires long after its time means that this loop did not turn, not that others were silent. */
   private noticeLateness(nowMs: number): void {
     const { deadline } = this
+    const sinceStepMs = nowMs - this.env.nowMs
     this.env.beginStep(nowMs, deadline)
     if (deadline === undefined || nowMs - deadline < LATE_MS) return
     // Moved on, not started over: a loop that is late again and again must still come to a decision.
     this.parts.excuse(nowMs - deadline)
-    this.fence.late(nowMs - deadline)
+    this.fence.late(nowMs - deadline, sinceStepMs)
   }
 
   /** Draws all consequences of what came in, until nothing changes any more. */

@@ -126,12 +126,9 @@ export class Outsiders {
       .map(({ peer }) => peer)
   }
 
-  /** Where those of them are that have said nothing after this. */
-  silentSince(atMs: number): readonly Address[] {
-    const silent = [...this.all.values()].filter(
-      ({ remembers, answeredMs }) => remembers && answeredMs < atMs,
-    )
-    return silent.map(({ peer }) => peer.address)
+  /** Those that remember a cluster, and have said nothing after this. */
+  silentSince(atMs: number): readonly Outsider[] {
+    return [...this.all.values()].filter(({ remembers, answeredMs }) => remembers && answeredMs < atMs)
   }
 
   lowestThatRemembers(): UniqueAddress | undefined {

@@ -26,7 +26,7 @@ export class DowningDriver {
   private readonly epochs: Epochs
   readonly timing: DowningTiming
   private readonly lease: LeaseHold
-  private readonly headStart: HeadStart
+  readonly headStart: HeadStart
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
   private observedCount = 0

@@ -3,7 +3,7 @@
  * safety: whoever asks, one side gets the lease.
  */
 import { Accusations } from '../accusations.js'
-import type { Uid } from '../address.js'
+import { type Address, sameAddress, type Uid } from '../address.js'
 import type { Env } from '../env.js'
 import type { Epochs } from '../epochs.js'
 import type { MemberEntry } from '../model.js'
@@ -25,6 +25,8 @@ export class HeadStart {
   private rowsVersion = -1
   /** The last `dueAtMs` for which the lease was asked. */
   private askedForMs: number | undefined
+  /** What came of the last dial to each of the accused, where this node dials it. */
+  private readonly dials = new Map<Uid, 'refused' | 'silent'>()
 
   constructor(
     private readonly env: Env,
@@ -40,6 +42,15 @@ export class HeadStart {
     this.rowsVersion = env.state.rowsVersion
     const accused = [...new Accusations(env).silent.keys()]
     this.accusedMs = new Map(accused.map((uid) => [uid, accusedMs.get(uid) ?? env.nowMs]))
+    for (const uid of this.dials.keys()) if (!this.accusedMs.has(uid)) this.dials.delete(uid)
+  }
+
+  dialFailed(address: Address, isRefused: boolean): void {
+    for (const uid of this.accusedMs.keys()) {
+      const member = this.env.state.living(uid)
+      if (member !== undefined && sameAddress(member.address, address))
+        this.dials.set(uid, isRefused ? 'refused' : 'silent')
+    }
   }
 
   /** Observers that have only just begun to watch a member hold the verdict up for seconds, and the other side need have none such. */
@@ -81,7 +92,7 @@ export class HeadStart {
     this.lease.request({ ...terms, acquireDelayMs: 0 }, 'headStart')
   }
 
-  /** A member that was restarted on this side is missed on the other one, and not counted for this one: both would let the other go first. */
+  /** A member that has died or was restarted on this side is missed on the other one, and not counted for this one: both would let the other go first. */
   withRestarted(terms: LeaseTerms): LeaseTerms {
     return terms.acquireDelayMs > 0 && this.isMostWithRestarted() ? { ...terms, acquireDelayMs: 0 } : terms
   }
@@ -90,12 +101,21 @@ export class HeadStart {
     const { env } = this
     const role = env.settings.downing.settings?.['role']
     const members = env.living().filter(({ roles }) => typeof role !== 'string' || roles.includes(role))
-    if (!members.some((member) => this.isBackHere(member))) return false
     const all = members.filter((member) => env.agreement.counts(member) || this.isBackHere(member))
+    const dead = this.deadAmong(all)
+    const hasHostHere = (member: MemberEntry) => this.isBackHere(member) || dead.has(member)
+    if (!all.some(hasHostHere)) return false
     const here = all.filter(
-      (member) => (isReached(env, member) && hasAnswered(member)) || this.isBackHere(member),
+      (member) => (isReached(env, member) && hasAnswered(member)) || hasHostHere(member),
     )
     return here.length * 2 > all.length
+  }
+
+  /** Those whose hosts answer without a process. Unless the cut is a silent one, a firewall may be refusing for the larger side. */
+  private deadAmong(members: readonly MemberEntry[]): ReadonlySet<MemberEntry> {
+    const missed = members.filter((member) => !isReached(this.env, member) && !this.isBackHere(member))
+    const isSilentCut = missed.some(({ uid }) => this.dials.get(uid) === 'silent')
+    return new Set(missed.filter(({ uid }) => isSilentCut && this.dials.get(uid) === 'refused'))
   }
 
   /** Its next process has asked somebody on this side to be let in. */
