@@ -355,7 +355,7 @@ export class Machine {
       case 'dialFailed':
         if (input.isRefused) this.restarts.refused(input.address)
         this.downing.headStart.dialFailed(input.address, input.isRefused)
-        if (input.isAnswered !== true) this.meeting.search.unaware.missed(input.address)
+        if (input.isRefused && input.isForeign !== true) this.meeting.search.unaware.refused(input.address)
         this.settling.wantedBy(this.meeting.search.unaware.nextDeadline())
         return this.joining.dialFailed(input.address, input.isRefused)
       case 'selfFound':

@@ -89,7 +89,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'oneCluster',
     1,
     'core/expected-clusters.ts',
-    'cutOff.length > 1',
+    'waits && settings.lastMembers.length > 0',
     'false',
   ),
   relapse(

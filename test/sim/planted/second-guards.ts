@@ -4,8 +4,18 @@
  */
 import type { Edit } from './build.js'
 
+/** A unit that has begun from an older state starts again when a holder brings the later one. */
+const LATER_STATE: Edit = {
+  file: 'services/snapshots/copied-shelf.ts',
+  find: 'return wasHolder &&',
+  replace: 'return false &&',
+}
+
 /** By the titles of their bugs. */
 export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
+  'founder wakes before its holder is in': LATER_STATE,
+  'founder stands still with an older state': LATER_STATE,
+  'a new cluster does not wait for those who had snapshots in the last one': LATER_STATE,
   // Only a newcomer of 9bb8f11 drops the removal.
   'newcomer never knew who left': {
     file: 'core/state.ts',
