@@ -354,7 +354,7 @@ export class Machine {
         return this.downing.leaseAnswered(input.answer)
       case 'dialFailed':
         if (input.isRefused) this.restarts.refused(input.address)
-        this.downing.headStart.dialFailed(input.address, input.isRefused)
+        this.downing.dialFailed(input.address, input.isRefused)
         if (input.isRefused && input.isForeign !== true) this.meeting.search.unaware.refused(input.address)
         this.settling.wantedBy(this.meeting.search.unaware.nextDeadline())
         return this.joining.dialFailed(input.address, input.isRefused)

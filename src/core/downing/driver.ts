@@ -4,7 +4,7 @@
  * other one. Of a strategy that does not say it, the leader of a side decides for all of it. So does whoever holds the strategy's lease, though
  * another may lead by then: that one would find the lease taken, by its own side, and down it.
  */
-import { compareAddress, type Uid } from '../address.js'
+import { type Address, compareAddress, type Uid } from '../address.js'
 import { type Env, earliest, nextAfter } from '../env.js'
 import type { Epochs } from '../epochs.js'
 import type { LeaseAnswer } from '../machine-io.js'
@@ -26,7 +26,7 @@ export class DowningDriver {
   private readonly epochs: Epochs
   readonly timing: DowningTiming
   private readonly lease: LeaseHold
-  readonly headStart: HeadStart
+  private readonly headStart: HeadStart
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
   private observedCount = 0
@@ -72,6 +72,10 @@ export class DowningDriver {
   private noteGap(gapMs: number): void {
     if (gapMs >= this.env.settings.fenceAfterMs && this.timing.decideAtMs() !== undefined)
       this.stoodStill = true
+  }
+
+  dialFailed(address: Address, isRefused: boolean): void {
+    this.headStart.dialFailed(address, isRefused)
   }
 
   /** What a strategy would be shown now; `isAbsent` as in `observedMembers`. */
