@@ -58,6 +58,7 @@ export function lower<T extends object>(limits: T, lowered: Partial<Record<keyof
 /** Nothing spreads by itself. */
 export class MapDirectory implements HandedDirectory {
   isWhole = true
+  isCompared = true
   isFull = false
   lastRank: number | undefined
   stored = async () => {}

@@ -43,6 +43,8 @@ export interface RankedDirectory extends Directory {
 export interface HandedDirectory extends RankedDirectory {
   /** Nobody had known more when this node joined. */
   readonly isWhole: boolean
+  /** That is so by the word of another member, and not only because nobody has spoken. */
+  readonly isCompared: boolean
   /** The record as JSON, for `takeIn` of another node. */
   handOut(key: string): unknown
   /** Stands if it is the later one. False where it is no record of this key, or `from` no member. */

@@ -87,6 +87,10 @@ export class LiveDirectory implements HandedDirectory {
     return this.#replica.isWhole(this.#runtime.clock.nowMs())
   }
 
+  get isCompared(): boolean {
+    return this.#replica.isCompared
+  }
+
   /** Finds out whether the others know something, where this node has not heard yet. */
   ask(): void {
     if (this.#asking !== undefined || this.#isClosed) return

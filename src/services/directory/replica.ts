@@ -36,6 +36,8 @@ type RecordsMessage = Extract<DirectoryMessage, { readonly type: 'records' }>
 type BucketsMessage = Extract<DirectoryMessage, { readonly type: 'buckets' }>
 
 export class Replica {
+  /** It is whole by the word of another member, and not only because nobody has spoken. */
+  isCompared = false
   readonly #settings: ReplicaSettings
   readonly #map = new RecordMap()
   readonly #edges: Edges
@@ -143,7 +145,10 @@ export class Replica {
     else if (message.digest === this.digest) {
       this.#agree(from)
       // Before it joins anybody may say so: it asks again then.
-      if (message.isWhole && this.#isMember) this.#wholeAtMs = Math.min(this.#wholeAtMs, this.#nowMs)
+      if (message.isWhole && this.#isMember) {
+        this.#wholeAtMs = Math.min(this.#wholeAtMs, this.#nowMs)
+        this.isCompared = true
+      }
       if (!message.isAnswer) this.#send(from, this.#comparison(true))
     } else if (!message.isAnswer) this.#askToFill(from)
   }

@@ -38,6 +38,11 @@ export class Holders {
     })
   }
 
+  /** This node has heard what was noted before it came. */
+  get areHandedOver(): boolean {
+    return this.#directory.isCompared
+  }
+
   of(unit: string): Holding | undefined {
     return holdingIn(this.#directory.get(KEPT + unit))
   }

@@ -5,6 +5,7 @@
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { compareAddress, type Uid } from '../../core/address.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
+import type { Member } from '../../core/model.js'
 import { SkeinError } from '../../errors.js'
 import { AwakeTime } from '../../time/awake-time.js'
 import type { Storage } from '../storage/storage.js'
@@ -175,7 +176,15 @@ export class Witnesses {
     const awaited = all.flatMap((one) => readNames(testimonyOf(one).awaits))
     const isEnough =
       awaited.every((nodeId) => heard.has(nodeId)) && this.#areEnough(all.map(({ member }) => member.uid))
-    return isEnough ? answers : undefined
+    return isEnough && !this.#lacksElder(answers) ? answers : undefined
+  }
+
+  /** Newcomers may be a quorum by themselves, as the lower of two is, and have witnessed nothing that was kept before they came. */
+  #lacksElder(answers: readonly Answer[]): boolean {
+    if (!this.haveQuorum || this.#holders.areHandedOver) return false
+    const { members, self } = this.#runtime.cluster.state
+    const isElder = ({ upNumber }: Member) => upNumber > 0 && upNumber < self.upNumber
+    return members.some(isElder) && !answers.some(({ member }) => isElder(member))
   }
 
   /** Resolves when enough members know that this snapshot is at these; at once where the one before was. Rejects with `ERR_SKEIN_STORAGE`. */
