@@ -11,7 +11,7 @@ import type { MessageContext } from '../../messaging/messaging.js'
 import { text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer, type ShellClock } from '../../time/clock.js'
-import type { DirectoryRecord, RankedDirectory } from '../directory/directory.js'
+import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
 import type { Snapshot, SnapshotStore } from '../snapshots/snapshot-store.js'
 import { Assurance } from './assurance.js'
 import { fenceAgain, firstFence, lastFence, termOf } from './fence.js'
@@ -78,6 +78,8 @@ export class LiveWork {
   readonly #lives = new Map<string, UnitLife>()
   /** The last one of each unit that this node has run. */
   readonly #fences = new Map<string, number>()
+  /** What this node has told the directory of those that run here. */
+  readonly #records = new Map<string, JsonValue>()
   /** Not told to the machine yet. */
   readonly #news: WorkInput[] = []
   /** Called when the keeper knows that nothing runs here any more. */
@@ -278,6 +280,24 @@ export class LiveWork {
     const life = this.#lives.get(unit)
     if (life?.isRunning !== true || ownerOf(record)?.uid === this.#self.uid) return
     if (fenceIn(record) > (this.#fences.get(unit) ?? 0)) life.stop('fenced')
+    // A record is ranked above the one that it replaces, so that of another cluster may stand in spite of its lower fence.
+    else if (this.#isOfStranger(record)) this.#record(unit)
+  }
+
+  #isOfStranger(record: DirectoryRecord): boolean {
+    const owner = ownerOf(record)
+    return (
+      owner !== undefined && !this.#given.runtime.cluster.state.members.some(({ uid }) => uid === owner.uid)
+    )
+  }
+
+  #record(unit: string): void {
+    const value = this.#records.get(unit)
+    try {
+      if (value !== undefined) this.#given.directory.put(UNIT_PREFIX + unit, value, this.#fences.get(unit))
+    } catch (error) {
+      this.#given.runtime.logger.warn({ unit, err: error }, `the directory does not take who runs ${unit}`)
+    }
   }
 
   /** Fences outlive the cluster that has given them, on disks; its next life goes on above them. */
@@ -359,22 +379,16 @@ export class LiveWork {
       fence: this.#firstFence(unit, given),
       started: (fence, isStarting) => {
         this.#fences.set(unit, fence)
-        try {
-          // Members of earlier releases count on from here: above all that this owner can come to behind a cut.
-          directory.put(
-            key,
-            { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) },
-            fence,
-          )
-        } catch (error) {
-          runtime.logger.warn({ unit, err: error }, `the directory does not take who runs ${unit}`)
-        }
+        // Members of earlier releases count on from here: above all that this owner can come to behind a cut.
+        this.#records.set(unit, { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) })
+        this.#record(unit)
         // A higher one may have come while the unit started.
         const standing = directory.get(key)
         if (standing !== undefined) this.#giveWay(standing)
       },
       stopped: (reason) => {
         this.#lives.delete(unit)
+        this.#records.delete(unit)
         this.#settleWatch()
         const tell = () => {
           if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
