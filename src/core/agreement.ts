@@ -189,8 +189,8 @@ export class Agreement {
   }
 
   /**
-   * Who goes on by the last words of this node and of others that were sent off, where these are so many that they could found a cluster
-   * beside them. Empty in any other case.
+   * Who goes on by the last words of this node and of others that were sent off, where these could found a cluster beside them: they are
+   * most, or have the referee. Empty in any other case.
    */
   fewThatStay(): readonly MemberEntry[] {
     if (this.state.living(this.state.self)?.status !== 'down') return []
@@ -199,7 +199,10 @@ export class Agreement {
     if (!marked.some(({ uid }) => uid === this.state.self) || !marked.every((m) => this.isMeantToGo(m)))
       return []
     const rest = known.filter(({ status }) => status !== 'down')
-    return this.areTooFew(new Set(rest.map(({ uid }) => uid)), known) ? rest : []
+    const stayers = new Set(rest.map(({ uid }) => uid))
+    const haveReferee =
+      this.strategy.keepsOne === true && this.isQuorum(known, new Set(marked.map(({ uid }) => uid)))
+    return haveReferee || this.areTooFew(stayers, known) ? rest : []
   }
 
   /** How many count, and how many of them are `reached`: for people. */
