@@ -257,7 +257,13 @@ export class ReplicatedState {
    */
   merge(delta: Delta, from: Uid): void {
     this.lineage = mergeLineages(this.lineage, delta.lineage)
-    if (this.yieldsTo.length === 0) this.yieldsTo = delta.yieldsTo ?? NOWHERE
+    // A member that was removed, and does not know, may be giving way to this very cluster.
+    if (
+      this.yieldsTo.length === 0 &&
+      delta.yieldsTo !== undefined &&
+      this.members.get(from)?.status !== 'removed'
+    )
+      this.yieldsTo = delta.yieldsTo
     if (hasOnlyRows(delta)) this.mergeRows(delta.rows, from)
     else this.mergeEntries(delta, from)
   }
