@@ -133,6 +133,9 @@ export class Restarts {
   /** This node is in, and first asked for that at `askedMs`. A welcome that took long may be as old, and tell of members that have died since. */
   welcomed(askedMs: number): void {
     if (this.env.nowMs - askedMs >= HEARD_WITHIN * this.env.settings.downing.stableAfterMs) this.forget()
+    // Whoever was marked before this node came has never been heard here.
+    for (const { uid, status } of this.env.count('down') > 0 ? this.env.living() : [])
+      if (status === 'down') this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
   settle(): void {
