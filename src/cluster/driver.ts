@@ -318,8 +318,8 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
       if (event.reason === 'sameUid' && event.isUnproven !== true)
         return { type: 'selfFound', address: event.address }
       if (event.reason === 'clusterMismatch')
-        return { type: 'dialFailed', address: event.address, isRefused: true, isForeign: true }
-      return { type: 'dialFailed', address: event.address, isRefused: false }
+        return { type: 'dialFailed', address: event.address, isRefused: true, isAnswered: true }
+      return { type: 'dialFailed', address: event.address, isRefused: false, isAnswered: true }
     case 'badInput': {
       const address = event.reason === 'quarantined' ? parseAddress(event.remote) : undefined
       return address === undefined ? undefined : { type: 'quarantinedAnswers', address }

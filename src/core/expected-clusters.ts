@@ -1,15 +1,17 @@
 /** Where a node that is outside has reason to expect a cluster that it does not hear: it founds none beside that one, and names no founder. */
-import { type Address, NO_UID, parseAddress, sameAddress, type Uid } from './address.js'
+import { type Address, addressKey, NO_UID, parseAddress, sameAddress, type Uid } from './address.js'
 import type { Env } from './env.js'
 import { WORD_HOLDS_MS } from './nomination.js'
 import type { Outsiders } from './outsiders.js'
 import type { Refusals } from './refusals.js'
-import type { Voter } from './voters.js'
+import { differing, VOTERS_MAX, type Voter } from './voters.js'
 
 interface Parts {
   /** When this node began to wait, and when it waits no more. */
   sinceMs(): number
   foundsAloneMs(): number
+  /** After which members that are cut off from most have ended. */
+  quietMs(): number
   /** Voters besides this node whose processes may be there. */
   standing(): readonly Voter[]
   called(): readonly Address[]
@@ -25,6 +27,8 @@ export class ExpectedClusters {
   private newFounder: Uid | undefined
   /** That is the cluster which has spoken last: the members of an earlier one have no say on whether it goes on. */
   isLater: boolean
+  /** Members that have spoken, and are not among those remembered, by address; the latest last. */
+  private readonly unremembered = new Map<string, { readonly address: Address; readonly atMs: number }>()
 
   constructor(
     private readonly env: Env,
@@ -42,6 +46,25 @@ export class ExpectedClusters {
     if (wasSent || this.outsiders.get(founder ?? NO_UID)?.isHeard === true) this.newFounder = founder
     this.isLater = founder !== undefined && founder === this.newFounder
     this.clusterAt = address
+    this.noteMember(address)
+  }
+
+  start(): void {
+    for (const address of this.env.settings.clusterAt) this.noteMember(address)
+  }
+
+  private noteMember(address: Address): void {
+    const { unremembered, env } = this
+    if (env.settings.lastMembers.some((m) => m.isFormer !== true && sameAddress(m.address, address))) return
+    unremembered.delete(addressKey(address))
+    unremembered.set(addressKey(address), { address, atMs: env.nowMs })
+    for (const key of unremembered.keys()) if (unremembered.size > VOTERS_MAX) unremembered.delete(key)
+  }
+
+  /** No quorum of voters waits for these, and they run for as long as a silent voter may. */
+  private mayStillRun(): readonly Address[] {
+    const sinceMs = this.env.nowMs - this.parts.quietMs()
+    return [...this.unremembered.values()].filter(({ atMs }) => atMs > sinceMs).map(({ address }) => address)
   }
 
   /** This node, or an earlier incarnation, has been told of one. */
@@ -68,7 +91,7 @@ export class ExpectedClusters {
     const waits = hasNoVoters && nowMs < this.parts.foundsAloneMs()
     const known = isEarly || waits ? [...settings.clusterAt] : []
     if (this.clusterAt !== undefined && waits) known.push(this.clusterAt)
-    if (nowMs < this.parts.foundsAloneMs()) known.push(...this.referee())
+    if (nowMs < this.parts.foundsAloneMs()) known.push(...this.referee(), ...this.mayStillRun())
     const named = nowMs < this.parts.foundsAloneMs() ? this.parts.lostToStrangers() : []
     if (named.length > 0) return named
     // They have heard that this node is outside, which may be all that they lacked.
@@ -79,7 +102,7 @@ export class ExpectedClusters {
       return cutOff.map(({ peer }) => peer.address)
     // The member that has told of it may have died since: the others need a moment to miss it, and to call here.
     const died = isEarly ? settings.clusterAt.filter((address) => this.refusals.has(address)) : []
-    return [...known.filter((address) => this.parts.isSilentAt(address)), ...died]
+    return differing([...known.filter((address) => this.parts.isSilentAt(address)), ...died])
   }
 
   /** It founds a cluster alone, also where it was no member of the last one that this node remembers. */

@@ -89,11 +89,11 @@ export class FoundingVotes {
     return named === this.env.self && answerTurn > (this.parts.candidateTurn() ?? Number.POSITIVE_INFINITY)
   }
 
-  /** It founds a cluster in a moment, after leaving another one to this node, or lacks what it takes. */
+  /** It founds a cluster in a moment, after leaving another one to this node, or lacks what it takes: only a later word tells which. */
   private isForItself(voter: Voter): boolean {
     const outsider = this.outsiders.heard(voter)
     const isNamed = outsider !== undefined && outsider.named === outsider.peer.uid
-    return isNamed && this.env.nowMs < this.agreedMs + WORD_HOLDS_MS + LISTEN_MS
+    return isNamed && outsider.answeredMs < this.agreedMs + WORD_HOLDS_MS + LISTEN_MS
   }
 
   /**

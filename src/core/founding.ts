@@ -75,6 +75,7 @@ export class Founding {
     this.expected = new ExpectedClusters(env, this.outsiders, this.refusals, {
       sinceMs: () => this.startedMs,
       foundsAloneMs: () => this.foundsAloneMs(),
+      quietMs: () => this.quorum.quietMs(),
       standing: () => this.standing(),
       called: () => this.called,
       isSilentAt: (address) => this.isSilentAt(address),
@@ -98,6 +99,7 @@ export class Founding {
   start(): void {
     this.startedMs = this.env.nowMs
     this.silent.start()
+    this.expected.start()
     this.chooseVoters()
     // Before the first question: the answers count only if they are younger than this node's own candidacy.
     this.nomination.choose()
@@ -153,6 +155,10 @@ export class Founding {
     return this.outsiders.isSilent(uid)
   }
 
+  isLeftOver(uid: Uid): boolean {
+    return this.outsiders.isLeftOver(uid)
+  }
+
   answered(from: Uid, word: Extract<Message, { type: 'initJoinNack' }>): void {
     this.outsiders.answered(from, word, this.env.nowMs)
     const outsider = this.outsiders.get(from)
@@ -197,6 +203,7 @@ export class Founding {
   dialFailed(address: Address, isRefused: boolean): void {
     this.refusals.dialFailed(address, isRefused)
     if (isRefused) this.moves.refused(address)
+    else this.silent.timedOut(address)
   }
 
   selfFound(address: Address): void {
@@ -430,7 +437,9 @@ export class Founding {
 
   private refusesMs(): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
-    return lastMembers.length > 0 ? REMEMBERED_REFUSES_MS : seedNodeTimeoutMs
+    if (lastMembers.length > 0) return REMEMBERED_REFUSES_MS
+    // Members that are started again remember their cluster, and do not ask a seed that was never in it.
+    return this.expected.wasOne ? Math.max(REMEMBERED_REFUSES_MS, seedNodeTimeoutMs) : seedNodeTimeoutMs
   }
 
   private heard(voter: Voter): Outsider | undefined {

@@ -2,7 +2,7 @@
  * The way in, from the newcomer's side: find a member, by the seeds and by the members of the last cluster, ask it for admission, take its
  * state. Whoever answers as a member lets this node in, and that goes before founding a cluster at any time (`founding.ts`).
  */
-import { type Address, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, addressKey, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import { differences, digestOf } from './configuration.js'
 import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
@@ -43,7 +43,7 @@ export class Joining {
   /** The time to join was made longer for a member that made room. */
   private wasPutOff = false
   private readonly founding: Founding
-  private readonly stranding: Stranding
+  readonly stranding: Stranding
   /** Peers that have spoken as members. */
   private readonly members = new Set<Uid>()
   private memberHeardMs = Number.NEGATIVE_INFINITY
@@ -58,6 +58,7 @@ export class Joining {
   private readonly givenUp = new Map<Uid, number>()
   /** Since when the time to join runs: not while this node waits for others before it founds a cluster. */
   private patienceMs = 0
+  private lastCallMs = Number.NEGATIVE_INFINITY
   /** Asks to be let in only where the configuration is the same. */
   private checked = true
   /** Until when the first member that was asked, or the one that has made room, has time to answer. */
@@ -178,9 +179,12 @@ export class Joining {
     return this.phase === 'asking' && this.env.nowMs < this.pendingMs + RELINKS_MS
   }
 
-  ack(from: Uid, founder: Uid | undefined): void {
+  /** `peak`: of its cluster, where the peer tells of that unasked. */
+  ack(from: Uid, founder: Uid | undefined, peak?: number): void {
     if (this.done) return this.askAgain(from)
     if (!this.linked.has(from)) return
+    // A member that is left over looks for the next cluster, and would put off its founding with each call.
+    if (peak === 0 && this.founding.isLeftOver(from)) return
     this.speaks(from)
     this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress, founder)
     if (this.phase === 'asking' && founder !== undefined && this.asked?.founder !== undefined)
@@ -362,6 +366,18 @@ export class Joining {
     }
     if (this.phase === 'asking') this.ask()
     else if (this.phase === 'seeking') this.askAll()
+    this.callBeforeGivingUp()
+  }
+
+  /** The transport's back-off may be longer than the time that is left, and a seed may be back since the last dial. */
+  private callBeforeGivingUp(): void {
+    const { nowMs, settings } = this.env
+    const dueMs = this.patienceMs + settings.joinTimeoutMs - Math.min(RELINKS_MS, settings.joinTimeoutMs / 2)
+    if (this.phase !== 'seeking' || nowMs < dueMs || this.lastCallMs >= dueMs) return
+    this.lastCallMs = nowMs
+    const linked = new Set([...this.linked.values()].map(({ address }) => addressKey(address)))
+    for (const address of this.founding.callees())
+      if (!linked.has(addressKey(address))) this.env.calls.again(address)
   }
 
   nextDeadline(): number | undefined {

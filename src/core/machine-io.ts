@@ -52,8 +52,8 @@ export type Input =
       readonly type: 'dialFailed'
       readonly address: Address
       readonly isRefused: boolean
-      /** By a node of another cluster name. */
-      readonly isForeign?: boolean
+      /** A process is there, and has refused the handshake. */
+      readonly isAnswered?: boolean
     }
   /** This node itself answers there, under another name. */
   | { readonly type: 'selfFound'; readonly address: Address }

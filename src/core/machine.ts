@@ -355,7 +355,7 @@ export class Machine {
       case 'dialFailed':
         if (input.isRefused) this.restarts.refused(input.address)
         this.downing.dialFailed(input.address, input.isRefused)
-        if (input.isRefused && input.isForeign !== true) this.meeting.search.unaware.refused(input.address)
+        if (input.isAnswered !== true) this.meeting.search.unaware.missed(input.address)
         this.settling.wantedBy(this.meeting.search.unaware.nextDeadline())
         return this.joining.dialFailed(input.address, input.isRefused)
       case 'selfFound':
@@ -410,7 +410,7 @@ export class Machine {
       case 'initJoinAck':
         if (message.founder === undefined) this.meeting.hear(peer, message)
         else this.meeting.hearOf(peer, message.founder)
-        return this.joining.ack(from, message.founder ?? message.lineage?.founder)
+        return this.joining.ack(from, message.founder ?? message.lineage?.founder, message.lineage?.peak)
       case 'initJoinNack':
         this.meeting.declinedBy(from)
         return this.joining.nack(from, message)
@@ -549,6 +549,7 @@ export class Machine {
     this.epochs.report()
     this.admission.settle()
     this.meeting.settle(this.downing.isDue)
+    if (!this.env.ended) this.joining.stranding.settle()
     if (this.env.ended) return
     this.restarts.settle()
     this.downing.observe()

@@ -202,13 +202,13 @@ export class Nomination {
     return lowest ?? this.outsiders.lowestThatRemembers()
   }
 
-  /** Not a member that is left over, which answers like an outsider and asks nobody; nor whoever has been silent for as long as anybody waits. */
+  /** Not a member that is left over, nor whoever has been silent for as long as anybody waits. */
   private mayStand(uid: Uid): boolean {
-    const { named, remembers, hasAsked, answeredMs } = this.outsiders.get(uid) as Outsider
+    const { answeredMs } = this.outsiders.get(uid) as Outsider
     const { foundAloneAfterMs } = this.env.settings
     const silentMs = this.env.nowMs - answeredMs
     if (foundAloneAfterMs > 0 && silentMs >= Math.max(foundAloneAfterMs, WORD_HOLDS_MS)) return false
-    return hasAsked || remembers || named !== NO_UID
+    return !this.outsiders.isLeftOver(uid)
   }
 
   isLowest(): boolean {

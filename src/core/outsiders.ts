@@ -58,6 +58,12 @@ export class Outsiders {
     return (this.all.get(uid)?.asked.length ?? 0) >= ASKED_MAX
   }
 
+  /** A member whose cluster has ended without it answers like an outsider, and asks nobody. */
+  isLeftOver(uid: Uid): boolean {
+    const outsider = this.all.get(uid)
+    return outsider?.named === NO_UID && !outsider.hasAsked && !outsider.remembers
+  }
+
   /** An answer: the peer is outside. */
   answered(
     from: Uid,

@@ -2,7 +2,7 @@
  * Addresses that a node outside any cluster calls, and that stay silent. The transport dials them ever more rarely, so their silence
  * could be older than the end of a cut: whoever may found a cluster without them calls them again and again.
  */
-import { type Address, sameAddress } from './address.js'
+import { type Address, addressKey, sameAddress } from './address.js'
 import type { Env } from './env.js'
 import { LISTEN_MS } from './founding-quorum.js'
 
@@ -19,6 +19,9 @@ export class SilentCallees {
   /** When a link last gave reason to call. */
   private signMs = Number.NEGATIVE_INFINITY
   private answeredMs = Number.NEGATIVE_INFINITY
+  /** Called for that reason, with no dial ended since; and when the last of them was called a second time. */
+  private awaited = new Set<string>()
+  private recalledMs = Number.NEGATIVE_INFINITY
 
   constructor(
     private readonly env: Env,
@@ -42,7 +45,16 @@ export class SilentCallees {
     const { nowMs } = this.env
     if (nowMs < Math.max(this.startedMs, this.signMs) + CALLS_RARE_MS) return
     this.signMs = nowMs
-    this.call(this.addresses().filter((address) => !sameAddress(address, linked)))
+    const others = this.addresses().filter((address) => !sameAddress(address, linked))
+    this.awaited = new Set(others.map(addressKey))
+    this.call(others)
+  }
+
+  /** The transport has one dial to an address at a time. One that ends so soon has begun in the cut, and has stood in for the call after it. */
+  timedOut(address: Address): void {
+    if (!this.awaited.delete(addressKey(address)) || this.env.nowMs >= this.signMs + LISTEN_MS) return
+    this.recalledMs = this.env.nowMs
+    this.env.calls.again(address)
   }
 
   /** Further addresses have just been called for the first time. */
@@ -56,7 +68,7 @@ export class SilentCallees {
 
   /** A cut may just have ended, and they have not had the time to answer. */
   get mayAnswer(): boolean {
-    return this.env.nowMs < this.signMs + LISTEN_MS && this.addresses().length > 0
+    return this.env.nowMs < Math.max(this.signMs, this.recalledMs) + LISTEN_MS && this.addresses().length > 0
   }
 
   /** One has taken a call: after another handshake and a question it will have said whether it has a cluster. */

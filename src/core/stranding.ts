@@ -1,6 +1,7 @@
 /** A newcomer whose cluster has gone before it came up belongs to nobody: it must not go on as a cluster of its own. */
-import { counts, standingOf } from './downing/counting.js'
+import { counts, isDownable, standingOf } from './downing/counting.js'
 import { type Env, nextAfter } from './env.js'
+import type { MemberEntry } from './model.js'
 
 /** Whoever has missed a roll call is called itself (`seeking.ts`), and has answered within this time if it can be reached. */
 const SOUGHT_MS = 2000
@@ -21,12 +22,8 @@ export class Stranding {
     const { selfEntry } = env
     const status = selfEntry && standingOf(selfEntry)
     if (status !== 'joining' && status !== 'weaklyUp') return
-    if (this.isOrphan()) {
-      if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
-      else if (status === 'joining') this.startOver()
-      else env.end('joinTimeout', 'all members that were up have gone down, and this one was still coming in')
-      return
-    }
+    if (this.isOrphan())
+      return this.giveUp('all members that were up have gone down, and this one was still coming in')
     // Nobody has come up yet: there is nothing to have lost, and the others are still to come.
     if (!env.formed) return
     const isAlone = !env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
@@ -35,6 +32,27 @@ export class Stranding {
     if (!isAlone || env.nowMs < this.endMs(startedMs)) return
     if (selfEntry?.status === 'leaving') env.end('left', 'left; nobody was there to confirm it')
     else env.end('joinTimeout', 'admitted, but no member that is up can be reached any more')
+  }
+
+  /**
+   * The last members that leave hand over to their newcomers. None of these counts, so each side of a cut would be enough: they take over all
+   * together, or found the next cluster. To be called before anything is decided on who is missing.
+   */
+  settle(): void {
+    const { env } = this
+    const { selfEntry, agreement } = env
+    if (selfEntry?.upNumber !== 0 || !env.formed || env.count('up') > 0) return
+    if (!isDownable(selfEntry) || agreement.counted().length > 0) return
+    const mayTakeOver = (m: MemberEntry) => m.upNumber === 0 && m.uid !== env.self && !agreement.hasEnded(m)
+    if (env.living().some((m) => mayTakeOver(m) && env.isUnreachable(m.uid)))
+      this.giveUp('all members that were up have left, and another newcomer that may go on cannot be reached')
+  }
+
+  private giveUp(why: string): void {
+    const status = this.env.selfEntry?.status
+    if (status === 'joining') this.startOver()
+    else if (status === 'weaklyUp') this.env.end('joinTimeout', why)
+    else this.env.end('left', 'left; nobody was there to confirm it')
   }
 
   nextDeadline(startedMs: number): number | undefined {

@@ -17,47 +17,52 @@ export const CALLED_MAX = 5
 export class UnawareSeeds {
   private seeds: readonly Address[] = []
   private untilMs: number | undefined
-  private readonly refusing = new Set<Address>()
+  private readonly unanswered = new Set<Address>()
   private callMs: number | undefined
+  /** Seeds that this node has seen as members. A tombstone does not tell that: it may have come with the welcome. */
+  private met: readonly Address[] = []
 
   constructor(private readonly env: Env) {}
 
   /** To be called when members change. `isWanted`: this node leads a cluster without a seed. */
   choose(isWanted: boolean): void {
     const { seeds, nowMs } = this.env
-    this.seeds = isWanted ? seeds.slice(0, CALLED_MAX).filter((seed) => !this.knowsThisNode(seed)) : []
+    const first = seeds.slice(0, CALLED_MAX)
+    this.met = first.filter((seed) => this.met.includes(seed) || this.isMember(seed))
+    this.seeds = isWanted ? first.filter((seed) => !this.knowsThisNode(seed)) : []
     // The transport may have backed off already, and would tell of the first refusal seconds later.
     const isNew = isWanted && this.untilMs === undefined
     this.untilMs = isWanted ? (this.untilMs ?? nowMs + CALLS_FOR_MS) : undefined
-    if (isNew) for (const seed of this.seeds) this.refused(seed)
+    if (isNew) for (const seed of this.seeds) this.missed(seed)
   }
 
-  /** No process is there. Whoever answers is left alone: it may be a member by another name. */
-  refused(address: Address): void {
+  /** No process is there, or a cut hides it. Whoever answers is left alone: it may be a member by another name. */
+  missed(address: Address): void {
     const seed = this.seeds.find((one) => sameAddress(one, address))
     if (seed === undefined || this.env.nowMs >= (this.untilMs ?? 0)) return
-    this.refusing.add(seed)
+    this.unanswered.add(seed)
     this.callMs ??= this.env.nowMs + CALL_INTERVAL_MS
   }
 
   callIfDue(): void {
     if (this.callMs === undefined || this.env.nowMs < this.callMs) return
     this.callMs = undefined
-    for (const seed of this.refusing) this.env.calls.again(seed)
-    this.refusing.clear()
+    for (const seed of this.unanswered) this.env.calls.again(seed)
+    this.unanswered.clear()
   }
 
   nextDeadline(): number | undefined {
     return this.callMs
   }
 
+  private isMember(seed: Address): boolean {
+    return this.env.living().some(({ address }) => sameAddress(address, seed))
+  }
+
   /** It has been a member beside this node at its present address. */
   private knowsThisNode(seed: Address): boolean {
-    const { state, settings } = this.env
+    const { settings } = this.env
     const isRemembered = (at: Address) => settings.lastMembers.some(({ address }) => sameAddress(address, at))
-    return (
-      state.members.values().some(({ address }) => sameAddress(address, seed)) ||
-      (isRemembered(seed) && isRemembered(settings.self.address))
-    )
+    return this.met.includes(seed) || (isRemembered(seed) && isRemembered(settings.self.address))
   }
 }

@@ -124,7 +124,7 @@ describe('inputs', () => {
         { type: 'message', from: PEER, session: 1, message: { type: 'initJoin' } },
         { type: 'linkDown', uid: PEER, session: 3 },
         { type: 'dialFailed', address: ADDRESS, isRefused: true },
-        { type: 'dialFailed', address: ADDRESS, isRefused: false },
+        { type: 'dialFailed', address: ADDRESS, isRefused: false, isAnswered: true },
         { type: 'suspicion', uid: PEER, suspected: true, cause: 'silence' },
         { type: 'stalled', uid: PEER, stalled: true, loopAgeMs: 2500 },
         { type: 'identityChanged', expected: '01', actual },

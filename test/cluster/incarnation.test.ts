@@ -195,8 +195,8 @@ describe('a member', () => {
     expect(life().inputs.slice(1)).toEqual([
       failed(false),
       { type: 'selfFound', address },
-      failed(false),
-      { ...failed(true), isForeign: true },
+      { ...failed(false), isAnswered: true },
+      { ...failed(true), isAnswered: true },
       { type: 'quarantinedAnswers', address },
     ])
   })

@@ -84,7 +84,7 @@ it('waits for an answer once more where making room has cost the link, and not a
   })
   expect(dueMs).toEqual([3500, 30_400, 30_400])
   s.did()
-  expect(step(30_399).did()).toEqual(['initJoin 3'])
+  expect(step(30_399).did()).toEqual(['initJoin 3', 'probe 2'])
   expect(step(30_400).did()).toEqual([expect.stringContaining('joinTimeout')])
 })
 

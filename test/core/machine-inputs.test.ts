@@ -244,7 +244,7 @@ it.each([
 it('does not count a pause against its time to join, nor as lateness of its loop', () => {
   const outside = setUp(0)
   outside.run(20_000, { type: 'join' })
-  expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(inShort)).toEqual(['selfPaused'])
+  expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(inShort)).toEqual(['selfPaused', 'probe 2'])
   const { machine } = setUp(2)
   machine.handle(
     [

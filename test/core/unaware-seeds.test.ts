@@ -5,12 +5,13 @@ import { at, peer, Scene, type Setup } from './scene.js'
 /** Node 2 was a member, and only node 9 answers. */
 function setUp(setup: Setup = {}) {
   const s = new Scene(2, { seeds: [2, 7, 8, 9].map(at), ...setup })
-  s.remove(2)
   const seeds = new UnawareSeeds(s.env)
+  seeds.choose(false)
+  s.remove(2)
   seeds.choose(true)
   const step = s.stepper(() => {
     seeds.callIfDue()
-    for (const n of [2, 7, 8]) seeds.refused(at(n))
+    for (const n of [2, 7, 8]) seeds.missed(at(n))
   })
   step()
   return { seeds, step }
