@@ -295,6 +295,7 @@ export class Admission {
     if (known !== undefined) return 'uidCollision'
     if (this.env.state.isForgotten(peer.uid)) return 'olderIncarnation'
     if (request.redraws === true && this.mayBeForgotten(peer.uid)) return 'olderIncarnation'
+    if (request.redraws === true && this.wouldReplaceInVain(peer)) return 'olderIncarnation'
     if (shutdownPhase(this.env) !== 'none') return 'shuttingDown'
     if (request.configuration !== undefined && !this.isConfiguredAs(request.configuration))
       return 'incompatibleConfiguration'
@@ -408,6 +409,14 @@ export class Admission {
     return this.env.state.tombstones().some((m) => m.uid > uid)
   }
 
+  /** Whoever is marked will have a tombstone when the place is free: nobody is to be ended for a newcomer that is refused then. */
+  private wouldReplaceInVain(peer: UniqueAddress): boolean {
+    if (this.env.count('down') === 0) return false
+    const isAbove = ({ status, uid }: MemberEntry) => status === 'down' && uid > peer.uid
+    const mayRun = (m: MemberEntry) => m.status !== 'down' && !sameAddress(m.address, peer.address)
+    return this.env.living().some(isAbove) && this.conflicts(peer).some(mayRun)
+  }
+
   /**
    * The highest uid that may be out of reach for a newcomer of this nodeId. Told, so that it can draw a higher one: uids only have to
    * rise, and the clock of a host may have been wrong when the last one was drawn.
@@ -415,7 +424,10 @@ export class Admission {
   private newestOf({ nodeId, uid }: UniqueAddress): Uid {
     let newest = this.env.state.floor > uid ? this.env.state.floor : uid
     for (const member of this.env.state.members.values())
-      if ((member.nodeId === nodeId || member.status === 'removed') && member.uid > newest)
+      if (
+        (member.nodeId === nodeId || member.status === 'removed' || member.status === 'down') &&
+        member.uid > newest
+      )
         newest = member.uid
     return newest
   }

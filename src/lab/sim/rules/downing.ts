@@ -1,5 +1,5 @@
 /** Who goes down, when, and why. */
-import type { Uid } from '../../../core/address.js'
+import { sameAddress, type Uid } from '../../../core/address.js'
 import type { ClusterState, Member } from '../../../core/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
@@ -114,6 +114,10 @@ function hasElder({ members }: ClusterState, { nodeId, uid }: Member): boolean {
   return members.some((m) => m.nodeId === nodeId && m.uid < uid)
 }
 
+function hasSuccessor({ members }: ClusterState, { nodeId, address, uid }: Member): boolean {
+  return members.some((m) => m.uid > uid && (m.nodeId === nodeId || sameAddress(m.address, address)))
+}
+
 /** Of a member that is marked and removed in one step only the removal is told. */
 function replacedIn(event: Step['events'][number]): Member | undefined {
   const isOut = event.type === 'memberDowned' || event.type === 'memberRemoved'
@@ -132,17 +136,19 @@ export class EndsHaveCauses implements Rule {
     private readonly oneCluster: OneCluster,
   ) {}
 
-  step({ node, inputs, events, effects, before }: Step): void {
+  step({ node, inputs, events, effects, before, after }: Step): void {
     for (const input of inputs) {
       if (input.type === 'down' || input.type === 'leave') this.condemned.add(input.uid)
     }
     for (const event of events) {
       if (event.type === 'otherCluster' && event.outcome === 'yields') this.yielding.add(node.uid)
       if (event.type === 'downingDecision') for (const { uid } of event.down) this.condemned.add(uid)
-      const replaced = replacedIn(event)
-      if (replaced !== undefined) this.condemned.add(replaced.uid)
+      if (event.type === 'memberDowned' && event.reason === 'replaced') this.condemned.add(event.member.uid)
       // Before the first members are up whoever falls silent goes after the quiet time.
       if (event.type === 'memberRemoved' && !before.formed && event.member.upNumber === 0)
+        this.condemned.add(event.member.uid)
+      // Downed and removed in one step: only the last of it is told.
+      if (event.type === 'memberRemoved' && hasSuccessor(after, event.member))
         this.condemned.add(event.member.uid)
     }
     for (const effect of effects) {
