@@ -162,7 +162,7 @@ export class Agreement {
     if (this.count?.count.keepsEnded === true) this.findings++
   }
 
-  /** By a strategy or for their restart, and perhaps still members to somebody who has ended since. */
+  /** After a mark, and perhaps still members to somebody who has ended since. Not whoever has obeyed an order: that one counted no more. */
   recentlyRemoved(): readonly MemberEntry[] {
     return this.removedBeside(this.counted())
   }
@@ -184,7 +184,8 @@ export class Agreement {
     return state
       .tombstones()
       .filter((m) => m.cause === 'downed' && !buried.has(m.uid))
-      .filter(({ downReason }) => downReason === 'strategy' || downReason === 'replaced')
+      .filter(({ downReason }) => downReason !== 'none')
+      .filter((m) => m.downReason !== 'operator' || !state.hadLastWord.has(m))
       .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 

@@ -16,6 +16,7 @@ export class Leadership {
   /** Members that are down, and since when this node knows. */
   private readonly downSinceMs = new Map<Uid, number>()
   private notedVersion = -1
+  private hasPutOff = false
   /** Since when somebody waits to come up and convergence does not come. */
   private stuckSinceMs: number | undefined
 
@@ -54,7 +55,7 @@ export class Leadership {
     // A newcomer that has died since it was let in may not be missed yet: the first ones are counted by what they have said.
     if (!mayPromote(env, env.formed ? covered : covered.filter((m) => epochs.hasReported(m.uid)))) return
     const newcomers = covered.filter((m) => isEntering(m) && !env.isUnreachable(m.uid))
-    if (newcomers.length === 0) return
+    if (newcomers.length === 0 || this.putsOffFor(covered)) return
     // Observers that have never heard a newcomer take long to accuse it. Brought up behind a cut, it would count for the other side.
     const unheard = this.unheard()
     promote(
@@ -62,6 +63,20 @@ export class Leadership {
       epochs,
       newcomers.filter(({ uid }) => !unheard.has(uid)),
     )
+  }
+
+  /**
+   * Whoever misses this step may found a cluster with those that it removes, and would not count those that it brings up. So these wait for the next
+   * one; in a large cluster, where each step may remove somebody, only once.
+   */
+  private putsOffFor(covered: readonly MemberEntry[]): boolean {
+    const { state, isLarge, agreement, settings } = this.env
+    if (settings.downing.isEnough === undefined) return false
+    const isRemoved = (m: MemberEntry) =>
+      m.status === 'down' && m.upNumber > 0 && state.living(m.uid) === undefined
+    this.hasPutOff =
+      !(this.hasPutOff && isLarge) && covered.some(isRemoved) && agreement.recentlyRemoved().length > 0
+    return this.hasPutOff
   }
 
   /** Time that was not ours is not time in which others failed to agree. Only where there are many does one more step for each newcomer matter. */

@@ -125,13 +125,13 @@ it.each([
 
 it.each<[Setup, number]>([
   [{ seeds: [at(9)] }, 1000],
-  [{ clusterAt: [at(9)] }, 5000],
+  [{ clusterAt: [at(9)] }, 22_000],
   [{ clusterAt: [at(1), at(2)] }, 0],
   [{ seeds: [at(9)], downing: keepReferee({ address: at(9) }) }, 120_000],
 ])('with all of its last members waits for whoever else may have a cluster: %#', (setup, expected) => {
   const { s, names, founds } = setUp({ ...remembering(2), seeds: [], ...setup })
   expect(
-    [0, 999, 1000, 4999, 5000, 119_999, 120_000].find((ms) => {
+    [0, 999, 1000, 4999, 5000, 21_999, 22_000, 119_999, 120_000].find((ms) => {
       s.time(ms)
       names(2, 1)
       founds()

@@ -14,7 +14,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-sees-a-removal',
     'oneCluster',
-    136,
+    185,
     'core/joining.ts',
     'this.env.agreement.noteConverged()',
     '',
@@ -22,7 +22,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'half-of-the-seeds-that-are-left',
     'oneCluster',
-    8,
+    27,
     'core/founding-quorum.ts',
     '!this.areMostHeard(others, count)',
     'false',
@@ -30,7 +30,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
-    1,
+    6,
     'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',
@@ -148,7 +148,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'this.passed = [...this.passed, ...others]',
     'return',
   ),
-  relapse('lowest-has-no-vote', 'oneClusterAgain', 2, 'core/nomination.ts', ' && mayStand', ''),
+  relapse('lowest-has-no-vote', 'oneClusterAgain', 1, 'core/nomination.ts', ' && mayStand', ''),
   relapse(
     'voter-is-back-since-it-refused',
     'oneCluster',

@@ -62,7 +62,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'last-member-is-told-of-a-later-cluster',
     'oneCluster',
-    11,
+    14,
     'core/founding-votes.ts',
     '= this.isEarly ?',
     '= false ?',
@@ -174,7 +174,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-of-a-forgotten-member',
     'leaderActsOnAgreement',
-    8,
+    13,
     'core/epochs.ts',
     'cut.entries.has(entry)',
     'true',
@@ -190,7 +190,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'two-that-name-nobody-are-left-alone',
     'oneCluster',
-    1,
+    49,
     'core/nomination.ts',
     ', ...this.outsiders.objectors()',
     '',
@@ -222,7 +222,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'other-seed-is-back-within-two-seconds',
     'oneCluster',
-    1,
+    4,
     'core/refusals.ts',
     'refusal.lastMs >= refusal.sinceMs + FRESH_MS',
     'this.env.nowMs >= refusal.sinceMs + FRESH_MS',
@@ -298,5 +298,21 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'core/agreement.ts',
     'return haveReferee ||',
     'return',
+  ),
+  relapse(
+    'newcomer-comes-up-with-a-removal',
+    'oneCluster',
+    1,
+    'core/leader.ts',
+    ' || this.putsOffFor(covered)',
+    '',
+  ),
+  relapse(
+    'member-that-was-ordered-out-votes',
+    'oneCluster',
+    1,
+    'core/agreement.ts',
+    "downReason !== 'none'",
+    "downReason === 'strategy' || downReason === 'replaced'",
   ),
 ]

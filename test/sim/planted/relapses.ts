@@ -174,8 +174,8 @@ export const RELAPSES: readonly Bug[] = [
     'oneCluster',
     1,
     'core/agreement.ts',
-    "downReason === 'replaced'",
-    'false',
+    "downReason !== 'none'",
+    "downReason === 'strategy'",
   ),
   relapse(
     'removal-comes-before-the-next-cut',
@@ -285,7 +285,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'place-is-held-by-a-member-that-is-left-over',
     'newcomersComeIn',
-    1,
+    27,
     'core/joining.ts',
     'better !== undefined',
     'false',
@@ -539,5 +539,13 @@ export const RELAPSES: readonly Bug[] = [
     'services/units/live-work.ts',
     'if (this.#isOfStranger(record))',
     'if (false)',
+  ),
+  relapse(
+    'room-is-made-for-one-that-is-refused',
+    'endsHaveCauses',
+    1,
+    'core/admission.ts',
+    'this.wouldReplaceInVain(peer)',
+    'false',
   ),
 ]
