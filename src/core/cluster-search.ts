@@ -38,6 +38,8 @@ export interface SearchParts {
   lostAt(): readonly Address[]
   /** The same of those that are looked for no more. */
   vacated(): readonly Address[]
+  /** And of those that have left. */
+  leftAt(): readonly Address[]
   /** Tells a peer which cluster this is. */
   answer(uid: Uid): void
 }
@@ -131,6 +133,7 @@ export class ClusterSearch {
     const elsewhere = [...seeds, ...this.parts.lostAt(), ...this.missed()]
     // Whoever starts there finds the cluster by itself as long as it has a seed.
     if (seeds.every(isFree)) elsewhere.push(...this.parts.vacated())
+    if (leads && seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.parts.leftAt())
     // Its own address is free, too, in the step in which this node goes down.
     const isOther = (address: Address) => !sameAddress(address, this.env.settings.self.address)
     calls.only('search', elsewhere.filter(isFree).filter(isOther))

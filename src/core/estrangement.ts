@@ -54,6 +54,9 @@ export class Estrangement {
   private readonly others = new Map<Uid, Other>()
   /** Where those were that are lost no more, or too long ago, the latest first. A copy may have taken the name, and the member start again where it was. */
   vacated: readonly Address[] = []
+  /** Where members were that have left, the latest first; and whose departure has been looked at. */
+  left: readonly Address[] = []
+  private readonly leavers = new Set<Uid>()
   private seenVersion = -1
   /** By somebody who was never here. */
   private refusal: (Omit<Other, 'lost' | 'refuses'> & { readonly uid: Uid }) | undefined
@@ -219,13 +222,17 @@ export class Estrangement {
     this.seenVersion = state.membersVersion
     let companions: ReadonlySet<Uid> | undefined
     for (const { uid, nodeId, address, cause } of state.tombstones()) {
+      if (cause === 'left' && !this.leavers.has(uid)) {
+        this.leavers.add(uid)
+        this.left = differing([address, ...this.left]).slice(0, VACATED_MAX)
+      }
       if (cause !== 'downed' || this.known.has(uid)) continue
       companions ??= new Set(this.env.living().map((m) => m.uid))
       this.known.add(uid)
       this.lost.set(uid, { node: { uid, nodeId, address }, companions })
     }
-    for (const uid of this.known) if (!state.members.has(uid)) this.known.delete(uid)
-    for (const uid of this.ended) if (!state.members.has(uid)) this.ended.delete(uid)
+    for (const uids of [this.known, this.ended, this.leavers])
+      for (const uid of uids) if (!state.members.has(uid)) uids.delete(uid)
     for (const [uid, { node }] of this.lost) {
       if (this.lost.size <= LOST_MAX && !this.isBack(node)) continue
       this.forget(uid)

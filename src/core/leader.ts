@@ -47,10 +47,12 @@ export class Leadership {
       .living()
       .filter((m) => epochs.covers(m))
       .sort((a, b) => compareAddress(a.address, b.address))
+    const handsOver = this.hasHeir()
     for (const member of covered) {
       if (member.status === 'down') this.removeDown(member)
       else if (member.status === 'exiting') removeExiting(env, member)
-      else if (member.status === 'leaving') env.state.changeMember(member.uid, { status: 'exiting' })
+      else if (member.status === 'leaving' && !handsOver)
+        env.state.changeMember(member.uid, { status: 'exiting' })
     }
     // A newcomer that has died since it was let in may not be missed yet: the first ones are counted by what they have said.
     if (!mayPromote(env, env.formed ? covered : covered.filter((m) => epochs.hasReported(m.uid)))) return
@@ -63,6 +65,14 @@ export class Leadership {
       epochs,
       newcomers.filter(({ uid }) => !unheard.has(uid)),
     )
+  }
+
+  /** All that count are leaving, and a newcomer can come up: they exit after it has, for newcomers alone cannot decide on one that is missing. */
+  private hasHeir(): boolean {
+    const { env } = this
+    if (env.count('up') > 0 || !env.formed || !mayPromote(env, env.living())) return false
+    const silent = this.unheard()
+    return env.living().some((m) => isEntering(m) && !env.isUnreachable(m.uid) && !silent.has(m.uid))
   }
 
   /**

@@ -84,6 +84,7 @@ export class Meeting {
       peers: () => links.peers(),
       lostAt: () => this.estrangement.addresses(),
       vacated: () => this.estrangement.vacated,
+      leftAt: () => this.estrangement.left,
       answer: (uid) => this.answer(uid),
     })
   }

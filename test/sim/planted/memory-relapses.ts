@@ -315,4 +315,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     "downReason !== 'none'",
     "downReason === 'strategy' || downReason === 'replaced'",
   ),
+  relapse(
+    'member-returns-after-its-only-seed-has-left',
+    'oneClusterAgain',
+    1,
+    'core/cluster-search.ts',
+    '...this.parts.leftAt()',
+    '',
+  ),
 ]

@@ -1,0 +1,36 @@
+/** Who goes on without a break, where the rules of the simulator would also accept that all end and found another cluster. */
+import { expect, it } from 'vitest'
+import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
+import { Run } from '../../src/lab/sim/run-plan.js'
+
+/** Nothing is restarted. */
+async function survivorsOf(nodes: number, faults: readonly object[], settings = {}) {
+  const plan = { seed: 1, nodes, settings: { ...settings, restartAfterMs: 0 }, faults, faultsMs: 35_000 }
+  const run = new Run(readPlan(JSON.stringify(plan)))
+  await run.go()
+  return run.sim.running.map(({ nodeId }) => nodeId)
+}
+
+it('a side that wins a tie goes on after one of its own has obeyed an order', async () => {
+  const faults = [
+    { kind: 'cut', atMs: 5000, forMs: 30_000, nodes: [3, 5] },
+    { kind: 'down', atMs: 9000, nodes: [4], others: [1] },
+  ]
+  expect(await survivorsOf(5, faults)).toEqual(['n1', 'n2'])
+})
+
+it.each([4000, 6000])(
+  'the last member, told to leave at %i ms, hands over although a newcomer has died',
+  async (atMs) => {
+    const faults = [
+      { kind: 'crash', atMs: 3000, nodes: [2] },
+      { kind: 'leave', atMs, nodes: [1] },
+      { kind: 'join', atMs: 5000, nodes: [3] },
+      { kind: 'join', atMs: 5000, nodes: [4] },
+      { kind: 'crash', atMs: 8000, nodes: [4] },
+    ]
+    expect(await survivorsOf(2, faults, { seeds: 1, stableAfterMs: 10_000, weaklyUpAfterMs: 2000 })).toEqual([
+      'n3',
+    ])
+  },
+)
