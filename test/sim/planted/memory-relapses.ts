@@ -286,7 +286,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'member-that-nobody-remembers-falls-silent',
     'oneCluster',
-    1,
+    144,
     'core/expected-clusters.ts',
     ', ...this.mayStillRun()',
     '',

@@ -148,7 +148,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    2,
+    17,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -527,7 +527,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-its-own-witness',
     'keptStateGoesOn',
-    1,
+    36,
     'services/snapshots/witnesses.ts',
     ' && !this.#lacksElder(answers)',
     '',
