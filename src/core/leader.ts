@@ -17,6 +17,8 @@ export class Leadership {
   private readonly downSinceMs = new Map<Uid, number>()
   private notedVersion = -1
   private hasPutOff = false
+  /** The newcomers that had to wait for the last removal. */
+  private putOff: ReadonlySet<Uid> = new Set()
   /** Since when somebody waits to come up and convergence does not come. */
   private stuckSinceMs: number | undefined
 
@@ -63,8 +65,13 @@ export class Leadership {
     promote(
       env,
       epochs,
-      newcomers.filter(({ uid }) => !unheard.has(uid)),
+      newcomers.filter(({ uid }) => !unheard.has(uid) && !this.owesReport(uid)),
     )
+  }
+
+  /** The cut may have moved while it waited for a removal. In a large cluster no report is sent of an epoch that is concluded. */
+  private owesReport(uid: Uid): boolean {
+    return this.putOff.has(uid) && !this.env.isLarge && !this.epochs.hasReported(uid)
   }
 
   /** All that count are leaving, and a newcomer can come up: they exit after it has, for newcomers alone cannot decide on one that is missing. */
@@ -86,6 +93,13 @@ export class Leadership {
       m.status === 'down' && m.upNumber > 0 && state.living(m.uid) === undefined
     this.hasPutOff =
       !(this.hasPutOff && isLarge) && covered.some(isRemoved) && agreement.recentlyRemoved().length > 0
+    if (this.hasPutOff)
+      this.putOff = new Set(
+        this.env
+          .living()
+          .filter(isEntering)
+          .map(({ uid }) => uid),
+      )
     return this.hasPutOff
   }
 

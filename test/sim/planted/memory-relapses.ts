@@ -323,4 +323,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     '...this.parts.leftAt()',
     '',
   ),
+  relapse(
+    'cut-moves-while-newcomers-wait',
+    'oneClusterAgain',
+    1,
+    'core/leader.ts',
+    ' && !this.owesReport(uid)',
+    '',
+  ),
 ]
