@@ -7,15 +7,22 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 const ROOT = dirname(fileURLToPath(import.meta.url))
 
+/** Package managers, bundlers and type checkers: they compute, and CI runs them beside the real nodes that leave a core idle. */
+const INSTALLS = ['git-without-compiler', 'managers', 'bundlers', 'types'].map(
+  (name) => `test/pack/${name}.test.ts`,
+)
+
 /**
  * Half of the time, for checks that hardly ever fail where all others pass: other package managers and bundlers, long swarms, planted bugs,
  * the transports once more with TLS, whole clusters for a minute. `npm test` leaves them out; `npm run test:all` has them, and so has CI.
  */
 const THOROUGH = [
-  ...['pack/git', 'pack/managers', 'pack/bundlers', 'pack/types', 'sim/planted', 'sim/swarm'],
+  ...['pack/git', 'sim/planted', 'sim/swarm'],
   ...['contract/net-tls', 'contract/native-tls', 'contract/interop-tls'],
   ...['integration/partition', 'integration/load', 'integration/load-program', 'native/churn'],
-].map((name) => `test/${name}.test.ts`)
+]
+  .map((name) => `test/${name}.test.ts`)
+  .concat(INSTALLS)
 
 /** Computes: without clocks, sockets and state of its own outside a test. */
 const PURE = ['core', 'detectors', 'sim', 'wire'].map((folder) => `test/${folder}/**/*.test.ts`)
@@ -149,7 +156,7 @@ export default defineConfig({
         test: {
           name: 'patient',
           include: PATIENT,
-          exclude: [...configDefaults.exclude, ...leftOut, ...ALONE, ...IDLE, ...COMPILES],
+          exclude: [...configDefaults.exclude, ...leftOut, ...ALONE, ...IDLE, ...COMPILES, ...INSTALLS],
           maxWorkers: WAITING_WORKERS,
           // Against hanging only. Compilers and package managers among these take 40 s where they get a third of a core.
           testTimeout: 180_000,
@@ -171,7 +178,17 @@ export default defineConfig({
         extends: true,
         test: { name: 'idle', include: IDLE, maxWorkers: WAITING_WORKERS, sequence: { groupOrder: 2 } },
       },
-      { extends: true, test: { name: 'compiles', include: COMPILES, sequence: { groupOrder: 3 } } },
+      { extends: true, test: { name: 'compiles', include: COMPILES, sequence: { groupOrder: 4 } } },
+      {
+        extends: true,
+        test: {
+          name: 'installs',
+          include: INSTALLS,
+          testTimeout: 180_000,
+          hookTimeout: 180_000,
+          sequence: { groupOrder: 3 },
+        },
+      },
       // Real nodes, one file at a time on two cores: clocks run on while others compute.
       {
         extends: true,
