@@ -23,12 +23,13 @@ export interface Place {
   readonly acceptOlderSnapshots?: boolean
   /** All of 127.* are addresses of this machine. */
   readonly host?: string
+  readonly port?: number
 }
 
-export async function start({ seed, host = '127.0.0.1', ...place }: Place): Promise<KeepingNode> {
+export async function start({ seed, host = '127.0.0.1', port = 0, ...place }: Place): Promise<KeepingNode> {
   const node = await joinCluster({
     name: 'copies',
-    listen: `${host}:0`,
+    listen: `${host}:${port}`,
     downing: manual(),
     ...place,
     ...(seed === undefined ? {} : { seeds: [formatAddress(seed.self.address)] }),

@@ -46,8 +46,13 @@ test('too few members neither keep nor claim anything: the others may go on with
 
 test('a disk has the last snapshot under whatever nodeId it is started, however often', async () => {
   const dataDir = await makeFolder()
-  for (let life = 0; life < SNAPSHOT_LIMITS.formerNames + 3; life++) {
-    const node = await start({ nodeId: `life-${life}`, dataDir })
+  const lives = SNAPSHOT_LIMITS.formerNames + 3
+  let port = 0
+  for (let life = 0; life < lives; life++) {
+    // Only the last one moves: with a new name and address it may be a copy of the disk, and waits 15 s for the original.
+    if (life === lives - 1) port = 0
+    const node = await start({ nodeId: `life-${life}`, dataDir, host: '127.0.0.61', port })
+    port = node.self.address.port
     const claim = await node.snapshots.claim('job', ownerOf(node))
     if (life === 0) await claim.save(bytes('kept'))
     else expect(textOf(claim.snapshot?.bytes)).toBe('kept')
