@@ -16,9 +16,8 @@ export class Leadership {
   /** Members that are down, and since when this node knows. */
   private readonly downSinceMs = new Map<Uid, number>()
   private notedVersion = -1
-  private hasPutOff = false
-  /** The newcomers that had to wait for the last removal. */
-  private putOff: ReadonlySet<Uid> = new Set()
+  /** Newcomers that have to wait for a removal, and the epoch by which it was made. */
+  private readonly putOff = new Map<Uid, number>()
   /** Since when somebody waits to come up and convergence does not come. */
   private stuckSinceMs: number | undefined
 
@@ -56,22 +55,18 @@ export class Leadership {
       else if (member.status === 'leaving' && !handsOver)
         env.state.changeMember(member.uid, { status: 'exiting' })
     }
+    this.putOffNewcomers(covered)
     // A newcomer that has died since it was let in may not be missed yet: the first ones are counted by what they have said.
     if (!mayPromote(env, env.formed ? covered : covered.filter((m) => epochs.hasReported(m.uid)))) return
     const newcomers = covered.filter((m) => isEntering(m) && !env.isUnreachable(m.uid))
-    if (newcomers.length === 0 || this.putsOffFor(covered)) return
+    if (newcomers.length === 0) return
     // Observers that have never heard a newcomer take long to accuse it. Brought up behind a cut, it would count for the other side.
     const unheard = this.unheard()
     promote(
       env,
       epochs,
-      newcomers.filter(({ uid }) => !unheard.has(uid) && !this.owesReport(uid)),
+      newcomers.filter(({ uid }) => !unheard.has(uid) && !this.isPutOff(uid)),
     )
-  }
-
-  /** The cut may have moved while it waited for a removal. In a large cluster no report is sent of an epoch that is concluded. */
-  private owesReport(uid: Uid): boolean {
-    return this.putOff.has(uid) && !this.env.isLarge && !this.epochs.hasReported(uid)
   }
 
   /** All that count are leaving, and a newcomer can come up: they exit after it has, for newcomers alone cannot decide on one that is missing. */
@@ -84,23 +79,25 @@ export class Leadership {
 
   /**
    * Whoever misses this step may found a cluster with those that it removes, and would not count those that it brings up. So these wait for the next
-   * one; in a large cluster, where each step may remove somebody, only once.
+   * epoch; in a large cluster, where each epoch may remove somebody, only once.
    */
-  private putsOffFor(covered: readonly MemberEntry[]): boolean {
-    const { state, isLarge, agreement, settings } = this.env
-    if (settings.downing.isEnough === undefined) return false
+  private putOffNewcomers(covered: readonly MemberEntry[]): void {
+    const { env, putOff } = this
+    const { state, agreement } = env
+    for (const uid of putOff.keys()) if (state.living(uid)?.upNumber !== 0) putOff.delete(uid)
+    if (env.settings.downing.isEnough === undefined) return
     const isRemoved = (m: MemberEntry) =>
       m.status === 'down' && m.upNumber > 0 && state.living(m.uid) === undefined
-    this.hasPutOff =
-      !(this.hasPutOff && isLarge) && covered.some(isRemoved) && agreement.recentlyRemoved().length > 0
-    if (this.hasPutOff)
-      this.putOff = new Set(
-        this.env
-          .living()
-          .filter(isEntering)
-          .map(({ uid }) => uid),
-      )
-    return this.hasPutOff
+    if (!covered.some(isRemoved) || agreement.recentlyRemoved().length === 0) return
+    const concerned = env.isLarge ? covered.filter(({ uid }) => !putOff.has(uid)) : env.living()
+    for (const { uid } of concerned.filter(isEntering)) putOff.set(uid, state.ownPresence.cut)
+  }
+
+  /** It has to report the next epoch itself: it may have been cut off meanwhile. In a large cluster no report is sent of an epoch that is concluded. */
+  private isPutOff(uid: Uid): boolean {
+    const epoch = this.putOff.get(uid)
+    if (epoch === undefined) return false
+    return epoch === this.env.state.ownPresence.cut || (!this.env.isLarge && !this.epochs.hasReported(uid))
   }
 
   /** Time that was not ours is not time in which others failed to agree. Only where there are many does one more step for each newcomer matter. */

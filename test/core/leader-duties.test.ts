@@ -57,6 +57,24 @@ it('brings up by address whom the cut covers and who can be reached, and no copy
   ])
 })
 
+it.each([3, 40])(
+  'of %i members brings up nobody by the epoch of a removal, however often it acts',
+  (count) => {
+    const { s, agree, act } = setUp(count, { downing: keepMajority() })
+    const others = range(2, count - 1)
+    const newcomer = count + 1
+    s.env.agreement.noteConverged()
+    s.admit(newcomer)
+    s.move(count, 'down', { downReason: 'strategy' })
+    s.misses([count])
+    agree(...others, newcomer)
+    expect([act().status(count), s.env.isLarge]).toEqual(['removed', count === 40])
+    expect([act().status(newcomer), act().status(newcomer)]).toEqual(['joining', 'joining'])
+    agree(...others, newcomer)
+    expect(act().status(newcomer)).toBe('up')
+  },
+)
+
 it('brings up weakly those that are well, when it has been stuck for long, each time', () => {
   const { s, leader, agree, act } = setUp()
   act()

@@ -304,7 +304,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'oneCluster',
     1,
     'core/leader.ts',
-    ' || this.putsOffFor(covered)',
+    ' && !this.isPutOff(uid)',
     '',
   ),
   relapse(
@@ -328,7 +328,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'oneClusterAgain',
     1,
     'core/leader.ts',
-    ' && !this.owesReport(uid)',
+    ' || (!this.env.isLarge && !this.epochs.hasReported(uid))',
     '',
   ),
 ]
