@@ -1,7 +1,7 @@
 /** `npm test` leaves the planted bugs out, since running them takes minutes. That a changed line has taken the place of one shows here at once. */
 import { expect, it } from 'vitest'
 import { ALL_BUGS } from './planted/all.js'
-import { sourceWith } from './planted/build.js'
+import { sourceWith } from './planted/edit.js'
 import { SECOND_GUARDS } from './planted/second-guards.js'
 
 it('every planted bug has its one place in the source', () => {

@@ -23,7 +23,12 @@ function plansFor({ from, aim }: Bug) {
 describe('planted bugs', () => {
   let build: PlantedBuild
   beforeAll(() => {
-    build = new PlantedBuild()
+    build = new PlantedBuild(
+      ALL_BUGS.flatMap((bug) => {
+        const second = SECOND_GUARDS[bug.title]
+        return second === undefined ? [[bug]] : [[bug, second], [second]]
+      }),
+    )
   })
   afterAll(() => build.remove())
 

@@ -1,7 +1,7 @@
 /** Twelve mistakes that a cluster's author could make, each as one edit of the source, and the plans that bring them out. */
 import type { Plan } from '../../../src/lab/sim/plan/plan.js'
 import { PLAN_DEFAULTS } from '../../../src/lab/sim/plan/scenarios.js'
-import type { Edit } from './build.js'
+import type { Edit } from './edit.js'
 import { struckBy } from './struck-by.js'
 
 export interface Bug extends Edit {

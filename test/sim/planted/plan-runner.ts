@@ -23,9 +23,10 @@ export class PlanRunner {
     this.results = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]()
   }
 
-  async firstCaught(plans: readonly Plan[]): Promise<Caught | undefined> {
+  /** `mutant`: which of the switches of the build is on. */
+  async firstCaught(plans: readonly Plan[], mutant?: number): Promise<Caught | undefined> {
     for (const plan of plans) {
-      this.child.stdin.write(`${JSON.stringify(plan)}\n`)
+      this.child.stdin.write(`${JSON.stringify({ plan, mutant })}\n`)
       const { done, value } = await this.results.next()
       if (done === true) throw new Error(`the build has ended in the plan of seed ${plan.seed}`)
       const { seed, ...violation } = JSON.parse(value) as Caught

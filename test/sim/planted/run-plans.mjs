@@ -5,7 +5,8 @@ import { pathToFileURL } from 'node:url'
 const { runPlan } = await import(pathToFileURL(`${process.argv[2]}/lab/sim/run-plan.js`).href)
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const plan = JSON.parse(line)
+  const { plan, mutant } = JSON.parse(line)
+  globalThis.mutant = mutant
   console.log(JSON.stringify({ seed: plan.seed, ...(await describe(plan)) }))
 }
 
