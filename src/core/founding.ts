@@ -143,11 +143,13 @@ export class Founding {
     return this.nomination.choose()?.uid === this.env.self
   }
 
-  asked(peer: UniqueAddress): void {
+  questionTo(peer: UniqueAddress): Message {
     this.outsiders.asked(peer)
+    return { type: 'initJoin', ...(this.nomination.notice.turn !== undefined && { isAboutToFound: true }) }
   }
 
-  askedBy(peer: UniqueAddress): void {
+  askedBy(peer: UniqueAddress, isAboutToFound: boolean): void {
+    this.nomination.notice.take(peer.uid, isAboutToFound)
     this.outsiders.askedBy(peer, this.env.nowMs)
   }
 
@@ -182,6 +184,7 @@ export class Founding {
   /** The peer is no outsider, or its link is new or gone. */
   forget(uid: Uid): void {
     this.outsiders.forget(uid)
+    this.nomination.notice.take(uid, false)
   }
 
   linkUp(peer: UniqueAddress): void {
@@ -230,7 +233,9 @@ export class Founding {
   /** Why this node founds a cluster now; undefined while it does not. `hearsMember`: a cluster is there to be joined. */
   decide(hearsMember: boolean): string | undefined {
     if (this.ordered) return 'an operator has told it to'
-    const why = this.reason(hearsMember)
+    const others = this.votersToHear(hearsMember)
+    this.nomination.notice.give(others?.length === 0 && (!this.areRestCalled || this.areRestOut()))
+    const why = others === undefined || this.nomination.holdsBack() ? undefined : this.reason(others)
     this.readyMs = why === undefined ? undefined : (this.readyMs ?? this.env.nowMs)
     // A process that is back founds a cluster with others after it has listened, and may not know this address.
     const holdsMs = this.nomination.remembers ? LISTEN_MS / 2 : WORD_HOLDS_MS
@@ -243,7 +248,8 @@ export class Founding {
     if (this.electorate.isVoter) this.tellOfWaiting([], silent, () => finite(untilMs - this.env.nowMs))
   }
 
-  private reason(hearsMember: boolean): string | undefined {
+  /** The voters whose processes may be there; undefined while this node waits for something else than them. */
+  private votersToHear(hearsMember: boolean): readonly Voter[] | undefined {
     if (hearsMember) return void this.callAgain()
     this.call(this.nextVoters.due())
     this.replaceLostVoters()
@@ -267,6 +273,10 @@ export class Founding {
       this.tellOfWaiting([], objectors, () => this.startedMs + this.quorum.quietMs() - this.env.nowMs)
       return undefined
     }
+    return others
+  }
+
+  private reason(others: readonly Voter[]): string | undefined {
     if (others.length > 0) this.nomination.alone = undefined
     else if (this.nomination.mayBeForestalled() || this.env.nowMs < this.staleUntilMs) return undefined
     else if (this.called.some((at) => this.refusals.isFresh(at, this.startedMs + LISTEN_MS))) return undefined
@@ -282,7 +292,7 @@ export class Founding {
       return `the others were silent for ${foundAloneAfterMs} ms`
     const missing = others.filter((voter) => !this.votes.isOutside(voter))
     const heard = others.filter((voter) => !missing.includes(voter))
-    const further = this.areRestCalled ? silent.slice(0, VOTERS_MAX) : []
+    const further = this.areRestCalled ? this.silentCallees().slice(0, VOTERS_MAX) : []
     this.tellOfWaiting(addressesOf(heard), differing([...addressesOf(missing), ...further]), () =>
       this.foundsInMs(others),
     )

@@ -106,8 +106,8 @@ export class Joining {
     return this.founding.tell(isThere && !this.isClosing && this.env.nowMs < this.memberGoneMs)
   }
 
-  askedBy(peer: UniqueAddress): void {
-    if (!this.done) this.founding.askedBy(peer)
+  askedBy(peer: UniqueAddress, isAboutToFound: boolean): void {
+    if (!this.done) this.founding.askedBy(peer, isAboutToFound)
   }
 
   dialFailed(address: Address, isRefused: boolean): void {
@@ -413,8 +413,7 @@ export class Joining {
   /** Each question is answered once, in order; the answer says whether the peer is a member, or whom it would have found a cluster. */
   private inquire(peer: UniqueAddress): void {
     if (this.founding.isSilent(peer.uid)) return
-    this.founding.asked(peer)
-    this.env.send(peer.uid, { type: 'initJoin' })
+    this.env.send(peer.uid, this.founding.questionTo(peer))
   }
 
   /** Admitted by members that did not live to tell the others: a newcomer asks again, one that is up is known to all. */

@@ -405,7 +405,7 @@ export class Machine {
     if (peer === undefined) return this.env.drop(from, 'staleSession')
     switch (message.type) {
       case 'initJoin':
-        this.joining.askedBy(peer)
+        this.joining.askedBy(peer, message.isAboutToFound === true)
         return this.admission.initJoin(from)
       case 'initJoinAck':
         if (message.founder === undefined) this.meeting.hear(peer, message)

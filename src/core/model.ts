@@ -200,8 +200,8 @@ export interface Digest {
 
 /** Membership messages; they travel on control links between the two uids of the link. */
 export type Message =
-  /** Asks a seed whether it can let someone in. */
-  | { readonly type: 'initJoin' }
+  /** Asks a seed whether it can let someone in. `isAboutToFound`: the sender founds a cluster in a moment, unless it hears of one. */
+  | { readonly type: 'initJoin'; readonly isAboutToFound?: boolean }
   /** To outsiders only the founder is told, who tells clusters apart. */
   | ({ readonly type: 'initJoinAck'; readonly founder?: Uid | undefined } & ClusterCard)
   /** `named`: whom the sender, which is outside too, would have found the cluster; `NO_UID` for nobody. Undefined of 9bb8f11 and older. */

@@ -1,6 +1,7 @@
 /** Whom a node outside any cluster names as the founder of the next one, and when it is free to name another. */
 import { type Address, compareAddress, NO_UID, type Uid, type UniqueAddress } from './address.js'
 import type { Env } from './env.js'
+import { FoundingNotice } from './founding-notice.js'
 import { LISTEN_MS } from './founding-quorum.js'
 import type { Outsider, Outsiders } from './outsiders.js'
 import type { Refusals } from './refusals.js'
@@ -26,6 +27,7 @@ interface Voters {
 }
 
 export class Nomination {
+  readonly notice: FoundingNotice
   /** Since when this node stands itself, as `turn`. */
   candidateTurn: number | undefined
   /** Since when no other voter is left. */
@@ -40,7 +42,9 @@ export class Nomination {
     private readonly outsiders: Outsiders,
     private readonly refusals: Refusals,
     private readonly voters: Voters,
-  ) {}
+  ) {
+    this.notice = new FoundingNotice(outsiders)
+  }
 
   /** Others are told so. */
   name({ uid, address }: Pick<UniqueAddress, 'uid' | 'address'>): void {
@@ -64,7 +68,8 @@ export class Nomination {
   mayBeForestalled(): boolean {
     const { nowMs, settings } = this.env
     this.alone ??= { turn: this.outsiders.turn, sinceMs: nowMs }
-    const { turn, sinceMs } = this.alone
+    const { sinceMs } = this.alone
+    const turn = this.notice.turn ?? this.alone.turn
     const alike = this.voters.electorate().hasLeft ? this.outsiders.thatRemember() : []
     const before = alike.filter(({ address }) => compareAddress(address, settings.self.address) < 0)
     if (nowMs < sinceMs + Math.min(before.length, TURNS_MAX) * WORD_HOLDS_MS) return true
@@ -74,6 +79,11 @@ export class Nomination {
     // Whoever names nobody may have lost its own last voter in this same moment.
     const rivals = [...this.outsiders.rivals(), ...this.outsiders.objectors()]
     return rivals.some((rival) => mayFound(rival) && nowMs < rival.answeredMs + WORD_HOLDS_MS)
+  }
+
+  /** Somebody who goes before this node is about to found a cluster. */
+  holdsBack(): boolean {
+    return this.notice.givenSince(this.env.nowMs - WORD_HOLDS_MS).some((giver) => this.goesBefore(giver))
   }
 
   /** Two that decide alone would each hear that the other is still outside, and found in the same moment: one is given time to. */

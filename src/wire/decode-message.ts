@@ -66,7 +66,7 @@ function readMessage(root: Root): Message {
   const kind = root.kind()
   switch (kind) {
     case MessageKind.initJoin:
-      return { type: 'initJoin' }
+      return { type: 'initJoin', ...(root.reply() && { isAboutToFound: true }) }
     case MessageKind.initJoinAck:
       return root.reply()
         ? { type: 'initJoinAck', ...optional('founder', readUid(root.digest(), 'founder')) }

@@ -60,7 +60,7 @@ const builder = new Builder(64 * 1024)
  */
 export function encodeMessage(message: Message): Uint8Array {
   const { type } = message
-  if (type === 'initJoin' || type === 'follow' || type === 'unfollow') {
+  if ((type === 'initJoin' && !message.isAboutToFound) || type === 'follow' || type === 'unfollow') {
     if (!bare.has(type)) bare.set(type, encode(message))
     return bare.get(type) as Uint8Array
   }
@@ -76,6 +76,7 @@ function encode(message: Message): Uint8Array {
   const tables = new EncodeTables()
   switch (message.type) {
     case 'initJoin':
+      return finish(builder, message.type, () => Root.addReply(builder, message.isAboutToFound === true))
     case 'follow':
     case 'unfollow':
       break

@@ -21,7 +21,7 @@ function setUp(setup: Setup = {}) {
 
   /** Node `n` is asked, and names one; 0 is nobody. */
   const names = (n: number, named: number | undefined, remembers = false) => {
-    founding.asked(peer(n))
+    founding.questionTo(peer(n))
     answers(n, named, remembers)
   }
   const founds = (ms = s.env.nowMs) => {
@@ -70,7 +70,7 @@ it.each([
   [[2, 1], false],
 ])('has the word of an older release as the first of the seeds %j: %s', (seeds, expected) => {
   const { founding, names, founds } = setUp({ seeds: [...seeds, 3].map(at) })
-  founding.askedBy(peer(2))
+  founding.askedBy(peer(2), false)
   founds(1000)
   expect(founding.votes.asksAgain).toBe(false)
   names(2, undefined)
@@ -90,6 +90,33 @@ it('takes no word that was asked for before it stood again', () => {
   names(3, 2)
   founds()
   expect(founding.votes.asksAgain).toBe(true)
+})
+
+it('gives notice only while it is about to found alone, and founds on an answer to that; each time', () => {
+  const { founding, names, answers, founds } = setUp({ seeds: [at(1)] })
+  for (const _ of range(1, 2)) {
+    founding.decide(true)
+    names(9, 9)
+    expect(founding.questionTo(peer(9))).toEqual({ type: 'initJoin' })
+    expect(founds()).toBe(false)
+    answers(9, 9)
+    expect(founds()).toBe(false)
+    expect(founding.questionTo(peer(9))).toEqual({ type: 'initJoin', isAboutToFound: true })
+    answers(9, 9)
+    expect(founds()).toBe(true)
+  }
+})
+
+it('holds back on the notice of a lower one, until that is taken back or its giver silent', () => {
+  const { founding, names, founds } = setUp({ self: peer(5), seeds: [at(5)], lastMembers: [peer(5)] })
+  for (const n of [2, 9]) names(n, 7, true)
+  founding.askedBy(peer(9), true)
+  expect(founds()).toBe(true)
+  for (const isAboutToFound of [true, false, true]) {
+    founding.askedBy(peer(2), isAboutToFound)
+    expect(founds()).toBe(!isAboutToFound)
+  }
+  expect([1999, 2000].map(founds)).toEqual([false, true])
 })
 
 it('left alone asks a rival once more, each time', () => {
@@ -230,7 +257,7 @@ it('stands by whom it has named, until that one withdraws in a later answer', ()
   expect(choice()).toBe(2)
   names(1, 1)
   names(2, 2)
-  founding.asked(peer(2))
+  founding.questionTo(peer(2))
   expect(choice()).toBe(2)
   answers(2, 1)
   expect(choice()).toBe(0)
@@ -247,7 +274,7 @@ it.each(['replaced', 'gone'])('is free of a silent one when that is %s', (how) =
   expect(choice()).toBe(2)
   s.time(5000)
   if (how === 'gone') founding.dialFailed(at(2), true)
-  else founding.asked(peer(9, 2))
+  else founding.questionTo(peer(9, 2))
   expect(choice()).toBe(3)
 })
 
@@ -258,7 +285,7 @@ it.each([
   [0, 9, 1],
 ])('where the lowest names %i, and a stranger %i, names %i', (byLowest, byStranger, expected) => {
   const { founding, names, choice } = setUp({ self: peer(2) })
-  founding.askedBy(peer(1))
+  founding.askedBy(peer(1), false)
   names(1, byLowest)
   names(9, byStranger)
   expect(choice()).toBe(expected)

@@ -191,6 +191,7 @@ export const deltas: fc.Arbitrary<Delta> = uidPool.chain((pool) =>
 export const messages: fc.Arbitrary<Message> = fc.oneof(
   fc.constantFrom<Message>(
     { type: 'initJoin' },
+    { type: 'initJoin', isAboutToFound: true },
     { type: 'initJoinAck' },
     { type: 'initJoinAck', founder: '62f3f95a000975ba' },
     { type: 'follow' },

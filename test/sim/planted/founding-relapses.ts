@@ -382,4 +382,12 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     "if (status === 'down') this",
     'if (false) this',
   ),
+  relapse(
+    'two-lone-survivors-found-at-once',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    ' || this.nomination.holdsBack()',
+    '',
+  ),
 ]

@@ -285,7 +285,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'place-is-held-by-a-member-that-is-left-over',
     'newcomersComeIn',
-    27,
+    39,
     'core/joining.ts',
     'better !== undefined',
     'false',

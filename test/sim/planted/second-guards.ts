@@ -2,7 +2,7 @@
  * Holes that are closed in two places, so that it takes two edits to open them. The second must break no rule under that plan by itself. A bug that its
  * plan merely does not reach any more needs a new plan, not a line here.
  */
-import type { Edit } from './build.js'
+import type { Edit } from './edit.js'
 
 /** A unit that has begun from an older state starts again when a holder brings the later one. */
 const LATER_STATE: Edit = {
@@ -11,8 +11,14 @@ const LATER_STATE: Edit = {
   replace: 'return false &&',
 }
 
+/** Whoever is told that a lower one is about to found a cluster holds back. */
+const NOTICE: Edit = { file: 'core/founding.ts', find: ' || this.nomination.holdsBack()', replace: '' }
+
 /** By the titles of their bugs. */
 export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
+  'two newcomers are left alone': NOTICE,
+  'two last members return together': NOTICE,
+  'two that name nobody are left alone': NOTICE,
   'founder wakes before its holder is in': LATER_STATE,
   'founder stands still with an older state': LATER_STATE,
   'a new cluster does not wait for those who had snapshots in the last one': LATER_STATE,
