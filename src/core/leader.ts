@@ -79,7 +79,7 @@ export class Leadership {
 
   /**
    * Whoever misses this step may found a cluster with those that it removes, and would not count those that it brings up. So these wait for the next
-   * epoch; in a large cluster, where each epoch may remove somebody, only once.
+   * epoch; in a large cluster, where each epoch may remove somebody, not twice in a row.
    */
   private putOffNewcomers(covered: readonly MemberEntry[]): void {
     const { env, putOff } = this
@@ -88,7 +88,10 @@ export class Leadership {
     if (env.settings.downing.isEnough === undefined) return
     const isRemoved = (m: MemberEntry) =>
       m.status === 'down' && m.upNumber > 0 && state.living(m.uid) === undefined
-    if (!covered.some(isRemoved) || agreement.recentlyRemoved().length === 0) return
+    if (!covered.some(isRemoved) || agreement.recentlyRemoved().length === 0) {
+      if (env.isLarge) for (const uid of putOff.keys()) if (!this.isPutOff(uid)) putOff.delete(uid)
+      return
+    }
     const concerned = env.isLarge ? covered.filter(({ uid }) => !putOff.has(uid)) : env.living()
     for (const { uid } of concerned.filter(isEntering)) putOff.set(uid, state.ownPresence.cut)
   }
