@@ -2,7 +2,7 @@
 import { type Address, addressKey, NO_UID, parseAddress, sameAddress, type Uid } from './address.js'
 import type { Env } from './env.js'
 import { WORD_HOLDS_MS } from './nomination.js'
-import type { Outsiders } from './outsiders.js'
+import type { Outsider, Outsiders } from './outsiders.js'
 import type { Refusals } from './refusals.js'
 import { differing, VOTERS_MAX, type Voter } from './voters.js'
 
@@ -98,8 +98,9 @@ export class ExpectedClusters {
     const cutOff =
       waits && settings.lastMembers.length > 0 ? this.outsiders.silentSince(nowMs - WORD_HOLDS_MS) : []
     // One that stood itself may have needed nobody.
-    if (cutOff.length > 1 || cutOff.some(({ named, peer }) => named === peer.uid))
-      return cutOff.map(({ peer }) => peer.address)
+    const stood = (one: Outsider) =>
+      one.named === one.peer.uid || this.outsiders.thatGaveNotice().includes(one)
+    if (cutOff.length > 1 || cutOff.some(stood)) return cutOff.map(({ peer }) => peer.address)
     // The member that has told of it may have died since: the others need a moment to miss it, and to call here.
     const died = isEarly ? settings.clusterAt.filter((address) => this.refusals.has(address)) : []
     return differing([...known.filter((address) => this.parts.isSilentAt(address)), ...died])

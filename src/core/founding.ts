@@ -145,12 +145,11 @@ export class Founding {
 
   questionTo(peer: UniqueAddress): Message {
     this.outsiders.asked(peer)
-    return { type: 'initJoin', ...(this.nomination.notice.turn !== undefined && { isAboutToFound: true }) }
+    return { type: 'initJoin', ...(this.nomination.notice.given !== undefined && { isAboutToFound: true }) }
   }
 
   askedBy(peer: UniqueAddress, isAboutToFound: boolean): void {
-    this.nomination.notice.take(peer.uid, isAboutToFound)
-    this.outsiders.askedBy(peer, this.env.nowMs)
+    this.outsiders.askedBy(peer, this.env.nowMs, isAboutToFound)
   }
 
   isSilent(uid: Uid): boolean {
@@ -184,7 +183,6 @@ export class Founding {
   /** The peer is no outsider, or its link is new or gone. */
   forget(uid: Uid): void {
     this.outsiders.forget(uid)
-    this.nomination.notice.take(uid, false)
   }
 
   linkUp(peer: UniqueAddress): void {
@@ -234,7 +232,8 @@ export class Founding {
   decide(hearsMember: boolean): string | undefined {
     if (this.ordered) return 'an operator has told it to'
     const others = this.votersToHear(hearsMember)
-    this.nomination.notice.give(others?.length === 0 && (!this.areRestCalled || this.areRestOut()))
+    const needsNobody = others?.length === 0 && (!this.areRestCalled || this.areRestOut())
+    this.nomination.notice.give(needsNobody && this.nomination.remembers)
     const why = others === undefined || this.nomination.holdsBack() ? undefined : this.reason(others)
     this.readyMs = why === undefined ? undefined : (this.readyMs ?? this.env.nowMs)
     // A process that is back founds a cluster with others after it has listened, and may not know this address.

@@ -43,7 +43,7 @@ export class Nomination {
     private readonly refusals: Refusals,
     private readonly voters: Voters,
   ) {
-    this.notice = new FoundingNotice(outsiders)
+    this.notice = new FoundingNotice(env, outsiders, WORD_HOLDS_MS)
   }
 
   /** Others are told so. */
@@ -69,7 +69,8 @@ export class Nomination {
     const { nowMs, settings } = this.env
     this.alone ??= { turn: this.outsiders.turn, sinceMs: nowMs }
     const { sinceMs } = this.alone
-    const turn = this.notice.turn ?? this.alone.turn
+    const { turn } = this.notice.given ?? this.alone
+    if (this.notice.isUnanswered) return true
     const alike = this.voters.electorate().hasLeft ? this.outsiders.thatRemember() : []
     const before = alike.filter(({ address }) => compareAddress(address, settings.self.address) < 0)
     if (nowMs < sinceMs + Math.min(before.length, TURNS_MAX) * WORD_HOLDS_MS) return true
@@ -83,11 +84,11 @@ export class Nomination {
 
   /** Somebody who goes before this node is about to found a cluster. */
   holdsBack(): boolean {
-    return this.notice.givenSince(this.env.nowMs - WORD_HOLDS_MS).some((giver) => this.goesBefore(giver))
+    return this.notice.givers().some(({ peer }) => this.goesBefore({ peer, remembers: true }))
   }
 
   /** Two that decide alone would each hear that the other is still outside, and found in the same moment: one is given time to. */
-  private goesBefore({ remembers, peer }: Outsider): boolean {
+  private goesBefore({ remembers, peer }: Pick<Outsider, 'remembers' | 'peer'>): boolean {
     return remembers && (!this.remembers || compareAddress(peer.address, this.env.settings.self.address) < 0)
   }
 

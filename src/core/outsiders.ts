@@ -33,6 +33,8 @@ export class Outsiders {
   private readonly voters = new Map<Voter, Outsider | undefined>()
   /** At a first start there are none among however many. */
   private readonly remembering = new Set<Outsider>()
+  /** Those whose last question said that they are about to found a cluster, and when. */
+  private readonly notices = new Map<Outsider, number>()
   /** Counts questions, and words that this node gives, to tell what came first. */
   turn = 0
 
@@ -45,8 +47,10 @@ export class Outsiders {
   }
 
   /** Whoever asks is outside as well: it may be named in the very first answer that it is given. */
-  askedBy(peer: UniqueAddress, nowMs: number): void {
+  askedBy(peer: UniqueAddress, nowMs: number, isAboutToFound: boolean): void {
     const outsider = this.of(peer)
+    if (isAboutToFound) this.notices.set(outsider, nowMs)
+    else this.notices.delete(outsider)
     if (!outsider.isHeard) this.voters.clear()
     outsider.isHeard = true
     outsider.hasAsked = true
@@ -89,6 +93,7 @@ export class Outsiders {
     const outsider = this.all.get(uid)
     if (outsider === undefined) return
     this.all.delete(uid)
+    this.notices.delete(outsider)
     this.remembering.delete(outsider)
     remove(this.byAddress, addressKey(outsider.peer.address), outsider)
     remove(this.byNodeId, outsider.peer.nodeId, outsider)
@@ -108,6 +113,15 @@ export class Outsiders {
   /** Those that would found a cluster themselves, as far as they have said. */
   rivals(): readonly Outsider[] {
     return [...this.all.values()].filter(({ peer, isHeard, named }) => isHeard && named === peer.uid)
+  }
+
+  /** Those that have said after this that they are about to found a cluster, and not taken it back. */
+  thatGaveNotice(atMs = Number.NEGATIVE_INFINITY): readonly Outsider[] {
+    return [...this.notices].filter(([, noticeMs]) => noticeMs > atMs).map(([outsider]) => outsider)
+  }
+
+  heardSince(atMs: number): readonly Outsider[] {
+    return [...this.all.values()].filter(({ answeredMs }) => answeredMs > atMs)
   }
 
   /** Another process has its address. */

@@ -92,23 +92,27 @@ it('takes no word that was asked for before it stood again', () => {
   expect(founding.votes.asksAgain).toBe(true)
 })
 
-it('gives notice only while it is about to found alone, and founds on an answer to that; each time', () => {
-  const { founding, names, answers, founds } = setUp({ seeds: [at(1)] })
-  for (const _ of range(1, 2)) {
-    founding.decide(true)
-    names(9, 9)
-    expect(founding.questionTo(peer(9))).toEqual({ type: 'initJoin' })
-    expect(founds()).toBe(false)
-    answers(9, 9)
-    expect(founds()).toBe(false)
-    expect(founding.questionTo(peer(9))).toEqual({ type: 'initJoin', isAboutToFound: true })
-    answers(9, 9)
-    expect(founds()).toBe(true)
-  }
-})
+it.each([9, 1])(
+  'gives notice while it is about to found alone, and awaits the answer of one that names %i; each time',
+  (named) => {
+    const { founding, names, answers, founds } = setUp({ seeds: [at(1)], ...remembering(1) })
+    for (const _ of range(1, 2)) {
+      founding.decide(true)
+      names(9, named, true)
+      expect(founding.questionTo(peer(9))).toEqual({ type: 'initJoin' })
+      expect(founds()).toBe(false)
+      answers(9, named, true)
+      expect(founds()).toBe(false)
+      expect(founding.questionTo(peer(9))).toEqual({ type: 'initJoin', isAboutToFound: true })
+      answers(9, named, true)
+      expect(founds()).toBe(true)
+    }
+  },
+)
 
-it('holds back on the notice of a lower one, until that is taken back or its giver silent', () => {
-  const { founding, names, founds } = setUp({ self: peer(5), seeds: [at(5)], lastMembers: [peer(5)] })
+it('holds back on the notice of a lower one, until that is taken back or not repeated', () => {
+  const { s, founding, names, founds } = setUp({ self: peer(5), seeds: [at(5)], lastMembers: [peer(5)] })
+  founds()
   for (const n of [2, 9]) names(n, 7, true)
   founding.askedBy(peer(9), true)
   expect(founds()).toBe(true)
@@ -116,7 +120,20 @@ it('holds back on the notice of a lower one, until that is taken back or its giv
     founding.askedBy(peer(2), isAboutToFound)
     expect(founds()).toBe(!isAboutToFound)
   }
+  s.time(1500)
+  for (const n of [2, 9]) names(n, 7, true)
   expect([1999, 2000].map(founds)).toEqual([false, true])
+  // Silent after a notice, it may have founded.
+  founding.forget(uid(9))
+  expect([4000, 120_000].map(founds)).toEqual([false, true])
+})
+
+it('holds back on a notice that is the first word over a link', () => {
+  const { s, founding, founds } = setUp({ self: peer(5), seeds: [at(5)], lastMembers: [peer(5)] })
+  expect(founds()).toBe(true)
+  s.time(3000)
+  founding.askedBy(peer(2), true)
+  expect(founds()).toBe(false)
 })
 
 it('left alone asks a rival once more, each time', () => {

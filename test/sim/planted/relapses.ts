@@ -481,7 +481,7 @@ export const RELAPSES: readonly Bug[] = [
     'oneCluster',
     1,
     'core/expected-clusters.ts',
-    'named === peer.uid',
+    'cutOff.some(stood)',
     'false',
   ),
   relapse(

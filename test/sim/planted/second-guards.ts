@@ -11,11 +11,12 @@ const LATER_STATE: Edit = {
   replace: 'return false &&',
 }
 
-/** Whoever is told that a lower one is about to found a cluster holds back. */
-const NOTICE: Edit = { file: 'core/founding.ts', find: ' || this.nomination.holdsBack()', replace: '' }
+/** Whoever is about to found a cluster alone says so, and awaits the answers. */
+const NOTICE: Edit = { file: 'core/founding.ts', find: 'needsNobody &&', replace: 'false &&' }
 
 /** By the titles of their bugs. */
 export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
+  'founder wakes to old questions': NOTICE,
   'two newcomers are left alone': NOTICE,
   'two last members return together': NOTICE,
   'two that name nobody are left alone': NOTICE,
