@@ -157,7 +157,7 @@ it('knows a voter at its address, and elsewhere while it remembers', () => {
   }
   outsiders.asked(peer(7, 7, 2))
   expect(heard()).toBeUndefined()
-  outsiders.askedBy(peer(8, 8, 2), 5)
+  outsiders.askedBy(peer(8, 8, 2), 5, false)
   expect(outsiders.heard(voter)?.answeredMs).toBe(5)
   outsiders.asked(peer(9, 2, 9))
   expect([answer(false), answer(true)]).toEqual([uid(8), uid(8)])

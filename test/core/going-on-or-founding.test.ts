@@ -39,7 +39,7 @@ function goesOn(cast: string, downing: DowningStrategy): boolean {
 function founds(cast: string, downing: DowningStrategy): boolean {
   const outside = numbersOf(cast, 'rku')
   const outsiders = new Outsiders()
-  for (const n of outside) outsiders.askedBy(peer(n), 0)
+  for (const n of outside) outsiders.askedBy(peer(n), 0, false)
   const consents = (self: number): boolean => {
     const knows = cast.charAt(self - 1) === 'k'
     const lastMembers = [...cast].map((role, i) => ({ ...peer(i + 1), isRemoved: knows && role === 'r' }))
