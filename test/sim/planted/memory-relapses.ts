@@ -331,4 +331,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     ' || (!this.env.isLarge && !this.epochs.hasReported(uid))',
     '',
   ),
+  relapse(
+    'member-votes-after-it-obeyed-an-order',
+    'oneCluster',
+    1,
+    'core/agreement.ts',
+    '!isOut(member)) others',
+    "member.downReason === 'operator' || !isOut(member)) others",
+  ),
 ]

@@ -158,8 +158,8 @@ export const RELAPSES: readonly Bug[] = [
     'oneCluster',
     1,
     'core/agreement.ts',
-    "member.downReason === 'operator' || !isOut",
-    "(member.status === 'down' && member.origin !== member.uid) || !isOut",
+    '!isOut(member)) others',
+    "(member.status === 'down' && member.origin !== member.uid) || !isOut(member)) others",
   ),
   relapse(
     'two-die-before-any-roll-call',
