@@ -339,4 +339,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     '!isOut(member)) others',
     "member.downReason === 'operator' || !isOut(member)) others",
   ),
+  relapse(
+    'cut-follows-an-order-that-was-obeyed',
+    'oneCluster',
+    1,
+    'core/agreement.ts',
+    "downReason !== 'none')",
+    "downReason !== 'none' && downReason !== 'operator')",
+  ),
 ]
