@@ -162,7 +162,7 @@ export class Agreement {
     if (this.count?.count.keepsEnded === true) this.findings++
   }
 
-  /** After a mark, and perhaps still members to somebody who has ended since. */
+  /** After a mark, and perhaps still members to somebody who has ended since. Not whoever has obeyed an order, unless a tie could leave one member alone. */
   recentlyRemoved(): readonly MemberEntry[] {
     return this.removedBeside(this.counted())
   }
@@ -185,6 +185,7 @@ export class Agreement {
       .tombstones()
       .filter((m) => m.cause === 'downed' && !buried.has(m.uid))
       .filter(({ downReason }) => downReason !== 'none')
+      .filter((m) => m.downReason !== 'operator' || !state.hadLastWord.has(m) || members.length <= 2)
       .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 
@@ -256,12 +257,15 @@ export class Agreement {
 
   /**
    * Whether those that are out are a majority, which founds a cluster when its processes are back. Nobody then goes on without them: it would be a
-   * second one. Unless all of them were sent off, those that are marked or just removed vote there like the others.
+   * second one. Unless all of them were sent off, those that a strategy has marked or just removed vote there like the others.
    */
   private couldFound(members: readonly MemberEntry[], isOut: (member: MemberEntry) => boolean): boolean {
     if (members.every((member) => !isOut(member) || this.isSentOff(member))) return false
     const others = new Set<Uid>()
     for (const member of members) if (!isOut(member)) others.add(member.uid)
+    // An order does not cost several members their tie. A single one gives way to those that could found a cluster.
+    if (others.size > 1)
+      for (const { uid, downReason } of members) if (downReason === 'operator') others.add(uid)
     if (this.areTooFew(others, members)) return true
     // Those that have ended do not remember a member that exits, and may be most without it.
     const stayers = members.filter(({ status }) => status !== 'exiting')
