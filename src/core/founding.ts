@@ -289,6 +289,7 @@ export class Founding {
     const { foundAloneAfterMs } = this.env.settings
     if (this.env.nowMs >= Math.max(this.foundsAloneMs(), this.staleUntilMs) && this.nomination.isLowest())
       return `the others were silent for ${foundAloneAfterMs} ms`
+    if (!this.isDueToTell()) return undefined
     const missing = others.filter((voter) => !this.votes.isOutside(voter))
     const heard = others.filter((voter) => !missing.includes(voter))
     const further = this.areRestCalled ? this.silentCallees().slice(0, VOTERS_MAX) : []
