@@ -14,6 +14,7 @@ import type { MemberMessage } from './input-kinds.js'
 import { LeftBehind } from './left-behind.js'
 import type { Links } from './links.js'
 import { Minority } from './minority.js'
+import type { RollCall } from './roll-call.js'
 
 /** Whoever has founded a cluster meanwhile is found within this time: addresses are called as soon as a node goes on. */
 const LOOKS_MS = 2000
@@ -44,15 +45,14 @@ export class Fence {
   /** Why work waits, as users were told. */
   private cause: Cause | undefined
 
-  /** `callPutOffMs`: until when no roll call is to be opened; undefined when one may. */
   constructor(
     env: Env,
     links: Links,
-    private readonly callPutOffMs: () => number | undefined,
+    private readonly rollCall: Pick<RollCall, 'putOffMs' | 'owed'>,
   ) {
     this.env = env
     this.links = links
-    this.minority = new Minority(env)
+    this.minority = new Minority(env, rollCall)
     this.leftBehind = new LeftBehind(env)
   }
 
@@ -80,7 +80,8 @@ export class Fence {
    * be read.
    */
   late(lateMs: number, atMostMs = lateMs): void {
-    if (lateMs < this.env.settings.fenceAfterMs) this.minority.late(atMostMs)
+    const waitsForEnough = lateMs >= this.env.settings.fenceAfterMs && this.isLong(lateMs)
+    if (!waitsForEnough) this.minority.late(lateMs, atMostMs)
     if (!this.isUp || this.isLong(lateMs)) this.paused(lateMs)
   }
 
@@ -167,7 +168,7 @@ export class Fence {
     }
     const { rollCall } = longGap
     // Where all stand still for lack of time, a call of its own from each would keep them so: one serves all that wait for it.
-    longGap.callMs = state.newest.rollCall < rollCall ? this.callPutOffMs() : undefined
+    longGap.callMs = state.newest.rollCall < rollCall ? this.rollCall.putOffMs() : undefined
     if (longGap.callMs !== undefined) return false
     if (state.newest.rollCall < rollCall) state.putPresence({ ...state.ownPresence, rollCall })
     return agreement.isEnough((uid) => (state.presences.get(uid)?.rollCall ?? 0) >= rollCall)

@@ -147,7 +147,7 @@ export class Machine {
       }),
     )
     this.broadcasts = parts.add(new Broadcasts(env))
-    this.fence = parts.add(new Fence(env, this.links, () => this.rollCall.putOffMs()))
+    this.fence = parts.add(new Fence(env, this.links, this.rollCall))
     this.departure = parts.add(new Departure(env, this.links))
     this.lastWords = parts.add(new LastWords(env))
     this.restarts = parts.add(
@@ -261,7 +261,7 @@ export class Machine {
     return this.env.agreement.rememberedRemoved()
   }
 
-  /** Of a node that was sent off with most others: it leaves the next founding to these. */
+  /** Of a node that was sent off with most others, or has given up its vote: it leaves the next founding to these. */
   fewThatStay(): readonly MemberEntry[] {
     return this.env.agreement.fewThatStay()
   }

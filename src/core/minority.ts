@@ -2,16 +2,17 @@
  * How long those in reach have been too few to go on. A strategy decides only when all is quiet, and on this side of a cut that may never be, while
  * the other side has long removed this one. So the time is kept here as well, and nothing puts it off.
  */
+import type { Uid } from './address.js'
+import { Backlog } from './backlog.js'
 import { LEASE_ANSWER_MS } from './downing/lease-majority.js'
 import { isReached } from './downing/shown.js'
-import type { Env } from './env.js'
+import { type Env, earliest } from './env.js'
 import type { MemberEntry } from './model.js'
+import type { RollCall } from './roll-call.js'
+import { Unanswered } from './unanswered.js'
 
 /** A decision that is on time comes first, also where the margin is 0. */
 const MARGIN_MS_MIN = 3000
-
-/** Silence is found out within this time, however seldom the loop turns: a longer standstill fences by itself. */
-const BEHIND_MS_MAX = 15_000
 
 /** Of the margin. */
 const COUNT_AFTER_SHARE = 0.25
@@ -20,14 +21,19 @@ export class Minority {
   private sinceMs: number | undefined
   /** The first change since those in reach were counted: if they turn out to be too few, they are taken to be so since then. */
   private uncountedMs: number | undefined
-  /** How much this loop has fallen behind, as it was then. */
-  private behind = { forMs: 0, atMs: 0 }
+  private readonly backlog = new Backlog()
   private status: unknown
   private version = -1
   /** So far that others may have gone on before it misses them: only those count that have answered the roll call. */
   private isFarBehind = false
+  private readonly unanswered: Unanswered
 
-  constructor(private readonly env: Env) {}
+  constructor(
+    private readonly env: Env,
+    rollCall: Pick<RollCall, 'owed'>,
+  ) {
+    this.unanswered = new Unanswered(env, rollCall, (lost) => this.isTooFewWithout(lost))
+  }
 
   /** For how long, once others may be about to take over what runs here; else undefined. */
   overdueMs(): number | undefined {
@@ -36,14 +42,15 @@ export class Minority {
     if (hasChanged || (this.sinceMs !== undefined && this.isFarBehind)) {
       this.status = verdicts.status
       this.version = agreement.version
-      this.uncountedMs ??= nowMs - this.behindMs()
+      this.uncountedMs ??= nowMs - this.backlog.behindMs(nowMs)
     }
     if (this.uncountedMs !== undefined && nowMs >= this.countAtMs(this.uncountedMs)) {
-      this.isFarBehind = this.behindMs() >= this.limitMs()
+      this.isFarBehind = this.backlog.behindMs(nowMs) >= this.limitMs()
       this.sinceMs = this.isTooFew() ? (this.sinceMs ?? this.uncountedMs) : undefined
       this.uncountedMs = undefined
     }
-    return this.sinceMs !== undefined && this.nextDeadline() === undefined ? nowMs - this.sinceMs : undefined
+    const unansweredMs = this.unanswered.overdueMs(this.limitMs())
+    return this.sinceMs !== undefined && this.dueMs() === undefined ? nowMs - this.sinceMs : unansweredMs
   }
 
   /** To count a large cluster takes as long as all else that a death leads to, and nothing follows from it for a quiet time. */
@@ -54,6 +61,10 @@ export class Minority {
   }
 
   nextDeadline(): number | undefined {
+    return earliest(this.dueMs(), this.unanswered.nextDeadline())
+  }
+
+  private dueMs(): number | undefined {
     if (this.uncountedMs !== undefined) return this.countAtMs(this.uncountedMs)
     if (this.sinceMs === undefined) return undefined
     const atMs = this.sinceMs + this.limitMs()
@@ -66,15 +77,18 @@ export class Minority {
   }
 
   /** A loop that is late again and again finds out late, and the other side does not wait for it. */
-  late(lateMs: number): void {
-    const { nowMs } = this.env
-    this.behind = { forMs: this.behindMs(nowMs - lateMs) + lateMs, atMs: nowMs }
+  late(lateMs: number, atMostMs: number): void {
+    // A longer standstill fences by itself.
+    if (lateMs < this.env.settings.fenceAfterMs) this.backlog.add(atMostMs, this.env.nowMs)
+    this.unanswered.backlog.add(atMostMs, this.env.nowMs)
   }
 
-  /** Time in which the loop turns makes up for it. */
-  private behindMs(nowMs = this.env.nowMs): number {
-    const { forMs, atMs } = this.behind
-    return Math.max(0, Math.min(forMs, BEHIND_MS_MAX) - Math.max(0, nowMs - atMs))
+  private isTooFewWithout(lost: ReadonlySet<Uid>): boolean {
+    const { env } = this
+    if (!env.formed || env.settings.downing.stableAfterMs === 0) return false
+    if (env.settings.downing.name === 'downAll')
+      return env.living().some((m) => m.status === 'up' && lost.has(m.uid))
+    return !env.agreement.isEnough((uid) => !lost.has(uid))
   }
 
   private isTooFew(): boolean {

@@ -182,6 +182,11 @@ export class RollCall {
     return this.debts.size > 0
   }
 
+  /** Who has yet to answer, and since when. */
+  owed(): Iterable<Pick<Debt, 'uid' | 'heardMs' | 'sinceMs'>> {
+    return this.debts.values()
+  }
+
   owes(uid: Uid): boolean {
     return this.debts.has(uid)
   }

@@ -10,8 +10,11 @@ import { at, peer, range, Scene, type Setup, uid } from './scene.js'
 function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, { downing: keepMajority({ downRemovalMarginMs: 10_000 }), ...setup })
   const links = new Links(s.env, () => {})
-  const calls = { putOffMs: undefined as number | undefined }
-  const fence = new Fence(s.env, links, () => calls.putOffMs)
+  const calls = { putOffMs: undefined as number | undefined, owing: [] as number[], heardMs: 0 }
+  const fence = new Fence(s.env, links, {
+    putOffMs: () => calls.putOffMs,
+    owed: () => calls.owing.map((n) => ({ uid: uid(n), heardMs: calls.heardMs, sinceMs: calls.heardMs })),
+  })
   links.up(peer(2), 1)
   const answer = (n: number, answers: number) =>
     fence.hear(uid(n), { type: 'digest', high: 0, low: 0, answers })
@@ -206,6 +209,32 @@ it.each([
   s.misses([2, 3])
   step(turns * lateMs + agoMs)
   expect(fence.nextDeadline()).toBe(s.env.nowMs + ms)
+})
+
+it.each([
+  [[2, 3], 2, 22_000, true],
+  [[2, 3], 9, 15_000, true],
+  [[3], 9, 15_000, false],
+  [[2, 3], 0, 30_000, false],
+])('not answered by %j after %i late turns, holds its work after %i: %s', (owing, turns, ms, holds) => {
+  const { s, fence, calls, answer, step } = setUp()
+  for (const round of [1, 2]) {
+    for (const _ of range(1, turns)) {
+      s.time(s.env.nowMs + 4000)
+      fence.late(4000)
+    }
+    Object.assign(calls, { owing, heardMs: s.env.nowMs })
+    step()
+    expect(fence.nextDeadline()).toBe(turns > 0 ? calls.heardMs + ms : undefined)
+    expect(step(calls.heardMs + ms - 1).did()).toEqual([])
+    expect(step(calls.heardMs + ms).did()).toEqual(holds ? ['selfFenced'] : [])
+    calls.owing = []
+    step()
+    answer(2, round)
+    step()
+    s.says(2, { rollCall: s.state.newest.rollCall })
+    expect(step().did()).toEqual(holds ? ['selfConfirmed'] : [])
+  }
 })
 
 it.each([

@@ -25,7 +25,7 @@ function setUp(count = 4, setup: Setup = {}) {
   const links = new Links(env, () => {})
   const epochs = new Epochs(env, new Reports(env, () => []))
   const quarantine = new Quarantine(env)
-  const fence = new Fence(env, links, () => undefined)
+  const fence = new Fence(env, links, { putOffMs: () => undefined, owed: () => [] })
   const meeting = new Meeting(
     env,
     () => epochs.leader(),

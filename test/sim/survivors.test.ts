@@ -34,3 +34,26 @@ it.each([4000, 6000])(
     ])
   },
 )
+
+it('a side whose loops are blocked again and again works on where it is enough', async () => {
+  const blocks = Array.from({ length: 8 }, (_, i) => ({
+    kind: 'block',
+    atMs: 3000 + i * 4050,
+    forMs: 4000,
+    nodes: [1],
+  }))
+  const faults = [...blocks, { kind: 'cut', atMs: 15_000, forMs: 25_000, nodes: [5] }]
+  const plan = {
+    seed: 1,
+    nodes: 5,
+    settings: { stableAfterMs: 10_000, restartAfterMs: 0 },
+    faults,
+    faultsMs: 40_000,
+  }
+  const run = new Run(readPlan(JSON.stringify(plan)))
+  await run.go()
+  const told = run.sim.running.flatMap(({ events }) => events.map(({ event }) => event.type))
+  expect(run.sim.running).toHaveLength(4)
+  expect(told).toContain('memberRemoved')
+  expect(told).not.toContain('selfFenced')
+})

@@ -332,7 +332,7 @@ it('shows all that count as up, and newcomers that are heard as joining', () => 
 it('decides nothing, and holds no work, before anybody is up', () => {
   const s = new Scene(0)
   const driver = new DowningDriver(s.env, new Epochs(s.env, new Reports(s.env, () => [])), () => false)
-  const minority = new Minority(s.env)
+  const minority = new Minority(s.env, { owed: () => [] })
   s.admit(1)
   s.admit(2)
   s.state.settle([uid(2)])

@@ -505,8 +505,8 @@ export const RELAPSES: readonly Bug[] = [
     'oneOwner',
     1,
     'core/fence.ts',
-    'minority.late(atMostMs)',
-    'minority.late(lateMs)',
+    'minority.late(lateMs, atMostMs)',
+    'minority.late(lateMs, lateMs)',
   ),
   relapse(
     'last-member-leaves-two-newcomers-apart',
@@ -547,5 +547,13 @@ export const RELAPSES: readonly Bug[] = [
     'core/admission.ts',
     'this.wouldReplaceInVain(peer)',
     'false',
+  ),
+  relapse(
+    'owner-is-blocked-again-and-again',
+    'oneOwner',
+    1,
+    'core/unanswered.ts',
+    'else lost.push(uid)',
+    'else void uid',
   ),
 ]
