@@ -12,6 +12,7 @@ import type { Digest, MemberEntry } from './model.js'
 import { Quorum } from './quorum.js'
 import type { LastMember } from './settings.js'
 import type { ReplicatedState } from './state.js'
+import { VOTERS_MAX } from './voters.js'
 
 /** What a view holds of one member; 0: nothing. */
 const VIEWED = { up: 1, over: 2, down: 3, downAndOver: 4, removedAsDown: 5, left: 6 } as const
@@ -36,6 +37,8 @@ export class Agreement {
   /** Members whose removal all that count know of; undefined until this node is one. */
   private buried: ReadonlySet<Uid> | undefined
   private buriedVersion = -1
+  /** Who decides on the next founding, where this node has given up its vote. */
+  private otherVoters: readonly MemberEntry[] | undefined
 
   constructor(
     private readonly state: ReplicatedState,
@@ -162,7 +165,7 @@ export class Agreement {
     if (this.count?.count.keepsEnded === true) this.findings++
   }
 
-  /** After a mark, and perhaps still members to somebody who has ended since. Not whoever has obeyed an order, unless a tie could leave one member alone. */
+  /** After a mark, and perhaps still members to somebody who has ended since. Not whoever has given up its vote. */
   recentlyRemoved(): readonly MemberEntry[] {
     return this.removedBeside(this.counted())
   }
@@ -185,16 +188,33 @@ export class Agreement {
       .tombstones()
       .filter((m) => m.cause === 'downed' && !buried.has(m.uid))
       .filter(({ downReason }) => downReason !== 'none')
-      .filter((m) => m.downReason !== 'operator' || !state.hadLastWord.has(m) || members.length <= 2)
+      .filter((m) => !state.voteless.has(m))
       .filter((m) => m.upNumber > 0 && !isBack(m))
   }
 
   /**
+   * Of a node that obeys an order. It keeps its vote in the next founding, so that a majority does not wait for silent hosts. But where those that are
+   * `reached` win without it, and would have to end only because it could found a cluster with the others, it gives the vote up. True then.
+   */
+  giveUpVote(reached: (uid: Uid) => boolean): boolean {
+    const { known } = this.counting()
+    const rest = known.filter((m) => m.uid !== this.state.self && !this.isOver(m))
+    const stayers = rest.filter(({ uid, status }) => status !== 'down' && reached(uid))
+    const here = new Set(stayers.map(({ uid }) => uid))
+    // A single member gives way to those that could found a cluster. Among many this node might not be asked, and be counted all the same.
+    if (here.size < 2 || known.length > VOTERS_MAX || !this.isQuorum(rest, here)) return false
+    if (!this.couldFound(known, ({ uid }) => !here.has(uid))) return false
+    this.otherVoters = rest
+    return true
+  }
+
+  /**
    * Who goes on by the last words of this node and of others that were sent off, where these could found a cluster beside them: they are
-   * most, or have the referee. Empty in any other case.
+   * most, or have the referee. All others where it has given up its vote. Empty in any other case.
    */
   fewThatStay(): readonly MemberEntry[] {
     if (this.state.living(this.state.self)?.status !== 'down') return []
+    if (this.otherVoters !== undefined) return this.otherVoters
     const { known } = this.counting()
     const marked = known.filter(({ status }) => status === 'down')
     if (!marked.some(({ uid }) => uid === this.state.self) || !marked.every((m) => this.isMeantToGo(m)))
@@ -257,19 +277,20 @@ export class Agreement {
 
   /**
    * Whether those that are out are a majority, which founds a cluster when its processes are back. Nobody then goes on without them: it would be a
-   * second one. Unless all of them were sent off, those that a strategy has marked or just removed vote there like the others.
+   * second one. Unless all of them were sent off, those that are marked or just removed vote there like the others.
    */
   private couldFound(members: readonly MemberEntry[], isOut: (member: MemberEntry) => boolean): boolean {
     if (members.every((member) => !isOut(member) || this.isSentOff(member))) return false
     const others = new Set<Uid>()
-    for (const member of members) if (!isOut(member)) others.add(member.uid)
-    // An order does not cost several members their tie. A single one gives way to those that could found a cluster.
-    if (others.size > 1)
-      for (const { uid, downReason } of members) if (downReason === 'operator') others.add(uid)
+    for (const member of members) if (this.isVoteless(member) || !isOut(member)) others.add(member.uid)
     if (this.areTooFew(others, members)) return true
     // Those that have ended do not remember a member that exits, and may be most without it.
     const stayers = members.filter(({ status }) => status !== 'exiting')
     return stayers.length < members.length && this.couldFound(stayers, isOut)
+  }
+
+  private isVoteless({ uid }: MemberEntry): boolean {
+    return this.state.presences.get(uid)?.isVoteless === true
   }
 
   /** To keep the rest of these `members` from founding a cluster. */

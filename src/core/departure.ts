@@ -45,8 +45,11 @@ export class Departure {
    * counts without it must know what it has agreed to.
    */
   sayLastWord(): void {
-    const { state, selfEntry } = this.env
-    if (selfEntry?.status === 'down') state.putPresence({ ...state.ownPresence, exitConfirmed: true })
+    const { state, selfEntry, agreement } = this.env
+    if (selfEntry?.status !== 'down') return
+    const isVoteless =
+      selfEntry.downReason === 'operator' && agreement.giveUpVote((uid) => !this.env.isUnreachable(uid))
+    state.putPresence({ ...state.ownPresence, exitConfirmed: true, ...(isVoteless && { isVoteless }) })
   }
 
   /** Links to members that have left are kept a little, so that they learn of it, and then let go. */

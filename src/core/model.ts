@@ -71,6 +71,8 @@ export interface PresenceEntry {
   readonly reportLeader: Uid
   /** Set by an exiting node that has finished its work. */
   readonly exitConfirmed: boolean
+  /** With a last word: this node leaves the next founding to the others, so that half of them may go on. */
+  readonly isVoteless?: true
   /** This node knows that the whole cluster is about to be shut down. */
   readonly shuttingDown: boolean
   /** Incarnations up to this one that are no members have been forgotten; see `ReplicatedState.floor`. */

@@ -104,8 +104,8 @@ export class ReplicatedState {
   /** Rises when a rows entry changes. */
   rowsVersion = 0
   readonly tally = new RowTally()
-  /** Tombstones of members whose last word this node had heard. */
-  readonly hadLastWord = new WeakSet<MemberEntry>()
+  /** Tombstones of members that this node had heard give up their vote. */
+  readonly voteless = new WeakSet<MemberEntry>()
   /** Rises when a member's metadata changes. */
   metadataVersion = 0
   /** Rises when a broadcast arrives. */
@@ -451,8 +451,7 @@ export class ReplicatedState {
     if (isLiving) return
     this.tally.replace(this.rows.get(uid), undefined)
     if (this.rows.delete(uid)) this.rowsVersion++
-    if (this.presences.get(uid)?.exitConfirmed === true || (before && this.hadLastWord.has(before)))
-      this.hadLastWord.add(entry)
+    if (this.presences.get(uid)?.isVoteless || (before && this.voteless.has(before))) this.voteless.add(entry)
     this.presences.delete(uid)
     this.summary = undefined
     this.metadata.delete(uid)

@@ -77,6 +77,13 @@ export class Views {
   }
 }
 
+/** Undefined where there are none, as in nearly every message. */
+export function readVoteless(root: Message, tables: DecodeTables): ReadonlySet<string> | undefined {
+  const length = root.votelessLength()
+  if (length === 0) return undefined
+  return new Set(Array.from({ length }, (_, i) => tables.uid(root.voteless(i) as number, 'voteless')))
+}
+
 function readSettled(root: Message, tables: DecodeTables): string[] {
   const settled: string[] = []
   const seen = new SeenOnce()

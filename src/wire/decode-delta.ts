@@ -7,7 +7,7 @@
 import { CORE_LIMITS } from '../core/limits.js'
 import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model.js'
 import { deltaOf } from '../core/shapes.js'
-import { readAgreement, Views } from './decode-agreement.js'
+import { readAgreement, readVoteless, Views } from './decode-agreement.js'
 import { nameOf } from './decode-names.js'
 import { type DecodeTables, listMarks, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { readBroadcasts, readMetadata } from './decode-words.js'
@@ -159,6 +159,7 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
   const record = new PresenceRecord()
   const seen = new SeenOnce()
   const views = new Views(root)
+  const voteless = readVoteless(root, tables)
   for (let i = 0, count = root.presencesLength(); i < count; i++) {
     root.presences(i, record)
     const uid = tables.uid(record.uid(), 'presences.uid')
@@ -178,6 +179,7 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
       floor: tables.uidOrNone(record.floor(), 'presences.floor'),
     }
     if (view !== undefined) entry.view = view
+    if (voteless?.has(uid)) entry.isVoteless = true
     presences.push(sharedPresence(entry))
   }
   return presences

@@ -19,10 +19,12 @@ export function writeAgreement(builder: Builder, tables: EncodeTables, delta: De
           builder,
           settled.map((member) => uid(tables, member, 'settled')),
         )
+  const votelessAt = writeVoteless(builder, tables, delta)
   const views = writeViews(builder, delta)
   const addresses = writeAddresses(builder, tables, yieldsTo)
   return () => {
     Root.addSettled(builder, settledAt)
+    Root.addVoteless(builder, votelessAt)
     if (settledTo !== undefined) {
       Root.addSettledTo(builder, counter(settledTo.upNumber, 'settledTo', 1))
       Root.addSettledDigest(builder, createHalves(builder, settledTo.digest))
@@ -65,6 +67,12 @@ export function writeAddresses(
     Root.addHosts(builder, hosts)
     Root.addPorts(builder, ports)
   }
+}
+
+function writeVoteless(builder: Builder, tables: EncodeTables, { presences }: Delta): Offset {
+  const references: number[] = []
+  for (const entry of presences) if (entry.isVoteless) references.push(uid(tables, entry.uid, 'voteless'))
+  return references.length === 0 ? 0 : Root.createVotelessVector(builder, references)
 }
 
 /** Members that agree tell the same view: it is written once. */

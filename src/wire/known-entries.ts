@@ -66,6 +66,7 @@ const presences = new KnownEntries<PresenceEntry>(
     a.reportNumber === b.reportNumber &&
     a.reportLeader === b.reportLeader &&
     a.exitConfirmed === b.exitConfirmed &&
+    a.isVoteless === b.isVoteless &&
     a.shuttingDown === b.shuttingDown &&
     a.floor === b.floor &&
     a.view?.high === b.view?.high &&

@@ -61,4 +61,5 @@ export const MESSAGE_SHAPE: TableShape = {
   settledTo: scalar(4),
   settledDigest: struct(Halves.sizeOf(), 4),
   insists: scalar(1),
+  voteless: vectorOf(2, 2, entriesMax),
 }

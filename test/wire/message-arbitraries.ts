@@ -122,8 +122,8 @@ function presence(uid: Uid, pool: readonly Uid[]): fc.Arbitrary<PresenceEntry> {
     floor: fc.constantFrom(NO_UID, ...pool),
   })
   return fc
-    .tuple(rest, report, optional('view', viewDigest))
-    .map(([own, reported, told]) => ({ ...own, ...reported, ...told }))
+    .tuple(rest, report, optional('view', viewDigest), optional('isVoteless', fc.constant(true as const)))
+    .map(([own, reported, told, vote]) => ({ ...own, ...reported, ...told, ...vote }))
 }
 
 function metadata(uid: Uid): fc.Arbitrary<MetadataEntry> {

@@ -441,8 +441,23 @@ insists():boolean {
   return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
 }
 
+voteless(index: number):number|null {
+  const offset = this.bb!.__offset(this.bb_pos, 90);
+  return offset ? this.bb!.readUint16(this.bb!.__vector(this.bb_pos + offset) + index * 2) : 0;
+}
+
+votelessLength():number {
+  const offset = this.bb!.__offset(this.bb_pos, 90);
+  return offset ? this.bb!.__vector_len(this.bb_pos + offset) : 0;
+}
+
+votelessArray():Uint16Array|null {
+  const offset = this.bb!.__offset(this.bb_pos, 90);
+  return offset ? new Uint16Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
+}
+
 static startMessage(builder:flatbuffers.Builder) {
-  builder.startObject(43);
+  builder.startObject(44);
 }
 
 static addKind(builder:flatbuffers.Builder, kind:MessageKind) {
@@ -855,6 +870,27 @@ static addSettledDigest(builder:flatbuffers.Builder, settledDigestOffset:flatbuf
 
 static addInsists(builder:flatbuffers.Builder, insists:boolean) {
   builder.addFieldInt8(42, +insists, +false);
+}
+
+static addVoteless(builder:flatbuffers.Builder, votelessOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(43, votelessOffset, 0);
+}
+
+static createVotelessVector(builder:flatbuffers.Builder, data:number[]|Uint16Array):flatbuffers.Offset;
+/**
+ * @deprecated This Uint8Array overload will be removed in the future.
+ */
+static createVotelessVector(builder:flatbuffers.Builder, data:number[]|Uint8Array):flatbuffers.Offset;
+static createVotelessVector(builder:flatbuffers.Builder, data:number[]|Uint16Array|Uint8Array):flatbuffers.Offset {
+  builder.startVector(2, data.length, 2);
+  for (let i = data.length - 1; i >= 0; i--) {
+    builder.addInt16(data[i]!);
+  }
+  return builder.endVector();
+}
+
+static startVotelessVector(builder:flatbuffers.Builder, numElems:number) {
+  builder.startVector(2, numElems, 2);
 }
 
 static endMessage(builder:flatbuffers.Builder):flatbuffers.Offset {

@@ -347,4 +347,20 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     "downReason !== 'none')",
     "downReason !== 'none' && downReason !== 'operator')",
   ),
+  relapse(
+    'member-votes-beside-two-that-won-a-tie',
+    'oneCluster',
+    1,
+    'core/agreement.ts',
+    '!state.voteless.has(m)',
+    "m.downReason !== 'operator' || members.length <= 2",
+  ),
+  relapse(
+    'member-uses-the-vote-that-it-gave-up',
+    'oneCluster',
+    1,
+    'core/agreement.ts',
+    'this.otherVoters = rest',
+    'this.otherVoters = undefined',
+  ),
 ]

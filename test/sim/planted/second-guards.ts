@@ -23,11 +23,11 @@ export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
   'founder wakes before its holder is in': LATER_STATE,
   'founder stands still with an older state': LATER_STATE,
   'a new cluster does not wait for those who had snapshots in the last one': LATER_STATE,
-  // Whoever was removed by an order, and has not obeyed it, is reckoned with until all know.
+  // Whoever was removed by an order is reckoned with until all know.
   'whom an operator downs on the smaller side stops counting': {
     file: 'core/agreement.ts',
-    find: '!state.hadLastWord.has(m)',
-    replace: 'false',
+    find: "downReason !== 'none')",
+    replace: "downReason !== 'none' && downReason !== 'operator')",
   },
   // Only a newcomer of 9bb8f11 drops the removal.
   'newcomer never knew who left': {
