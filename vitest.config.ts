@@ -105,6 +105,13 @@ class LongOnesFirst extends BaseSequencer {
 /** Who mostly waits leaves a core to somebody else. */
 const WAITING_WORKERS = Math.ceil(availableParallelism() * 1.5)
 
+// Node.js 20 reads these certificates at each start, which takes it several times as long as all else, and the tests start processes all the time.
+// Only package managers need them (`test/pack/support.ts`).
+if (process.env['NODE_EXTRA_CA_CERTS'] !== undefined) {
+  process.env['SKEIN_DOWNLOAD_CA_CERTS'] = process.env['NODE_EXTRA_CA_CERTS']
+  delete process.env['NODE_EXTRA_CA_CERTS']
+}
+
 /** npm says which script it runs. */
 const script = process.env['npm_lifecycle_event']
 

@@ -40,7 +40,7 @@ export function attempt(
 ): SpawnSyncReturns<string> {
   return spawnSync(command, args, {
     cwd,
-    env: environment,
+    env: { NODE_EXTRA_CA_CERTS: environment['SKEIN_DOWNLOAD_CA_CERTS'], ...environment },
     encoding: 'utf8',
     timeout: COMMAND_TIMEOUT_MS,
   })
