@@ -15,6 +15,8 @@ export class Unanswered {
   private counted:
     | { readonly lost: ReadonlySet<Uid>; readonly version: number; readonly isTooFew: boolean }
     | undefined
+  /** Until when those that owe an answer were stalled, and so heard; infinite while they are. */
+  private stalledUntilMs: ReadonlyMap<Uid, number> | undefined
   private dueMs: number | undefined
 
   constructor(
@@ -28,20 +30,26 @@ export class Unanswered {
     const { nowMs, verdicts } = this.env
     const lost: Uid[] = []
     let calls: Map<number, number> | undefined
+    let stalls: Map<Uid, number> | undefined
     let forMs = 0
     this.dueMs = undefined
     for (const { uid, heardMs, sinceMs } of this.rollCall.owed()) {
       const lateMs = this.lateMs?.get(heardMs) ?? this.backlog.behindMs(nowMs)
       calls = (calls ?? new Map()).set(heardMs, lateMs)
       const wasOnTime = lateMs === 0 && sinceMs === heardMs
-      if (wasOnTime || verdicts.status.get(uid) === 'stalled') continue
+      const isStalled = verdicts.status.get(uid) === 'stalled'
+      const fromMs = Math.min(nowMs, this.stalledUntilMs?.get(uid) ?? heardMs)
+      if (isStalled || fromMs > heardMs)
+        stalls = (stalls ?? new Map()).set(uid, isStalled ? Number.POSITIVE_INFINITY : fromMs)
+      if (wasOnTime || isStalled) continue
       // Answers need some turns to be read, however late the call was.
-      const dueMs = heardMs + Math.max(limitMs - lateMs, limitMs / 2)
+      const dueMs = Math.max(heardMs, fromMs) + Math.max(limitMs - lateMs, limitMs / 2)
       if (nowMs < dueMs) this.dueMs = earliest(this.dueMs, dueMs)
       else lost.push(uid)
       forMs = Math.max(forMs, nowMs - heardMs)
     }
     this.lateMs = calls
+    this.stalledUntilMs = stalls
     if (lost.length === 0) this.counted = undefined
     return lost.length > 0 && this.isTooFew(lost) ? forMs : undefined
   }

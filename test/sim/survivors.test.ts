@@ -57,3 +57,16 @@ it('a side whose loops are blocked again and again works on where it is enough',
   expect(told).toContain('memberRemoved')
   expect(told).not.toContain('selfFenced')
 })
+
+it('a node that was late once does not hold its work the moment it gives a stalled member up', async () => {
+  const faults = [
+    { kind: 'block', atMs: 3000, forMs: 22_000, nodes: [1] },
+    { kind: 'clockJump', atMs: 7000, forMs: 3600, nodes: [2] },
+  ]
+  const plan = { seed: 1, nodes: 2, settings: { maxLoopStallMs: 20_000 }, faults, faultsMs: 30_000 }
+  const run = new Run(readPlan(JSON.stringify(plan)))
+  await run.go()
+  const told = run.sim.nodes[1]?.events.map(({ event }) => event.type)
+  expect(told).toContain('unreachable')
+  expect(told).not.toContain('selfFenced')
+})
