@@ -26,6 +26,8 @@ void ControlPlane::OnAbsence(const Absence& absence, uint64_t now_us) {
   counters_->Add(Counter::kSelfPausedMs, absence.late_us / 1000);
   if (absence.gap_us == 0) return;
   counters_->Add(Counter::kSelfPauses);
+  // The clock may have jumped, and no time have passed for others: their next beats say anew how old their stalls are.
+  for (auto& [uid, pair] : pairs_) pair.stalled_since_ms = INT64_MAX;
   Event event{.type = EventType::kPaused};
   event.ms = static_cast<double>(absence.gap_us) / 1000;
   Emit(event);

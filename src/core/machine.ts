@@ -488,6 +488,7 @@ export class Machine {
     this.downing.restart(gapMs)
     if (gapMs >= this.env.settings.fenceAfterMs) this.restarts.forget()
     this.parts.excuse(gapMs)
+    this.observation.paused(gapMs)
     this.fence.paused(gapMs)
   }
 

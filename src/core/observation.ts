@@ -109,6 +109,15 @@ export class Observation {
     sighting.stalledSinceMs = stalled ? this.env.nowMs - loopAgeMs : undefined
   }
 
+  /** A pause of this process may be a jump of its clock. It adds to no stall, until the transport tells its age anew. */
+  paused(gapMs: number): void {
+    for (const sighting of this.sightings.values()) {
+      const { stalledSinceMs } = sighting
+      if (stalledSinceMs !== undefined)
+        sighting.stalledSinceMs = Math.min(this.env.nowMs, stalledSinceMs + gapMs)
+    }
+  }
+
   /** True while this node itself holds the process of `uid` for gone. */
   seesGone(uid: Uid): boolean {
     return this.sightings.get(uid)?.gone ?? false

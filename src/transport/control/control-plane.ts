@@ -168,6 +168,7 @@ export class ControlPlane implements ControlEngine {
     }
     if (isPause) {
       context.counters.selfPauses += 1
+      this.watcher.onPause()
       context.emit({ type: 'paused', gapMs })
     }
     this.held ||= isLate || isPause

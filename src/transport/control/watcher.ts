@@ -93,6 +93,11 @@ export class Watcher {
     this.rearm(watch)
   }
 
+  /** The clock may have jumped, and no time have passed for others: their next beats say anew how old their stalls are. */
+  onPause(): void {
+    for (const watch of this.watches.values()) watch.stalledSinceMs = Number.POSITIVE_INFINITY
+  }
+
   /** The peer's loop age, from a beat or an echo. */
   onLoopAge(peer: PeerRecord, loopAgeMs: number): void {
     const watch = this.watches.get(peer.uid)

@@ -556,4 +556,20 @@ export const RELAPSES: readonly Bug[] = [
     'else lost.push(uid)',
     'else void uid',
   ),
+  relapse(
+    'observer-of-a-stall-is-paused',
+    'verdictsAreTrue',
+    1,
+    'transport/control/control-plane.ts',
+    'this.watcher.onPause()',
+    'void 0',
+  ),
+  relapse(
+    'clock-jump-adds-to-a-stall',
+    'verdictsAreTrue',
+    1,
+    'core/observation.ts',
+    'stalledSinceMs + gapMs',
+    'stalledSinceMs',
+  ),
 ]

@@ -16,6 +16,12 @@ const NOTICE: Edit = { file: 'core/founding.ts', find: 'needsNobody &&', replace
 
 /** By the titles of their bugs. */
 export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
+  // The next beat tells the age of the stall anew.
+  'clock jump adds to a stall': {
+    file: 'transport/control/control-plane.ts',
+    find: 'this.watcher.onPause()',
+    replace: 'void 0',
+  },
   'founder wakes to old questions': NOTICE,
   'two newcomers are left alone': NOTICE,
   'two last members return together': NOTICE,
