@@ -3,10 +3,10 @@
  * the other side has long removed this one. So the time is kept here as well, and nothing puts it off.
  */
 import type { Uid } from './address.js'
-import { Backlog } from './backlog.js'
 import { LEASE_ANSWER_MS } from './downing/lease-majority.js'
 import { isReached } from './downing/shown.js'
 import { type Env, earliest } from './env.js'
+import { LoopBacklog } from './loop-backlog.js'
 import type { MemberEntry } from './model.js'
 import type { RollCall } from './roll-call.js'
 import { Unanswered } from './unanswered.js'
@@ -21,7 +21,7 @@ export class Minority {
   private sinceMs: number | undefined
   /** The first change since those in reach were counted: if they turn out to be too few, they are taken to be so since then. */
   private uncountedMs: number | undefined
-  private readonly backlog = new Backlog()
+  private readonly backlog = new LoopBacklog()
   private status: unknown
   private version = -1
   /** So far that others may have gone on before it misses them: only those count that have answered the roll call. */

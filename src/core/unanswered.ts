@@ -3,13 +3,13 @@
  * take any time to find out that it is cut off, and the other side does not wait for it. For its own work such a node goes by the clock.
  */
 import type { Uid } from './address.js'
-import { Backlog } from './backlog.js'
 import { type Env, earliest } from './env.js'
+import { LoopBacklog } from './loop-backlog.js'
 import type { RollCall } from './roll-call.js'
 
 export class Unanswered {
   /** With standstills that have fenced: the neighbour that has ended such a fence may be behind the same cut. */
-  readonly backlog = new Backlog()
+  readonly backlog = new LoopBacklog()
   /** How late each call that is still owed may have come, by the time at which it was heard. */
   private lateMs: ReadonlyMap<number, number> | undefined
   private counted:

@@ -3,7 +3,7 @@
 /** The first silence is found out within this time, however seldom the loop turns. */
 const BEHIND_MS_MAX = 15_000
 
-export class Backlog {
+export class LoopBacklog {
   private forMs = 0
   private atMs = 0
 
