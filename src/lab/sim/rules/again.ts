@@ -9,7 +9,7 @@ import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake } from '../truth.js'
 import type { WayFault } from '../way-faults.js'
 import { REFEREE } from './guarantee.js'
-import { type Rule, Violation } from './rule.js'
+import { type Rule, type Step, Violation } from './rule.js'
 import { DETECTED_WITHIN_MS } from './verdicts.js'
 
 /** Addresses that refuse for so long have no process. */
@@ -26,7 +26,8 @@ export class OneClusterAgain implements Rule {
   /** Situations that lasted long enough to be judged. */
   judged = 0
   private lookedAtMs = -1
-  /** Who was up anywhere when a fault last began or ended. */
+  private readonly removed = new Set<Uid>()
+  /** Who was up anywhere when a fault last began or ended, and not removed: a removed member behind a cut is still up in its own view. */
   private counted: ReadonlySet<Uid> = new Set()
   private countedAtMs = -1
   /** When members that had ended were last waiting for a person to say so. */
@@ -43,12 +44,17 @@ export class OneClusterAgain implements Rule {
     private readonly faultOf: (from: SimNode, to: SimNode) => WayFault | undefined,
   ) {}
 
+  step({ events }: Step): void {
+    for (const event of events) if (event.type === 'memberRemoved') this.removed.add(event.member.uid)
+  }
+
   truthChanged(): void {
     const struckMs = this.struckMs()
     if (struckMs === this.countedAtMs) return
     this.countedAtMs = struckMs
     const views = this.sim.running.flatMap(({ state }) => state.members)
-    this.counted = new Set(views.filter(({ status }) => status === 'up').map(({ uid }) => uid))
+    const up = views.filter(({ status }) => status === 'up').map(({ uid }) => uid)
+    this.counted = new Set(up.filter((uid) => !this.removed.has(uid)))
   }
 
   tick(): void {
