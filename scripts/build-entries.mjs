@@ -13,6 +13,9 @@ const ENTRIES = Object.entries(exports).flatMap(([path, { types }]) => {
   return types === undefined ? [] : [[path.slice(2) || 'index', types.replace(/^\.\/dist\/|\.d\.ts$/g, '')]]
 })
 
+/** In the same form: what the command line runs nodes with. The package does not export them. */
+const PROGRAMS = [['agent', 'cli/agent']]
+
 /** For one character beyond Latin-1, V8 keeps a whole file at two bytes each. They stand in texts and patterns only. */
 const ASCII = {
   name: 'ascii',
@@ -24,17 +27,19 @@ const ASCII = {
 
 /** `sources` are paths relative to src; the outputs are relative to dist. */
 export function entryOutputs(sources) {
-  return entriesOf(sources).flatMap(([name, module]) => [
+  const programs = among(sources, PROGRAMS).map(([name]) => `${ENTRIES_FOLDER}${name}.js`)
+  const entries = among(sources, ENTRIES).flatMap(([name, module]) => [
     `${ENTRIES_FOLDER}${name}.js`,
     `${ENTRIES_FOLDER}${name}.cjs`,
     `${module}.d.cts`,
   ])
+  return [...entries, ...programs]
 }
 
 export async function buildEntries(dist, sources) {
-  const entries = entriesOf(sources)
+  const entries = among(sources, ENTRIES)
   if (entries.length === 0) return
-  const output = await bundle(dist, entries)
+  const output = await bundle(dist, [...entries, ...among(sources, PROGRAMS)])
   const files = new Set(output.map(({ fileName }) => fileName))
   for (const [name, module] of entries) {
     files.add(`${name}.cjs`)
@@ -92,8 +97,8 @@ function findCore(main, core) {
   }
 }
 
-function entriesOf(sources) {
-  return ENTRIES.filter(([, module]) => sources.includes(`${module}.ts`))
+function among(sources, entries) {
+  return entries.filter(([, module]) => sources.includes(`${module}.ts`))
 }
 
 /** Node.js does not run a file that is imported to know its names; the last line is there for it to read. */

@@ -1,10 +1,10 @@
 /** `skein agent`: the words of the command line, turned into the options of one node. */
 import { Command, InvalidArgumentError, Option } from 'commander'
 import type { JoinOptions } from '../join-cluster.js'
-import { runAgent } from './agent.js'
 import type { AgentSources } from './agent-certificates.js'
 import { addDowningFlags, type DowningFlags, downingOf, misplacedFlag } from './downing-flags.js'
 import { exitHelp } from './exit.js'
+import { importAgent } from './import-agent.js'
 import {
   addManagementFlags,
   entranceFault,
@@ -97,6 +97,7 @@ SIGTERM or SIGINT leaves the cluster gracefully; a second one exits at once.${ex
     .action(async (flags: AgentFlags) => {
       const fault = misplacedFlag(flags) ?? entranceFault(flags) ?? certificateFault(flags)
       if (fault !== undefined) command.error(`error: ${fault}`)
+      const { runAgent } = await importAgent()
       process.exitCode = await runAgent(joinOptions(flags), { ...flags, certificates: sourcesOf(flags) })
     })
 }

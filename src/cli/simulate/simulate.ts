@@ -1,7 +1,6 @@
 /** Runs many plans, and reports what came of them. */
 
 import { writeFileSync } from 'node:fs'
-import { diagramOf } from '../../lab/sim/diagram/diagram.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
 import { linePrinter } from '../line-printer.js'
@@ -79,6 +78,8 @@ async function drawInto(file: string, plan: Plan | undefined): Promise<void> {
     console.error(`no diagram: no rule was broken`)
     return
   }
+  // It brings the whole simulator along, which else only the workers need.
+  const { diagramOf } = await import('../../lab/sim/diagram/diagram.js')
   writeFileSync(file, await diagramOf(plan))
   console.error(`the diagram of seed ${plan.seed} is in ${file}`)
 }
