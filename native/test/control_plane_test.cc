@@ -256,6 +256,22 @@ TEST("stalled is an edge that follows the loop age in beats") {
   CHECK(a.Count(EventType::kSuspicion) == 0);
 }
 
+TEST("after our own pause the age of a stall is told anew, once") {
+  World world(7);
+  WorldNode& a = world.Add(kLow);
+  WorldNode& b = world.Add(kHigh);
+  a.plane->Watch(b.uid, b.address, world.now_us);
+  b.loop_age_ms = 2500;
+  world.Run(kSecondUs);
+  for (const auto told : {2U, 3U}) {
+    world.now_us += 30 * kSecondUs;
+    const core::Absence absence{.gap_us = 30 * kSecondUs, .late_us = 30 * kSecondUs};
+    for (WorldNode* node : {&a, &b}) node->plane->OnAbsence(absence, world.now_us);
+    world.Run(2 * kSecondUs);
+    CHECK(a.Count(EventType::kStalled) == told && a.Last(EventType::kStalled)->on);
+  }
+}
+
 TEST("an inbox at its bound closes the link that feeds it, and takes no new one") {
   World world(8);
   WorldNode& a = world.Add(kLow);
