@@ -94,7 +94,7 @@ const mayMount = spawnSync('env', [...OWN_MOUNTS, 'mount', '-t', 'tmpfs', 'none'
 
 describe.skipIf(process.platform !== 'linux')('a process', () => {
   async function run(within: readonly string[], first: string, folder: string, what: string) {
-    const built = new URL('../../dist/index.js', import.meta.url).href
+    const built = new URL('../../dist/entries/index.js', import.meta.url).href
     const node = [process.execPath, '--input-type=module', '-e', SCRIPT, built, folder, what]
     const words = [...within, 'bash', '-c', `${first} && exec "$@"`, folder, ...node]
     const { errors, explanation } = JSON.parse(

@@ -40,7 +40,7 @@ describe('Node.js 18', () => {
       ['--input-type=module', '--eval', `import '${name}'`],
       ['--eval', `require('${name}')`],
     ]) {
-      const { status, stderr } = attempt(node18, args, project)
+      const { status, stderr } = attempt(node18, args, project, {})
       expect(status).toBe(1)
       expect(stderr).toContain(`Error: ${SENTENCE}`)
       expect(stderr).not.toContain('SyntaxError')

@@ -16,14 +16,14 @@ interface FunctionSize {
 
 /** Every function with a body, nested ones too, from its first line to its last. */
 function typescriptFunctions({ path, text }: SourceFile): FunctionSize[] {
-  const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true)
+  const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest)
   const found: FunctionSize[] = []
   const visit = (node: ts.Node): void => {
     if (
       ts.isFunctionLike(node) &&
       'body' in node &&
       node.body !== undefined &&
-      !isSuite(node as ts.FunctionLikeDeclaration)
+      !isSuite(node as ts.FunctionLikeDeclaration, file)
     ) {
       const line = (at: number): number => file.getLineAndCharacterOfPosition(at).line
       const name = node.name?.getText(file) ?? `function at line ${line(node.getStart(file)) + 1}`
@@ -36,10 +36,10 @@ function typescriptFunctions({ path, text }: SourceFile): FunctionSize[] {
 }
 
 /** A function that declares tests is a list of them, not something that anybody has to follow. */
-function isSuite(node: ts.FunctionLikeDeclaration): boolean {
+function isSuite(node: ts.FunctionLikeDeclaration, file: ts.SourceFile): boolean {
   const { body } = node
   if (body === undefined || !ts.isBlock(body)) return false
-  return body.statements.some((statement) => /^(describe|test|it)\b/.test(statement.getText()))
+  return body.statements.some((statement) => /^(describe|test|it)\b/.test(statement.getText(file)))
 }
 
 function tooLong(functions: readonly FunctionSize[]): string[] {

@@ -7,7 +7,7 @@ import { noHostNetwork } from '../../src/lab/live/host-network.js'
 import { NATIVE_MISSING } from '../cluster/support.js'
 
 const STORIES = fileURLToPath(new URL('./socket-stories.mjs', import.meta.url))
-const BUILT = new URL('../../dist/index.js', import.meta.url).href
+const BUILT = new URL('../../dist/entries/index.js', import.meta.url).href
 const APART = [...(process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']), '--net', '--mount']
 const TRANSPORTS = NATIVE_MISSING ? ['net'] : ['native', 'net']
 

@@ -148,7 +148,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    17,
+    20,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -503,7 +503,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'loop-is-blocked-long-before-its-deadline',
     'oneOwner',
-    1,
+    3,
     'core/fence.ts',
     'minority.late(lateMs, atMostMs)',
     'minority.late(lateMs, lateMs)',
