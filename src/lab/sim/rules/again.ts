@@ -26,7 +26,8 @@ export class OneClusterAgain implements Rule {
   /** Situations that lasted long enough to be judged. */
   judged = 0
   private lookedAtMs = -1
-  private readonly removed = new Set<Uid>()
+  /** By member: who has seen it removed. */
+  private readonly removedAt = new Map<Uid, Uid[]>()
   /** Who was up anywhere when a fault last began or ended, and not removed: a removed member behind a cut is still up in its own view. */
   private counted: ReadonlySet<Uid> = new Set()
   private countedAtMs = -1
@@ -44,8 +45,13 @@ export class OneClusterAgain implements Rule {
     private readonly faultOf: (from: SimNode, to: SimNode) => WayFault | undefined,
   ) {}
 
-  step({ events }: Step): void {
-    for (const event of events) if (event.type === 'memberRemoved') this.removed.add(event.member.uid)
+  step({ node, events }: Step): void {
+    for (const event of events) {
+      if (event.type !== 'memberRemoved') continue
+      const witnesses = this.removedAt.get(event.member.uid) ?? []
+      witnesses.push(node.uid)
+      this.removedAt.set(event.member.uid, witnesses)
+    }
   }
 
   truthChanged(): void {
@@ -53,8 +59,14 @@ export class OneClusterAgain implements Rule {
     if (struckMs === this.countedAtMs) return
     this.countedAtMs = struckMs
     const views = this.sim.running.flatMap(({ state }) => state.members)
-    const up = views.filter(({ status }) => status === 'up').map(({ uid }) => uid)
-    this.counted = new Set(up.filter((uid) => !this.removed.has(uid)))
+    const up = new Set(views.filter(({ status }) => status === 'up').map(({ uid }) => uid))
+    this.counted = new Set([...up].filter((uid) => !this.isRemoved(uid, up)))
+  }
+
+  /** Not by a minority: where one has taken the lease, the majority that it removes is still owed a cluster. */
+  private isRemoved(uid: Uid, up: ReadonlySet<Uid>): boolean {
+    const witnesses = this.removedAt.get(uid) ?? []
+    return witnesses.filter((witness) => up.has(witness)).length * 2 >= up.size
   }
 
   tick(): void {
