@@ -13,6 +13,7 @@ import type { Verdicts } from '../reachability.js'
 import { memberView } from '../view.js'
 import { isDownable, isEntitled, standingOf } from './counting.js'
 import { cautionOf, type Decided, decide, decideDownAll, reverse } from './decide.js'
+import { DoubtedNewcomers } from './doubted-newcomers.js'
 import { HeadStart } from './head-start.js'
 import { LeaseHold } from './lease-hold.js'
 import { observe, observedMembers } from './observe.js'
@@ -27,6 +28,7 @@ export class DowningDriver {
   readonly timing: DowningTiming
   private readonly lease: LeaseHold
   private readonly headStart: HeadStart
+  private readonly doubted: DoubtedNewcomers
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
   private observedCount = 0
@@ -54,6 +56,7 @@ export class DowningDriver {
     this.epochs = epochs
     this.timing = new DowningTiming(env.settings.downing)
     this.lease = new LeaseHold(env)
+    this.doubted = new DoubtedNewcomers(env)
     this.headStart = new HeadStart(env, epochs, this.timing, this.lease)
   }
 
@@ -98,6 +101,7 @@ export class DowningDriver {
   observe(): void {
     const { env } = this
     this.headStart.observe()
+    this.doubted.observe()
     const { status: reachability } = env.verdicts
     const living = env.living()
     const { version } = env.agreement
@@ -183,7 +187,7 @@ export class DowningDriver {
     const verdict = judge(env, this.observation(isAbsent), silent, this.lease.token !== undefined)
     this.isOnRightSide = !verdict.isOver
     if (verdict.isOver) this.endOneself(verdict)
-    else if (this.leads) this.actOrAsk(verdict)
+    else if (this.leads) this.actOrAsk(this.doubted.withLease(verdict))
   }
 
   /** Whoever still has the lease from the last cut, and is on the smaller side of the next one, leaves it to the other side. */
@@ -279,7 +283,8 @@ export class DowningDriver {
     const holder = observation.members.find((m) => m.uid === answer.holder)
     // Whoever holds it on this side decides for this side.
     if (holder?.reachable) return this.timing.asked(env.nowMs, false)
-    if (observation.members.every((m) => m.reachable)) return
+    // Where only newcomers are missing nobody ends for want of the lease: it is asked for again after a quiet time.
+    if (observation.members.every((m) => m.reachable)) return this.timing.asked(env.nowMs, false)
     const decided = decide(env.settings.downing, observation)
     const evidence = { ...decided.evidence, lease: 'refused', why: `without the lease: ${answer.detail}` }
     const reversed = { ...reverse(decided, observation), evidence }

@@ -572,4 +572,12 @@ export const RELAPSES: readonly Bug[] = [
     'stalledSinceMs + gapMs',
     'stalledSinceMs',
   ),
+  relapse(
+    'newcomer-is-up-by-a-downed-leader',
+    'oneSideSurvives',
+    1,
+    'core/downing/driver.ts',
+    'this.doubted.withLease(verdict)',
+    'verdict',
+  ),
 ]
