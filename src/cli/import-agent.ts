@@ -1,4 +1,4 @@
-/** The agent as the build has bundled it: module by module it would take three times as long to start, and so would each `--help`. */
+/** The agent as the build has bundled it: module by module it would be slow to start, and so would each `--help`. */
 import type * as Agent from './agent.js'
 
 export function importAgent(): Promise<typeof Agent> {
