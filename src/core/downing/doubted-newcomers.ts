@@ -26,6 +26,10 @@ export class DoubtedNewcomers {
     this.doubted = new Set(newcomers.filter((uid) => isAnyDowned || this.doubted.has(uid)))
   }
 
+  has(uid: Uid | undefined): boolean {
+    return uid !== undefined && this.doubted.has(uid)
+  }
+
   /** The same verdict, which takes the lease if it hits one of them. */
   withLease(decided: Decided): Decided {
     if (decided.lease !== undefined || !decided.down.some(({ uid }) => this.doubted.has(uid))) return decided

@@ -284,7 +284,9 @@ export class DowningDriver {
     // Whoever holds it on this side decides for this side.
     if (holder?.reachable) return this.timing.asked(env.nowMs, false)
     // Where only newcomers are missing nobody ends for want of the lease: it is asked for again after a quiet time.
-    if (observation.members.every((m) => m.reachable)) return this.timing.asked(env.nowMs, false)
+    // But one of them that holds it is up, and removes this side.
+    const areAllHere = observation.members.every((m) => m.reachable)
+    if (areAllHere && !this.doubted.has(answer.holder)) return this.timing.asked(env.nowMs, false)
     const decided = decide(env.settings.downing, observation)
     const evidence = { ...decided.evidence, lease: 'refused', why: `without the lease: ${answer.detail}` }
     const reversed = { ...reverse(decided, observation), evidence }

@@ -143,3 +143,40 @@ describe('a side that misses the others one by one', () => {
     expect(losing(3).n1.leaseRequests).toEqual([])
   })
 })
+
+describe('a silent newcomer that a downed member may have brought up', () => {
+  function asksForNewcomer() {
+    const all = cluster()
+    const { machines, nodes, n1, n5, answer, asked } = all
+    machines.kill(n5)
+    machines.run(500)
+    const newcomer = machines.start(6)
+    asked(n1)
+    for (const node of nodes) if (node !== newcomer) machines.cut(node, newcomer)
+    machines.run(2000)
+    answer(n1, GRANTED)
+    answer(n1, { outcome: 'lost', detail: 'it ran out' })
+    machines.runUntil(() => n1.leaseRequests.length === 2, 9000)
+    expect(machines.member(n1, newcomer)).toMatchObject({ upNumber: 0 })
+    expect(machines.member(n1, n5)).toBeUndefined()
+    return { ...all, newcomer }
+  }
+
+  it('ends nobody where the lease cannot be had, and is removed when it can', () => {
+    const { machines, n1, newcomer, answer, refused } = asksForNewcomer()
+    answer(n1, refused())
+    machines.runUntil(() => n1.leaseRequests.length === 3, 5100)
+    answer(n1, GRANTED)
+    machines.run(1000)
+    expect([n1.terminated, machines.member(n1, newcomer)]).toEqual([undefined, undefined])
+  })
+
+  it('ends this side where it holds the lease', () => {
+    const { n1, n2, n3, n4, newcomer, answer, refused, asked } = asksForNewcomer()
+    for (const node of [n1, n2, n3, n4]) {
+      asked(node)
+      answer(node, refused(newcomer))
+      expect(decisions(node).at(-1)).toEqual(['downReachable', 1])
+    }
+  })
+})
