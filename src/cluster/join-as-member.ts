@@ -8,7 +8,7 @@ import { admissionOf } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { type ShellClock, systemClock } from '../time/clock.js'
 import { type AddonLoader, chooseTransport } from '../transport/choice.js'
-import { nextUid } from '../transport/incarnation.js'
+import { firstUid, nextUid } from '../transport/incarnation.js'
 import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
 import { configurationOf } from './configuration.js'
@@ -59,7 +59,7 @@ export async function startMember<Node extends MemberNode>(
   const { options } = resolveOptions(given, () => loads(load))
   const appVersion = await awaitVersion(options)
   const choice = chooseTransport(options.transport, load)
-  const uid = nextUid()
+  const uid = firstUid()
   const nodeId = options.nodeId ?? `${options.advertise.host}/${uid}`
   const transportAs = (
     uid: Uid,

@@ -1,5 +1,5 @@
 /** A unit that has saved nothing yet, and members that come afterwards. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Member } from '../../src/core/model.js'
 import { type Cluster, manual } from '../../src/index.js'
 import type { Snapshot } from '../../src/services/snapshots/snapshot-store.js'
@@ -119,4 +119,18 @@ test('a founder with an empty disk goes on from the state that a member brings a
   await start('old', founder)
   expect(await failed).toMatchObject({ error: { message: expect.stringContaining('old has come with one') } })
   expect([...(await stock.request(ONE))]).toEqual([2])
+})
+
+test('founders with empty disks have rising fences, also after a uid was drawn ahead of the clock', async () => {
+  const date = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 10_000)
+  await start('ahead').finally(() => date.mockRestore())
+  const fences: number[] = []
+  for (const nodeId of ['a', 'b', 'c', 'd', 'e']) {
+    const node = await start(nodeId)
+    const started = new Promise<{ fence: number }>((resolve) => node.once('unitStarted', resolve))
+    node.sharded('shop', { shards: 1, factory: () => counter(undefined) })
+    fences.push((await started).fence)
+    await node.leave()
+  }
+  expect(fences).toEqual([...new Set(fences)].sort((a, b) => a - b))
 })
