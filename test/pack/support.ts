@@ -92,8 +92,19 @@ export function bareEnvironment(scratch: string): NodeJS.ProcessEnv {
   }
 }
 
-/** With a binary this is `npm pack` as a maintainer runs it: `prepack` builds and puts the binary into its place. */
+let made: { readonly packed: Packed; readonly bytes: Buffer } | undefined
+
+/** Puts the tarball into `scratch`. A worker makes it once for all its files. */
 export function pack(scratch: string): Packed {
+  if (made === undefined) {
+    const packed = packAnew(scratch)
+    made = { packed, bytes: readFileSync(join(scratch, packed.filename)) }
+  } else writeFileSync(join(scratch, made.packed.filename), made.bytes)
+  return made.packed
+}
+
+/** With a binary this is `npm pack` as a maintainer runs it: `prepack` builds and puts the binary into its place. */
+function packAnew(scratch: string): Packed {
   const withoutBinary = withNative ? [] : ['--ignore-scripts']
   if (withoutBinary.length > 0) run(process.execPath, ['scripts/build.mjs', 'ts'], ROOT)
   const listing = run('npm', ['pack', '--json', '--pack-destination', scratch, ...withoutBinary], ROOT)
