@@ -88,9 +88,14 @@ const COMPILES = ['test/pack/git.test.ts']
 const ALONE = ['test/management/options.test.ts']
 
 /** Small files that take long. In a fresh checkout vitest goes by size: they would begin last, and end alone. */
-const LONG = ['contract/net', 'contract/native', 'contract/net-tls', 'contract/native-tls', 'sim/swarm'].map(
-  (name) => join(ROOT, `test/${name}.test.ts`),
-)
+const LONG = [
+  'contract/net',
+  'contract/native',
+  'contract/net-tls',
+  'contract/native-tls',
+  'sim/swarm',
+  'sim/units',
+].map((name) => join(ROOT, `test/${name}.test.ts`))
 
 class LongOnesFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -49,10 +49,10 @@ describe('skein simulate', () => {
       ['wallMs', 'number'],
     ])
     expect(summary).toMatchObject({ seeds: 4, safetyViolations: 0, livenessViolations: 0 })
-    const again = await simulate(...flags, '--verbose')
+    const again = await simulate(...flags, '--verbose', '--workers', '1')
     expect(withoutWall(again.lines.at(-1))).toEqual(withoutWall(first.lines[0]))
     const seeds = again.lines.slice(0, -1).map((line) => JSON.parse(line))
-    expect(seeds.map(({ seed }) => seed).sort()).toEqual([1, 2, 3, 4])
+    expect(seeds.map(({ seed }) => seed)).toEqual([1, 2, 3, 4])
     // One seed alone is the same run as among others.
     const [last] = seeds.filter(({ seed }) => seed === 4)
     const [alone] = (
@@ -100,6 +100,7 @@ describe('skein simulate', () => {
     [['--duration', '10'], /expected a time like 90s, 10m or 1h/],
     [['--scenario', 'calm'], /Allowed choices are swarm, units, .*quiet/],
     [['--seeds', '0'], /expected at least 1/],
+    [['--workers', '0'], /expected at least 1/],
     [['--seed', '1', '--seeds', '3'], /cannot be used with option/],
     [['--plan', '{}', '--nodes', '3'], /cannot be used with option/],
     [['--plan', '{"seed":1}'], /the plan cannot be used: nodes is missing/],

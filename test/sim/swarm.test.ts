@@ -14,7 +14,8 @@ interface Summary {
 
 /** What broke is the message of a failure, with the command that repeats it. */
 function swarm(firstSeed: number, seeds: number): Summary {
-  const flags = ['--scenario', 'swarm', '--nodes', '3..9', '--json']
+  // Other tests have the other cores, and each worker has to warm up for itself.
+  const flags = ['--scenario', 'swarm', '--nodes', '3..9', '--workers', '1', '--json']
   const range = ['--first-seed', `${firstSeed}`, '--seeds', `${seeds}`]
   const { stdout, stderr } = spawnSync(process.execPath, [CLI, 'simulate', ...flags, ...range], {
     encoding: 'utf8',

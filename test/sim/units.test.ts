@@ -8,7 +8,7 @@ import { CLI } from '../cli/process.js'
 const SEEDS = 60
 
 it(`${SEEDS} seeds leave no unit with two owners, or without one`, () => {
-  const flags = ['--scenario', 'units', '--nodes', '3..7', '--seeds', `${SEEDS}`, '--json']
+  const flags = ['--scenario', 'units', '--nodes', '3..7', '--seeds', `${SEEDS}`, '--workers', '1', '--json']
   const { stdout, stderr } = spawnSync(process.execPath, [CLI, 'simulate', ...flags], { encoding: 'utf8' })
   const lines = stdout.trim().split('\n')
   expect(lines.slice(0, -1), stderr).toEqual([])

@@ -19,6 +19,7 @@ interface SimulateFlags {
   readonly seed?: number
   readonly seeds: number
   readonly firstSeed: number
+  readonly workers?: number
   readonly nodes: NodeRange
   readonly scenario?: string
   readonly crash?: number
@@ -51,8 +52,9 @@ export function simulateCommand(): Command {
         .argParser(whole)
         .conflicts(['seeds', 'firstSeed']),
     )
-    .option('--seeds <count>', 'so many runs, on all cores', atLeastOne, 100)
+    .option('--seeds <count>', 'so many runs', atLeastOne, 100)
     .option('--first-seed <number>', 'the first of them', whole, 1)
+    .option('--workers <count>', 'at most so many at once (default: one for each core)', atLeastOne)
     .addOption(
       new Option('--nodes <n|min..max>', 'nodes at the start')
         .argParser(nodeRange)
@@ -115,7 +117,7 @@ async function run(command: Command, flags: SimulateFlags): Promise<void> {
   const plans = flags.plan === undefined ? drawn(command, flags) : given(command, flags.plan)
   process.exitCode = await simulate(plans, {
     ...flags,
-    workers: Math.min(availableParallelism(), plans.count),
+    workers: Math.min(availableParallelism(), plans.count, flags.workers ?? plans.count),
   })
 }
 
