@@ -26,8 +26,11 @@ export class DoubtedNewcomers {
     this.doubted = new Set(newcomers.filter((uid) => isAnyDowned || this.doubted.has(uid)))
   }
 
-  has(uid: Uid | undefined): boolean {
-    return uid !== undefined && this.doubted.has(uid)
+  /** One of them, or somebody unknown here, who may have been let in beside them. */
+  mayInclude(uid: Uid | undefined): boolean {
+    if (uid === undefined) return false
+    const isAnySilent = [...this.doubted].some((doubted) => this.env.isUnreachable(doubted))
+    return this.doubted.has(uid) || (isAnySilent && this.env.state.members.get(uid) === undefined)
   }
 
   /** The same verdict, which takes the lease if it hits one of them. */

@@ -286,7 +286,7 @@ export class DowningDriver {
     // Where only newcomers are missing nobody ends for want of the lease: it is asked for again after a quiet time.
     // But one of them that holds it is up, and removes this side.
     const areAllHere = observation.members.every((m) => m.reachable)
-    if (areAllHere && !this.doubted.has(answer.holder)) return this.timing.asked(env.nowMs, false)
+    if (areAllHere && !this.doubted.mayInclude(answer.holder)) return this.timing.asked(env.nowMs, false)
     const decided = decide(env.settings.downing, observation)
     const evidence = { ...decided.evidence, lease: 'refused', why: `without the lease: ${answer.detail}` }
     const reversed = { ...reverse(decided, observation), evidence }

@@ -171,11 +171,12 @@ describe('a silent newcomer that a downed member may have brought up', () => {
     expect([n1.terminated, machines.member(n1, newcomer)]).toEqual([undefined, undefined])
   })
 
-  it('ends this side where it holds the lease', () => {
-    const { n1, n2, n3, n4, newcomer, answer, refused, asked } = asksForNewcomer()
+  it.each(['it', 'a stranger'])('ends this side where %s holds the lease', (who) => {
+    const { n1, n2, n3, n4, newcomer, answer, asked } = asksForNewcomer()
+    const holder = who === 'it' ? newcomer.self.uid : '7fffffffffffffff'
     for (const node of [n1, n2, n3, n4]) {
       asked(node)
-      answer(node, refused(newcomer))
+      answer(node, { outcome: 'refused', holder, detail: 'taken' })
       expect(decisions(node).at(-1)).toEqual(['downReachable', 1])
     }
   })
