@@ -8,7 +8,7 @@ import { admissionOf } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { type ShellClock, systemClock } from '../time/clock.js'
 import { type AddonLoader, chooseTransport } from '../transport/choice.js'
-import { firstUid, nextUid } from '../transport/incarnation.js'
+import { nextUid } from '../transport/incarnation.js'
 import { loadAddon } from '../transport/native/load.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
 import { configurationOf } from './configuration.js'
@@ -59,7 +59,7 @@ export async function startMember<Node extends MemberNode>(
   const { options } = resolveOptions(given, () => loads(load))
   const appVersion = await awaitVersion(options)
   const choice = chooseTransport(options.transport, load)
-  const uid = firstUid()
+  const uid = nextUid(options.name)
   const nodeId = options.nodeId ?? `${options.advertise.host}/${uid}`
   const transportAs = (
     uid: Uid,
@@ -84,7 +84,7 @@ export async function startMember<Node extends MemberNode>(
     lastMembers: environment.lastMembers,
     setup: environment.setup,
     again: ({ address, tls, ...draw }) => {
-      const uid = nextUid(draw)
+      const uid = nextUid(options.name, draw)
       return { uid, transport: transportAs(uid, { ...placeAgain(options, address), tls }) }
     },
     makeMachine: (self, seeds, facts) =>

@@ -20,7 +20,7 @@ import type { AddressOption, Logger, TransportFactory } from '../options/types.j
 import { systemClock } from '../time/clock.js'
 import { chooseTransport } from '../transport/choice.js'
 import { withLanes } from '../transport/data/lane-status.js'
-import { firstUid } from '../transport/incarnation.js'
+import { nextUid } from '../transport/incarnation.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import { nativeAvailable } from '../transport/native/load.js'
 import type {
@@ -166,7 +166,7 @@ export function prepareTransport(options: MessageTransportOptions): PreparedTran
   const log = reader.optional('logger', logger, silent)
   const choice = chooseTransport(wanted)
   if (choice.fallbackReason !== undefined) log.warn({ name }, `native transport: ${choice.fallbackReason}`)
-  const uid = firstUid()
+  const uid = nextUid(name)
   const identity = { cluster: name, nodeId: nodeId ?? `${advertise.host}/${uid}`, uid }
   const transport = choice.create({
     identity,

@@ -102,6 +102,7 @@ test('starts again where it has begun from a state, and somebody brings a later 
 })
 
 const start = realNodes('latecomers', manual)
+const startAhead = realNodes('ahead', manual)
 
 test('a founder with an empty disk goes on from the state that a member brings afterwards', async () => {
   const ONE = Uint8Array.of(1)
@@ -121,9 +122,9 @@ test('a founder with an empty disk goes on from the state that a member brings a
   expect([...(await stock.request(ONE))]).toEqual([2])
 })
 
-test('founders with empty disks have rising fences, also after a uid was drawn ahead of the clock', async () => {
+test('founders with empty disks have rising fences, also where another cluster had a clock ahead', async () => {
   const date = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 10_000)
-  await start('ahead').finally(() => date.mockRestore())
+  await startAhead('ahead').finally(() => date.mockRestore())
   const fences: number[] = []
   for (const nodeId of ['a', 'b', 'c', 'd', 'e']) {
     const node = await start(nodeId)
