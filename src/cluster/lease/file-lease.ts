@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { spellingOf } from '../../options/spelling.js'
+import { type MachineClock, machineClock } from '../../time/machine-clock.js'
 import type { Lease } from './lease.js'
 import { LeaseLog } from './lease-log.js'
-import { type MachineClock, machineClock } from './machine-clock.js'
 import { TTL_MS } from './ttl.js'
 
 export interface FileLeaseOptions {

@@ -9,8 +9,8 @@ import { fileLeaseBy } from '../../../src/cluster/lease/file-lease.js'
 import { appendRecord, LEASE_LOG_BYTES_LONG, LeaseLog } from '../../../src/cluster/lease/lease-log.js'
 import { leaseMajority } from '../../../src/cluster/lease/lease-majority.js'
 import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
-import { type MachineClock, machineClock } from '../../../src/cluster/lease/machine-clock.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
+import { type MachineClock, machineClock } from '../../../src/time/machine-clock.js'
 
 const ignore = () => {}
 
