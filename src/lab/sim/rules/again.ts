@@ -60,7 +60,18 @@ export class OneClusterAgain implements Rule {
     this.countedAtMs = struckMs
     const views = this.sim.running.flatMap(({ state }) => state.members)
     const up = new Set(views.filter(({ status }) => status === 'up').map(({ uid }) => uid))
-    this.counted = new Set([...up].filter((uid) => !this.isRemoved(uid, up)))
+    const marked = this.sim.running.flatMap((node) => this.markedBehindCut(node))
+    this.counted = new Set([...up, ...marked].filter((uid) => !this.isRemoved(uid, up)))
+  }
+
+  /** A mark is a proposal: whom it hits counts on where no last word can be heard, and no lease has decided. */
+  private markedBehindCut(viewer: SimNode): readonly Uid[] {
+    if (this.settings.strategy === 'leaseMajority') return []
+    const marked = viewer.state.unreachable.filter(
+      ({ status, upNumber }) => status === 'down' && upNumber > 0,
+    )
+    const nodes = this.sim.nodes.filter((node) => marked.some(({ uid }) => uid === node.uid))
+    return nodes.filter((node) => this.faultOf(node, viewer) === 'closed').map(({ uid }) => uid)
   }
 
   /** Not by a minority: where one has taken the lease, the majority that it removes is still owed a cluster. */
