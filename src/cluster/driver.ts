@@ -61,6 +61,7 @@ export interface MachineFacts extends IdentityRules {
   readonly lastMembers?: readonly LastMember[]
   readonly clusterAt?: readonly Address[]
   readonly isClusterLater?: boolean
+  readonly wasRefereeAway?: boolean
   readonly metadata?: Metadata
 }
 

@@ -32,6 +32,7 @@ import {
 import type { ResolvedOptions } from './member-options.js'
 import { MembersMemory } from './members-memory.js'
 import type { Membership } from './membership.js'
+import { RefereeAbsence } from './referee-absence.js'
 
 /** What a node is made of; tests hand in their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
@@ -78,6 +79,7 @@ export class Incarnations {
   readonly #staying: StayingNode
   readonly #holder: Holder
   readonly #memory: MembersMemory
+  readonly #absence: RefereeAbsence
   readonly #comebacks: Comebacks
   readonly #sums = new CounterSums()
   /** Those that have ended and still count: they are not in the sums yet. */
@@ -107,6 +109,7 @@ export class Incarnations {
     this.#staying = staying
     this.#tls = options.tls
     this.#memory = new MembersMemory(parts.lastMembers, parts.clock, options.logger, options.rejoin)
+    this.#absence = new RefereeAbsence(options.downing, parts.clock, parts.lastMembers?.signOfLife)
     this.#comebacks = new Comebacks(options.rejoin, parts.random)
     this.#holder = this.#makeHolder()
     this.#current = new Incarnation(options, identity, parts, this.#holder)
@@ -146,7 +149,8 @@ export class Incarnations {
       if (fallbackReason !== undefined)
         logger.warn({ ...this.#current.identity }, `native transport: ${fallbackReason}`)
       if (signal?.aborted === true) onAbort()
-      if (this.#parts.lastMembers !== undefined) await this.#memory.load()
+      if (this.#parts.lastMembers !== undefined)
+        await Promise.all([this.#memory.load(), this.#absence.load()])
       if (!this.#current.hasEnded) void this.#current.start()
       await this.#admission.promise
     } finally {
@@ -206,9 +210,17 @@ export class Incarnations {
         return isNew()
       },
       takeSetup: () => staying.takeSetup(),
-      factsOf: (self) => ({ ...staying.factsOf(self), lastMembers: this.#memory.members }),
+      factsOf: (self) => ({
+        ...staying.factsOf(self),
+        lastMembers: this.#memory.members,
+        wasRefereeAway: this.#absence.wasAway(self.address),
+      }),
       sentTo: () => this.#memory.sentTo,
-      findSeeds: (self) => staying.findSeeds(self),
+      findSeeds: (self) => {
+        // A listener may have closed it.
+        if (!this.#current.hasEnded) this.#absence.listens(self.address)
+        return staying.findSeeds(self)
+      },
       noted: (event) => this.#note(event),
       finishWork: (done) => staying.finishWork(done),
       entered: () => this.#entered(),
@@ -237,6 +249,7 @@ export class Incarnations {
   #entered(): void {
     this.#memberSinceMs = this.#parts.clock.nowMs()
     this.#hasJoined = true
+    this.#absence.entered()
     this.#admission.resolve()
     if (this.#isFirst) return
     this.#staying.hub.publish({ type: 'rejoined', self: this.state.self })
@@ -247,6 +260,7 @@ export class Incarnations {
 
   #ended(ending: Ending): void {
     this.#staying.stopWork()
+    this.#absence.ended()
     this.#address = this.#current.address ?? this.#address
     if (ending.reason === 'yielded') this.#memory.forget(ending.next?.seeds)
     else if (ending.reason === 'left') this.#memory.settle(() => othersOf(this.state))

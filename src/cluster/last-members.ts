@@ -2,6 +2,7 @@
 import type { Uid } from '../core/address.js'
 import type { ClusterEvent, ClusterState, Member, MemberStatus } from '../core/model.js'
 import type { LastMember } from '../core/settings.js'
+import type { SignOfLife } from './referee-absence.js'
 
 /** Of those that are asked without a vote: those of a large cluster are too many. */
 const FORMER_MAX = 15
@@ -30,6 +31,7 @@ export interface LastMembersKeeper {
   write(members: readonly LastMember[]): void
   /** Resolves when what was to be written is, or cannot be. A node waits for it before it is closed. */
   settled?(): Promise<void>
+  readonly signOfLife?: SignOfLife
 }
 
 /**

@@ -157,9 +157,9 @@ export class FoundingQuorum {
     return DETECTED_WITHIN_MS + stableAfterMs + downRemovalMarginMs
   }
 
-  /** Whoever the strategy keeps is outside: the others have ended without it. */
+  /** Whoever the strategy keeps is outside: the others have ended without it, and had no time to found another cluster. */
   private hasTheOne(others: readonly Voter[]): boolean {
-    return this.keepsOne && this.mayEndSilent(others)
+    return this.keepsOne && this.mayEndSilent(others) && !this.env.settings.wasRefereeAway
   }
 
   private get keepsOne(): boolean {

@@ -22,7 +22,7 @@ import { CALLED_MAX } from './unaware-seeds.js'
 import { calleesOf, differing, type Electorate, electorateOf, VOTERS_MAX, type Voter } from './voters.js'
 
 /** An address must refuse for so long where a process that is starting again is expected there. */
-const REMEMBERED_REFUSES_MS = 15_000
+export const REMEMBERED_REFUSES_MS = 15_000
 
 const TELL_INTERVAL_MS = 10_000
 
@@ -381,7 +381,7 @@ export class Founding {
     if (!isAlone) return this.called.every((address) => this.outsiders.isHeardAt(address)) ? 0 : LISTEN_MS
     if (silentCount === 0) return LISTEN_MS
     const aloneMs = this.foundsAloneMs() - this.startedMs
-    return this.isReferee() ? Math.max(seedNodeTimeoutMs, this.quorum.quietMs()) : aloneMs
+    return this.decidesAsReferee() ? Math.max(seedNodeTimeoutMs, this.quorum.quietMs()) : aloneMs
   }
 
   private isSilentAt(address: Address): boolean {
@@ -399,8 +399,8 @@ export class Founding {
       : []
   }
 
-  private isReferee(): boolean {
-    return this.expected.refereeAmong(this.ownAddresses).length > 0
+  private decidesAsReferee(): boolean {
+    return !this.env.settings.wasRefereeAway && this.expected.refereeAmong(this.ownAddresses).length > 0
   }
 
   private foundsAloneMs(): number {

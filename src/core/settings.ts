@@ -62,6 +62,8 @@ export interface MachineSettings extends IdentityRules {
   readonly clusterAt: readonly Address[]
   /** That cluster was founded while this node was outside: it may go on, however many of `lastMembers` are outside as well. */
   readonly isClusterLater: boolean
+  /** This node is the referee, and its process was gone for so long that the others may have founded a cluster: it has one vote, like any. */
+  readonly wasRefereeAway: boolean
   /** How long a node that hears too few of those that decide with it waits before it founds a cluster without them; 0: for ever. */
   readonly foundAloneAfterMs: number
   /** False: where this cluster meets another of its name it only tells, and never gives way. */
@@ -123,6 +125,7 @@ export const MACHINE_DEFAULTS = {
   lastMembers: [],
   clusterAt: [],
   isClusterLater: false,
+  wasRefereeAway: false,
   foundAloneAfterMs: 120_000,
   yieldsToOthers: true,
   seedNodeTimeoutMs: 5000,

@@ -21,6 +21,7 @@ const TRANSPORT = /^src\/transport\//
 const DETECTORS = /^src\/detectors\//
 /** The virtual clock and the seeded generator stand below the memory transport; the simulator stands above the shell. */
 const CLOCK = /^src\/time\//
+const MACHINE_CLOCK = /^src\/machine-clock\.ts$/
 const SIM = /^src\/lab\/sim\//
 /** Who runs what: as pure as the core. */
 const WORK_MACHINE =
@@ -61,6 +62,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   detectors: { files: DETECTORS, may: [] },
   transport: { files: TRANSPORT, may: [ADDRESS, FRAMES, ERRORS, DETECTORS, CLOCK, NODE] },
   clock: { files: CLOCK, may: [] },
+  machineClock: { files: MACHINE_CLOCK, may: [NODE] },
   words: { files: /^src\/page\/words\.ts$/, may: [] },
   sim: {
     files: SIM,
@@ -151,7 +153,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   cluster: {
     files: CLUSTER,
-    may: [CORE, WIRE, TRANSPORT, CLOCK, DETECTORS, OPTIONS, MESSAGING, ERRORS, NODE],
+    may: [CORE, WIRE, TRANSPORT, CLOCK, MACHINE_CLOCK, DETECTORS, OPTIONS, MESSAGING, ERRORS, NODE],
   },
   client: {
     files: /^src\/client\//,
@@ -223,7 +225,7 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   // What stands on a member. Each knows the ones above it here.
   storage: {
     files: /^src\/services\/storage\//,
-    may: [ADDRESS, /^src\/wire\/crc32c\.ts$/, OPTIONS, ERRORS, NODE, /^classic-level$/],
+    may: [ADDRESS, /^src\/wire\/crc32c\.ts$/, MACHINE_CLOCK, OPTIONS, ERRORS, NODE, /^classic-level$/],
   },
   directory: {
     files: /^src\/services\/directory\//,

@@ -4,6 +4,7 @@
  */
 import { type Comeback, Comebacks } from '../../cluster/comebacks.js'
 import { lastMembersOf, othersOf, stayersOf, withFormer, withMissed } from '../../cluster/last-members.js'
+import { RefereeAbsence } from '../../cluster/referee-absence.js'
 import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../core/address.js'
 import type { Effect } from '../../core/machine-io.js'
 import type { LastMember } from '../../core/settings.js'
@@ -37,6 +38,10 @@ interface Host {
   /** All incarnations of its node, the newest last. */
   readonly lives: SimNode[]
   process: Process
+  /** On its disk: when a referee last gave a sign of life. */
+  aliveMs: number
+  /** Of its present process. */
+  absence?: RefereeAbsence
 }
 
 /** One node of the plan, as it stands. */
@@ -138,6 +143,7 @@ export class SimulatedFleet {
       sentTo: [],
       lives: [],
       process: this.newProcess(),
+      aliveMs: Number.NEGATIVE_INFINITY,
     }
     this.hosts.set(number, host)
     this.run(host, address)
@@ -153,6 +159,7 @@ export class SimulatedFleet {
   /** It stays down until it is started again, also where it was about to come back. */
   killed(node: SimNode): void {
     this.returning.delete(node)
+    this.hostOf(node)?.absence?.ended()
   }
 
   /** After a crash, by whoever looks after it. */
@@ -164,6 +171,7 @@ export class SimulatedFleet {
     if (this.plan.settings.dataDir === 'lost') {
       host.lastMembers = []
       host.sentTo = []
+      host.aliveMs = Number.NEGATIVE_INFINITY
     }
     host.process = this.newProcess()
     this.run(host, isElsewhere ? this.nextAddress() : node.address)
@@ -178,6 +186,7 @@ export class SimulatedFleet {
   /** A membership ends with the step under way: its process goes on as another incarnation, or ends and is started again. */
   ending(node: SimNode, ending: Ending): void {
     const host = this.hostOf(node)
+    host?.absence?.ended()
     if (host === undefined || ending.reason === 'left') return
     if (ending.reason === 'yielded') host.sentTo = ending.next?.seeds ?? []
     const comeback = this.comebackOf(host, node, ending)
@@ -223,12 +232,32 @@ export class SimulatedFleet {
       isFirst: host.lives.length === 0,
       isComeback: comeback !== undefined,
     }
-    const settings = { seeds, lastMembers, clusterAt, isClusterLater: comeback?.isClusterLater ?? false }
+    if (comeback === undefined || host.absence === undefined) host.absence = this.absenceOn(host)
+    const settings = {
+      seeds,
+      lastMembers,
+      clusterAt,
+      isClusterLater: comeback?.isClusterLater ?? false,
+      wasRefereeAway: host.absence.wasAway(address),
+    }
+    host.absence.listens(address)
     const node = this.sim.start({ nodeId, ...address, uid, settings })
     this.acquaintance.learn(node, asks)
     this.starts.set(node, this.latest)
     host.lives.push(node)
+    noteEntry(host, node)
     this.started()
+  }
+
+  private absenceOn(host: Host): RefereeAbsence {
+    const { sim } = this
+    const ageMs = sim.nowMs - host.aliveMs
+    const give = () => {
+      if (host.lives.at(-1)?.frozen !== true) host.aliveMs = sim.nowMs
+    }
+    const absence = new RefereeAbsence(sim.downing, sim.clock, { ageMs: async () => ageMs, give })
+    absence.recall(ageMs)
+    return absence
   }
 
   /** As the live shell draws it: by the wall clock, and above what it was refused for, and its last one. */
@@ -243,7 +272,9 @@ export class SimulatedFleet {
   /** The members that it sees have changed: it writes them down while it is one of them. */
   noteMembers(node: SimNode): void {
     const host = this.hostOf(node)
-    if (host?.lives.at(-1) === node) this.remember(host, node)
+    if (host?.lives.at(-1) !== node) return
+    this.remember(host, node)
+    noteEntry(host, node)
   }
 
   private remember(host: Host, { state, ended, machine }: SimNode): void {
@@ -290,4 +321,8 @@ export class SimulatedFleet {
     this.moved += 1
     return { host: OTHER_HOST, port: MOVED_PORT + this.moved }
   }
+}
+
+function noteEntry({ absence }: Host, { state }: SimNode): void {
+  if (state.self.status === 'up' || state.self.status === 'weaklyUp') absence?.entered()
 }

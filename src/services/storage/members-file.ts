@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { formatAddress, parseAddress, type UniqueAddress } from '../../core/address.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
 import { type OnFault, reasonOf, WriteWatch } from './faults.js'
+import { SignFile } from './sign-file.js'
 
 /** Raised when an older release could misunderstand a new file. Further fields are no such change. */
 const FORMAT = 1
@@ -23,6 +24,7 @@ interface LastMember extends Pick<UniqueAddress, 'nodeId' | 'address'> {
 }
 
 export class MembersFile {
+  readonly signOfLife: SignFile
   readonly #path: string
   readonly #cluster: string
   readonly #onFault: OnFault
@@ -36,6 +38,7 @@ export class MembersFile {
   /** Nothing is touched yet. The folder is made with the first write. */
   constructor(path: string, cluster: string, onFault: OnFault) {
     this.#path = path
+    this.signOfLife = new SignFile(`${path}.alive`, onFault)
     this.#cluster = cluster
     this.#onFault = onFault
     this.#watch = new WriteWatch(path, onFault)
@@ -77,7 +80,7 @@ export class MembersFile {
 
   /** Resolves when what was to be written is on disk, or was told to have failed. */
   async settled(): Promise<void> {
-    await this.#writing
+    await Promise.all([this.#writing, this.signOfLife.settled()])
   }
 
   async #writeAll(): Promise<void> {

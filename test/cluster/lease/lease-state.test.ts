@@ -10,7 +10,7 @@ import { appendRecord, LEASE_LOG_BYTES_LONG, LeaseLog } from '../../../src/clust
 import { leaseMajority } from '../../../src/cluster/lease/lease-majority.js'
 import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
-import { type MachineClock, machineClock } from '../../../src/time/machine-clock.js'
+import { type MachineClock, machineClock } from '../../../src/machine-clock.js'
 
 const ignore = () => {}
 

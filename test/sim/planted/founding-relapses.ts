@@ -291,7 +291,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'oneCluster',
     10,
     'core/founding.ts',
-    'return this.isReferee() ?',
+    'return this.decidesAsReferee() ?',
     'return true ?',
   ),
   relapse(
@@ -388,6 +388,14 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     1,
     'core/founding.ts',
     ' || this.nomination.holdsBack()',
+    '',
+  ),
+  relapse(
+    'referee-was-dead-for-long',
+    'oneCluster',
+    1,
+    'core/founding-quorum.ts',
+    ' && !this.env.settings.wasRefereeAway',
     '',
   ),
 ]

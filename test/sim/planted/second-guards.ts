@@ -76,4 +76,9 @@ export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
     find: "this.env.calls.keep('welcome', peer.address)",
     replace: '',
   },
+  'referee was no member': {
+    file: 'core/founding-quorum.ts',
+    find: ' && !this.env.settings.wasRefereeAway',
+    replace: '',
+  },
 }
