@@ -93,6 +93,7 @@ const LONG = [
   'contract/native',
   'contract/net-tls',
   'contract/native-tls',
+  'sim/plans',
   'sim/swarm',
   'sim/units',
 ].map((name) => join(ROOT, `test/${name}.test.ts`))
