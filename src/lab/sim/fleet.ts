@@ -40,6 +40,7 @@ interface Host {
   process: Process
   /** On its disk: when a referee last gave a sign of life. */
   aliveMs: number
+  hasForgotten: boolean
   /** Of its present process. */
   absence?: RefereeAbsence
 }
@@ -62,6 +63,8 @@ export interface Start {
   readonly isFirst: boolean
   /** In the process of the one before. */
   readonly isComeback: boolean
+  /** Its host has lost a disk that told of a cluster. */
+  readonly hasForgotten: boolean
 }
 
 /** What a process knows that its host does not. */
@@ -144,6 +147,7 @@ export class SimulatedFleet {
       lives: [],
       process: this.newProcess(),
       aliveMs: Number.NEGATIVE_INFINITY,
+      hasForgotten: false,
     }
     this.hosts.set(number, host)
     this.run(host, address)
@@ -169,6 +173,7 @@ export class SimulatedFleet {
     if (host?.lives.at(-1) !== node) return
     this.remember(host, node)
     if (this.plan.settings.dataDir === 'lost') {
+      host.hasForgotten ||= host.lastMembers.length + host.sentTo.length > 0
       host.lastMembers = []
       host.sentTo = []
       host.aliveMs = Number.NEGATIVE_INFINITY
@@ -231,6 +236,7 @@ export class SimulatedFleet {
       asks,
       isFirst: host.lives.length === 0,
       isComeback: comeback !== undefined,
+      hasForgotten: host.hasForgotten,
     }
     if (comeback === undefined || host.absence === undefined) host.absence = this.absenceOn(host)
     const settings = {

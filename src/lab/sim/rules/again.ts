@@ -177,5 +177,5 @@ export class OneClusterAgain implements Rule {
 }
 
 function knows({ state }: SimNode, { uid }: SimNode): boolean {
-  return state.members.some((member) => member.uid === uid)
+  return state.members.some((member) => member.uid === uid && member.status !== 'down')
 }

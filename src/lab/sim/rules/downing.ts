@@ -172,6 +172,6 @@ export class EndsHaveCauses implements Rule {
   private isExcused(node: SimNode, events: Step['events']): boolean {
     const told = events.find((event) => event.type === 'thisNodeQuarantined')
     const by = this.sim.nodes.find(({ uid }) => told?.type === 'thisNodeQuarantined' && uid === told.by.uid)
-    return by !== undefined && this.oneCluster.excuseOfPair(node, by) !== undefined
+    return by !== undefined && this.oneCluster.leansOn(this.oneCluster.excuseOfPair(node, by))
   }
 }

@@ -18,6 +18,8 @@ export type Excuse =
   | 'dataDirLost'
   /** Seeds were moved, and a new one was given a list with the address of no member. */
   | 'seedsMoved'
+  /** All seeds of a cluster were moved or taken away, and neither it nor the other one was given an address of a member. */
+  | 'noAddress'
 
 export class Excuses {
   /** How long runs have leaned on each. */

@@ -72,7 +72,7 @@ export class KeptStateGoesOn implements ShiftWatcher {
       this.forks.push([earlier, later])
     if (steps >= earlier.kept || this.haveForked(earlier, later)) return
     const isChosen =
-      oneCluster.excuseOfPair(earlier.node, later.node) !== undefined ||
+      oneCluster.leansOn(oneCluster.excuseOfPair(earlier.node, later.node)) ||
       oneCluster.mayBoth(earlier.node, later.node)
     if (earlier.node !== later.node && (isChosen || this.isQuorumLost(earlier, later)))
       return void this.forks.push([earlier, later])

@@ -18,6 +18,8 @@ export class OneCluster implements Rule {
   readonly excuses: Excuses
   /** How long there was more than one cluster for a reason that a user chose. */
   excusedMs = 0
+  /** Since the last tick. */
+  private readonly used = new Set<Excuse>()
   private readonly founders = new Map<SimNode, SimNode>()
   private readonly choices = new Map<SimNode, Excuse | undefined>()
   private readonly removed = new Map<SimNode, Set<Uid>>()
@@ -57,16 +59,22 @@ export class OneCluster implements Rule {
 
   tick(): void {
     const clusters = this.clusters()
-    const used = new Set<Excuse>()
+    const { used } = this
     for (const [i, cluster] of clusters.entries()) {
       for (const other of clusters.slice(i + 1)) {
-        const excuse = this.excuseOf(cluster, other)
-        if (excuse !== undefined) used.add(excuse)
+        this.leansOn(this.excuseOfClusters(cluster, other))
         this.expectApart(cluster, other)
       }
     }
     for (const excuse of used) this.excuses.use(excuse, TICK_MS)
     if (used.size > 0) this.excusedMs += TICK_MS
+    used.clear()
+  }
+
+  /** Whether there is an excuse. What it lets pass is counted, also where that is over before the next tick. */
+  leansOn(excuse: Excuse | undefined): boolean {
+    if (excuse !== undefined) this.used.add(excuse)
+    return excuse !== undefined
   }
 
   private expectApart(cluster: readonly SimNode[], other: readonly SimNode[]): void {
@@ -84,22 +92,25 @@ export class OneCluster implements Rule {
     }
   }
 
-  /** Each of these may run what there is once in a cluster: a user has chosen it, or neither cluster has an address of the other. */
+  /** Each of these may run what there is once in a cluster: a user has chosen it. */
   mayBoth(a: SimNode, b: SimNode): boolean {
     const excuse = this.excuseOfPair(a, b)
     const isParted = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
-    if (excuse === 'order' || (excuse === 'unsafeAutoDown' && isParted)) return true
+    if (isParted && (excuse === 'order' || excuse === 'unsafeAutoDown')) return this.leansOn(excuse)
     const clusters = this.clusters()
     // Whoever has been let in, and has yet to hear so, is in the cluster of those that know it.
     const [own, other] = [a, b].map((node) =>
       clusters.find((nodes) => nodes.some((member) => member === node || knows(member, node))),
     )
     if (own === undefined || other === undefined || own === other) return false
-    if (this.areStrangers(own, other) || this.excuseOf(own, other) !== undefined) return true
-    // Their users have moved all seeds, so neither could know of the other: from when they can they have as long to become one as after a cut.
-    return (
-      this.sim.nowMs < (this.strangeMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY) + MEETS_MS
-    )
+    return this.leansOn(this.excuseOfClusters(own, other))
+  }
+
+  private excuseOfClusters(own: readonly SimNode[], other: readonly SimNode[]): Excuse | undefined {
+    // From when strangers can know of each other they have as long to become one as after a cut.
+    const strangeMs = this.strangeMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY
+    const wereStrangers = this.areStrangers(own, other) || this.sim.nowMs < strangeMs + MEETS_MS
+    return this.excuseOf(own, other) ?? (wereStrangers ? 'noAddress' : undefined)
   }
 
   /** One has an address of the other, or of somebody through whom it gets one. */
@@ -177,7 +188,7 @@ export class OneCluster implements Rule {
     const founder = this.slept.get(node)
     if (founder === undefined || !isUp(node)) return
     const others = this.sim.running.filter((one) => isWorking(one) && this.founderOf(one) === founder)
-    if (others.length === 0 || this.excuseOf([node], others) !== undefined) return
+    if (others.length === 0 || this.leansOn(this.excuseOf([node], others))) return
     const names = others.map(({ nodeId }) => nodeId).join()
     throw new Violation(
       this.name,
@@ -213,8 +224,7 @@ export class OneCluster implements Rule {
         this.name,
         `${node.nodeId} founds a second cluster beside ${names}, and could have asked ${missed.nodeId}`,
       )
-    if (members.some((other) => this.excuses.of(this.memberOf(node), this.memberOf(other)) !== undefined))
-      return
+    if (this.leansOn(this.excuseOf([node], members))) return
     throw new Violation(
       this.name,
       `${node.nodeId} founds a second cluster beside ${names}, ${Math.round(this.sim.nowMs - startedMs)} ms after its start\n${this.sim.describe()}`,
@@ -229,11 +239,13 @@ export class OneCluster implements Rule {
   /** Where a founder has only done what its user chose. */
   private choiceOf(founder: SimNode): Excuse | undefined {
     const { startedMs = 0, isFirst = true } = this.fleet().startOf(founder) ?? {}
-    const { foundAloneAfterMs, dataDir } = this.settings
-    if (foundAloneAfterMs > 0 && this.sim.nowMs - startedMs >= 0.9 * foundAloneAfterMs)
-      return 'foundAloneAfterMs'
+    const { foundAloneAfterMs, driftPpmMax } = this.settings
+    const waitedMs = Math.ceil((this.sim.nowMs - startedMs) * (1 + driftPpmMax / 1e6))
+    if (foundAloneAfterMs > 0 && waitedMs >= foundAloneAfterMs) return 'foundAloneAfterMs'
     if (isFirst) return this.hasStaleSeeds(founder) ? 'seedsMoved' : undefined
-    return dataDir === 'lost' ? 'dataDirLost' : undefined
+    // Whoever is outside may have named the founder.
+    const voters = [founder, ...this.sim.running.filter(({ state }) => state.members.length === 0)]
+    return voters.some((node) => this.fleet().startOf(node)?.hasForgotten) ? 'dataDirLost' : undefined
   }
 
   private hasStaleSeeds(founder: SimNode): boolean {
@@ -254,7 +266,7 @@ export class OneCluster implements Rule {
     // Two sides that have removed each other can only count who is left of both.
     const excuse = this.excuses.of(this.memberOf(node), this.memberOf(other))
     const mayMiscount = excuse === 'unsafeAutoDown' || excuse === 'order'
-    if (own !== its && this.yielded.get(its) === own && !mayMiscount)
+    if (own !== its && this.yielded.get(its) === own && !(mayMiscount && this.leansOn(excuse)))
       throw new Violation(
         this.name,
         `the clusters of ${own.nodeId} and of ${its.nodeId} have both given way\n${this.sim.describe()}`,
@@ -267,7 +279,7 @@ export class OneCluster implements Rule {
     this.removed.set(node, removed.add(uid))
     const other = this.sim.running.find((one) => one.uid === uid)
     if (other === undefined || this.removed.get(other)?.has(node.uid) !== true) return
-    if (this.excuses.of(this.memberOf(node), this.memberOf(other)) !== undefined) return
+    if (this.leansOn(this.excuseOfPair(node, other))) return
     throw new Violation(
       'oneSideSurvives',
       `${node.nodeId} and ${other.nodeId} have removed each other, and both go on\n${this.sim.describe()}`,
