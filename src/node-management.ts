@@ -2,9 +2,11 @@
 import { Bootstrap, type BootstrapExplanation } from './bootstrap/bootstrap.js'
 import { type ContactAnswer, contactJson, memberContact } from './bootstrap/contact.js'
 import { Credentials } from './bootstrap/credentials.js'
+import { BOOTSTRAP_LIMITS } from './bootstrap/limits.js'
 import { Lookout } from './bootstrap/lookout.js'
 import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from './bootstrap/options.js'
 import { waitingText } from './bootstrap/waiting.js'
+import type { Seeker } from './cluster/incarnation.js'
 import type { FindSeeds } from './cluster/incarnations.js'
 import type { Membership } from './cluster/membership.js'
 import { type Address, formatAddress, parseAddress, type UniqueAddress } from './core/address.js'
@@ -89,7 +91,7 @@ export class NodeManagement {
   }
 
   /** The server is opened for the first incarnation, and stays; the seeds are looked for by each. */
-  readonly findSeeds: FindSeeds = async (node, self, publish, lookFor) => {
+  readonly findSeeds: FindSeeds = async (node, self, publish, lookFor, seeker) => {
     if (this.#bootstrap !== undefined) this.#refuseHiddenServer(self.address)
     const isFirst = this.#opening === undefined
     this.#stop()
@@ -102,7 +104,7 @@ export class NodeManagement {
     // Given up meanwhile: whoever does that also closes the server.
     if (this.#isOver || this.#search !== search) return undefined
     if (isFirst) publish({ type: 'managementListening', url: server.url, host: server.host })
-    const seeds = await search?.seeds(server.port)
+    const seeds = await search?.seeds(server.port, node, seeker)
     if (this.#bootstrap !== undefined && !this.#isOver && this.#search === search) {
       const contactPoint = { host: self.address.host, port: server.port }
       const clock = { clock: systemClock, random: Math.random }
@@ -230,7 +232,7 @@ class SeedSearch {
   }
 
   /** `port` is that of the management server. */
-  seeds(port: number): Promise<readonly Address[]> {
+  seeds(port: number, node: Membership, seeker: Seeker): Promise<readonly Address[]> {
     return new Promise((resolve, reject) => {
       const bootstrap = new Bootstrap(this.#options, {
         cluster: this.#cluster,
@@ -239,6 +241,8 @@ class SeedSearch {
         credentials: this.#credentials,
         clock: systemClock,
         random: Math.random,
+        lastMembers: seeker.lastMembers,
+        takePart: seeker.takePart,
         waits: (waiting) =>
           this.#publish({ type: 'bootstrapWaiting', waitsFor: waiting.for, why: waitingText(waiting) }),
         decided: (decision, seeds) => {
@@ -251,7 +255,15 @@ class SeedSearch {
       })
       this.#bootstrap = bootstrap
       bootstrap.start()
+      seeker.onceInside(() => bootstrap.join(this.#seedsIn(node)))
     })
+  }
+
+  /** Of a node that has just come to a cluster: a founder is alone in it. */
+  #seedsIn({ state }: Membership): readonly Address[] {
+    const others = state.members.filter(({ uid }) => uid !== this.#self.uid)
+    const seeds = others.length === 0 ? [this.#self] : others.slice(0, BOOTSTRAP_LIMITS.membersNamedMax)
+    return seeds.map(({ address }) => address)
   }
 
   stop(): void {

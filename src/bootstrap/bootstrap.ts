@@ -1,5 +1,7 @@
 /** The coordinator among real contact points: asks them, asks discovery, keeps its timer, and tells what becomes of it. */
 import { type Address, formatAddress, type UniqueAddress } from '../core/address.js'
+import type { FoundingPart } from '../core/machine-io.js'
+import type { LastMember } from '../core/settings.js'
 import { SkeinError } from '../errors.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer, readAsker } from './contact.js'
@@ -34,6 +36,8 @@ export interface BootstrapParts {
   readonly credentials?: Credentials
   readonly clock: ShellClock
   readonly random: () => number
+  readonly lastMembers?: readonly LastMember[]
+  readonly takePart?: (part: FoundingPart, others: readonly Address[]) => void
   readonly waits: (waiting: Waiting) => void
   readonly decided: (decision: 'found' | 'join', seeds: readonly Address[]) => void
   readonly gaveUp: (error: SkeinError) => void
@@ -50,10 +54,10 @@ export class Bootstrap {
   #isMember = false
 
   constructor(options: ResolvedBootstrapOptions, parts: BootstrapParts) {
-    const { cluster, self, random, clock } = parts
+    const { cluster, self, random, clock, lastMembers = [] } = parts
     this.#options = options
     this.#parts = parts
-    this.#coordinator = new Coordinator({ ...options, cluster, self, random })
+    this.#coordinator = new Coordinator({ ...options, cluster, self, random, lastMembers })
     this.#questioner = new Questioner(options.probeTimeoutMs, parts.credentials)
     this.#timer = new OneTimer(clock, () => this.#handle())
   }
@@ -73,7 +77,7 @@ export class Bootstrap {
     this.#handle({ type: 'asked', by: readAsker(from) })
   }
 
-  /** An operator's word. False when it comes too late. */
+  /** An operator's word, or what has come about without the bootstrap. False when it comes too late. */
   join(seeds: readonly Address[]): boolean {
     if (this.#coordinator.waiting === undefined) return false
     this.#handle({ type: 'told', seeds })
@@ -130,6 +134,8 @@ export class Bootstrap {
         return this.#parts.waits(effect.waiting)
       case 'decided':
         return this.#parts.decided(effect.decision, effect.seeds)
+      case 'takePart':
+        return this.#parts.takePart?.(effect.part, effect.others)
       case 'gaveUp':
         return this.#parts.gaveUp(this.#timeout(effect.waiting))
       case 'over':

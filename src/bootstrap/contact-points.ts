@@ -178,6 +178,11 @@ export class ContactPoints {
     return [...byUid.values()]
   }
 
+  /** Somebody has neither answered nor failed to. */
+  hasUnasked(): boolean {
+    return this.others().some(({ answer, failures }) => answer === undefined && failures === 0)
+  }
+
   /** Who has no usable answer. */
   silent(nowMs: number): readonly ContactPoint[] {
     return this.others().filter((point) => point.answer === undefined || nowMs > point.freshUntilMs)

@@ -1,5 +1,6 @@
 /** What goes into the coordinator and what comes out of it: plain data, so that a live node and a test drive the same code. */
 import type { Address } from '../core/address.js'
+import type { FoundingPart } from '../core/machine-io.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import type { Waiting } from './waiting.js'
 
@@ -12,7 +13,7 @@ export type BootstrapInput =
   | { readonly type: 'silent'; readonly contactPoint: Address; readonly fault: string }
   /** Somebody has asked this node. */
   | { readonly type: 'asked'; readonly by: Asker | undefined }
-  /** An operator names members to join through. */
+  /** An operator names members to join through, or the node has come to a cluster by those that it remembers. */
   | { readonly type: 'told'; readonly seeds: readonly Address[] }
   /** This node has founded its cluster: the others may know. */
   | { readonly type: 'founded' }
@@ -25,6 +26,8 @@ export type BootstrapEffect =
   /** What it waits for is of another kind than before. */
   | { readonly type: 'waits'; readonly waiting: Waiting }
   | { readonly type: 'decided'; readonly decision: 'found' | 'join'; readonly seeds: readonly Address[] }
+  /** The node is to speak with the members that it remembers, and with these. */
+  | { readonly type: 'takePart'; readonly part: FoundingPart; readonly others: readonly Address[] }
   | { readonly type: 'gaveUp'; readonly waiting: Waiting }
   /** There is nothing left to do. */
   | { readonly type: 'over' }

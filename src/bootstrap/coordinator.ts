@@ -7,27 +7,19 @@
  * ones are a majority, no two nodes have enough of them at once, whatever discovery tells whom. The lowest address alone, Akka's
  * rule, does not give that where nodes see different lists.
  */
-import {
-  type Address,
-  compareAddress,
-  formatAddress,
-  sameAddress,
-  type Uid,
-  type UniqueAddress,
-} from '../core/address.js'
+import { type Address, compareAddress, formatAddress, sameAddress, type Uid } from '../core/address.js'
 import { Ballot, type Candidate } from './ballot.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import { type ContactPoint, ContactPoints } from './contact-points.js'
 import type { BootstrapEffect, BootstrapInput } from './coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
+import { Recollection, type RecollectionSettings } from './recollection.js'
 import type { Waiting } from './waiting.js'
 
-export interface CoordinatorSettings {
+export interface CoordinatorSettings extends RecollectionSettings {
   readonly cluster: string
-  readonly self: UniqueAddress
   readonly requiredContactPoints: number
   readonly contactAllPoints: boolean
-  readonly newClusterEnabled: boolean
   readonly stableMarginMs: number
   readonly probeIntervalMs: number
   readonly probeTimeoutMs: number
@@ -46,6 +38,7 @@ export class Coordinator {
   readonly #settings: CoordinatorSettings
   readonly #points: ContactPoints
   readonly #ballot: Ballot
+  readonly #recollection: Recollection
   #phase: 'deciding' | 'decided' | 'telling' | 'over' = 'deciding'
   #startedMs: number | undefined
   #changedMs = 0
@@ -63,6 +56,7 @@ export class Coordinator {
   constructor(settings: CoordinatorSettings) {
     this.#settings = settings
     this.#points = new ContactPoints(settings)
+    this.#recollection = new Recollection(settings)
     this.#ballot = new Ballot(settings.self.uid, ({ address }) => {
       const point = this.#points.others().find(({ answer }) => answer && sameAddress(answer.address, address))
       return point && { askedMs: point.heardMs, founder: point.answer?.founder }
@@ -115,6 +109,7 @@ export class Coordinator {
       members: [],
       mayFound: newClusterEnabled && isOutside,
       founder: isOutside ? founder : undefined,
+      ...(this.#recollection.goesByMemory && { goesByMemory: true }),
     }
   }
 
@@ -122,6 +117,7 @@ export class Coordinator {
     this.#startedMs = nowMs
     this.#lookupDueMs = nowMs
     this.#changedMs = nowMs
+    this.#recollect(nowMs)
   }
 
   /** When time alone can change what is decided. */
@@ -231,6 +227,7 @@ export class Coordinator {
   #decide(nowMs: number): void {
     const members = this.#members(nowMs)
     if (members.length > 0) return this.#conclude('join', members)
+    this.#recollect(nowMs)
     const waiting = this.#obstacle(nowMs)
     const { self, timeoutMs } = this.#settings
     if (waiting === undefined) return this.#conclude('found', [self.address])
@@ -257,15 +254,30 @@ export class Coordinator {
     return [...named.values()]
   }
 
+  #recollect(nowMs: number): void {
+    const { requiredContactPoints, contactAllPoints, stableMarginMs, probeTimeoutMs } = this.#settings
+    const outside = this.#points.fresh(nowMs).filter(({ members }) => members.length === 0)
+    const stillMs = nowMs - this.#changedMs
+    // Silent hosts are asked a few at a time, which takes minutes where there are hundreds.
+    const isWhole = this.#lookupFault === '' && (!this.#points.hasUnasked() || stillMs >= 2 * probeTimeoutMs)
+    const isShort =
+      outside.length + 1 < requiredContactPoints ||
+      (contactAllPoints && this.#points.silent(nowMs).length > 0)
+    const isStuck = isShort && stillMs >= stableMarginMs
+    this.#effects.push(...this.#recollection.review({ outside, isWhole, isStuck }))
+  }
+
   /** What keeps this node from founding a cluster; undefined when nothing does. */
   #obstacle(nowMs: number): Waiting | undefined {
     const { requiredContactPoints: required, stableMarginMs, contactAllPoints, self } = this.#settings
     const nodes = this.#outside(nowMs)
     const silent = this.#points.silent(nowMs).map(({ address, fault }) => ({ address, fault }))
-    const founder = nodes.length < required ? undefined : lowest(nodes)
+    const remembered = this.#recollection.waiting
+    const founder = nodes.length < required || remembered !== undefined ? undefined : lowest(nodes)
     const isFounder = founder?.uid === self.uid
     this.#points.leaveTo(isFounder ? undefined : founder?.uid)
     if (this.#lookupFault !== '') return { for: 'discovery', fault: this.#lookupFault }
+    if (remembered !== undefined) return remembered
     if (nodes.length < required) return { for: 'contactPoints', answering: nodes.length, required, silent }
     const remainingMs = Math.ceil(this.#changedMs + stableMarginMs - nowMs)
     this.#askNamed(founder?.uid)
@@ -305,6 +317,7 @@ export class Coordinator {
 
   /** Whom this node would have found the cluster; nobody before it has heard of enough. */
   #choice(nowMs: number): Candidate | undefined {
+    if (this.#recollection.waiting !== undefined) return undefined
     const nodes = this.#outside(nowMs)
     return nodes.length >= this.#settings.requiredContactPoints ? lowest(nodes) : undefined
   }
@@ -330,7 +343,7 @@ export class Coordinator {
   }
 
   #conclude(decision: 'found' | 'join', seeds: readonly Address[]): void {
-    this.#effects.push({ type: 'decided', decision, seeds })
+    this.#effects.push({ type: 'decided', decision, seeds }, ...this.#recollection.conclude(decision))
     if (decision === 'join') this.#end()
     else this.#phase = 'decided'
   }
@@ -338,10 +351,8 @@ export class Coordinator {
   /** Not before discovery and everybody have been asked once: until then it is always for want of answers. */
   #report(waiting: Waiting): void {
     if (this.#reported === waiting.for) return
-    const isUnasked = this.#points
-      .others()
-      .some(({ answer, failures }) => answer === undefined && failures === 0)
-    if (waiting.for === 'contactPoints' && isUnasked) return
+    const wantsAnswers = waiting.for === 'contactPoints' || waiting.for === 'lastMembers'
+    if (wantsAnswers && this.#points.hasUnasked()) return
     if (waiting.for === 'discovery' && this.#lookupFailures === 0) return
     this.#reported = waiting.for
     this.#effects.push({ type: 'waits', waiting })

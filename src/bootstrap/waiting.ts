@@ -21,6 +21,8 @@ export type Waiting =
   | { readonly for: 'agreement'; readonly agreeing: number; readonly required: number }
   /** There is no cluster yet, and none of those that answer may found one. */
   | { readonly for: 'cluster' }
+  /** The members of the last cluster decide: of this node's, or of the one that `by` remembers. */
+  | { readonly for: 'lastMembers'; readonly missing: readonly string[]; readonly by?: Address }
 
 export interface SilentPoint {
   readonly address: Address
@@ -49,7 +51,17 @@ export function waitingText(waiting: Waiting): string {
       return `this node is to found the cluster, but only ${waiting.agreeing} of ${waiting.required} contact points agree: the others see somebody else, or too few`
     case 'cluster':
       return 'no contact point belongs to a cluster, and newClusterEnabled is false for all that answer: start one that may found it'
+    case 'lastMembers':
+      return `${lastMembersText(waiting.missing, waiting.by)}. Where they are gone for good, \`skein found\` ends the wait`
   }
+}
+
+function lastMembersText(missing: readonly string[], by: Address | undefined): string {
+  if (by !== undefined)
+    return `${formatAddress(by)} remembers a cluster, whose members decide on the next one`
+  const more = missing.length > NAMED_MAX ? ` and ${missing.length - NAMED_MAX} more` : ''
+  const who = missing.length === 0 ? 'contact points' : `${missing.slice(0, NAMED_MAX).join(', ')}${more}`
+  return `the members of the last cluster decide on the next one; missing: ${who}`
 }
 
 function silentText(silent: readonly SilentPoint[]): string {

@@ -3,7 +3,7 @@
  * closed; whatever ends it closes the transport exactly once. What users hold on to outlives it, and is in `member-node.ts`.
  */
 import type { Address, UniqueAddress } from '../core/address.js'
-import type { NextIncarnation } from '../core/machine-io.js'
+import type { FoundingPart, NextIncarnation } from '../core/machine-io.js'
 import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../core/model.js'
 import type { LastMember } from '../core/settings.js'
 import { isThenable } from '../messaging/bytes.js'
@@ -59,6 +59,15 @@ export interface Ending extends Closed {
   readonly next?: NextIncarnation | undefined
 }
 
+/** An incarnation, to whoever looks for its seeds. */
+export interface Seeker {
+  readonly lastMembers: readonly LastMember[]
+  /** It speaks with the members that it remembers, and with `others`, before it has seeds. */
+  takePart(part: FoundingPart, others: readonly Address[]): void
+  /** `listener` is called when it has been let in, or has founded a cluster. */
+  onceInside(listener: () => void): void
+}
+
 /** The node whose incarnation it is: all that outlives this one. */
 export interface Holder {
   readonly hub: EventHub
@@ -74,7 +83,7 @@ export interface Holder {
   /** Where an earlier process was to join a cluster. */
   sentTo(): readonly Address[]
   /** Undefined: the seeds of the options. */
-  findSeeds(self: UniqueAddress): Promise<readonly Address[] | undefined> | undefined
+  findSeeds(self: UniqueAddress, seeker: Seeker): Promise<readonly Address[] | undefined> | undefined
   /** Told before everybody else. */
   noted(event: ClusterEvent): void
   /** Before the exit. */
@@ -118,6 +127,7 @@ export class Incarnation {
   #address: Address | undefined
   /** Its seeds are known, and asked. */
   #hasEntered = false
+  #onInside: (() => void) | undefined
   /** True from the first time it was up or weakly up. */
   #member = false
   #ending: Ending | undefined
@@ -326,7 +336,7 @@ export class Incarnation {
     this.#holder.hub.publish({ type: 'listening', self, transport: transport.kind })
     void this.#checkLease()
     const seeds = this.#seedsFrom([address])
-    const finding = this.#holder.findSeeds(self)
+    const finding = this.#holder.findSeeds(self, this.#asSeeker(self))
     if (finding === undefined) this.#enter(seeds)
     const early = this.#early
     this.#early = []
@@ -338,6 +348,19 @@ export class Incarnation {
         this.#enter(found === undefined ? seeds : [...this.#firstSeeds, ...found]),
       (error) => this.fail(error),
     )
+  }
+
+  #asSeeker(self: UniqueAddress): Seeker {
+    return {
+      lastMembers: this.#holder.factsOf(self).lastMembers ?? [],
+      takePart: (part, others) => {
+        if (!this.#hasEntered) this.submit({ type: 'join', seeds: [...this.#firstSeeds, ...others], part })
+      },
+      onceInside: (listener) => {
+        if (this.isInside) listener()
+        else this.#onInside = listener
+      },
+    }
   }
 
   /** It reads the state of a machine that never runs: the one that does is made of what it has set. */
@@ -354,7 +377,7 @@ export class Incarnation {
   #enter(seeds: readonly Address[]): void {
     if (this.#hasEntered) return
     this.#hasEntered = true
-    this.#joinWatch.start(this.machine, seeds)
+    if (!this.#member) this.#joinWatch.start(this.machine, seeds)
     this.submit({ type: 'join', seeds })
   }
 
@@ -389,6 +412,10 @@ export class Incarnation {
   #batch(apply: () => void): void {
     this.#holder.hub.batch(apply, () => this.#holder.state)
     if (this.#member || this.#ending !== undefined) return
+    if (this.#onInside !== undefined && this.isInside) {
+      this.#parts.defer(this.#onInside)
+      this.#onInside = undefined
+    }
     if (this.machine.self().status === 'joining') return
     this.#member = true
     this.#joinMs = this.#parts.clock.nowMs() - this.#startedAtMs

@@ -19,6 +19,7 @@ import {
   Incarnation,
   type IncarnationParts,
   type NodeIdentity,
+  type Seeker,
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
 import {
@@ -61,6 +62,7 @@ export type FindSeeds = (
   self: UniqueAddress,
   publish: (event: ShellEvent) => void,
   lookFor: (others: readonly Address[]) => void,
+  seeker: Seeker,
 ) => Promise<readonly Address[] | undefined>
 
 /** What stays of a node while its incarnations come and go. */
@@ -216,10 +218,10 @@ export class Incarnations {
         wasRefereeAway: this.#absence.wasAway(self.address),
       }),
       sentTo: () => this.#memory.sentTo,
-      findSeeds: (self) => {
+      findSeeds: (self, seeker) => {
         // A listener may have closed it.
         if (!this.#current.hasEnded) this.#absence.listens(self.address)
-        return staying.findSeeds(self)
+        return staying.findSeeds(self, seeker)
       },
       noted: (event) => this.#note(event),
       finishWork: (done) => staying.finishWork(done),

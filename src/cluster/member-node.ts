@@ -350,13 +350,14 @@ export class MemberNode extends NodeEvents implements Membership {
         return setup && (() => setup(this))
       },
       factsOf: (self) => ({ ...this.identityRules(self), metadata: this.#metadata }),
-      findSeeds: (self) =>
+      findSeeds: (self, seeker) =>
         this.#parts.findSeeds?.(
           this,
           self,
           (event) => this.#hub.publish(event),
           // A member that is told to join goes on as it is, and calls there.
           (seeds) => this.#life.submit({ type: 'join', seeds }),
+          seeker,
         ),
       noted: (event) => {
         this.#members.onClusterEvent(event)

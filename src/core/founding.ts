@@ -11,6 +11,7 @@ import { type Env, earliest } from './env.js'
 import { ExpectedClusters } from './expected-clusters.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import { FoundingVotes } from './founding-votes.js'
+import type { FoundingPart } from './machine-io.js'
 import type { Message } from './model.js'
 import { Moves } from './moves.js'
 import { NextVoters } from './next-voters.js'
@@ -51,6 +52,7 @@ export class Founding {
   private readyMs: number | undefined
   private toldMs: number | undefined
   private ordered = false
+  private part: FoundingPart = 'stands'
 
   constructor(env: Env) {
     this.env = env
@@ -69,6 +71,7 @@ export class Founding {
     this.nomination = new Nomination(env, this.outsiders, this.refusals, {
       electorate: () => this.electorate,
       heard: () => this.heardVoters(),
+      onlyVotes: () => this.part === 'votes',
       standing: () => this.standing(),
       sinceMs: () => this.startedMs,
     })
@@ -96,13 +99,24 @@ export class Founding {
     })
   }
 
-  start(): void {
+  start(part = this.part): void {
+    this.part = part
     this.startedMs = this.env.nowMs
     this.silent.start()
     this.expected.start()
     this.chooseVoters()
     // Before the first question: the answers count only if they are younger than this node's own candidacy.
     this.nomination.choose()
+  }
+
+  /** With other seeds. For another part all waits begin anew: whom discovery has just named has not been heard yet. */
+  goOn(part = this.part): void {
+    if (part === this.part) this.chooseVoters()
+    else this.start(part)
+  }
+
+  private get standsBack(): boolean {
+    return this.part === 'asks' || this.part === 'votes'
   }
 
   /** Time that was not ours is not time in which others were silent, or ended. It may be told of twice: by a late deadline, and by the clock. */
@@ -135,7 +149,7 @@ export class Founding {
 
   /** True while it may come to this node to found a cluster: the time to join does not run out meanwhile. */
   get mayFound(): boolean {
-    return this.electorate.isVoter || this.electorate.rest.length > 0
+    return this.electorate.isVoter || this.electorate.rest.length > 0 || this.standsBack
   }
 
   /** This node would found the cluster itself, if enough others agreed. */
@@ -221,7 +235,7 @@ export class Founding {
   /** Whom this node names to whoever asks; `NO_UID` where that is nobody. `hearsMember`: a cluster is there to be joined. */
   tell(hearsMember: boolean): { readonly named: Uid; readonly remembers?: boolean } {
     const remembers = this.nomination.remembers ? { remembers: true } : {}
-    const choice = this.nomination.choose()
+    const choice = this.part === 'asks' ? undefined : this.nomination.choose()
     if (choice === undefined || hearsMember || this.expected.at().length > 0 || !this.votes.consents())
       return { named: NO_UID, ...remembers }
     this.nomination.name(choice)
@@ -231,7 +245,9 @@ export class Founding {
   /** Why this node founds a cluster now; undefined while it does not. `hearsMember`: a cluster is there to be joined. */
   decide(hearsMember: boolean): string | undefined {
     if (this.ordered) return 'an operator has told it to'
-    const others = this.votersToHear(hearsMember)
+    if (this.part === 'founds' && !hearsMember && this.expected.at().length === 0)
+      return 'the bootstrap has decided so'
+    const others = this.standsBack ? undefined : this.votersToHear(hearsMember)
     const needsNobody = others?.length === 0 && (!this.areRestCalled || this.areRestOut())
     this.nomination.notice.give(needsNobody && this.nomination.remembers)
     const why = others === undefined || this.nomination.holdsBack() ? undefined : this.reason(others)
@@ -430,6 +446,7 @@ export class Founding {
 
   private chooseVoters(): void {
     this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn, this.passed.length)
+    if (this.standsBack) this.electorate = { ...this.electorate, isVoter: false }
     this.nextVoters.reached(this.electorate, this.passed.length)
     const known = this.called.filter((address) => !this.isOwn(address))
     this.called = differing([...calleesOf(this.env.settings, this.env.seeds, this.isOwn), ...known])

@@ -7,6 +7,7 @@ import { differences, digestOf } from './configuration.js'
 import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
 import { Founding } from './founding.js'
+import type { FoundingPart } from './machine-io.js'
 import type { Delta, JoinRefusal, JoinRequest, MemberEntry, Message } from './model.js'
 import type { LastMember } from './settings.js'
 import { Stranding } from './stranding.js'
@@ -76,17 +77,19 @@ export class Joining {
     return this.phase === 'done'
   }
 
-  start(): void {
-    if (this.phase !== 'idle') return
+  start(part?: FoundingPart): void {
+    if (this.done) return
     const { settings, nowMs } = this.env
-    this.phase = 'seeking'
-    this.startedMs = nowMs
-    this.env.dates.start(nowMs)
-    this.patienceMs = nowMs
-    this.retryAtMs = nowMs + settings.joinRetryMs
-    this.founding.start()
+    if (this.phase === 'idle') {
+      this.phase = 'seeking'
+      this.startedMs = nowMs
+      this.env.dates.start(nowMs)
+      this.patienceMs = nowMs
+      this.retryAtMs = nowMs + settings.joinRetryMs
+      this.founding.start(part)
+    } else this.founding.goOn(part)
     for (const address of this.founding.callees()) this.env.calls.connect('joining', address)
-    this.askAll()
+    if (this.phase === 'seeking') this.askAll()
     this.foundIfDue()
   }
 

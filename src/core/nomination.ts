@@ -22,6 +22,8 @@ interface Voters {
   heard(): readonly UniqueAddress[]
   /** Those whose processes may be there. */
   standing(): readonly Voter[]
+  /** This node founds nothing, and its seeds are those that may. */
+  onlyVotes(): boolean
   /** Since when they are asked. */
   sinceMs(): number
 }
@@ -202,7 +204,15 @@ export class Nomination {
     return compareAddress(address, this.env.settings.self.address) < 0 && mayStand
   }
 
+  private lowestSeed(): UniqueAddress | undefined {
+    return this.outsiders
+      .thatRemember()
+      .filter(({ address }) => this.env.seeds.some((seed) => compareAddress(seed, address) === 0))
+      .sort((a, b) => compareAddress(a.address, b.address))[0]
+  }
+
   private lowest(): UniqueAddress | undefined {
+    if (this.voters.onlyVotes()) return this.lowestSeed()
     const heard = this.voters.heard().filter(({ uid }) => this.mayStand(uid))
     // Whoever has left the others leaves it to them: they may not know of it.
     const isFree = this.voters.electorate().isVoter && !(this.voters.electorate().hasLeft && heard.length > 0)

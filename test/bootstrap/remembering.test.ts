@@ -1,0 +1,157 @@
+/** Real nodes that find each other by discovery, and have been a cluster before. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { type Cluster, type JoinOptions, joinCluster, keepMajority } from '../../src/index.js'
+import { freePorts } from '../../src/lab/live/free-ports.js'
+import { QUICK, recordingLogger, statuses, waitFor } from '../cluster/support.js'
+
+const FAST = { probeIntervalMs: 100, stableMarginMs: 500, lookupIntervalMs: 100, probeTimeoutMs: 2000 }
+const FOUNDS = /^founds a cluster:/
+/** Ports are free for seconds between two starts, and other tests draw theirs on 127.0.0.1. */
+const HOST = process.platform === 'linux' ? '127.0.16.1' : '127.0.0.1'
+const PORTS_OF_FLEET = 9
+/** For all at once: a port that one test has given back must not be drawn by another. */
+const ports = await freePorts(12 * PORTS_OF_FLEET, HOST)
+
+type Bootstrap = Partial<NonNullable<JoinOptions['bootstrap']>>
+
+/** Three nodes, all of which are required. None founds a cluster for having waited long. */
+class Fleet {
+  readonly nodes: Cluster[] = []
+  readonly log = recordingLogger()
+  readonly #ports = ports.splice(0, PORTS_OF_FLEET)
+  readonly #dir = mkdtempSync(join(tmpdir(), 'skein-remembering-'))
+  readonly #ended = new AbortController()
+  isDiscoveryDown = false
+  hasMoved = false
+
+  static async formed(): Promise<Fleet> {
+    const fleet = new Fleet()
+    await fleet.form([0, 1, 2])
+    return fleet
+  }
+
+  async start(i: number, bootstrap: Bootstrap = {}): Promise<void> {
+    const lookup = async () => {
+      if (this.isDiscoveryDown) throw new Error('no name server')
+      return this.#ports.slice(0, 3).map((port) => ({ host: HOST, port }))
+    }
+    this.nodes[i] = await joinCluster({
+      name: 'remembering',
+      nodeId: `n${i}`,
+      listen: `${HOST}:${this.#ports[i + (this.hasMoved ? 6 : 3)]}`,
+      management: { listen: `${HOST}:${this.#ports[i]}` },
+      bootstrap: { ...FAST, ...bootstrap, discovery: { name: 'list', lookup }, requiredContactPoints: 3 },
+      downing: keepMajority({ stableAfterMs: 3000 }),
+      dataDir: join(this.#dir, `${i}`),
+      foundAloneAfterMs: false,
+      rejoin: true,
+      dial: QUICK.dial,
+      logger: this.log.logger,
+      signal: this.#ended.signal,
+    })
+  }
+
+  /** Starts these, of which exactly one is to found a cluster. */
+  async form(numbers: readonly number[], bootstrapOf = (_: number): Bootstrap => ({})): Promise<void> {
+    const before = this.said(FOUNDS)
+    await Promise.all(numbers.map((i) => this.start(i, bootstrapOf(i))))
+    await this.areOne(numbers)
+    expect(this.said(FOUNDS) - before).toBe(1)
+  }
+
+  areOne(numbers: readonly number[]): Promise<void> {
+    const states = () => numbers.map((i) => this.nodes[i]!.state)
+    const up = numbers.map(() => 'up').join()
+    return waitFor(() => states().every((state) => state.converged && statuses(state) === up), 90_000)
+  }
+
+  said(words: RegExp): number {
+    return this.log.lines.filter(({ message }) => words.test(message)).length
+  }
+
+  async close(numbers: readonly number[]): Promise<void> {
+    await Promise.all(numbers.map((i) => this.nodes[i]?.close()))
+  }
+
+  loseDisk(i: number): void {
+    rmSync(join(this.#dir, `${i}`), { recursive: true })
+  }
+
+  async waitsFor(i: number): Promise<string> {
+    const response = await fetch(`http://${HOST}:${this.#ports[i]}/bootstrap/explain`)
+    return ((await response.json()) as { waitsFor: string }).waitsFor
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#ended.abort()
+    await this.close([0, 1, 2])
+    rmSync(this.#dir, { recursive: true })
+  }
+}
+
+describe.concurrent('with discovery', () => {
+  test('the survivor of a lost majority has a cluster again, which the others join', async () => {
+    await using fleet = await Fleet.formed()
+    await fleet.close([0, 1])
+    await fleet.areOne([2])
+    expect(fleet.said(/missing: n0, n1.*skein found/)).toBe(1)
+    await Promise.all([fleet.start(0), fleet.start(1)])
+    await fleet.areOne([0, 1, 2])
+  })
+
+  test('`found` ends that wait, and the search with it', async () => {
+    await using fleet = await Fleet.formed()
+    await fleet.close([0, 1])
+    await waitFor(() => fleet.said(/missing: n0, n1/) > 0)
+    expect(await fleet.waitsFor(2)).toBe('lastMembers')
+    expect(fleet.nodes[2]!.found()).toBe(true)
+    await fleet.areOne([2])
+    expect(await fleet.waitsFor(2)).toBe('nothing')
+  })
+
+  test('all are restarted where they were, then elsewhere, then after leaving', async () => {
+    await using fleet = await Fleet.formed()
+    for (const hasMoved of [false, true]) {
+      await fleet.close([0, 1, 2])
+      fleet.hasMoved = hasMoved
+      await fleet.form([0, 1, 2])
+    }
+    for (const node of fleet.nodes) await node.leave()
+    await fleet.close([0, 1, 2])
+    fleet.hasMoved = false
+    await fleet.form([0, 1, 2])
+  })
+
+  test.each(['as they were', 'elsewhere', 'one without its disk', 'one that founds nothing'])(
+    'two of three are back: %s',
+    async (how) => {
+      await using fleet = await Fleet.formed()
+      await fleet.close([0, 1, 2])
+      fleet.hasMoved = how === 'elsewhere'
+      if (how === 'one without its disk') fleet.loseDisk(1)
+      await fleet.form([1, 2], (i) => ({ newClusterEnabled: i === 2 || how !== 'one that founds nothing' }))
+      expect(fleet.nodes[how.startsWith('one') ? 2 : 1]!.self.upNumber).toBe(1)
+    },
+  )
+
+  test.each([true, false])('a node finds its members while discovery is down (may found: %s)', async (may) => {
+    await using fleet = await Fleet.formed()
+    await fleet.close([2])
+    fleet.isDiscoveryDown = true
+    await fleet.start(2, { newClusterEnabled: may })
+    await fleet.areOne([0, 1, 2])
+    expect(await fleet.waitsFor(2)).toBe('nothing')
+  })
+
+  test.each(['discovery is down', 'nobody may'])('nothing is founded where %s', async (why) => {
+    await using fleet = await Fleet.formed()
+    await fleet.close([0, 1, 2])
+    fleet.isDiscoveryDown = why === 'discovery is down'
+    const bootstrap = { newClusterEnabled: why !== 'nobody may', timeoutMs: 4000 }
+    const joins = await Promise.allSettled([0, 1, 2].map((i) => fleet.start(i, bootstrap)))
+    expect(joins).toMatchObject(Array(3).fill({ reason: { code: 'ERR_SKEIN_BOOTSTRAP_TIMEOUT' } }))
+  })
+})
