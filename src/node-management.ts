@@ -6,9 +6,9 @@ import { BOOTSTRAP_LIMITS } from './bootstrap/limits.js'
 import { Lookout } from './bootstrap/lookout.js'
 import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from './bootstrap/options.js'
 import { waitingText } from './bootstrap/waiting.js'
-import type { Seeker } from './cluster/incarnation.js'
 import type { FindSeeds } from './cluster/incarnations.js'
 import type { Membership } from './cluster/membership.js'
+import type { Seeker } from './cluster/seeker.js'
 import { type Address, formatAddress, parseAddress, type UniqueAddress } from './core/address.js'
 import type { JoinOptions } from './join-options.js'
 import type { Controlled } from './operate/control-socket/commands.js'
@@ -241,21 +241,23 @@ class SeedSearch {
         credentials: this.#credentials,
         clock: systemClock,
         random: Math.random,
-        lastMembers: seeker.lastMembers,
+        lastCluster: seeker.lastCluster,
         takePart: seeker.takePart,
         waits: (waiting) =>
           this.#publish({ type: 'bootstrapWaiting', waitsFor: waiting.for, why: waitingText(waiting) }),
         decided: (decision, seeds) => {
           this.#publish({ type: 'bootstrapDecided', decision, seeds })
           resolve(seeds)
-          // It is a member as soon as it has its seeds.
-          if (decision === 'found') setImmediate(() => bootstrap.founded())
         },
         gaveUp: reject,
       })
       this.#bootstrap = bootstrap
       bootstrap.start()
-      seeker.onceInside(() => bootstrap.join(this.#seedsIn(node)))
+      seeker.onceInside(() => {
+        bootstrap.join(this.#seedsIn(node))
+        // Not sooner: a founder may have to wait, and those that have named it must not name another meanwhile.
+        bootstrap.founded()
+      })
     })
   }
 

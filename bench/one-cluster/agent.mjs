@@ -1,7 +1,8 @@
 // One node of bench:one-cluster: `node agent.mjs '{"nodeId":..}'`. Says in lines of JSON whom it sees as members, and when it owns the singleton.
+import { staticDiscovery } from '../../dist/discovery/static.js'
 import { joinCluster, keepMajority } from '../../dist/index.js'
 
-const options = JSON.parse(process.argv[2])
+const { contactPoints, ...options } = JSON.parse(process.argv[2])
 const say = (type, facts = {}) =>
   process.stdout.write(`${JSON.stringify({ atMs: Date.now(), type, ...facts })}\n`)
 
@@ -9,6 +10,11 @@ const cluster = await joinCluster({
   name: 'one',
   downing: keepMajority(),
   rejoin: true,
+  bootstrap: contactPoints && {
+    discovery: staticDiscovery(contactPoints),
+    requiredContactPoints: 3,
+    contactAllPoints: false,
+  },
   ...options,
 })
 let seen = ''

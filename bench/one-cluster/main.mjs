@@ -16,6 +16,7 @@ const CASES = {
   'seeds-smaller-side': () => cut(7, [0, 1, 2]),
   together: (run) => together(2 + (run % 6)),
   'majority-dead': () => majorityDead(),
+  'majority-dead-on-hosts': () => majorityDeadOnHosts(),
   'majority-silent': () => majoritySilent(),
   'majority-silent-by-word': () => majoritySilent(true),
 }
@@ -24,6 +25,7 @@ const HELP = `usage: npm run bench:one-cluster [-- options]
 
   --cases <list>  ${Object.keys(CASES).join(', ')}
   --runs <n>      of each (default: 1)
+  --discovery     the cases with hosts of their own find each other by a list of contact points, of which three are required
   --json          one JSON object a line
 `
 const flags = readFlags(
@@ -31,12 +33,14 @@ const flags = readFlags(
   {
     cases: { type: 'string', default: Object.keys(CASES).join() },
     runs: { type: 'string', default: '1' },
+    discovery: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
   },
   HELP,
 )
 const runs = number('runs', flags.runs, 1, 1000, true)
 const PORT = 7355
+const CONTACT_PORT = 7626
 const FORM_MS = 30_000
 const CUT_MS = 45_000
 /** Twice the removal margin, and the time that units allow on top of it. */
@@ -86,8 +90,11 @@ async function hosts(count) {
   const network = await HostNetwork.open(count)
   const fleet = new Fleet((host, words) => network.command(host, words))
   const seeds = [0, 1, 2].map((host) => `${network.address(host)}:${PORT}`)
-  for (let host = 0; host < count; host += 1)
-    fleet.start({ nodeId: `host-${host}`, listen: `${network.address(host)}:${PORT}`, seeds })
+  const contactPoints = Array.from({ length: count }, (_, host) => `${network.address(host)}:${CONTACT_PORT}`)
+  for (const [host, listen] of contactPoints.entries()) {
+    const way = flags.discovery ? { contactPoints, management: { listen } } : { seeds }
+    fleet.start({ nodeId: `host-${host}`, listen: `${network.address(host)}:${PORT}`, ...way })
+  }
   await form(fleet)
   return { network, fleet }
 }
@@ -118,6 +125,15 @@ async function majorityDead() {
   const seeds = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`)
   for (const port of ports) fleet.start({ nodeId: `n${port}`, listen: `127.0.0.1:${port}`, seeds })
   await form(fleet)
+  return killMost(fleet)
+}
+
+async function majorityDeadOnHosts() {
+  const { network, fleet } = await hosts(5)
+  return { network, ...(await killMost(fleet)) }
+}
+
+async function killMost(fleet) {
   await Promise.all(fleet.nodes.slice(0, 3).map((node) => fleet.crash(node)))
   return { fleet, barMs: 60_000, ms: await fleet.until(() => fleet.isOne(fleet.nodes.slice(3)), 90_000) }
 }

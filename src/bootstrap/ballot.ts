@@ -56,6 +56,11 @@ export class Ballot {
     return uid
   }
 
+  /** Somebody else may still count on this node's word. */
+  isBound(nowMs: number, lifeMs: number): boolean {
+    return !this.#isFreeFor(this.#self, nowMs, lifeMs)
+  }
+
   /** Of its own candidacy a node is free at any time: it knows that it has founded nothing. */
   #isFreeFor(choice: Uid, nowMs: number, lifeMs: number): boolean {
     if (this.#named === undefined) return true

@@ -1,7 +1,6 @@
 /** The coordinator among real contact points: asks them, asks discovery, keeps its timer, and tells what becomes of it. */
 import { type Address, formatAddress, type UniqueAddress } from '../core/address.js'
-import type { FoundingPart } from '../core/machine-io.js'
-import type { LastMember } from '../core/settings.js'
+import type { LastCluster, Participation } from '../core/model.js'
 import { SkeinError } from '../errors.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer, readAsker } from './contact.js'
@@ -36,8 +35,8 @@ export interface BootstrapParts {
   readonly credentials?: Credentials
   readonly clock: ShellClock
   readonly random: () => number
-  readonly lastMembers?: readonly LastMember[]
-  readonly takePart?: (part: FoundingPart, others: readonly Address[]) => void
+  readonly lastCluster?: LastCluster | undefined
+  readonly takePart?: (participation: Participation) => void
   readonly waits: (waiting: Waiting) => void
   readonly decided: (decision: 'found' | 'join', seeds: readonly Address[]) => void
   readonly gaveUp: (error: SkeinError) => void
@@ -54,10 +53,10 @@ export class Bootstrap {
   #isMember = false
 
   constructor(options: ResolvedBootstrapOptions, parts: BootstrapParts) {
-    const { cluster, self, random, clock, lastMembers = [] } = parts
+    const { cluster, self, random, clock, lastCluster } = parts
     this.#options = options
     this.#parts = parts
-    this.#coordinator = new Coordinator({ ...options, cluster, self, random, lastMembers })
+    this.#coordinator = new Coordinator({ ...options, cluster, self, random, lastCluster })
     this.#questioner = new Questioner(options.probeTimeoutMs, parts.credentials)
     this.#timer = new OneTimer(clock, () => this.#handle())
   }
@@ -135,7 +134,7 @@ export class Bootstrap {
       case 'decided':
         return this.#parts.decided(effect.decision, effect.seeds)
       case 'takePart':
-        return this.#parts.takePart?.(effect.part, effect.others)
+        return this.#parts.takePart?.(effect.participation)
       case 'gaveUp':
         return this.#parts.gaveUp(this.#timeout(effect.waiting))
       case 'over':

@@ -1,6 +1,6 @@
 /** What goes into the coordinator and what comes out of it: plain data, so that a live node and a test drive the same code. */
 import type { Address } from '../core/address.js'
-import type { FoundingPart } from '../core/machine-io.js'
+import type { Participation } from '../core/model.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import type { Waiting } from './waiting.js'
 
@@ -26,8 +26,8 @@ export type BootstrapEffect =
   /** What it waits for is of another kind than before. */
   | { readonly type: 'waits'; readonly waiting: Waiting }
   | { readonly type: 'decided'; readonly decision: 'found' | 'join'; readonly seeds: readonly Address[] }
-  /** The node is to speak with the members that it remembers, and with these. */
-  | { readonly type: 'takePart'; readonly part: FoundingPart; readonly others: readonly Address[] }
+  /** The node is to speak with the members that it remembers, and with these seeds. */
+  | { readonly type: 'takePart'; readonly participation: Participation }
   | { readonly type: 'gaveUp'; readonly waiting: Waiting }
   /** There is nothing left to do. */
   | { readonly type: 'over' }

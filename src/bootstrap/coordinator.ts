@@ -7,7 +7,14 @@
  * ones are a majority, no two nodes have enough of them at once, whatever discovery tells whom. The lowest address alone, Akka's
  * rule, does not give that where nodes see different lists.
  */
-import { type Address, compareAddress, formatAddress, sameAddress, type Uid } from '../core/address.js'
+import {
+  type Address,
+  compareAddress,
+  formatAddress,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from '../core/address.js'
 import { Ballot, type Candidate } from './ballot.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import { type ContactPoint, ContactPoints } from './contact-points.js'
@@ -18,6 +25,7 @@ import type { Waiting } from './waiting.js'
 
 export interface CoordinatorSettings extends RecollectionSettings {
   readonly cluster: string
+  readonly self: UniqueAddress
   readonly requiredContactPoints: number
   readonly contactAllPoints: boolean
   readonly stableMarginMs: number
@@ -264,7 +272,8 @@ export class Coordinator {
       outside.length + 1 < requiredContactPoints ||
       (contactAllPoints && this.#points.silent(nowMs).length > 0)
     const isStuck = isShort && stillMs >= stableMarginMs
-    this.#effects.push(...this.#recollection.review({ outside, isWhole, isStuck }))
+    const isBound = this.#ballot.isBound(nowMs, this.#points.wordLifeMs())
+    this.#effects.push(...this.#recollection.review({ outside, isWhole, isStuck, isBound }))
   }
 
   /** What keeps this node from founding a cluster; undefined when nothing does. */
@@ -343,7 +352,7 @@ export class Coordinator {
   }
 
   #conclude(decision: 'found' | 'join', seeds: readonly Address[]): void {
-    this.#effects.push({ type: 'decided', decision, seeds }, ...this.#recollection.conclude(decision))
+    this.#effects.push({ type: 'decided', decision, seeds }, ...this.#recollection.conclude(decision, seeds))
     if (decision === 'join') this.#end()
     else this.#phase = 'decided'
   }

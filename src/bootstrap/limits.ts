@@ -14,6 +14,8 @@ export const BOOTSTRAP_LIMITS = {
   answerBytesMax: 16 * 1024,
   /** Members that a contact point names. */
   membersNamedMax: 5,
+  /** Of those that go by their memory, so many are called by one node; and so many voters, which is all that a cluster has. */
+  calledMax: 15,
   /** Where the contact point of whoever asks is told. */
   askerBytesMax: 300,
   /** The longest interval between two probes: a management server keeps a silent connection for longer. */

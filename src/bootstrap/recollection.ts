@@ -3,24 +3,16 @@
  * on: contact points agree on a founder as at a first start. Where some are missing, or contact points cannot agree, those that remember decide by the
  * rules of `core/founding.ts`, and nobody else founds a cluster meanwhile. A node gives its word in one of the two ways at a time.
  */
-import {
-  type Address,
-  compareAddress,
-  formatAddress,
-  sameAddress,
-  type UniqueAddress,
-} from '../core/address.js'
-import type { FoundingPart } from '../core/machine-io.js'
-import type { LastMember } from '../core/settings.js'
-import { electorateOf, VOTERS_MAX } from '../core/voters.js'
+import { type Address, compareAddress, formatAddress, type Uid } from '../core/address.js'
+import type { FoundingPart, LastCluster } from '../core/model.js'
 import type { ContactAnswer } from './contact.js'
 import type { BootstrapEffect } from './coordinator-io.js'
+import { BOOTSTRAP_LIMITS } from './limits.js'
 import type { Waiting } from './waiting.js'
 
 export interface RecollectionSettings {
-  readonly self: UniqueAddress
   readonly newClusterEnabled: boolean
-  readonly lastMembers?: readonly LastMember[]
+  readonly lastCluster?: LastCluster | undefined
 }
 
 interface Survey {
@@ -30,30 +22,25 @@ interface Survey {
   readonly isWhole: boolean
   /** Discovery stands still, and too few answer. */
   readonly isStuck: boolean
+  /** A contact point may still count on this node's word. */
+  readonly isBound: boolean
 }
 
 export class Recollection {
   /** Others are told so, and wait. */
   goesByMemory = false
-  readonly #settings: RecollectionSettings
-  /** Without this node. */
-  readonly #members: readonly LastMember[]
-  readonly #voters: ReadonlySet<string | undefined>
-  readonly #remembers: boolean
-  #missing: readonly LastMember[]
+  readonly #last: LastCluster | undefined
+  readonly #mayStand: boolean
+  #missing: LastCluster['others']
   /** The others that go by their memory, the lowest first. */
   #deciders: readonly Address[] = []
+  #bystanders: readonly Uid[] = []
   #told: string | undefined
 
-  constructor(settings: RecollectionSettings) {
-    const { self, lastMembers = [] } = settings
-    const isOwn = (address: Address) => sameAddress(address, self.address)
-    const members = lastMembers.filter(({ isFormer }) => isFormer !== true)
-    this.#settings = settings
-    this.#remembers = members.length > 0
-    this.#members = members.filter(({ nodeId, address }) => nodeId !== self.nodeId && !isOwn(address))
-    this.#voters = new Set(electorateOf({ self, lastMembers }, [], isOwn).others.map(({ nodeId }) => nodeId))
-    this.#missing = this.#members
+  constructor({ lastCluster, newClusterEnabled }: RecollectionSettings) {
+    this.#last = lastCluster
+    this.#mayStand = lastCluster?.isDissolved === false && newClusterEnabled
+    this.#missing = lastCluster?.others ?? []
   }
 
   /** Why contact points get no word of this node; undefined where they do. */
@@ -65,40 +52,38 @@ export class Recollection {
   }
 
   /** What the node is to do differently from now on. */
-  review({ outside, isWhole, isStuck }: Survey): readonly BootstrapEffect[] {
+  review({ outside, isWhole, isStuck, isBound }: Survey): readonly BootstrapEffect[] {
     const names = new Set(outside.map(({ nodeId }) => nodeId))
     const places = new Set(outside.map(({ address }) => formatAddress(address)))
-    this.#missing = this.#members.filter((m) => !names.has(m.nodeId) && !places.has(formatAddress(m.address)))
+    const others = this.#last?.others ?? []
+    this.#missing = others.filter((m) => !names.has(m.nodeId) && !places.has(formatAddress(m.address)))
     this.#deciders = lowestOf(outside.filter(({ goesByMemory }) => goesByMemory === true))
     if (isWhole) this.goesByMemory = this.#mayStand && (this.#missing.length > 0 || isStuck)
     if (!this.#isConcerned) return []
-    if (!this.#mayStand) return this.#tell('votes', this.#deciders)
+    if (!this.#mayStand) return this.#tell('votes', isBound ? [] : this.#deciders)
     // Voters may be back at other addresses.
-    const voters = lowestOf(outside.filter(({ nodeId }) => this.#voters.has(nodeId)))
-    const stands = this.goesByMemory || this.#deciders.length > 0
-    return this.#tell(stands ? 'stands' : 'asks', [...voters, ...this.#deciders])
+    const voters = outside.filter(({ nodeId }) => this.#last?.voters.includes(nodeId))
+    this.#bystanders = voters.filter(({ mayFound }) => !mayFound).map(({ uid }) => uid)
+    const stands = !isBound && (this.goesByMemory || this.#deciders.length > 0)
+    return this.#tell(stands ? 'stands' : 'asks', [...lowestOf(voters), ...this.#deciders])
   }
 
-  conclude(decision: 'found' | 'join'): readonly BootstrapEffect[] {
+  conclude(decision: 'found' | 'join', seeds: readonly Address[]): readonly BootstrapEffect[] {
     this.goesByMemory = false
     if (!this.#isConcerned) return []
-    return this.#tell(decision === 'found' ? 'founds' : this.#mayStand ? 'stands' : 'votes', [])
-  }
-
-  get #mayStand(): boolean {
-    return this.#remembers && this.#settings.newClusterEnabled
+    return this.#tell(decision === 'found' ? 'founds' : this.#mayStand ? 'stands' : 'votes', seeds)
   }
 
   get #isConcerned(): boolean {
-    const { lastMembers = [] } = this.#settings
-    return lastMembers.length > 0 || this.#deciders.length > 0 || this.#told !== undefined
+    return this.#last !== undefined || this.#deciders.length > 0 || this.#told !== undefined
   }
 
-  #tell(part: FoundingPart, others: readonly Address[]): readonly BootstrapEffect[] {
-    const told = [part, ...others.map(formatAddress)].join()
+  #tell(part: FoundingPart, seeds: readonly Address[]): readonly BootstrapEffect[] {
+    const participation = { part, seeds, bystanders: this.#bystanders }
+    const told = JSON.stringify(participation)
     if (told === this.#told) return []
     this.#told = told
-    return [{ type: 'takePart', part, others }]
+    return [{ type: 'takePart', participation }]
   }
 }
 
@@ -106,5 +91,5 @@ function lowestOf(nodes: readonly ContactAnswer[]): readonly Address[] {
   return nodes
     .map(({ address }) => address)
     .sort(compareAddress)
-    .slice(0, VOTERS_MAX)
+    .slice(0, BOOTSTRAP_LIMITS.calledMax)
 }

@@ -3,7 +3,7 @@
  * closed; whatever ends it closes the transport exactly once. What users hold on to outlives it, and is in `member-node.ts`.
  */
 import type { Address, UniqueAddress } from '../core/address.js'
-import type { FoundingPart, NextIncarnation } from '../core/machine-io.js'
+import type { NextIncarnation } from '../core/machine-io.js'
 import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../core/model.js'
 import type { LastMember } from '../core/settings.js'
 import { isThenable } from '../messaging/bytes.js'
@@ -34,6 +34,7 @@ import { LeaseKeeper } from './lease/lease-keeper.js'
 import { leaseOf } from './lease/lease-majority.js'
 import { LinkWishes } from './link-wishes.js'
 import type { ResolvedOptions } from './member-options.js'
+import { lastClusterOf, type Seeker } from './seeker.js'
 
 export interface NodeIdentity {
   readonly nodeId: string
@@ -57,15 +58,6 @@ export interface Ending extends Closed {
   /** An invariant broke: nothing is to go on from here. */
   readonly isFault?: boolean
   readonly next?: NextIncarnation | undefined
-}
-
-/** An incarnation, to whoever looks for its seeds. */
-export interface Seeker {
-  readonly lastMembers: readonly LastMember[]
-  /** It speaks with the members that it remembers, and with `others`, before it has seeds. */
-  takePart(part: FoundingPart, others: readonly Address[]): void
-  /** `listener` is called when it has been let in, or has founded a cluster. */
-  onceInside(listener: () => void): void
 }
 
 /** The node whose incarnation it is: all that outlives this one. */
@@ -352,9 +344,9 @@ export class Incarnation {
 
   #asSeeker(self: UniqueAddress): Seeker {
     return {
-      lastMembers: this.#holder.factsOf(self).lastMembers ?? [],
-      takePart: (part, others) => {
-        if (!this.#hasEntered) this.submit({ type: 'join', seeds: [...this.#firstSeeds, ...others], part })
+      lastCluster: lastClusterOf(self, this.#holder.factsOf(self).lastMembers),
+      takePart: ({ seeds, ...rest }) => {
+        if (!this.#hasEntered) this.submit({ type: 'join', seeds: [...this.#firstSeeds, ...seeds], ...rest })
       },
       onceInside: (listener) => {
         if (this.isInside) listener()

@@ -19,7 +19,6 @@ import {
   Incarnation,
   type IncarnationParts,
   type NodeIdentity,
-  type Seeker,
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
 import {
@@ -34,6 +33,7 @@ import type { ResolvedOptions } from './member-options.js'
 import { MembersMemory } from './members-memory.js'
 import type { Membership } from './membership.js'
 import { RefereeAbsence } from './referee-absence.js'
+import type { Seeker } from './seeker.js'
 
 /** What a node is made of; tests hand in their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {

@@ -88,7 +88,7 @@ export interface MemberOptions {
   readonly observersMax?: number | undefined
   /** A loop that stands still for this long makes its member unreachable, 1 s to 1 h. Default 30_000. */
   readonly maxLoopStallMs?: number | undefined
-  /** How long the first seed looks for a cluster before it founds one. Default 5000, at most half of `joinTimeoutMs`. */
+  /** How long a seed must refuse connections before the others found a cluster without it. Default 5000, at most half of `joinTimeoutMs`. */
   readonly seedNodeTimeoutMs?: number | undefined
   /** Time to become a member, 100 ms to 1 h. Default 30_000; then the wait for `minMembers` alone has no end. */
   readonly joinTimeoutMs?: number | undefined

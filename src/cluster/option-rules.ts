@@ -58,7 +58,7 @@ const RULES: readonly Rule[] = [
     value: (o) => o.seedNodeTimeoutMs,
     holds: (o) => o.seedNodeTimeoutMs < o.joinTimeoutMs,
     expectation: (o) =>
-      `less than joinTimeoutMs (${o.joinTimeoutMs}): the first seed would give up before it may found a cluster`,
+      `less than joinTimeoutMs (${o.joinTimeoutMs}): a node would give up before its seeds may found a cluster`,
   },
   {
     path: 'dial.connectTimeoutMs',

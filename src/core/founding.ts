@@ -11,8 +11,7 @@ import { type Env, earliest } from './env.js'
 import { ExpectedClusters } from './expected-clusters.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import { FoundingVotes } from './founding-votes.js'
-import type { FoundingPart } from './machine-io.js'
-import type { Message } from './model.js'
+import type { FoundingPart, Message } from './model.js'
 import { Moves } from './moves.js'
 import { NextVoters } from './next-voters.js'
 import { Nomination, WORD_HOLDS_MS } from './nomination.js'
@@ -53,6 +52,8 @@ export class Founding {
   private toldMs: number | undefined
   private ordered = false
   private part: FoundingPart = 'stands'
+  /** Undefined without discovery. */
+  bystanders: readonly Uid[] | undefined
 
   constructor(env: Env) {
     this.env = env
@@ -71,6 +72,7 @@ export class Founding {
     this.nomination = new Nomination(env, this.outsiders, this.refusals, {
       electorate: () => this.electorate,
       heard: () => this.heardVoters(),
+      bystanders: () => this.bystanders,
       onlyVotes: () => this.part === 'votes',
       standing: () => this.standing(),
       sinceMs: () => this.startedMs,

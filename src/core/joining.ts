@@ -7,8 +7,7 @@ import { differences, digestOf } from './configuration.js'
 import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
 import { Founding } from './founding.js'
-import type { FoundingPart } from './machine-io.js'
-import type { Delta, JoinRefusal, JoinRequest, MemberEntry, Message } from './model.js'
+import type { Delta, JoinRefusal, JoinRequest, MemberEntry, Message, Participation } from './model.js'
 import type { LastMember } from './settings.js'
 import { Stranding } from './stranding.js'
 
@@ -77,8 +76,9 @@ export class Joining {
     return this.phase === 'done'
   }
 
-  start(part?: FoundingPart): void {
+  start({ part, bystanders }: Partial<Participation> = {}): void {
     if (this.done) return
+    if (bystanders !== undefined) this.founding.bystanders = bystanders
     const { settings, nowMs } = this.env
     if (this.phase === 'idle') {
       this.phase = 'seeking'
@@ -349,7 +349,9 @@ export class Joining {
     const { nowMs, settings } = this.env
     // It may have named the founder of the cluster that it hears no more: another process would not know that.
     const isCutOff = !this.isClosing && nowMs >= this.memberGoneMs
-    if (this.founding.mayFound && (this.members.size === 0 || isCutOff)) this.patienceMs = nowMs
+    // To the bootstrap a cluster that closes is none, and it has a timeout of its own.
+    const isNone = this.members.size === 0 || (this.isClosing && this.founding.bystanders !== undefined)
+    if (this.founding.mayFound && (isNone || isCutOff)) this.patienceMs = nowMs
     if (nowMs >= this.patienceMs + settings.joinTimeoutMs) {
       this.env.end('joinTimeout', this.founding.describe())
       return

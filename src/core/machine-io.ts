@@ -3,17 +3,18 @@
  * drive the same code.
  */
 import type { Address, Uid, UniqueAddress } from './address.js'
-import type { ClusterEvent, Message, Metadata, QuarantineCause, TerminationReason } from './model.js'
-
-/**
- * What a node does towards a founding while discovery has a say. It `asks` for a cluster, and names no founder; `votes` for the lowest of its seeds
- * that remembers one; `stands` itself, as with seeds; or `founds`, since contact points have agreed on it.
- */
-export type FoundingPart = 'asks' | 'votes' | 'stands' | 'founds'
+import type {
+  ClusterEvent,
+  Message,
+  Metadata,
+  Participation,
+  QuarantineCause,
+  TerminationReason,
+} from './model.js'
 
 export type Input =
   /** Begins to join through these seeds, by default through those of the settings; or goes on with these. The part stays until another one is given. */
-  | { readonly type: 'join'; readonly seeds?: readonly Address[]; readonly part?: FoundingPart }
+  | ({ readonly type: 'join' } & Partial<Participation>)
   | { readonly type: 'linkUp'; readonly peer: UniqueAddress; readonly session: number }
   | { readonly type: 'linkDown'; readonly uid: Uid; readonly session: number }
   | { readonly type: 'message'; readonly from: Uid; readonly session: number; readonly message: Message }

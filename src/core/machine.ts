@@ -321,7 +321,7 @@ export class Machine {
     switch (input.type) {
       case 'join':
         this.env.seeds = input.seeds ?? this.env.seeds
-        return this.joining.start(input.part)
+        return this.joining.start(input)
       case 'linkUp':
         return this.linkUp(input.peer, input.session)
       case 'linkDown':

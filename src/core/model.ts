@@ -490,3 +490,25 @@ export interface ToldDate {
   readonly date: Uid
   readonly atMs: number
 }
+
+/**
+ * What a node does towards a founding while discovery has a say. It `asks` for a cluster, and names no founder; `votes` for the lowest of its seeds
+ * that remembers one; `stands` itself, as with seeds; or `founds`, since contact points have agreed on it.
+ */
+export type FoundingPart = 'asks' | 'votes' | 'stands' | 'founds'
+
+export interface Participation {
+  readonly part: FoundingPart
+  readonly seeds: readonly Address[]
+  /** Voters that never found a cluster. */
+  readonly bystanders: readonly Uid[]
+}
+
+/** What the bootstrap is told of the cluster that a node remembers. */
+export interface LastCluster {
+  /** All have left it, this node last. */
+  readonly isDissolved: boolean
+  readonly others: readonly Pick<UniqueAddress, 'nodeId' | 'address'>[]
+  /** Those of them that decide on the next one, by nodeId. */
+  readonly voters: readonly string[]
+}

@@ -24,6 +24,8 @@ interface Voters {
   standing(): readonly Voter[]
   /** This node founds nothing, and its seeds are those that may. */
   onlyVotes(): boolean
+  /** With discovery: voters that never stand. Nor does one there that remembers nothing. */
+  bystanders(): readonly Uid[] | undefined
   /** Since when they are asked. */
   sinceMs(): number
 }
@@ -225,7 +227,10 @@ export class Nomination {
 
   /** Not a member that is left over, nor whoever has been silent for as long as anybody waits. */
   private mayStand(uid: Uid): boolean {
-    const { answeredMs } = this.outsiders.get(uid) as Outsider
+    const { answeredMs, answerTurn, remembers } = this.outsiders.get(uid) as Outsider
+    const bystanders = this.voters.bystanders()
+    const isBlank = answerTurn !== undefined && !remembers
+    if (bystanders !== undefined && (isBlank || bystanders.includes(uid))) return false
     const { foundAloneAfterMs } = this.env.settings
     const silentMs = this.env.nowMs - answeredMs
     if (foundAloneAfterMs > 0 && silentMs >= Math.max(foundAloneAfterMs, WORD_HOLDS_MS)) return false

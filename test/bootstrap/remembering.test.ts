@@ -43,7 +43,7 @@ class Fleet {
       nodeId: `n${i}`,
       listen: `${HOST}:${this.#ports[i + (this.hasMoved ? 6 : 3)]}`,
       management: { listen: `${HOST}:${this.#ports[i]}` },
-      bootstrap: { ...FAST, ...bootstrap, discovery: { name: 'list', lookup }, requiredContactPoints: 3 },
+      bootstrap: { ...FAST, requiredContactPoints: 3, ...bootstrap, discovery: { name: 'list', lookup } },
       downing: keepMajority({ stableAfterMs: 3000 }),
       dataDir: join(this.#dir, `${i}`),
       foundAloneAfterMs: false,
@@ -125,6 +125,17 @@ describe.concurrent('with discovery', () => {
     await fleet.form([0, 1, 2])
   })
 
+  test('a node that was alone joins the cluster that others have founded meanwhile', async () => {
+    await using fleet = new Fleet()
+    const few = (requiredContactPoints: number) => () => ({ requiredContactPoints, contactAllPoints: false })
+    await fleet.form([0], few(1))
+    await fleet.close([0])
+    await fleet.form([1, 2], few(2))
+    await fleet.start(0)
+    await fleet.areOne([0, 1, 2])
+    expect(fleet.said(FOUNDS)).toBe(2)
+  })
+
   test.each(['as they were', 'elsewhere', 'one without its disk', 'one that founds nothing'])(
     'two of three are back: %s',
     async (how) => {
@@ -137,14 +148,17 @@ describe.concurrent('with discovery', () => {
     },
   )
 
-  test.each([true, false])('a node finds its members while discovery is down (may found: %s)', async (may) => {
-    await using fleet = await Fleet.formed()
-    await fleet.close([2])
-    fleet.isDiscoveryDown = true
-    await fleet.start(2, { newClusterEnabled: may })
-    await fleet.areOne([0, 1, 2])
-    expect(await fleet.waitsFor(2)).toBe('nothing')
-  })
+  test.each([true, false])(
+    'a node finds its members while discovery is down (may found: %s)',
+    async (may) => {
+      await using fleet = await Fleet.formed()
+      await fleet.close([2])
+      fleet.isDiscoveryDown = true
+      await fleet.start(2, { newClusterEnabled: may })
+      await fleet.areOne([0, 1, 2])
+      expect(await fleet.waitsFor(2)).toBe('nothing')
+    },
+  )
 
   test.each(['discovery is down', 'nobody may'])('nothing is founded where %s', async (why) => {
     await using fleet = await Fleet.formed()

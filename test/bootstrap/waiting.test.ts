@@ -39,6 +39,7 @@ function rig(settings: Partial<CoordinatorSettings> = {}) {
       .handle(inputs, nowMs)
       .map((effect) => {
         if ('contactPoint' in effect) return `${effect.type} ${effect.contactPoint.host.split('.')[3]}`
+        if (effect.type === 'takePart') return effect.participation.part
         if ('waiting' in effect) return `${effect.type} ${effect.waiting.for}`
         return effect.type === 'decided' ? effect.decision : effect.type
       })
@@ -253,4 +254,45 @@ it.each([found(), failed])('news during a lookup that ends as %j bring one more'
   expect([node.nextDeadline(), at(100)]).toEqual([100, 'lookUp'])
   at(101, found())
   expect(node.nextDeadline()).toBe(100_101)
+})
+
+describe('where a cluster is remembered', () => {
+  const remembering = (...numbers: number[]) => ({
+    lastCluster: { isDissolved: false, others: numbers.map(nodeOf), voters: numbers.map((n) => `n${n}`) },
+  })
+
+  it('contact points get no word while a member is missing, however many of them agree', () => {
+    const { node, at } = rig({ ...remembering(6, 7), contactAllPoints: false })
+    expect([at(0), at(1, found(6, 7)), at(2, answered(6, agrees))]).toEqual([
+      'asks,lookUp',
+      'ask 6,ask 7',
+      'asks',
+    ])
+    expect(at(3, silent(7))).toBe('stands,waits lastMembers')
+    expect(node.answer(3)).toMatchObject({ founder: undefined, goesByMemory: true })
+    expect(waitingText(node.waiting!)).toMatch(/missing: n7\./)
+    at(1100)
+    expect(at(1101, answered(6), answered(7))).toBe('asks,waits agreement')
+    at(1300)
+    expect(at(1301, answered(6, agrees))).toBe('found,founds')
+  })
+
+  it('a node that remembers none founds none beside one that goes by its memory', () => {
+    const { node, at } = rig()
+    at(0, found(6, 7))
+    expect(at(1, answered(6, agrees), answered(7, { goesByMemory: true }))).toBe('votes,waits lastMembers')
+    expect(node.answer(1).founder).toBeUndefined()
+    expect(waitingText(node.waiting!)).toMatch(/^10.0.0.7:7355 remembers a cluster/)
+  })
+
+  it('a node that has named a contact point stands only when that one has withdrawn', () => {
+    const { node, at } = rig({ ...remembering(), stableMarginMs: 400 })
+    at(0, found(4, 7))
+    at(1, answered(4, { founder: uidOf(4) }), silent(7))
+    expect(node.answer(2).founder).toBe(uidOf(4))
+    expect(at(400)).not.toMatch(/stands/)
+    expect(node.answer(400)).toMatchObject({ founder: undefined, goesByMemory: true })
+    at(1100)
+    expect(at(1101, answered(4))).toBe('stands')
+  })
 })

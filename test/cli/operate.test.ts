@@ -321,3 +321,25 @@ describe('the control socket of an agent', () => {
     expect(await skein('members')).toMatchObject({ code: 2, err: expect.stringMatching(/chmod 700/) })
   })
 })
+
+it('another cluster of the name is told by `members`, `explain` and a metric', async () => {
+  const [first, second, management] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  const tells = ['--on-other-cluster', 'tell']
+  const one = agent(
+    'n1',
+    '--listen',
+    first!,
+    '--seeds',
+    `${first},${second}`,
+    '--management',
+    management!,
+    ...tells,
+  )
+  await one.event('clusterFounded')
+  const other = agent('n2', '--listen', second!, ...tells)
+  await Promise.all([one, other].map((node) => node.event('otherCluster')))
+  expect((await skein('members', '--agent', 'n1')).out).toContain('another cluster of this name')
+  expect((await skein('explain', '--agent', 'n2')).out).toMatch(/^other cluster +met through n1/m)
+  const metrics = await fetch(`http://${management}/metrics`)
+  expect(await metrics.text()).toMatch(/^skein_other_clusters\S* 1$/m)
+})
