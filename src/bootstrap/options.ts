@@ -11,8 +11,8 @@ export interface BootstrapOptions {
   readonly discovery: Discovery
   /**
    * How many nodes must find each other, this one included, before one of them founds a cluster. With a majority of those that are to be
-   * there no two are founded, whatever discovery tells whom. Nodes that are restarted know nothing of that: once there is a
-   * cluster, `newClusterEnabled: false` keeps them from founding another while they cannot find it.
+   * there no two are founded, whatever discovery tells whom. Nodes that remember a cluster can be fewer: its members
+   * decide on the next one.
    */
   readonly requiredContactPoints: number
   /** Whether every node that discovery names must answer before a cluster is founded; joining one never waits for that. Default true. */

@@ -506,7 +506,7 @@ export interface Participation {
 
 /** What the bootstrap is told of the cluster that a node remembers. */
 export interface LastCluster {
-  /** All have left it, this node last. */
+  /** Only former members are remembered. */
   readonly isDissolved: boolean
   readonly others: readonly Pick<UniqueAddress, 'nodeId' | 'address'>[]
   /** Those of them that decide on the next one, by nodeId. */

@@ -100,3 +100,11 @@ it.each(PLANS)('there is one cluster where %s', async (_, plan) => {
   expect(clusters).toBe(1)
   expect(virtualMs - run.faultsMs - REST_MS).toBeLessThanOrEqual(500)
 })
+
+it('counts the time in which clusters have no address of each other', async () => {
+  const faults = [1, 2].map((n) => ({ kind: 'move', atMs: 10_000, forMs: 1000, nodes: [n] }))
+  const plan = readPlan(JSON.stringify({ seed: 1, nodes: 2, faults, faultsMs: 60_000 }))
+  const { clusters, excuses, excusedMs } = await runPlan(plan)
+  expect([clusters, [...excuses]]).toEqual([2, [['noAddress', excusedMs]]])
+  expect(excusedMs).toBeGreaterThan(30_000)
+})
