@@ -6,6 +6,7 @@ import type { SimNode } from '../sim-node.js'
 import type { Truth } from '../truth.js'
 import { type Shift, stepsIn } from '../work/shift.js'
 import type { ShiftWatcher, Workshops } from '../work/workshop.js'
+import type { Excuse } from './excuses.js'
 import type { OneCluster } from './one-cluster.js'
 import { Violation } from './rule.js'
 
@@ -13,7 +14,7 @@ export class KeptStateGoesOn implements ShiftWatcher {
   /** Of each unit, in the order in which they began. */
   private readonly shifts = new Map<string, readonly Shift[]>()
   /** Where a user has chosen two clusters there are two histories of a unit, and one of them ends. */
-  private readonly forks: (readonly [Shift, Shift])[] = []
+  private readonly forks: (readonly [earlier: Shift, later: Shift, excuse: Excuse | undefined])[] = []
   private readonly keptAmong = new Map<Shift, readonly Member[]>()
 
   constructor(
@@ -68,14 +69,14 @@ export class KeptStateGoesOn implements ShiftWatcher {
     const { oneCluster } = this
     // A save that was never confirmed may go on as well: the histories part when both run, not when the first step is kept.
     const isBeside = earlier.kept === 0 && steps === 0 && earlier.node.ended === undefined
-    if (isBeside && earlier.node !== later.node && oneCluster.mayBoth(earlier.node, later.node))
-      this.forks.push([earlier, later])
+    const areTwo = earlier.node !== later.node
+    const parting = isBeside && areTwo ? oneCluster.excuseOfOwners(earlier.node, later.node) : undefined
+    if (parting !== undefined) this.forks.push([earlier, later, parting])
     if (steps >= earlier.kept || this.haveForked(earlier, later)) return
-    const isChosen =
-      oneCluster.leansOn(oneCluster.excuseOfPair(earlier.node, later.node)) ||
-      oneCluster.mayBoth(earlier.node, later.node)
-    if (earlier.node !== later.node && (isChosen || this.isQuorumLost(earlier, later)))
-      return void this.forks.push([earlier, later])
+    if (areTwo && this.isQuorumLost(earlier, later)) return void this.forks.push([earlier, later, undefined])
+    const excuse =
+      oneCluster.excuseOfPair(earlier.node, later.node) ?? oneCluster.excuseOfOwners(earlier.node, later.node)
+    if (areTwo && oneCluster.leansOn(excuse)) return void this.forks.push([earlier, later, excuse])
     throw new Violation(
       'keptStateGoesOn',
       `${later.unit} goes on at ${placeOf(later)} with ${steps} of the ${earlier.kept} steps that ${placeOf(earlier)} has kept\n${this.shops.sim.describe()}`,
@@ -117,10 +118,11 @@ export class KeptStateGoesOn implements ShiftWatcher {
 
   private haveForked(a: Shift, b: Shift): boolean {
     const follows = (shift: Shift, from: Shift) => shift === from || shift.past.has(from)
-    return this.forks.some(
+    const forks = this.forks.filter(
       ([earlier, later]) =>
         follows(a, later) !== follows(b, later) && follows(follows(a, later) ? b : a, earlier),
     )
+    return forks.some(([, , excuse]) => excuse === undefined) || this.oneCluster.leansOn(forks[0]?.[2])
   }
 }
 

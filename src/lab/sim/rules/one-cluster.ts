@@ -94,16 +94,20 @@ export class OneCluster implements Rule {
 
   /** Each of these may run what there is once in a cluster: a user has chosen it. */
   mayBoth(a: SimNode, b: SimNode): boolean {
+    return this.leansOn(this.excuseOfOwners(a, b))
+  }
+
+  excuseOfOwners(a: SimNode, b: SimNode): Excuse | undefined {
     const excuse = this.excuseOfPair(a, b)
     const isParted = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
-    if (isParted && (excuse === 'order' || excuse === 'unsafeAutoDown')) return this.leansOn(excuse)
+    if (isParted && (excuse === 'order' || excuse === 'unsafeAutoDown')) return excuse
     const clusters = this.clusters()
     // Whoever has been let in, and has yet to hear so, is in the cluster of those that know it.
     const [own, other] = [a, b].map((node) =>
       clusters.find((nodes) => nodes.some((member) => member === node || knows(member, node))),
     )
-    if (own === undefined || other === undefined || own === other) return false
-    return this.leansOn(this.excuseOfClusters(own, other))
+    if (own === undefined || other === undefined || own === other) return undefined
+    return this.excuseOfClusters(own, other)
   }
 
   private excuseOfClusters(own: readonly SimNode[], other: readonly SimNode[]): Excuse | undefined {
