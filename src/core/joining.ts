@@ -77,7 +77,7 @@ export class Joining {
   }
 
   start({ part, bystanders }: Partial<Participation> = {}): void {
-    if (this.done) return
+    if (this.done || (this.phase !== 'idle' && part === undefined)) return
     if (bystanders !== undefined) this.founding.bystanders = bystanders
     const { settings, nowMs } = this.env
     if (this.phase === 'idle') {

@@ -13,7 +13,7 @@ import type {
 } from './model.js'
 
 export type Input =
-  /** Begins to join through these seeds, by default through those of the settings; or goes on with these. The part stays until another one is given. */
+  /** Begins to join through these seeds, by default through those of the settings. With a part, a join that is under way goes on with them. */
   | ({ readonly type: 'join' } & Partial<Participation>)
   | { readonly type: 'linkUp'; readonly peer: UniqueAddress; readonly session: number }
   | { readonly type: 'linkDown'; readonly uid: Uid; readonly session: number }
