@@ -52,6 +52,16 @@ describe('a snapshot of another cluster', () => {
     expect(firstOf({ ...markOf('b', 9, 500), from: 4 }, [own])).toBe('a')
   })
 
+  it('does not stand first by its version where one that went on from it tells of another history', () => {
+    const older = { ...markOf('b', 9, 7), from: 5 }
+    const newer = { ...markOf('c', 10, 9), from: 7, origins: originsAfter(older, affiliationOf) }
+    const finding = {
+      record: { claim: undefined, snapshots: [newer, older] },
+      strangers: [uidOf('b'), uidOf('c')],
+    }
+    expect(ownFirst([newer, older, own], [finding], affiliationOf)).toEqual([own, newer, older])
+  })
+
   it('stands first where it goes on from the last of those', () => {
     expect(firstOf({ ...markOf('b', 9, 500), from: 5 })).toBe('b')
     expect(firstOf({ ...markOf('b', 9, 500), from: 50 }, [own])).toBe('b')

@@ -39,7 +39,11 @@ export function ownFirst(
     )
   const ahead = snapshots.slice(0, own).filter(isStranger)
   const last = snapshots[own] as SnapshotMark
-  const hasLast = (mark: SnapshotMark) => contains(mark, last, affiliationOf)
+  const without = ahead.filter((mark) => contains(mark, last, affiliationOf) === false)
+  // What a history lacks, the one that it has gone on from lacks as well.
+  const lacksToo = (mark: SnapshotMark) => without.some((later) => descendsFrom(later, mark))
+  const hasLast = (mark: SnapshotMark) =>
+    contains(mark, last, affiliationOf) ?? (lacksToo(mark) ? false : undefined)
   // One that does not tell its origin may be of a later owner of this one.
   const seemsTaken = ahead.some((mark) => hasLast(mark) !== false && seemsToGoOn(mark, last, findings))
   const passed = ahead.filter((mark) => !(hasLast(mark) ?? (seemsTaken && mark.from >= last.version)))
@@ -71,6 +75,10 @@ function contains(mark: SnapshotMark, own: SnapshotPlace, affiliationOf: Affilia
   if (origin === undefined) return namesAll ? false : undefined
   if (affiliationOf(origin.uid) === 'forgotten') return undefined
   return newestFirst({ ...origin, owner: { nodeId: '', uid: origin.uid } }, own) <= 0
+}
+
+function descendsFrom({ origins = [] }: SnapshotMark, { fence, owner }: SnapshotMark): boolean {
+  return origins.some((origin) => origin.fence === fence && origin.uid === owner.uid)
 }
 
 /** By the versions, the other cluster has taken the state from this one, which has kept nothing since. */

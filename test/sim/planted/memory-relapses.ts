@@ -363,4 +363,12 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'this.otherVoters = rest',
     'this.otherVoters = undefined',
   ),
+  relapse(
+    'older-state-has-the-version-of-a-new-one',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/strangers.ts',
+    'descendsFrom(later, mark)',
+    'false',
+  ),
 ]
