@@ -3,6 +3,7 @@
  * doing so, or where all others are dead, these are one cluster after one quiet time, a restart and a founding.
  */
 import { sameAddress, type Uid } from '../../../core/address.js'
+import type { Member } from '../../../core/model.js'
 import type { Post, SimulatedFleet } from '../fleet.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
@@ -30,6 +31,8 @@ export class OneClusterAgain implements Rule {
   private readonly removedAt = new Map<Uid, Uid[]>()
   /** Who was up anywhere when a fault last began or ended, and not removed: a removed member behind a cut is still up in its own view. */
   private counted: ReadonlySet<Uid> = new Set()
+  /** By those of them that had ended: whose last word a cut had kept from them. */
+  private unheard: ReadonlyMap<SimNode, readonly Uid[]> = new Map()
   private countedAtMs = -1
   /** When members that had ended were last waiting for a person to say so. */
   private leftToOperatorMs = Number.NEGATIVE_INFINITY
@@ -62,6 +65,10 @@ export class OneClusterAgain implements Rule {
     const up = new Set(views.filter(({ status }) => status === 'up').map(({ uid }) => uid))
     const marked = this.sim.running.flatMap((node) => this.markedBehindCut(node))
     this.counted = new Set([...up, ...marked].filter((uid) => !this.isRemoved(uid, up)))
+    const ended = this.sim.nodes.filter((node) => node.ended !== undefined && this.counted.has(node.uid))
+    const isLeftOut = (uid: Uid) =>
+      !this.counted.has(uid) && !this.isRemoved(uid, up) && views.some((member) => member.uid === uid)
+    this.unheard = new Map(ended.map((node) => [node, this.upBehindCut(node).filter(isLeftOut)]))
   }
 
   /** A mark is a proposal: whom it hits counts on where no last word can be heard, and no lease has decided. */
@@ -70,7 +77,24 @@ export class OneClusterAgain implements Rule {
     const marked = viewer.state.unreachable.filter(
       ({ status, upNumber }) => status === 'down' && upNumber > 0,
     )
-    const nodes = this.sim.nodes.filter((node) => marked.some(({ uid }) => uid === node.uid))
+    return this.cutOffFrom(viewer, marked)
+  }
+
+  private upBehindCut(viewer: SimNode): readonly Uid[] {
+    if (this.settings.strategy === 'leaseMajority') return []
+    const up = viewer.state.unreachable.filter(({ status }) => status === 'up')
+    return this.cutOffFrom(viewer, up)
+  }
+
+  /** A member counts until its last word is heard: for a side of which nobody has, also when all of that side have ended. */
+  private countFor(counting: readonly Post[]): number {
+    const lives = counting.flatMap((post) => post.lives).filter(({ uid }) => this.counted.has(uid))
+    const [first = [], ...rest] = lives.map((node) => this.unheard.get(node) ?? [])
+    return this.counted.size + first.filter((uid) => rest.every((uids) => uids.includes(uid))).length
+  }
+
+  private cutOffFrom(viewer: SimNode, members: readonly Member[]): readonly Uid[] {
+    const nodes = this.sim.nodes.filter((node) => members.some(({ uid }) => uid === node.uid))
     return nodes.filter((node) => this.faultOf(node, viewer) === 'closed').map(({ uid }) => uid)
   }
 
@@ -117,7 +141,7 @@ export class OneClusterAgain implements Rule {
     const names = nodes.map(({ nodeId }) => nodeId).join()
     throw new Violation(
       this.name,
-      `${names} have heard each other since ${Math.round(this.struckMs())} ms, ${counting.length} of the ${this.counted.size} that counted, and ${outside.nodeId} is not in one cluster with all of them\n${this.sim.describe()}`,
+      `${names} have heard each other since ${Math.round(this.struckMs())} ms, ${counting.length} of the ${this.countFor(counting)} that counted, and ${outside.nodeId} is not in one cluster with all of them\n${this.sim.describe()}`,
       'liveness',
     )
   }
@@ -133,7 +157,7 @@ export class OneClusterAgain implements Rule {
 
   /** By the strategy. Where it does not say who is enough, the others may go on, however few they are. */
   private isEnough(counting: readonly Post[]): boolean {
-    const isMost = counting.length * 2 > this.counted.size
+    const isMost = counting.length * 2 > this.countFor(counting)
     switch (this.settings.strategy) {
       case 'keepMajority':
       case 'leaseMajority':
