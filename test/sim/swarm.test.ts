@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { CLI } from '../cli/process.js'
 
-const FIXED = 100
+const FIXED = 200
 const FRESH = 20
 
 interface Summary {
