@@ -138,7 +138,8 @@ export class Witnesses {
 
   /** A holder that comes late ends the wait of a unit that nobody has kept here yet. It may have gone before the others did, who may be just behind it. */
   #hasHolderCome(unit: string): boolean {
-    const { owner, at = [] } = this.#holders.of(unit) ?? {}
+    // Where this node went before the first snapshot, any of them may be one.
+    const { owner, at = [...this.#came.keys()] } = this.#holders.of(unit) ?? {}
     const hasJustCome = (nodeId: string) => Number.isFinite(this.#came.get(nodeId)?.elapsedMs)
     return at.some(hasJustCome) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
   }
