@@ -91,8 +91,9 @@ async function joinWith(
     setup: setup as ((node: Membership) => unknown) | undefined,
   }
   if (server === undefined) return startMember(makeNode, environment, options)
+  const { findSeeds, discovers } = server
   try {
-    return await startMember(makeNode, { ...environment, findSeeds: server.findSeeds }, options)
+    return await startMember(makeNode, { ...environment, findSeeds, discovers }, options)
   } catch (error) {
     await server.closed()
     throw error

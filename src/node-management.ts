@@ -90,6 +90,10 @@ export class NodeManagement {
     }
   }
 
+  get discovers(): boolean {
+    return this.#bootstrap !== undefined
+  }
+
   /** The server is opened for the first incarnation, and stays; the seeds are looked for by each. */
   readonly findSeeds: FindSeeds = async (node, self, publish, lookFor, seeker) => {
     if (this.#bootstrap !== undefined) this.#refuseHiddenServer(self.address)

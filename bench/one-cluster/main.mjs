@@ -12,6 +12,7 @@ const CASES = {
   'restart-1s': () => restart(1000),
   'restart-60s': () => restart(60_000),
   'restart-without-disk': () => restart(1000, false),
+  'restart-without-disk-on-hosts': (run) => restartOnHosts([1000, 30_000, 0][(run - 1) % 3]),
   'seed-cut-off': () => cut(5, [0]),
   'seeds-smaller-side': () => cut(7, [0, 1, 2]),
   together: (run) => together(2 + (run % 6)),
@@ -84,16 +85,22 @@ async function restart(afterMs, hasDisk = true) {
   return { fleet, barMs: 10_000, ms: await fleet.until(() => fleet.isOne(), 60_000) }
 }
 
-async function hosts(count) {
+async function restartOnHosts(afterMs) {
+  const { network, fleet } = await hosts(3, { seedHosts: [0], hasDisk: false })
+  await fleet.crash(fleet.nodes[0], afterMs)
+  return { network, fleet, barMs: 10_000, ms: await fleet.until(() => fleet.isOne(), 60_000) }
+}
+
+async function hosts(count, { seedHosts = [0, 1, 2], hasDisk = true } = {}) {
   const missing = noHostNetwork()
   if (missing !== undefined) throw new Error(missing)
   const network = await HostNetwork.open(count)
   const fleet = new Fleet((host, words) => network.command(host, words))
-  const seeds = [0, 1, 2].map((host) => `${network.address(host)}:${PORT}`)
+  const seeds = seedHosts.map((host) => `${network.address(host)}:${PORT}`)
   const contactPoints = Array.from({ length: count }, (_, host) => `${network.address(host)}:${CONTACT_PORT}`)
   for (const [host, listen] of contactPoints.entries()) {
     const way = flags.discovery ? { contactPoints, management: { listen } } : { seeds }
-    fleet.start({ nodeId: `host-${host}`, listen: `${network.address(host)}:${PORT}`, ...way })
+    fleet.start({ nodeId: `host-${host}`, listen: `${network.address(host)}:${PORT}`, ...way }, { hasDisk })
   }
   await form(fleet)
   return { network, fleet }

@@ -4,6 +4,7 @@ import type { Address, Uid } from '../core/address.js'
 import { Machine } from '../core/machine.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../core/settings.js'
 import { siteOf } from '../core/site.js'
+import { isLoopback } from '../options/checks.js'
 import { admissionOf } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { type ShellClock, systemClock } from '../time/clock.js'
@@ -31,6 +32,8 @@ export interface JoinEnvironment {
   readonly clock?: ShellClock | undefined
   readonly loadAddon?: AddonLoader
   readonly findSeeds?: FindSeeds
+  /** `findSeeds` goes by discovery. */
+  readonly discovers?: boolean
   readonly lastMembers?: LastMembersKeeper | undefined
   readonly setup?: NodeParts['setup']
 }
@@ -74,6 +77,8 @@ export async function startMember<Node extends MemberNode>(
       unixSockets: options.unixSockets,
       ...admissionOf({ ...options, tls }),
     })
+  // With discovery the contact points are asked before anybody founds a cluster.
+  const mayBeSought = environment.discovers !== true && isKnownElsewhere(options)
   const parts: NodeParts = {
     clock: environment.clock ?? systemClock,
     codec: wireCodec,
@@ -88,7 +93,7 @@ export async function startMember<Node extends MemberNode>(
       return { uid, transport: transportAs(uid, { ...placeAgain(options, address), tls }) }
     },
     makeMachine: (self, seeds, facts) =>
-      new Machine({ ...machineSettings({ ...options, appVersion }, self, seeds), ...facts }),
+      new Machine({ ...machineSettings({ ...options, appVersion }, self, seeds), mayBeSought, ...facts }),
   }
   const node = make(options, { nodeId, uid }, parts)
   await joinChannel.tracePromise(() => node.join(choice.fallbackReason), {
@@ -97,6 +102,11 @@ export async function startMember<Node extends MemberNode>(
     uid,
   })
   return node
+}
+
+/** Other hosts can have this address among their seeds. */
+function isKnownElsewhere({ listen, advertise }: ResolvedOptions): boolean {
+  return (listen.port !== 0 || advertise.port !== 0) && !isLoopback(advertise.host)
 }
 
 /** Where the last incarnation was: others know it there. */

@@ -24,7 +24,7 @@ export interface MemberOptions {
   readonly nodeId?: string | undefined
   /**
    * Where to ask for admission, 1 to 64 addresses, in any order. Those that are listed may found the cluster.
-   * Default: this node's own address, which founds a cluster alone.
+   * Default: this node's own address, which founds a cluster alone: at once on loopback, else within a second.
    */
   readonly seeds?: readonly AddressOption[] | undefined
   /** At most 32 roles of 1 to 64 bytes. Default none. */

@@ -11,6 +11,7 @@ import { type Env, earliest } from './env.js'
 import { ExpectedClusters } from './expected-clusters.js'
 import { FoundingQuorum, LISTEN_MS } from './founding-quorum.js'
 import { FoundingVotes } from './founding-votes.js'
+import { JoinCallees } from './join-callees.js'
 import type { FoundingPart, Message } from './model.js'
 import { Moves } from './moves.js'
 import { NextVoters } from './next-voters.js'
@@ -19,7 +20,7 @@ import { type Outsider, Outsiders } from './outsiders.js'
 import { Refusals } from './refusals.js'
 import { SilentCallees } from './silent-callees.js'
 import { CALLED_MAX } from './unaware-seeds.js'
-import { calleesOf, differing, type Electorate, electorateOf, VOTERS_MAX, type Voter } from './voters.js'
+import { differing, type Electorate, electorateOf, VOTERS_MAX, type Voter } from './voters.js'
 
 /** An address must refuse for so long where a process that is starting again is expected there. */
 export const REMEMBERED_REFUSES_MS = 15_000
@@ -40,7 +41,7 @@ export class Founding {
   /** Other names of this node. */
   private readonly ownAddresses: Address[]
   private electorate: Electorate = { others: [], rest: [], isVoter: false, hasLeft: false }
-  private called: readonly Address[] = []
+  private readonly called: JoinCallees
   /** Those that were voters, and are lost. */
   private passed: readonly Voter[] = []
   private areRestCalled = false
@@ -58,6 +59,7 @@ export class Founding {
   constructor(env: Env) {
     this.env = env
     this.ownAddresses = [env.settings.self.address]
+    this.called = new JoinCallees(env, this.isOwn)
     this.refusals = new Refusals(env, () => this.refusesMs())
     this.moves = new Moves(env.settings, this.refusals)
     this.silent = new SilentCallees(
@@ -82,7 +84,7 @@ export class Founding {
       foundsAloneMs: () => this.foundsAloneMs(),
       quietMs: () => this.quorum.quietMs(),
       standing: () => this.standing(),
-      called: () => this.called,
+      called: () => this.called.all,
       isSilentAt: (address) => this.isSilentAt(address),
       lostToStrangers: () => this.nomination.lostToStrangers(),
     })
@@ -125,12 +127,13 @@ export class Founding {
   excuse(gapMs: number): void {
     this.startedMs = Math.min(this.env.nowMs, this.startedMs + gapMs)
     this.refusals.excuse(gapMs)
-    if (gapMs >= WORD_HOLDS_MS && this.called.length > 0) this.staleUntilMs = this.env.nowMs + WORD_HOLDS_MS
+    if (gapMs >= WORD_HOLDS_MS && this.called.all.length > 0)
+      this.staleUntilMs = this.env.nowMs + WORD_HOLDS_MS
   }
 
   /** Where to ask for a cluster. */
   callees(): readonly Address[] {
-    return this.called
+    return this.called.all
   }
 
   /** Those whose word decides. All others that start with this node may be linked to it as well. */
@@ -256,7 +259,8 @@ export class Founding {
     this.readyMs = why === undefined ? undefined : (this.readyMs ?? this.env.nowMs)
     // A process that is back founds a cluster with others after it has listened, and may not know this address.
     const holdsMs = this.nomination.remembers ? LISTEN_MS / 2 : WORD_HOLDS_MS
-    const isSure = this.readyMs !== undefined && this.refusals.holdSince(this.called, this.readyMs - holdsMs)
+    const isSure =
+      this.readyMs !== undefined && this.refusals.holdSince(this.called.all, this.readyMs - holdsMs)
     return isSure ? why : undefined
   }
 
@@ -296,7 +300,8 @@ export class Founding {
   private reason(others: readonly Voter[]): string | undefined {
     if (others.length > 0) this.nomination.alone = undefined
     else if (this.nomination.mayBeForestalled() || this.env.nowMs < this.staleUntilMs) return undefined
-    else if (this.called.some((at) => this.refusals.isFresh(at, this.startedMs + LISTEN_MS))) return undefined
+    else if (this.called.all.some((at) => this.refusals.isFresh(at, this.startedMs + LISTEN_MS)))
+      return undefined
     else if (this.areRestOut())
       return this.electorate.others.length === 0
         ? 'there is nobody to ask'
@@ -382,9 +387,7 @@ export class Founding {
   }
 
   private call(voters: readonly Voter[]): void {
-    if (voters.length === 0) return
-    this.called = differing([...this.called, ...addressesOf(voters)])
-    for (const { address } of voters) this.env.calls.connect('joining', address)
+    this.called.add(addressesOf(voters))
   }
 
   /**
@@ -393,13 +396,22 @@ export class Founding {
    */
   private listenMs(isAlone: boolean, silentCount: number): number {
     const { lastMembers, seedNodeTimeoutMs } = this.env.settings
-    if (lastMembers.length === 0) return 0
+    if (lastMembers.length === 0) return this.mayHaveForgotten() ? LISTEN_MS : 0
     const calleeCount = this.callees().length
     if (calleeCount === 0) return 0
-    if (!isAlone) return this.called.every((address) => this.outsiders.isHeardAt(address)) ? 0 : LISTEN_MS
+    if (!isAlone) return this.called.all.every((address) => this.outsiders.isHeardAt(address)) ? 0 : LISTEN_MS
     if (silentCount === 0) return LISTEN_MS
     const aloneMs = this.foundsAloneMs() - this.startedMs
     return this.decidesAsReferee() ? Math.max(seedNodeTimeoutMs, this.quorum.quietMs()) : aloneMs
+  }
+
+  /**
+   * The only seed has nobody to ask whether it was in a cluster: such a cluster calls it (`unaware-seeds.ts`). Where others wait that remember
+   * nothing either, it is taken for a first start. A short time to join leaves none to listen.
+   */
+  private mayHaveForgotten(): boolean {
+    if (this.env.settings.joinTimeoutMs < 2 * LISTEN_MS) return false
+    return this.env.settings.mayBeSought && this.called.all.length === 0 && !this.outsiders.areAllNew()
   }
 
   private isSilentAt(address: Address): boolean {
@@ -450,8 +462,7 @@ export class Founding {
     this.electorate = electorateOf(this.env.settings, this.env.seeds, this.isOwn, this.passed.length)
     if (this.standsBack) this.electorate = { ...this.electorate, isVoter: false }
     this.nextVoters.reached(this.electorate, this.passed.length)
-    const known = this.called.filter((address) => !this.isOwn(address))
-    this.called = differing([...calleesOf(this.env.settings, this.env.seeds, this.isOwn), ...known])
+    for (const address of this.called.choose()) this.refusals.forget(address)
     this.quorum.voters = this.electorate.others
     this.quorum.hasLeft = this.electorate.hasLeft
   }

@@ -134,6 +134,14 @@ export class Outsiders {
     return [...this.all.values()].filter(({ remembers }) => remembers).map(({ peer }) => peer)
   }
 
+  /** Some look for a cluster and have answered, and none remembers one. */
+  areAllNew(): boolean {
+    if (this.remembering.size > 0) return false
+    for (const { hasAsked, answerTurn } of this.all.values())
+      if (hasAsked && answerTurn !== undefined) return true
+    return false
+  }
+
   /** Those of them that name nobody. */
   objectors(): readonly Outsider[] {
     return [...this.remembering].filter(({ named }) => named === NO_UID)

@@ -45,6 +45,12 @@ export class Refusals {
     this.interrupted.delete(formatAddress(address))
   }
 
+  /** It is called no more. */
+  forget(address: Address): void {
+    this.linkUp(address)
+    this.confirmedMs.delete(formatAddress(address))
+  }
+
   dialFailed(address: Address, isRefused: boolean): void {
     const name = formatAddress(address)
     const known = this.refusals.get(name)

@@ -64,6 +64,8 @@ export interface MachineSettings extends IdentityRules {
   readonly isClusterLater: boolean
   /** This node is the referee, and its process was gone for so long that the others may have founded a cluster: it has one vote, like any. */
   readonly wasRefereeAway: boolean
+  /** Other hosts may have known an earlier process at this address, and call there: it is not on loopback, and its port was not drawn. */
+  readonly mayBeSought: boolean
   /** How long a node that hears too few of those that decide with it waits before it founds a cluster without them; 0: for ever. */
   readonly foundAloneAfterMs: number
   /** False: where this cluster meets another of its name it only tells, and never gives way. */
@@ -126,6 +128,7 @@ export const MACHINE_DEFAULTS = {
   clusterAt: [],
   isClusterLater: false,
   wasRefereeAway: false,
+  mayBeSought: false,
   foundAloneAfterMs: 120_000,
   yieldsToOthers: true,
   seedNodeTimeoutMs: 5000,

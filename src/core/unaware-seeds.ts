@@ -11,6 +11,9 @@ const CALL_INTERVAL_MS = LISTEN_MS / 2
 /** Supervisors start again sooner. */
 const CALLS_FOR_MS = 300_000
 
+/** Where no dial has failed for so long, one has been answered. */
+const ANSWERED_AFTER_MS = 60_000
+
 /** Discovery may have named hundreds. */
 export const CALLED_MAX = 5
 
@@ -18,6 +21,7 @@ export class UnawareSeeds {
   private seeds: readonly Address[] = []
   private untilMs: number | undefined
   private readonly unanswered = new Set<Address>()
+  private missedMs = Number.NEGATIVE_INFINITY
   private callMs: number | undefined
   /** Seeds that this node has seen as members. A tombstone does not tell that: it may have come with the welcome. */
   private met: readonly Address[] = []
@@ -29,7 +33,7 @@ export class UnawareSeeds {
     const { seeds, nowMs } = this.env
     const first = seeds.slice(0, CALLED_MAX)
     this.met = first.filter((seed) => this.met.includes(seed) || this.isMember(seed))
-    this.seeds = isWanted ? first.filter((seed) => !this.knowsThisNode(seed)) : []
+    this.seeds = isWanted ? first.filter((seed) => this.isOnly(seed) || !this.knowsThisNode(seed)) : []
     // The transport may have backed off already, and would tell of the first refusal seconds later.
     const isNew = isWanted && this.untilMs === undefined
     this.untilMs = isWanted ? (this.untilMs ?? nowMs + CALLS_FOR_MS) : undefined
@@ -39,7 +43,14 @@ export class UnawareSeeds {
   /** No process is there, or a cut hides it. Whoever answers is left alone: it may be a member by another name. */
   missed(address: Address): void {
     const seed = this.seeds.find((one) => sameAddress(one, address))
-    if (seed === undefined || this.env.nowMs >= (this.untilMs ?? 0)) return
+    if (seed === undefined) return
+    const { nowMs } = this.env
+    if (this.isOnly(seed)) {
+      // A seed that is listed by another name than it advertises is never seen to come and go.
+      if (nowMs >= this.missedMs + ANSWERED_AFTER_MS) this.untilMs = nowMs + CALLS_FOR_MS
+      this.missedMs = nowMs
+    }
+    if (nowMs >= (this.untilMs ?? 0)) return
     this.unanswered.add(seed)
     this.callMs ??= this.env.nowMs + CALL_INTERVAL_MS
   }
@@ -53,6 +64,12 @@ export class UnawareSeeds {
 
   nextDeadline(): number | undefined {
     return this.callMs
+  }
+
+  /** It may be back without its disk, and has nobody to ask. Addresses that this node was sent to stand before those that it was given. */
+  private isOnly(seed: Address): boolean {
+    const { seeds, settings } = this.env
+    return seeds.length === settings.clusterAt.length + 1 && sameAddress(seed, seeds.at(-1) as Address)
   }
 
   private isMember(seed: Address): boolean {

@@ -45,3 +45,22 @@ it('calls twice a second for five minutes, and again when the last seed is lost 
   seeds.choose(true)
   expect([302_999, 303_000, 303_500].filter(callsAt)).toEqual([303_000, 303_500])
 })
+
+it('calls the only seed though it was a member, also after being sent to others', () => {
+  expect(
+    setUp({ seeds: [at(2)] })
+      .step(500)
+      .did(),
+  ).toEqual(['probe 2'])
+  expect(
+    setUp({ seeds: [at(7), at(2)], clusterAt: [at(7)] })
+      .step(500)
+      .did(),
+  ).toContain('probe 2')
+})
+
+it('calls the only seed for five minutes each time that it stops answering, by whatever name', () => {
+  const { step } = setUp({ seeds: [at(7)] })
+  for (let ms = 10_000; ms < 400_000; ms += 10_000) step(ms).did()
+  expect([400_000, 600_000, 600_500].filter((ms) => step(ms).did().length > 0)).toEqual([600_500])
+})

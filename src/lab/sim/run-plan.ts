@@ -103,6 +103,7 @@ export class Run {
         joinTimeoutMs: settings.joinTimeoutMs,
         tombstoneKeepMs: settings.tombstoneKeepMs,
         foundAloneAfterMs: settings.foundAloneAfterMs,
+        mayBeSought: !settings.loopback,
         holdExit: settings.shards > 0,
       },
     })

@@ -30,7 +30,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
-    6,
+    1,
     'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',

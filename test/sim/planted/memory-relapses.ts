@@ -4,6 +4,22 @@ import { relapse } from './relapse.js'
 
 export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
+    'founder-went-before-the-first-snapshot',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    '[...this.#came.keys()]',
+    '[]',
+  ),
+  relapse(
+    'only-seed-has-forgotten-its-cluster',
+    'oneCluster',
+    1,
+    'core/founding.ts',
+    'this.env.settings.mayBeSought',
+    'false',
+  ),
+  relapse(
     'member-restarts-while-another-is-silent',
     'oneClusterAgain',
     1,

@@ -269,7 +269,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-let-in-before-the-holder',
     'keptStateGoesOn',
-    7,
+    1,
     'services/snapshots/witnesses.ts',
     ' && !isTooEarly',
     '',
@@ -527,7 +527,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-its-own-witness',
     'keptStateGoesOn',
-    36,
+    1,
     'services/snapshots/witnesses.ts',
     ' && !this.#lacksElder(answers)',
     '',

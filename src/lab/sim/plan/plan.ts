@@ -41,6 +41,8 @@ export interface PlanSettings {
   readonly restartAfterMs: number
   /** Whoever is downed or quarantined comes back by itself, in the same process. Whoever has yielded always does. */
   readonly rejoin: boolean
+  /** The nodes take their addresses for those of one laptop: the only seed founds a cluster without listening first. */
+  readonly loopback: boolean
   /** So many of the first nodes are the seeds of all. */
   readonly seeds: number
   readonly seedOrder: SeedOrder

@@ -32,6 +32,7 @@ export const PLAN_DEFAULTS: PlanSettings = {
   tombstoneKeepMs: 7_200_000,
   restartAfterMs: 3000,
   rejoin: false,
+  loopback: false,
   seeds: 3,
   seedOrder: 'same',
   dataDir: 'kept',

@@ -88,6 +88,7 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     ]),
     restartAfterMs: pick(random, [0, 3000]),
     rejoin: random() < 0.5,
+    loopback: false,
     seeds: randomInteger(random, 1, PLAN_LIMITS.seedsMax),
     seedOrder: pick(random, SEED_ORDERS),
     dataDir: random() < 0.9 ? 'kept' : 'lost',

@@ -11,6 +11,8 @@ import { type Rule, type Step, Violation } from './rule.js'
 const SEEKS_MS = 4000
 /** Two clusters that hear each other find that out, and the members of one stop, begin anew and join the other. */
 const MEETS_MS = 30_000
+/** The only seed gives the cluster that it has forgotten so long to call. */
+const LISTENS_MS = 1000
 const TICK_MS = 1000
 
 export class OneCluster implements Rule {
@@ -249,6 +251,9 @@ export class OneCluster implements Rule {
     if (isFirst) return this.hasStaleSeeds(founder) ? 'seedsMoved' : undefined
     // Whoever is outside may have named the founder.
     const voters = [founder, ...this.sim.running.filter(({ state }) => state.members.length === 0)]
+    const { seeds, loopback, joinTimeoutMs } = this.settings
+    const mustListen = seeds === 1 && !loopback && joinTimeoutMs >= 2 * LISTENS_MS
+    if (mustListen && voters.length === 1 && waitedMs < LISTENS_MS) return undefined
     return voters.some((node) => this.fleet().startOf(node)?.hasForgotten) ? 'dataDirLost' : undefined
   }
 
