@@ -143,7 +143,7 @@ export class ClusterSearch {
   /** No seed is a member that can be reached. */
   private areSeedsMissed(): boolean {
     const { env } = this
-    const seeds = new Set(env.seeds.map(addressKey))
+    const seeds = new Set(this.unaware.sought().map(addressKey))
     return !env.living().some((member) => seeds.has(addressKey(member.address)) && isReached(env, member))
   }
 

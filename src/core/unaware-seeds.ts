@@ -30,8 +30,8 @@ export class UnawareSeeds {
 
   /** To be called when members change. `isWanted`: this node leads a cluster without a seed. */
   choose(isWanted: boolean): void {
-    const { seeds, nowMs } = this.env
-    const first = seeds.slice(0, CALLED_MAX)
+    const { nowMs } = this.env
+    const first = this.sought().slice(0, CALLED_MAX)
     this.met = first.filter((seed) => this.met.includes(seed) || this.isMember(seed))
     this.seeds = isWanted ? first.filter((seed) => this.isOnly(seed) || !this.knowsThisNode(seed)) : []
     // The transport may have backed off already, and would tell of the first refusal seconds later.
@@ -64,6 +64,13 @@ export class UnawareSeeds {
 
   nextDeadline(): number | undefined {
     return this.callMs
+  }
+
+  /** The only seed knows nothing of the addresses that this node was sent to. */
+  sought(): readonly Address[] {
+    const { seeds } = this.env
+    const last = seeds.at(-1)
+    return last !== undefined && this.isOnly(last) ? [last] : seeds
   }
 
   /** It may be back without its disk, and has nobody to ask. Addresses that this node was sent to stand before those that it was given. */

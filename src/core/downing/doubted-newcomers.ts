@@ -18,7 +18,10 @@ export class DoubtedNewcomers {
     const { env, known } = this
     if (env.settings.downing.decidesByLease !== true || env.living() === known) return
     this.known = env.living()
-    const isAnyDowned = known.some(({ uid, upNumber }) => {
+    // Until it is up this node hears of the past, and not whether a removal came before a newcomer.
+    const wasUp = known.some(({ uid, upNumber }) => uid === env.self && upNumber > 0)
+    const before = wasUp ? known : env.state.members.values()
+    const isAnyDowned = before.some(({ uid, upNumber }) => {
       const { status, cause } = env.state.members.get(uid) ?? {}
       return upNumber > 0 && (status === 'down' || cause === 'downed')
     })
@@ -26,10 +29,10 @@ export class DoubtedNewcomers {
     this.doubted = new Set(newcomers.filter((uid) => isAnyDowned || this.doubted.has(uid)))
   }
 
-  /** One of them, or somebody unknown here, who may have been let in beside them. */
+  /** One of them, or somebody unknown here, who may have been let in beside them. A holder that is not named may be either. */
   mayInclude(uid: Uid | undefined): boolean {
-    if (uid === undefined) return false
     const isAnySilent = [...this.doubted].some((doubted) => this.env.isUnreachable(doubted))
+    if (uid === undefined) return isAnySilent
     return this.doubted.has(uid) || (isAnySilent && this.env.state.members.get(uid) === undefined)
   }
 

@@ -284,7 +284,7 @@ export class DowningDriver {
     // Whoever holds it on this side decides for this side.
     if (holder?.reachable) return this.timing.asked(env.nowMs, false)
     // Where only newcomers are missing nobody ends for want of the lease: it is asked for again after a quiet time.
-    // But one of them that holds it is up, and removes this side.
+    // But one of them that may be up, and may hold it, would remove this side.
     const areAllHere = observation.members.every((m) => m.reachable)
     if (areAllHere && !this.doubted.mayInclude(answer.holder)) return this.timing.asked(env.nowMs, false)
     const decided = decide(env.settings.downing, observation)

@@ -21,6 +21,9 @@ import type { SnapshotPlace } from './shelf.js'
 /** How often it is looked whether enough have been told, before all have answered. */
 const LOOKS_MAX = 16
 
+/** Later on a unit of which nothing is known is taken for a new one, and is not held up by each node that returns. */
+const YOUNG_MS = 60_000
+
 export interface WitnessParts {
   readonly runtime: ServiceRuntime
   readonly peers: PeerShelves
@@ -46,6 +49,7 @@ export class Witnesses {
   /** Since each of the awaited has first come into it. */
   readonly #came = new Map<string, AwakeTime>()
   readonly #entry: LateEntry
+  #foundedAtMs = 0
   #awaited: readonly string[] = []
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
@@ -118,6 +122,7 @@ export class Witnesses {
   }
 
   #beginWaiting(): void {
+    this.#foundedAtMs = this.#runtime.clock.nowMs()
     this.#awaited = [...new Set([...this.#holders.everybody(), ...this.#awaited])]
     if (this.#awaited.length > 0) this.#founded.start(Math.max(SNAPSHOT_LIMITS.foundedMs, this.patienceMs))
   }
@@ -139,7 +144,8 @@ export class Witnesses {
   /** A holder that comes late ends the wait of a unit that nobody has kept here yet. It may have gone before the others did, who may be just behind it. */
   #hasHolderCome(unit: string): boolean {
     // Where this node went before the first snapshot, any of them may be one.
-    const { owner, at = [...this.#came.keys()] } = this.#holders.of(unit) ?? {}
+    const isYoung = this.#runtime.clock.nowMs() < this.#foundedAtMs + YOUNG_MS
+    const { owner, at = isYoung ? [...this.#came.keys()] : [] } = this.#holders.of(unit) ?? {}
     const hasJustCome = (nodeId: string) => Number.isFinite(this.#came.get(nodeId)?.elapsedMs)
     return at.some(hasJustCome) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
   }

@@ -162,18 +162,18 @@ describe('a silent newcomer that a downed member may have brought up', () => {
     return { ...all, newcomer }
   }
 
-  it('ends nobody where the lease cannot be had, and is removed when it can', () => {
-    const { machines, n1, newcomer, answer, refused } = asksForNewcomer()
-    answer(n1, refused())
+  it('ends nobody where this side has the lease, and is removed when it can be had', () => {
+    const { machines, n1, n2, newcomer, answer } = asksForNewcomer()
+    answer(n1, { outcome: 'refused', holder: n2.self.uid, detail: 'taken' })
     machines.runUntil(() => n1.leaseRequests.length === 3, 5100)
     answer(n1, GRANTED)
     machines.run(1000)
     expect([n1.terminated, machines.member(n1, newcomer)]).toEqual([undefined, undefined])
   })
 
-  it.each(['it', 'a stranger'])('ends this side where %s holds the lease', (who) => {
+  it.each(['it', 'a stranger', 'somebody unnamed'])('ends this side where %s holds the lease', (who) => {
     const { n1, n2, n3, n4, newcomer, answer, asked } = asksForNewcomer()
-    const holder = who === 'it' ? newcomer.self.uid : '7fffffffffffffff'
+    const holder = { it: newcomer.self.uid, 'a stranger': '7fffffffffffffff' }[who]
     for (const node of [n1, n2, n3, n4]) {
       asked(node)
       answer(node, { outcome: 'refused', holder, detail: 'taken' })

@@ -1,0 +1,41 @@
+/** Node 3 was a member, and may have brought up newcomer 4. */
+import { expect, it } from 'vitest'
+import { DoubtedNewcomers } from '../../../src/core/downing/doubted-newcomers.js'
+import { leaseMajorityRule } from '../../../src/core/downing/lease-majority.js'
+import { Scene, uid } from '../scene.js'
+
+function setUp(cause: 'downed' | 'left', hasSeenItGo: boolean) {
+  const s = new Scene(3, { downing: leaseMajorityRule() })
+  const doubted = new DoubtedNewcomers(s.env)
+  s.admit(4)
+  if (hasSeenItGo) doubted.observe()
+  s.remove(3, cause)
+  doubted.observe()
+  return { s, doubted }
+}
+
+it.each([true, false])(
+  'doubts it until it is up, and no later one; the removal was seen: %s',
+  (hasSeenItGo) => {
+    const { s, doubted } = setUp('downed', hasSeenItGo)
+    s.admit(5)
+    doubted.observe()
+    expect([4, 5].filter((n) => doubted.mayInclude(uid(n)))).toEqual([4])
+    s.move(4, 'up', { upNumber: 4 })
+    doubted.observe()
+    expect(doubted.mayInclude(uid(4))).toBe(false)
+  },
+)
+
+it.each([true, false])('doubts nobody where the member has left; that was seen: %s', (hasSeenItGo) => {
+  const { s, doubted } = setUp('left', hasSeenItGo)
+  s.misses([4])
+  expect([uid(4), undefined].filter((holder) => doubted.mayInclude(holder))).toEqual([])
+})
+
+it('takes a holder that the lease does not name for it, while it is silent', () => {
+  const { s, doubted } = setUp('downed', true)
+  expect(doubted.mayInclude(undefined)).toBe(false)
+  s.misses([4])
+  expect(doubted.mayInclude(undefined)).toBe(true)
+})
