@@ -59,6 +59,8 @@ export class Meeting {
   private readonly estrangement: Estrangement
   readonly search: ClusterSearch
   private list: readonly OtherCluster[] = []
+  /** The last word of somebody who says that it is all that is left of its cluster. */
+  private over: { readonly by: Uid; readonly lineage: Lineage; readonly atMs: number } | undefined
   private leftOverMs: number | undefined
   /** Since when this cluster gives way. */
   private yieldingSinceMs: number | undefined
@@ -158,6 +160,7 @@ export class Meeting {
     }
     const known = this.contacts.get(peer.uid)
     const { nowMs } = env
+    if (card.lineage?.peak === 0) this.over = { by: peer.uid, lineage: card.lineage, atMs: nowMs }
     if (known !== undefined) {
       known.card = card
       known.heardMs = nowMs
@@ -348,6 +351,7 @@ export class Meeting {
     // This lineage has just begun anew, and the others may be giving way to the last one.
     if (yields && this.hasClaimedMore(other) && !this.isLeftOver) return undefined
     if (yields && this.isOvertaken(contact)) return void this.greet(contact)
+    if (yields && this.isSaidToBeOver(contact)) return void this.greet(contact)
     return yields
       ? {
           outcome: 'yields',
@@ -365,6 +369,14 @@ export class Meeting {
   private isOvertaken({ heardMs }: Contact): boolean {
     const { leftOverMs } = this
     return leftOverMs !== undefined && heardMs < leftOverMs && this.env.nowMs < leftOverMs + GREET_INTERVAL_MS
+  }
+
+  /** Whoever has said so gives way to this cluster, and the word of another member may be from before its end. */
+  private isSaidToBeOver({ peer, card }: Contact): boolean {
+    const { over } = this
+    if (over === undefined || over.by === peer.uid || this.env.nowMs >= over.atMs + YIELD_WAIT_MS)
+      return false
+    return isSameCluster(over.lineage, card.lineage)
   }
 
   /** It may never hear of the other cluster: where that one has quarantined it, say. */
