@@ -18,13 +18,16 @@ async function askSilentHolder() {
   return { a, b, isKept, round }
 }
 
-test('one that is slow to answer is asked again', async () => {
-  const { a, b, isKept, round } = await askSilentHolder()
-  a.change('b', { reachability: 'stalled' })
-  b.instead = {}
-  await round()
-  expect(await isKept).toBe(true)
-})
+test.each(['stalled', 'unreachable'] as const)(
+  'one that is up and %s is asked again',
+  async (reachability) => {
+    const { a, b, isKept, round } = await askSilentHolder()
+    a.change('b', { reachability })
+    b.instead = {}
+    await round()
+    expect(await isKept).toBe(true)
+  },
+)
 
 test('for as long as a claim would wait', async () => {
   const { b, isKept, round } = await askSilentHolder()
@@ -33,7 +36,8 @@ test('for as long as a claim would wait', async () => {
 })
 
 test.each([
-  ['b', { reachability: 'unreachable' }],
+  ['b', { status: 'joining', reachability: 'unreachable' }],
+  ['b', { status: 'down', reachability: 'unreachable' }],
   ['a', { status: 'exiting' }],
 ] as const)('but not once %s is %o', async (nodeId, change) => {
   const { a, b, isKept, round } = await askSilentHolder()

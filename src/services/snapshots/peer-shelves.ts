@@ -98,13 +98,14 @@ export class PeerShelves {
     return readRecord(await this.#tryAsking(uid, { type: 'look', unit }))
   }
 
-  /** The same, where a slow or stalled member must not pass for an empty disk: it is asked again for `forMs`, unless it is missed or this node goes. */
+  /** The same, where a slow or silent member must not pass for an empty disk: it is asked again for `forMs`, unless it is missed and not up, or this node goes. */
   async insistAt({ uid }: Member, unit: string, forMs: number): Promise<UnitRecord | undefined> {
     const cluster = this.#cluster
     const asker = cluster.self.uid
     const endMs = this.#clock.nowMs() + forMs
     const stays = () => cluster.self.uid === asker && !GOES.has(cluster.self.status)
-    const isThere = () => cluster.state.members.some((m) => m.uid === uid && m.reachability !== 'unreachable')
+    const mayAnswer = ({ status, reachability }: Member) => status === 'up' || reachability !== 'unreachable'
+    const isThere = () => cluster.state.members.some((member) => member.uid === uid && mayAnswer(member))
     do {
       try {
         return readRecord(await this.#ask(uid, { type: 'look', unit }))

@@ -3,6 +3,7 @@
  * last members of the cluster before are away. Until its first snapshot that can be made good. So where somebody comes up meanwhile
  * with a later state, the unit starts again from that one.
  */
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model.js'
 import { SkeinError } from '../../errors.js'
 import type { Snapshot, SnapshotClaim } from '../snapshots/snapshot-store.js'
@@ -12,6 +13,19 @@ export interface LatecomerPorts {
   isKeptAt(member: Member, after: Snapshot | undefined): Promise<boolean>
   /** Ends the incarnation. */
   abort(error: SkeinError): void
+}
+
+/** Tells of each member that comes up, and before that of a newcomer that others keep from coming up. */
+export function onLatecomer(cluster: ServiceRuntime['cluster'], meet: (member: Member) => void): void {
+  let met: ReadonlySet<string> = new Set()
+  const meetNewcomers = () => {
+    const waiting = cluster.state.members.filter((m) => m.upNumber === 0 && m.reachability === 'reachable')
+    for (const member of waiting) if (!met.has(member.uid)) meet(member)
+    met = new Set(waiting.map(({ uid }) => uid))
+  }
+  cluster.on('memberUp', ({ member }) => meet(member))
+  cluster.on('convergenceBlocked', meetNewcomers)
+  cluster.on('memberWeaklyUp', meetNewcomers)
 }
 
 /** For one incarnation, from before its claim. */

@@ -15,6 +15,7 @@ import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/d
 import type { Snapshot, SnapshotStore } from '../snapshots/snapshot-store.js'
 import { Assurance } from './assurance.js'
 import { fenceAgain, firstFence, lastFence, termOf } from './fence.js'
+import { onLatecomer } from './latecomers.js'
 import { WORK_LIMITS } from './limits.js'
 import { WorkMachine } from './machine.js'
 import { groupOf, type Offer, SHARD_SIGN } from './offer.js'
@@ -253,7 +254,7 @@ export class LiveWork {
       cluster.on(type, () => {
         for (const life of this.#lives.values()) life.claimAgain()
       })
-    cluster.on('memberUp', ({ member }) => {
+    onLatecomer(cluster, (member) => {
       for (const life of this.#lives.values()) life.meet(member)
     })
     cluster.on('gated', ({ address, reason }) => {

@@ -216,7 +216,7 @@ export class UnitLife {
     this.#endPause?.()
   }
 
-  /** That member has come up, and may have a state of which the claim knew nothing. */
+  /** That member has come, and may have a state of which the claim knew nothing. */
   meet(member: Member): void {
     this.#latecomers?.came(member)
   }

@@ -4,6 +4,30 @@ import { relapse } from './relapse.js'
 
 export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
+    'holder-comes-up-and-falls-silent',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/peer-shelves.ts',
+    "status === 'up' ||",
+    '',
+  ),
+  relapse(
+    'holder-is-kept-from-coming-up',
+    'keptStateGoesOn',
+    1,
+    'services/units/latecomers.ts',
+    '!met.has(member.uid)',
+    'false',
+  ),
+  relapse(
+    'old-word-comes-after-the-last-member',
+    'oneCluster',
+    1,
+    'core/meeting.ts',
+    'this.isSaidToBeOver(contact)',
+    'false',
+  ),
+  relapse(
     'founder-went-before-the-first-snapshot',
     'keptStateGoesOn',
     1,
