@@ -77,8 +77,11 @@ function contains(mark: SnapshotMark, own: SnapshotPlace, affiliationOf: Affilia
   return newestFirst({ ...origin, owner: { nodeId: '', uid: origin.uid } }, own) <= 0
 }
 
-function descendsFrom({ origins = [] }: SnapshotMark, { fence, owner }: SnapshotMark): boolean {
-  return origins.some((origin) => origin.fence === fence && origin.uid === owner.uid)
+/** An origin names only the last owner in its cluster: those before it have lower fences and versions. */
+function descendsFrom({ origins = [] }: SnapshotMark, { fence, owner, version }: SnapshotMark): boolean {
+  return origins.some((origin) =>
+    origin.fence === fence ? origin.uid === owner.uid : origin.fence > fence && origin.version > version,
+  )
 }
 
 /** By the versions, the other cluster has taken the state from this one, which has kept nothing since. */

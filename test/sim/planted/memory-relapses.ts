@@ -4,6 +4,14 @@ import { relapse } from './relapse.js'
 
 export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
+    'state-of-an-earlier-owner-has-the-version-of-a-new-one',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/strangers.ts',
+    'origin.fence > fence',
+    'false',
+  ),
+  relapse(
     'holder-comes-up-and-falls-silent',
     'keptStateGoesOn',
     1,
