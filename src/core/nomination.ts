@@ -40,6 +40,8 @@ export class Nomination {
   private named: { readonly uid: Uid; readonly address: Address; turn: number } | undefined
   /** When the lowest that is heard has last named this node. */
   private namedBy: { readonly uid: Uid; readonly atMs: number } | undefined
+  /** When this node has first and last found itself the lowest of a circle. */
+  private circle: { readonly sinceMs: number; readonly lastMs: number } | undefined
 
   constructor(
     private readonly env: Env,
@@ -124,6 +126,7 @@ export class Nomination {
 
   /** The lowest; or whom that one names, who may be no voter here: of those that were restarted one after the other each remembers others. */
   private candidate(): UniqueAddress | undefined {
+    if (this.isInCircle()) return this.env.settings.self
     const lowest = this.lowest()
     const named = lowest && this.wordOf(lowest)
     if (named === undefined || named === NO_UID || named === lowest?.uid) return lowest
@@ -131,7 +134,16 @@ export class Nomination {
       return this.isForemost(lowest as UniqueAddress) ? this.env.settings.self : lowest
     const other = this.outsiders.get(named)
     if (other?.named === named) return other.peer
-    return this.closesCircle(lowest as UniqueAddress) ? this.env.settings.self : lowest
+    if (!this.closesCircle(lowest as UniqueAddress)) return lowest
+    this.circle = { sinceMs: this.circle?.sinceMs ?? this.env.nowMs, lastMs: this.env.nowMs }
+    return this.env.settings.self
+  }
+
+  /** A circle breaks as soon as its lowest stands, and closes when that one withdraws for this reason. Where that goes on, it stands until all have heard. */
+  private isInCircle(): boolean {
+    const { circle } = this
+    if (circle === undefined || circle.lastMs < circle.sinceMs + STALEMATE_MS) return false
+    return this.env.nowMs < circle.lastMs + STALEMATE_MS && this.voters.electorate().isVoter
   }
 
   /**

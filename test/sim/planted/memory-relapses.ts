@@ -4,6 +4,14 @@ import { relapse } from './relapse.js'
 
 export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
+    'circle-of-voters-breaks-and-closes',
+    'oneClusterAgain',
+    1,
+    'core/nomination.ts',
+    'this.isInCircle()',
+    'false',
+  ),
+  relapse(
     'state-of-an-earlier-owner-has-the-version-of-a-new-one',
     'keptStateGoesOn',
     1,
