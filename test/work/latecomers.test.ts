@@ -3,11 +3,12 @@ import { expect, test, vi } from 'vitest'
 import type { Member } from '../../src/core/model.js'
 import { type Cluster, manual } from '../../src/index.js'
 import type { Snapshot } from '../../src/services/snapshots/snapshot-store.js'
+import { onLatecomer } from '../../src/services/units/latecomers.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import type { UnitContext } from '../../src/services/units/unit.js'
 import { UnitLife } from '../../src/services/units/unit-life.js'
 import { realNodes } from './real-nodes.js'
-import { failure, gate, ScriptedNode, settled } from './scripted-node.js'
+import { failure, gate, member, ScriptedNode, settled } from './scripted-node.js'
 import { counter } from './shard.js'
 
 const holder = { nodeId: 'holder' } as Member
@@ -99,6 +100,20 @@ test('starts again where it has begun from a state, and somebody brings a later 
   await settled()
   await node.pass(WORK_LIMITS.retryMs)
   expect(log).toEqual(['from 6', 'asked holder after 3', 'from 7'])
+})
+
+test('newcomers that are weakly up together are met once each, in one pass over the members', () => {
+  const node = new ScriptedNode()
+  const passes = vi.spyOn(node, 'state', 'get')
+  const met: string[] = []
+  onLatecomer(node.runtime.cluster, ({ nodeId }) => met.push(nodeId))
+  for (const nodeIds of ['bcd', 'ef']) {
+    const batch = [...nodeIds].map((nodeId) => member(nodeId, { status: 'weaklyUp', upNumber: 0 }))
+    node.members.push(...batch)
+    for (const newcomer of batch) node.emit('memberWeaklyUp', { member: newcomer })
+  }
+  expect(met).toEqual([...'bcdef'])
+  expect(passes).toHaveBeenCalledTimes(2)
 })
 
 const start = realNodes('latecomers', manual)

@@ -25,7 +25,10 @@ export function onLatecomer(cluster: ServiceRuntime['cluster'], meet: (member: M
   }
   cluster.on('memberUp', ({ member }) => meet(member))
   cluster.on('convergenceBlocked', meetNewcomers)
-  cluster.on('memberWeaklyUp', meetNewcomers)
+  cluster.on('memberWeaklyUp', ({ member: { uid } }) => {
+    // Newcomers get there in batches, and the first event has met them all.
+    if (!met.has(uid)) meetNewcomers()
+  })
 }
 
 /** For one incarnation, from before its claim. */
