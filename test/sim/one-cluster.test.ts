@@ -1,7 +1,7 @@
 /** Ordinary bad days that once left two clusters of one name, or none. When the faults are over all that run are one cluster, and nobody had to help. */
 import { expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
-import { runPlan } from '../../src/lab/sim/run-plan.js'
+import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 
 /** After the faults the run waits until the cluster has come to rest, and then so long. */
 const REST_MS = 10_000
@@ -107,4 +107,16 @@ it('counts the time in which clusters have no address of each other', async () =
   const { clusters, excuses, excusedMs } = await runPlan(plan)
   expect([clusters, [...excuses]]).toEqual([2, [['noAddress', excusedMs]]])
   expect(excusedMs).toBeGreaterThan(30_000)
+})
+
+it.each([
+  [3000, 'left'],
+  [1, 'crashed'],
+])('after a rolling restart with %i ms to leave all have %s, and are one cluster', async (forMs, ended) => {
+  const faults = [1, 2, 3].map((n) => ({ kind: 'restart', atMs: n * 10_000, forMs, nodes: [n] }))
+  const plan = { seed: 1, nodes: 3, settings: { seeds: 1, shards: 4 }, faults, faultsMs: 40_000 }
+  const run = new Run(readPlan(JSON.stringify(plan)))
+  await run.go()
+  expect(run.sim.nodes.slice(0, 3).map((node) => node.ended)).toEqual([ended, ended, ended])
+  expect(run.sim.agree(3)).toBe(true)
 })

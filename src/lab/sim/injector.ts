@@ -109,10 +109,7 @@ export class Injector {
     switch (kind) {
       case 'crash':
       case 'move':
-        if (node.ended === undefined) sim.crash(node)
-        // Its membership is over, and its process about to end.
-        else sim.network.crash(node.address)
-        this.fleet.killed(node)
+        this.kill(node)
         return forMs > 0
       case 'pause':
         if (isWell) sim.pause(node)
@@ -131,14 +128,22 @@ export class Injector {
         this.fleet.startCopy(node.nodeId)
         return false
       case 'leave':
+      case 'restart':
         if (isWell) sim.command(node, { type: 'leave', uid: node.uid })
-        return false
+        return kind === 'restart' && forMs > 0
       case 'down':
         this.orderDown(fault, node)
         return false
       default:
         return false
     }
+  }
+
+  private kill(node: SimNode): void {
+    if (node.ended === undefined) this.sim.crash(node)
+    // Its membership is over, and its process about to end.
+    else this.sim.network.crash(node.address)
+    this.fleet.killed(node)
   }
 
   /** At the first of `others`; where none is named, at any member that knows the node. */
@@ -160,9 +165,13 @@ export class Injector {
     this.changed()
   }
 
-  private release({ kind }: Fault, node: SimNode): void {
+  private release({ kind, nodes }: Fault, node: SimNode): void {
     if (kind === 'crash' || kind === 'move') {
       this.fleet.startAgain(node, kind === 'move')
+    } else if (kind === 'restart') {
+      if (!this.fleet.newest(nodes).includes(node)) return
+      this.kill(node)
+      this.fleet.startAgain(node, false)
     } else if (node.ended === undefined && node.frozen) {
       if (kind === 'pause') this.sim.resume(node)
       else this.sim.unblockLoop(node)

@@ -89,6 +89,7 @@ export const FAULT_KINDS = {
   join: 'a new node starts',
   copy: 'a second node starts with the nodeId of a living one',
   leave: 'leaves',
+  restart: 'leaves, and is started again after forMs: killed first, if it is still there',
   down: 'an operator marks it as down at the first of others, else at any other member',
 } as const
 export type FaultKind = keyof typeof FAULT_KINDS

@@ -87,7 +87,7 @@ const movingCut: Teller = (random, cast) => {
 const rollingRestart: Teller = (random, { nodes }) => {
   const gapMs = randomInteger(random, 2000, 10_000)
   const downMs = randomInteger(random, 500, 3000)
-  const kind = pick(random, ['crash', 'crash', 'move'] as const)
+  const kind = pick(random, ['crash', 'restart', 'move'] as const)
   const faults = Array.from({ length: nodes }, (_, i) => fault(kind, i * gapMs, downMs, [i + 1]))
   return { faults, lastsMs: nodes * gapMs + downMs }
 }

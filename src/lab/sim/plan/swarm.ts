@@ -23,8 +23,8 @@ export interface PlanOptions {
   readonly faultsMs: number
 }
 
-/** How often each kind occurs. */
-const WEIGHTS: Readonly<Record<FaultKind, number>> = {
+/** How often each kind occurs. Orderly restarts come in a row, as one of the stories. */
+const WEIGHTS: Readonly<Record<Exclude<FaultKind, 'restart'>, number>> = {
   crash: 3,
   move: 2,
   pause: 4,
