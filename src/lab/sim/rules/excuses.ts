@@ -24,8 +24,12 @@ export type Excuse =
 export class Excuses {
   /** How long runs have leaned on each. */
   readonly usedMs = new Map<Excuse, number>()
-  /** Named by an operator while they ran. */
+  /** Named by an operator. */
   private readonly ordered = new Set<Uid>()
+  /** Removed while they ran, and took themselves for members. */
+  private readonly unaware = new Set<Uid>()
+  /** For each founder, those of the clusters that its host had been in. */
+  private readonly pasts = new Map<SimNode, readonly SimNode[]>()
   /** Founders of clusters beside others. */
   private readonly founded = new Map<SimNode, Excuse>()
 
@@ -35,16 +39,34 @@ export class Excuses {
     this.ordered.add(uid)
   }
 
+  noteUnaware(uid: Uid): void {
+    this.unaware.add(uid)
+  }
+
+  notePast(founder: SimNode, earlier: readonly SimNode[]): void {
+    this.pasts.set(founder, earlier)
+  }
+
   noteFounder(node: SimNode, excuse: Excuse): void {
     this.founded.set(node, excuse)
   }
 
   /** Why one of these is in a cluster of its own beside the other. */
   of(a: Member, b: Member): Excuse | undefined {
-    if (this.ordered.has(a.node.uid) || this.ordered.has(b.node.uid)) return 'order'
+    if (this.outlivesOrder(a.node) || this.outlivesOrder(b.node)) return 'order'
     if (this.settings.strategy === 'unsafeAutoDown') return 'unsafeAutoDown'
     if (a.founder === b.founder) return undefined
-    return this.founded.get(a.founder) ?? this.founded.get(b.founder)
+    return this.ofFounder(a.founder, b.founder) ?? this.ofFounder(b.founder, a.founder)
+  }
+
+  /** An order excuses nothing where the node was dead, or has ended in time. */
+  private outlivesOrder({ uid, ended }: SimNode): boolean {
+    return this.ordered.has(uid) && (ended === undefined || this.unaware.has(uid))
+  }
+
+  /** Whoever has been in that cluster, and founds another one, needs an excuse of its own. */
+  private ofFounder(founder: SimNode, other: SimNode): Excuse | undefined {
+    return this.pasts.get(other)?.includes(founder) ? undefined : this.founded.get(founder)
   }
 
   use(excuse: Excuse, forMs: number): void {

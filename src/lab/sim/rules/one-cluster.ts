@@ -119,6 +119,11 @@ export class OneCluster implements Rule {
     return this.excuseOf(own, other) ?? (wereStrangers ? 'noAddress' : undefined)
   }
 
+  /** It was started within the time that two clusters have to become one. */
+  hasJustCome(node: SimNode): boolean {
+    return this.sim.nowMs < (this.fleet().startOf(node)?.startedMs ?? 0) + MEETS_MS
+  }
+
   /** One has an address of the other, or of somebody through whom it gets one. */
   mayFind(a: SimNode, b: SimNode): boolean {
     const groups = this.fleet().acquaintance.groupsOf(this.sim.running)
@@ -211,6 +216,12 @@ export class OneCluster implements Rule {
         .find((nodes) => nodes.includes(node)) ?? []
     const others = group.filter((other) => other !== node)
     this.choices.set(node, this.choiceOf(node))
+    const lives = this.fleet().posts.find(({ node: { nodeId } }) => nodeId === node.nodeId)?.lives ?? []
+    const earlier = lives.filter((life) => life !== node && life.state.self.upNumber > 0)
+    this.excuses.notePast(
+      node,
+      earlier.map((life) => this.founderOf(life)),
+    )
     // A founder that still waits for `minMembers` has a cluster as well.
     for (const other of this.sim.running) if (other !== node && !other.state.formed) this.noteChoice(other)
     if (others.length === 0) return
@@ -287,6 +298,7 @@ export class OneCluster implements Rule {
     const removed = this.removed.get(node) ?? new Set<Uid>()
     this.removed.set(node, removed.add(uid))
     const other = this.sim.running.find((one) => one.uid === uid)
+    if (other !== undefined && isUp(other)) this.excuses.noteUnaware(uid)
     if (other === undefined || this.removed.get(other)?.has(node.uid) !== true) return
     if (this.leansOn(this.excuseOfPair(node, other))) return
     throw new Violation(

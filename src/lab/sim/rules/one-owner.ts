@@ -59,14 +59,15 @@ export class OneOwner implements Rule, ShiftWatcher {
       else running.delete(shift)
   }
 
-  /** Whoever has a unit later has the higher fence, as far as there is anybody who was a member beside both owners. */
+  /** Whoever has a unit later has the higher fence, as far as anybody can know of the earlier one. */
   begins(shift: Shift): void {
     this.expectAlone(shift)
     const { unit, node, fence } = shift
     const members = new Set(node.state.members.map(({ uid }) => uid))
     const owners = this.owners.get(unit) ?? []
-    for (const { shift: before, members: others } of owners) {
-      if (fence > before.fence || ![...members].some((uid) => others.has(uid))) continue
+    for (const owner of owners) {
+      const before = owner.shift
+      if (fence > before.fence || !this.isKnownAround(node, owner)) continue
       if (node !== before.node && this.oneCluster.mayBoth(node, before.node)) continue
       throw new Violation(
         'fencesRise',
@@ -74,6 +75,23 @@ export class OneOwner implements Rule, ShiftWatcher {
       )
     }
     this.owners.set(unit, [...owners, { shift, members }])
+  }
+
+  /** Somebody was a member beside both; or a member has the disk of that owner, or members have those of most of its cluster. */
+  private isKnownAround(node: SimNode, { shift, members }: Owner): boolean {
+    if (node.state.members.some(({ uid }) => members.has(uid))) return true
+    const { byUid } = this.shops
+    const disks = new Set([...members].map((uid) => byUid.get(uid)?.disk))
+    const witnesses = node.state.members
+      .filter(({ status }) => status === 'up')
+      .flatMap(({ uid }) => byUid.get(uid) ?? [])
+      .filter(({ disk }) => disks.has(disk))
+    const areEnough = (shops: typeof witnesses) =>
+      shops.some(({ disk }) => disk === shift.shop.disk) || shops.length * 2 > members.size
+    if (!areEnough(witnesses)) return false
+    // Two clusters that a user has chosen are still becoming one.
+    const settled = witnesses.filter(({ member }) => !this.oneCluster.hasJustCome(member.node))
+    return areEnough(settled) || !this.oneCluster.leansOn(this.oneCluster.excuseOfPair(node, shift.node))
   }
 
   keeps(shift: Shift): void {
