@@ -53,10 +53,15 @@ export class Succession {
     const owner = cluster.state.members.find(({ uid, status }) => uid === last?.uid && status !== 'down')
     const heard = new Set([cluster.self.uid, ...answers.map(({ member }) => member.uid)])
     if (owner !== undefined && !heard.has(owner.uid)) throw unheard(unit, owner)
-    const oldest = this.#oldest()
-    if (oldest === undefined || heard.has(oldest.uid)) return
-    // A disk that fails there must not keep all others from running anything.
-    if ((await peers.outcomeAt(oldest, { type: 'look', unit })) !== 'refused') throw unheard(unit, oldest)
+    // The next incarnation of that owner has its disk, and nobody has said that this is lost.
+    const restarted = cluster.state.members.find(
+      ({ nodeId, status }) => nodeId === last?.nodeId && status !== 'down',
+    )
+    for (const member of [restarted, this.#oldest()]) {
+      if (member === undefined || heard.has(member.uid)) continue
+      // A disk that fails there must not keep all others from running anything.
+      if ((await peers.outcomeAt(member, { type: 'look', unit })) !== 'refused') throw unheard(unit, member)
+    }
   }
 
   async #showClaim(unit: string): Promise<void> {

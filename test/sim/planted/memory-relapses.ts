@@ -28,6 +28,14 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     '',
   ),
   relapse(
+    'last-owner-is-back-and-cut-off',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/succession.ts',
+    '[restarted, this.#oldest()]',
+    '[this.#oldest()]',
+  ),
+  relapse(
     'holder-is-kept-from-coming-up',
     'keptStateGoesOn',
     1,
