@@ -31,6 +31,8 @@ export interface AdmissionHooks {
   seesGone(uid: Uid): boolean
   /** This node itself watches and hears it. Then it is not replaced, whatever others say: right after a cut old accusations are still about. */
   hears(uid: Uid): boolean
+  /** There are only such old accusations against it: it is probed instead. */
+  mayBeCleared?(uid: Uid): boolean
 }
 
 /** How long an outsider that was found at a member's address is called. */
@@ -359,7 +361,7 @@ export class Admission {
 
   private isMissing({ uid }: MemberEntry): boolean {
     // Right after a cut has healed others may still accuse whom this node hears.
-    return this.env.isUnreachable(uid) && !this.hooks.hears(uid)
+    return this.env.isUnreachable(uid) && !this.hooks.hears(uid) && this.hooks.mayBeCleared?.(uid) !== true
   }
 
   /** Whoever cannot be reached may hold the lease, and go on: nobody takes its place before the lease has decided. */

@@ -132,6 +132,7 @@ export class Machine {
         isLooking: () => this.fence.isLooking,
         seesGone: (uid) => this.observation.seesGone(uid),
         isLeftOver: () => this.meeting.isLeftOver && !env.agreement.isEnough((uid) => uid === env.self),
+        mayBeCleared: (uid) => this.returns.mayBeCleared(uid),
         hears: (uid) => this.observation.isWatching(uid) && this.observation.sees(uid) === undefined,
       }),
     )

@@ -63,6 +63,16 @@ export class Returns {
     return this.answeredLate.has(uid)
   }
 
+  /** A cut is healing, and all that accuse this member were behind it. */
+  mayBeCleared(uid: Uid): boolean {
+    if (this.backMs.size === 0) return false
+    const accusers = [...this.env.state.rows.values()].filter(({ rows }) =>
+      rows.some(({ subject, status }) => subject === uid && status === 'unreachable'),
+    )
+    const wasAway = (observer: Uid) => this.backMs.has(observer) || this.away.includes(observer)
+    return accusers.length > 0 && accusers.every(({ observer }) => wasAway(observer))
+  }
+
   /** A cut is healing: more have come back than a few that flap. */
   areManyBack(): boolean {
     return this.backMs.size > this.env.settings.observersMax

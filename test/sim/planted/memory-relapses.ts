@@ -36,6 +36,14 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     '[this.#oldest()]',
   ),
   relapse(
+    'copy-asks-while-a-cut-heals',
+    'replacesOnlyTheGone',
+    1,
+    'core/returns.ts',
+    'accusers.length > 0',
+    'false',
+  ),
+  relapse(
     'holder-is-kept-from-coming-up',
     'keptStateGoesOn',
     1,
