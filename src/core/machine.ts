@@ -118,14 +118,8 @@ export class Machine {
     this.settling = new Settling(env, () => this.reports.version, new Hearsay(env, this.cuts))
     this.epochs = parts.add(new Epochs(env, this.reports))
     this.joining = parts.add(new Joining(env))
-    this.meeting = parts.add(
-      new Meeting(
-        env,
-        () => this.epochs.leader(),
-        () => this.fence.isUp,
-        this.links,
-      ),
-    )
+    const isFenced = () => this.fence.isUp
+    this.meeting = parts.add(new Meeting(env, () => this.epochs.leader(), isFenced, this.links))
     this.admission = parts.add(
       new Admission(env, {
         names: () => this.joining.tell(),
@@ -138,7 +132,7 @@ export class Machine {
     )
     this.leadership = parts.add(new Leadership(env, this.epochs, () => this.rollCall.unheard()))
     this.pruning = parts.add(new Pruning(env, this.epochs))
-    this.downing = parts.add(new DowningDriver(env, this.epochs, () => this.fence.isUp))
+    this.downing = parts.add(new DowningDriver(env, this.epochs, isFenced))
     const deliver = this.notified.bind(this)
     this.system = parts.add(new SystemMessages(env, this.quarantine, { isLinked, deliver }))
     this.deathWatch = parts.add(
