@@ -16,6 +16,7 @@ export class Accusations {
   readonly accusers: readonly Uid[]
   readonly own = new Set<Uid>()
   readonly isCutOff: boolean
+  private bySubject: Map<Uid, Uid[]> | undefined
   private untold: { readonly told: ToldStatus; readonly suspects: ReadonlyMap<Uid, number> } | undefined
   private deafSet: { readonly basis: readonly number[]; readonly uids: ReadonlySet<Uid> } | undefined
 
@@ -28,6 +29,17 @@ export class Accusations {
     this.accusers = this.silent.has(self) ? accusersOf(env) : []
     const watched = Math.min(settings.observersMax, env.living().length - 1)
     this.isCutOff = this.own.size > Math.max(0, watched) * CUT_SHARE
+  }
+
+  /** Whoever says it of that member. All are read at once: after a cut it is asked of many. */
+  against(uid: Uid): readonly Uid[] {
+    if (this.bySubject === undefined) {
+      this.bySubject = new Map([...this.silent.keys()].map((subject) => [subject, []]))
+      for (const { observer, rows } of this.env.state.rows.values())
+        for (const { subject, status } of rows)
+          if (status === 'unreachable') this.bySubject.get(subject)?.push(observer)
+    }
+    return this.bySubject.get(uid) ?? []
   }
 
   /** Those of `silent` of whom users have not been told. */

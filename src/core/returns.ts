@@ -3,6 +3,7 @@
  * of members of its own whom the other side could not reach, and most of a member's observers may be over there. Such a word says nothing
  * until its observer has had time to hear again whom it accuses.
  */
+import { Accusations } from './accusations.js'
 import type { Uid } from './address.js'
 import { HOPS } from './answer-time.js'
 import type { Env } from './env.js'
@@ -21,6 +22,7 @@ export class Returns {
   private readonly answeredLate = new Set<Uid>()
   private answeredMs = 0
   private unsettledSet: ReadonlySet<Uid> = new Set()
+  private accusations: Accusations | undefined
 
   constructor(env: Env) {
     this.env = env
@@ -66,11 +68,10 @@ export class Returns {
   /** A cut is healing, and all that accuse this member were behind it. */
   mayBeCleared(uid: Uid): boolean {
     if (this.backMs.size === 0) return false
-    const accusers = [...this.env.state.rows.values()].filter(({ rows }) =>
-      rows.some(({ subject, status }) => subject === uid && status === 'unreachable'),
-    )
+    if (this.accusations?.version !== this.env.state.rowsVersion) this.accusations = new Accusations(this.env)
+    const accusers = this.accusations.against(uid)
     const wasAway = (observer: Uid) => this.backMs.has(observer) || this.away.includes(observer)
-    return accusers.length > 0 && accusers.every(({ observer }) => wasAway(observer))
+    return accusers.length > 0 && accusers.every(wasAway)
   }
 
   /** A cut is healing: more have come back than a few that flap. */
