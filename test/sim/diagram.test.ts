@@ -56,6 +56,21 @@ describe('space-time diagram', () => {
     expect(acts.filter((act) => act.kind === 'decision').map((act) => act.what)).toContain('downUnreachable')
   })
 
+  it.each([
+    'crash',
+    'move',
+    'restart',
+    'leave',
+    'pause',
+    'block',
+    'clockJump',
+    'dateAhead',
+    'dateBack',
+  ] as const)('does not draw %s of one node as a fault between two sides', async (kind) => {
+    const faults = [{ kind, atMs: 8000, forMs: 1000, nodes: [2], others: [] }]
+    expect(await diagramOf({ ...PARTITION, nodes: 2, faults, faultsMs: 10_000 })).not.toContain('the rest')
+  })
+
   it('is one document that needs nothing else, the same each time, with a lane for each node', async () => {
     const svg = await diagramOf(PARTITION)
     expect(svg).toBe(await diagramOf(PARTITION))
