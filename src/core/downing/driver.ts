@@ -20,7 +20,10 @@ import { observe, observedMembers } from './observe.js'
 import { isReached, shownMembers, timedMembers } from './shown.js'
 import type { LeaseTerms, Observation, ObservedMember } from './strategy.js'
 import { DowningTiming, type TimedMember } from './timing.js'
-import { isAllowed, judge } from './verdict.js'
+import { isAllowed, judge, sparingHolder } from './verdict.js'
+
+/** Members of one side miss the others, and so lose patience, within this time of each other. */
+const PATIENCE_DIFFERS_MS = 2000
 
 export class DowningDriver {
   private readonly env: Env
@@ -151,10 +154,10 @@ export class DowningDriver {
     lease.tick()
     if (lease.isPending) return
     if (this.eachForItself) return this.judgeIfDue()
-    const due = timing.due(env.nowMs, this.ownStatus, this.leads)
+    const due = timing.due(env.nowMs, this.ownStatus, this.leads, lease.isHeld)
     if (due === undefined) return this.bideTime()
     const observation = this.observation((uid) => timing.isOverdue(uid, env.nowMs))
-    if (due === 'downAll') return this.act(decideDownAll(observation))
+    if (due === 'downAll') return this.act(sparingHolder(env, decideDownAll(observation)))
     const decided = decide(env.settings.downing, observation)
     this.actOrAsk(isAllowed(env, observation, decided) ? decided : reverse(decided, observation))
   }
@@ -178,7 +181,7 @@ export class DowningDriver {
     if (!env.formed) return
     const status = this.ownStatus
     // A newcomer decides for nobody else, and must not be left behind where its side has ended.
-    const due = timing.due(env.nowMs, status === 'joining' ? 'weaklyUp' : status, true)
+    const due = timing.due(env.nowMs, status === 'joining' ? 'weaklyUp' : status, true, this.lease.isHeld)
     if (due === undefined) return this.bideTime()
     if (due === 'downAll') return this.endOneself(decideDownAll(this.observation()))
     if (this.isOnRightSide && !this.leads) return
@@ -194,6 +197,8 @@ export class DowningDriver {
   private leaveLeaseToMost(): void {
     const { env, lease, timing } = this
     if (!lease.isSpare || timing.decideAtMs() === undefined) return
+    // This side shrinks because its members lose patience, and so do those of the other one.
+    if (env.nowMs + PATIENCE_DIFFERS_MS > (timing.patienceEndsMs() ?? Number.POSITIVE_INFINITY)) return
     const { lease: terms } = decide(env.settings.downing, this.observation())
     if (terms !== undefined && this.headStart.withRestarted(terms).acquireDelayMs > 0) lease.release()
   }
@@ -342,7 +347,7 @@ export class DowningDriver {
   } {
     return {
       decideAtMs: this.timing.decideAtMs(),
-      downAllAtMs: this.timing.patienceEndsMs(),
+      downAllAtMs: this.lease.isHeld ? undefined : this.timing.patienceEndsMs(),
       lease: this.lease.isPending,
     }
   }
@@ -354,7 +359,7 @@ export class DowningDriver {
   }
 
   get isDue(): boolean {
-    return this.timing.due(this.env.nowMs, 'up', true) !== undefined
+    return this.timing.due(this.env.nowMs, 'up', true, this.lease.isHeld) !== undefined
   }
 
   private get ownStatus(): MemberStatus | undefined {

@@ -40,6 +40,10 @@ export class LeaseHold {
     return this.phase.name === 'held' ? this.phase.token : undefined
   }
 
+  get isHeld(): boolean {
+    return this.phase.name === 'held'
+  }
+
   /** True from a request to its answer: until then nothing is decided. */
   get isPending(): boolean {
     return this.phase.name === 'waiting' || this.phase.name === 'asked' || this.isNoting

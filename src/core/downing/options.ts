@@ -5,8 +5,8 @@ export interface DowningOptions {
   /** Quiet time before a decision. Default 20_000; 1_000 to 600_000. Larger clusters need longer: 20 s suits up to 100 members. */
   readonly stableAfterMs?: number | undefined
   /**
-   * When reachability has gone on changing for `stableAfterMs` plus this, everybody goes down. Default three quarters of
-   * `stableAfterMs`, at least 4_000; 0 or false: never.
+   * When reachability has gone on changing for `stableAfterMs` plus this, everybody goes down but the holder of a lease.
+   * Default three quarters of `stableAfterMs`, at least 4_000; 0 or false: never.
    */
   readonly downAllWhenUnstableMs?: number | false | undefined
   /** What `memberRemoved` tells those who start replacements to wait. Default `stableAfterMs`. */

@@ -90,11 +90,14 @@ export class DowningTiming {
     return [...members.values()].sort((a, b) => (a.uid < b.uid ? -1 : 1))
   }
 
-  /** What a node of this status is to do now. Only who `leads` its side decides; when no view can be trusted, everybody acts. */
-  due(nowMs: number, status: MemberStatus | undefined, leads: boolean): Due | undefined {
+  /**
+   * What a node of this status is to do now. Only who `leads` its side decides; when no view can be trusted, everybody acts. But who `holdsLease`
+   * stays: no other side can go on, and without it the others would wait for every silent host, which might have the lease.
+   */
+  due(nowMs: number, status: MemberStatus | undefined, leads: boolean, holdsLease = false): Due | undefined {
     if (this.stableAfterMs === 0 || !isEntitled(status)) return undefined
     const patienceEndsMs = this.patienceEndsMs()
-    if (patienceEndsMs !== undefined && nowMs > patienceEndsMs) return 'downAll'
+    if (patienceEndsMs !== undefined && nowMs > patienceEndsMs && !holdsLease) return 'downAll'
     const decideAtMs = this.decideAtMs()
     return leads && decideAtMs !== undefined && nowMs > decideAtMs ? 'decide' : undefined
   }
