@@ -20,7 +20,7 @@ import { observe, observedMembers } from './observe.js'
 import { isReached, shownMembers, timedMembers } from './shown.js'
 import type { LeaseTerms, Observation, ObservedMember } from './strategy.js'
 import { DowningTiming, type TimedMember } from './timing.js'
-import { isAllowed, judge, sparingHolder } from './verdict.js'
+import { isAllowed, judge } from './verdict.js'
 
 /** Members of one side miss the others, and so lose patience, within this time of each other. */
 const PATIENCE_DIFFERS_MS = 2000
@@ -151,15 +151,37 @@ export class DowningDriver {
   /** Decides, if it is time and this node is responsible. */
   decideIfDue(): void {
     const { env, timing, lease } = this
-    lease.tick()
+    lease.tick(this.needsLease)
     if (lease.isPending) return
     if (this.eachForItself) return this.judgeIfDue()
-    const due = timing.due(env.nowMs, this.ownStatus, this.leads, lease.isHeld)
+    const due = timing.due(env.nowMs, this.ownStatus, this.leads, this.holdsLease)
     if (due === undefined) return this.bideTime()
     const observation = this.observation((uid) => timing.isOverdue(uid, env.nowMs))
-    if (due === 'downAll') return this.act(sparingHolder(env, decideDownAll(observation)))
+    if (due === 'downAll') return this.losePatience(decideDownAll(observation))
     const decided = decide(env.settings.downing, observation)
     this.actOrAsk(isAllowed(env, observation, decided) ? decided : reverse(decided, observation))
+  }
+
+  /** Under a lease nobody else is marked: any member may be its holder, which goes on and would take the mark for a noted removal. */
+  private losePatience(all: Decided): void {
+    const mayOneStay = this.env.settings.downing.decidesByLease === true
+    if (mayOneStay) this.endOneself(all)
+    else this.act(all)
+  }
+
+  /** No other side can decide anything meanwhile. */
+  private get holdsLease(): boolean {
+    return this.lease.token !== undefined && this.env.settings.downing.decidesByLease === true
+  }
+
+  private get isPatienceEnding(): boolean {
+    return this.env.nowMs + PATIENCE_DIFFERS_MS > (this.timing.patienceEndsMs() ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** The decision that it is held for has still to come. */
+  private get needsLease(): boolean {
+    if (!this.holdsLease || this.timing.patienceEndsMs() === undefined) return false
+    return this.lease.purpose === 'headStart' || this.isPatienceEnding
   }
 
   /** Before the quiet time is over. */
@@ -181,7 +203,7 @@ export class DowningDriver {
     if (!env.formed) return
     const status = this.ownStatus
     // A newcomer decides for nobody else, and must not be left behind where its side has ended.
-    const due = timing.due(env.nowMs, status === 'joining' ? 'weaklyUp' : status, true, this.lease.isHeld)
+    const due = timing.due(env.nowMs, status === 'joining' ? 'weaklyUp' : status, true, this.holdsLease)
     if (due === undefined) return this.bideTime()
     if (due === 'downAll') return this.endOneself(decideDownAll(this.observation()))
     if (this.isOnRightSide && !this.leads) return
@@ -198,7 +220,7 @@ export class DowningDriver {
     const { env, lease, timing } = this
     if (!lease.isSpare || timing.decideAtMs() === undefined) return
     // This side shrinks because its members lose patience, and so do those of the other one.
-    if (env.nowMs + PATIENCE_DIFFERS_MS > (timing.patienceEndsMs() ?? Number.POSITIVE_INFINITY)) return
+    if (this.holdsLease && this.isPatienceEnding) return
     const { lease: terms } = decide(env.settings.downing, this.observation())
     if (terms !== undefined && this.headStart.withRestarted(terms).acquireDelayMs > 0) lease.release()
   }
@@ -347,7 +369,7 @@ export class DowningDriver {
   } {
     return {
       decideAtMs: this.timing.decideAtMs(),
-      downAllAtMs: this.lease.isHeld ? undefined : this.timing.patienceEndsMs(),
+      downAllAtMs: this.holdsLease ? undefined : this.timing.patienceEndsMs(),
       lease: this.lease.isPending,
     }
   }
@@ -359,7 +381,7 @@ export class DowningDriver {
   }
 
   get isDue(): boolean {
-    return this.timing.due(this.env.nowMs, 'up', true, this.lease.isHeld) !== undefined
+    return this.timing.due(this.env.nowMs, 'up', true, this.holdsLease) !== undefined
   }
 
   private get ownStatus(): MemberStatus | undefined {

@@ -40,10 +40,6 @@ export class LeaseHold {
     return this.phase.name === 'held' ? this.phase.token : undefined
   }
 
-  get isHeld(): boolean {
-    return this.phase.name === 'held'
-  }
-
   /** True from a request to its answer: until then nothing is decided. */
   get isPending(): boolean {
     return this.phase.name === 'waiting' || this.phase.name === 'asked' || this.isNoting
@@ -80,8 +76,8 @@ export class LeaseHold {
     if (this.phase.name === 'held') this.phase.releaseAtMs = undefined
   }
 
-  /** Asks when the delay is over, and gives back when the time has come. */
-  tick(): void {
+  /** Asks when the delay is over, and gives back when the time has come. If it `isNeeded` then, that time begins anew. */
+  tick(isNeeded = false): void {
     const { env, phase } = this
     if (phase.name === 'waiting' && env.nowMs >= phase.askAtMs) {
       this.phase = { name: 'asked' }
@@ -91,7 +87,9 @@ export class LeaseHold {
     for (const uid of this.downed) if (env.state.living(uid) === undefined) this.downed.delete(uid)
     if (this.downed.size > 0) return
     phase.releaseAtMs ??= env.nowMs + this.releaseAfterMs
-    if (env.nowMs >= phase.releaseAtMs) this.release()
+    if (env.nowMs < phase.releaseAtMs) return
+    if (isNeeded) phase.releaseAtMs = undefined
+    else this.release()
   }
 
   /** Kept only for those who come too late; and its note would tell them the same. */

@@ -56,7 +56,7 @@ export interface DowningStrategy {
   /** What must be equal on all members, or the sides of a cut decide by different rules. No times. */
   readonly settings?: Readonly<Record<string, string | number | boolean>>
   /**
-   * When reachability has gone on changing for `stableAfterMs` plus this, every member goes down: views that differ from
+   * When reachability has gone on changing for `stableAfterMs` plus this, every member goes down but the holder of a lease: views that differ from
    * node to node allow no decision. Default 0: never.
    */
   readonly downAllWhenUnstableMs?: number

@@ -167,7 +167,7 @@ export class DowningTiming {
     return sinceMs === undefined || this.stableAfterMs === 0 ? undefined : sinceMs + this.stableAfterMs
   }
 
-  /** The moment after which everybody goes down, unless all who count are reachable by then or a decision has downed somebody. */
+  /** The moment after which all but the holder of a lease go down, unless all who count are reachable by then or a decision has downed somebody. */
   patienceEndsMs(): number | undefined {
     if (this.unstableAfterMs === 0 || this.unstableSinceMs === undefined) return undefined
     return this.unstableSinceMs + this.unstableAfterMs

@@ -51,9 +51,3 @@ export function judge(
   }
   return { ...decided, down, isOver: decided.down.some((m) => m.uid === env.self) }
 }
-
-/** Where all go down under a lease, any other member may be its holder: each ends itself, and the newcomers that cannot decide. */
-export function sparingHolder({ self, settings }: Env, all: Decided): Decided {
-  if (settings.downing.decidesByLease !== true) return all
-  return { ...all, down: all.down.filter(({ uid, status }) => uid === self || status === 'joining') }
-}

@@ -40,6 +40,21 @@ describe('a decision that takes a lease', () => {
     expect(n1.leaseRequests).toEqual(['acquireLease', 'releaseLease'])
   })
 
+  it('keeps a lease that was taken ahead until it has decided, and gives it back then', () => {
+    const { machines, n1, n4, n5, answer, asked } = cluster()
+    machines.kill(n5)
+    machines.run(4700)
+    machines.kill(n4)
+    asked(n1)
+    answer(n1, GRANTED)
+    machines.run(4100)
+    expect(decisions(n1)).toEqual([])
+    expect(n1.leaseRequests).toEqual(['acquireLease'])
+    machines.run(6000)
+    expect(decisions(n1)).toEqual([['downUnreachable', 2]])
+    expect(n1.leaseRequests).toEqual(['acquireLease', 'releaseLease'])
+  })
+
   it('ends this node when a stranger has the lease, or nobody can be asked', () => {
     const { machines, n1, n5, answer, refused, asked } = cluster()
     machines.kill(n5)
