@@ -204,6 +204,16 @@ describe('other members', () => {
     },
   )
 
+  test.each(['memberDowned', 'memberRemoved'])('hold up no claim any more after %s', async (type) => {
+    const { node, work, store } = working()
+    store.beforeClaim = () => Promise.reject(failure('ERR_SKEIN_STORAGE'))
+    host(work, 'job', KEPT)
+    await settled()
+    node.emit(type, { type, member: member('b'), cause: 'downed' })
+    await settled()
+    expect(store.claims).toHaveLength(2)
+  })
+
   test('are answered by a node that offers nothing; strangers and nonsense do not wake it', async () => {
     const { node } = working('ab', 'b')
     await say(node, { type: 'ask', term }, 'f')

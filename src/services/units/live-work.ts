@@ -250,7 +250,7 @@ export class LiveWork {
     this.#isAwake = true
     const { cluster } = this.#given.runtime
     for (const type of MOVES) cluster.on(type, () => this.#learn())
-    for (const type of ['memberUp', 'reachable', 'recovered'] as const)
+    for (const type of ['memberUp', 'reachable', 'recovered', 'memberDowned', 'memberRemoved'] as const)
       cluster.on(type, () => {
         for (const life of this.#lives.values()) life.claimAgain()
       })

@@ -209,7 +209,7 @@ export class UnitLife {
     return this.#ports.copies?.()
   }
 
-  /** Somebody has come who may have the state that it waits for. */
+  /** Somebody has come who may have the state that it waits for, or somebody is waited for no more. */
   claimAgain(): void {
     if (this.#isClaimed) return
     this.#failures = 0
