@@ -146,6 +146,7 @@ describe('a lease that keeps a note', () => {
     between('cut', [n1], [n2, n3])
     net.runUntil(() => n2.leaseRequests.includes('acquireLease'), 9000)
     net.input(n2, { type: 'lease', answer: { outcome: 'granted', token: 1, removed: [] } })
+    net.run(100)
     expect(net.member(n2, n1)?.status).toBe('up')
     expect(n2.leaseRequests.at(-1)).toBe('noteLease')
     net.input(n2, { type: 'lease', answer: { outcome: 'noted', removed: [n1.self.uid] } })

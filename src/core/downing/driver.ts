@@ -11,6 +11,7 @@ import type { LeaseAnswer } from '../machine-io.js'
 import type { MemberEntry, MemberStatus } from '../model.js'
 import type { Verdicts } from '../reachability.js'
 import { memberView } from '../view.js'
+import { Attendance } from './attendance.js'
 import { isDownable, isEntitled, standingOf } from './counting.js'
 import { cautionOf, type Decided, decide, decideDownAll, reverse } from './decide.js'
 import { DoubtedNewcomers } from './doubted-newcomers.js'
@@ -31,6 +32,7 @@ export class DowningDriver {
   readonly timing: DowningTiming
   private readonly lease: LeaseHold
   private readonly headStart: HeadStart
+  private readonly attendance: Attendance
   private readonly doubted: DoubtedNewcomers
   private observedMembers: readonly MemberEntry[] | undefined
   private observedStatus: Verdicts['status'] | undefined
@@ -61,6 +63,7 @@ export class DowningDriver {
     this.lease = new LeaseHold(env)
     this.doubted = new DoubtedNewcomers(env)
     this.headStart = new HeadStart(env, epochs, this.timing, this.lease)
+    this.attendance = new Attendance(env, epochs, this.timing, this.lease)
   }
 
   /** A pause of our own is not stability: the time starts over. */
@@ -130,6 +133,7 @@ export class DowningDriver {
       : undefined
     this.timing.observe(members, isReachable, env.nowMs, suspects)
     this.noteMarks()
+    if (this.timing.decideAtMs() === undefined) this.attendance.forget()
     if (isWhole) {
       this.told = undefined
       this.stoodStill = false
@@ -151,7 +155,7 @@ export class DowningDriver {
   /** Decides, if it is time and this node is responsible. */
   decideIfDue(): void {
     const { env, timing, lease } = this
-    lease.tick(this.needsLease)
+    lease.tick(this.needsLease || this.attendance.isOpen)
     if (lease.isPending) return
     if (this.eachForItself) return this.judgeIfDue()
     const due = timing.due(env.nowMs, this.ownStatus, this.leads, this.holdsLease)
@@ -205,11 +209,14 @@ export class DowningDriver {
     // A newcomer decides for nobody else, and must not be left behind where its side has ended.
     const due = timing.due(env.nowMs, status === 'joining' ? 'weaklyUp' : status, true, this.holdsLease)
     if (due === undefined) return this.bideTime()
+    if (due === 'downAll' && this.attendance.takesBack()) return
     if (due === 'downAll') return this.endOneself(decideDownAll(this.observation()))
     if (this.isOnRightSide && !this.leads) return
     const isAbsent = (uid: Uid): boolean => timing.isOverdue(uid, env.nowMs)
     const { silent } = shownMembers(env, isAbsent)
-    const verdict = judge(env, this.observation(isAbsent), silent, this.lease.token !== undefined)
+    const observation = this.observation(isAbsent)
+    const verdict = judge(env, observation, silent, this.lease.token !== undefined)
+    if (this.attendance.holdsUp(verdict, observation)) return
     this.isOnRightSide = !verdict.isOver
     if (verdict.isOver) this.endOneself(verdict)
     else if (this.leads) this.actOrAsk(this.doubted.withLease(verdict))
@@ -220,9 +227,11 @@ export class DowningDriver {
     const { env, lease, timing } = this
     if (!lease.isSpare || timing.decideAtMs() === undefined) return
     // This side shrinks because its members lose patience, and so do those of the other one.
-    if (this.holdsLease && this.isPatienceEnding) return
+    if (this.holdsLease && this.isPatienceEnding && !this.attendance.isOpen) return
     const { lease: terms } = decide(env.settings.downing, this.observation())
-    if (terms !== undefined && this.headStart.withRestarted(terms).acquireDelayMs > 0) lease.release()
+    if (terms === undefined || this.headStart.withRestarted(terms).acquireDelayMs === 0) return
+    if (this.attendance.isOpen) this.attendance.giveBackIfDue()
+    else lease.release()
   }
 
   private actOrAsk(decided: Decided): void {
@@ -357,6 +366,7 @@ export class DowningDriver {
     return earliest(
       this.lease.isPending ? undefined : this.timing.nextDeadline(nowMs),
       nextAfter(nowMs, this.proofDueAtMs(), this.headStart.dueAtMs()),
+      this.attendance.nextDeadline(),
       this.lease.nextDeadline(),
     )
   }
@@ -421,6 +431,7 @@ export class DowningDriver {
     const isMarked = (uid: Uid): boolean => env.state.members.get(uid)?.status === 'down'
     const down = decided.down.filter((m) => decidesByLease || !isMarked(m.uid))
     this.timing.asked(env.nowMs, down.length > 0)
+    this.attendance.forget()
     // Whom the others have to agree on has been marked before.
     const isAwaited = this.saysWhoIsEnough && decision !== 'downNothing'
     if (down.length === 0 && (isAwaited || this.told === decision)) return

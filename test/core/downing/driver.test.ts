@@ -193,6 +193,8 @@ it('acts once on what the lease has noted, and leaves the lease to the larger si
   step(5001).did()
   expect([driver.nextDeadline(), driver.waitsFor().lease]).toEqual([undefined, true])
   driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
+  expect(step().did()).toEqual([])
+  s.report(2, 3)
   expect(step().did()).toEqual(['noteLease'])
   for (const _ of [1, 2]) driver.leaseAnswered({ outcome: 'noted', removed: [uid(5)] })
   expect(step().events()).toMatchObject([{ down: [peer(5)], evidence: { leaseToken: 7 } }])
@@ -202,6 +204,39 @@ it('acts once on what the lease has noted, and leaves the lease to the larger si
   expect(driver.nextDeadline()).toBe(45_001)
   expect(miss(4).did()).toEqual([])
   expect(miss(2, 3, 4).did()).toEqual(['releaseLease'])
+})
+
+/** Of the four that it takes for its side, two are there. */
+function giveBack() {
+  const all = setUp({ downing: LEASE })
+  const { s, driver, step, miss } = all
+  miss(5)
+  step(5001).did()
+  driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
+  step()
+  s.report(2)
+  expect([step().did(), driver.nextDeadline()]).toEqual([[], 9001])
+  expect(step(9001).did()).toEqual(['releaseLease'])
+  return all
+}
+
+it('gives the lease back where too few answer, and asks again when they do', () => {
+  const { s, step } = giveBack()
+  expect(step(10_000).did()).toEqual([])
+  s.report(3)
+  expect(step().did()).toEqual(['acquireLease'])
+})
+
+it.each([
+  [{ outcome: 'granted', token: 8, removed: [] }, []],
+  [REFUSED, [1]],
+] as const)('asks for the lease that it gave back before it loses patience: %o', (answer, ended) => {
+  const { driver, step, miss, down } = giveBack()
+  miss(3, 4, 5)
+  expect(step(13_001).did()).toEqual(['acquireLease'])
+  driver.leaseAnswered(answer)
+  expect(step().did()).not.toContain('releaseLease')
+  expect(down()).toEqual(ended)
 })
 
 it('keeps a lease without a note, and decides with it whoever leads', () => {
@@ -220,6 +255,8 @@ it('drops a verdict whose lease is lost before it is noted', () => {
   miss(5)
   step(5001)
   driver.leaseAnswered({ outcome: 'granted', token: 7, removed: [] })
+  step()
+  s.report(2, 3)
   step()
   driver.leaseAnswered({ outcome: 'lost', detail: 'late' })
   expect(s.events()).toEqual([

@@ -30,7 +30,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-leaves-a-lost-cluster',
     'oneClusterAgain',
-    1,
+    3,
     'core/stranding.ts',
     'counts({ status: standingOf(m) })',
     'counts(m)',

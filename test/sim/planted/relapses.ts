@@ -3,10 +3,12 @@ import type { Bug } from './bugs.js'
 import { FOUNDING_RELAPSES } from './founding-relapses.js'
 import { MEMORY_RELAPSES } from './memory-relapses.js'
 import { relapse } from './relapse.js'
+import { WAITING_RELAPSES } from './waiting-relapses.js'
 
 export const RELAPSES: readonly Bug[] = [
   ...FOUNDING_RELAPSES,
   ...MEMORY_RELAPSES,
+  ...WAITING_RELAPSES,
   relapse(
     'last-words-beside-a-dead-member',
     'oneCluster',
@@ -148,7 +150,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'only-the-holder-knows-of-a-restart',
     'oneClusterAgain',
-    20,
+    47,
     'core/downing/driver.ts',
     'agreement.isRestarted(member.uid)',
     'false',
@@ -237,7 +239,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'state-comes-back-from-a-second-cluster',
     'everyUnitHasAnOwner',
-    4,
+    6,
     'services/snapshots/copied-shelf.ts',
     'return originsAfter(mark, this.#parts.affiliationOf)',
     'return undefined',
@@ -575,7 +577,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-up-by-a-downed-leader',
     'oneSideSurvives',
-    1,
+    4,
     'core/downing/driver.ts',
     'this.doubted.withLease(verdict)',
     'verdict',

@@ -22,6 +22,12 @@ export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
     find: 'this.watcher.onPause()',
     replace: 'void 0',
   },
+  // A lease that keeps a note is given back where too few answer.
+  'mark is older than the quiet time': {
+    file: 'core/downing/attendance.ts',
+    find: '!this.lease.isSpare',
+    replace: 'true',
+  },
   'founder wakes to old questions': NOTICE,
   'two newcomers are left alone': NOTICE,
   'two last members return together': NOTICE,

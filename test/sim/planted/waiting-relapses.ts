@@ -1,0 +1,32 @@
+/** Relapses of waiting: for a side before the lease is used, and for an owner before its unit is claimed. */
+import type { Bug } from './bugs.js'
+import { relapse } from './relapse.js'
+
+const ATTENDANCE = 'core/downing/attendance.ts'
+
+export const WAITING_RELAPSES: readonly Bug[] = [
+  relapse(
+    'leader-is-cut-off-before-it-uses-the-lease',
+    'oneClusterAgain',
+    1,
+    ATTENDANCE,
+    'epochs.hasReported(m.uid)',
+    'true',
+  ),
+  relapse(
+    'holder-misses-its-side-late',
+    'oneClusterAgain',
+    1,
+    ATTENDANCE,
+    '2 * settings.downing.stableAfterMs',
+    'settings.downing.stableAfterMs',
+  ),
+  relapse(
+    'awaited-owner-is-downed',
+    'everyUnitHasAnOwner',
+    1,
+    'services/units/live-work.ts',
+    "'recovered', 'memberDowned', 'memberRemoved']",
+    "'recovered']",
+  ),
+]
