@@ -153,7 +153,7 @@ Napi::Value EncodeHelloBody(const Napi::CallbackInfo& info) {
   const auto object = info[0].As<Napi::Object>();
   const auto endpoint = [&object](const char* name) {
     const auto address = object.Get(name).As<Napi::Object>();
-    return EndpointOf(address.Get("host"), address.Get("port"));
+    return EndpointOf(FieldOf(address, "host"), FieldOf(address, "port"));
   };
   core::Hello hello;
   hello.version_min = static_cast<uint16_t>(CountOf(object, "versionMin"));

@@ -79,7 +79,7 @@ core::HeartbeatOptions HeartbeatOf(const Napi::Object& object) {
   heartbeat.min_std_deviation_ms = CountOf(object, "minStdDeviationMs");
   heartbeat.window_size = CountOf(object, "windowSize");
   heartbeat.stalled_after_ms = CountOf(object, "stalledAfterMs");
-  const Napi::Value without = object.Get("without");
+  const Napi::Value without = FieldOf(object, "without");
   if (without.IsArray()) {
     const auto parts = without.As<Napi::Array>();
     for (uint32_t at = 0; at < parts.Length(); ++at) heartbeat.without |= PartOf(parts.Get(at));

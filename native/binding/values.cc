@@ -64,12 +64,16 @@ std::span<double> DoublesOf(const Napi::Value& value) {
 
 Napi::Uint8Array BytesToValue(Napi::Env env, core::Bytes bytes) {
   Napi::Uint8Array array = Napi::Uint8Array::New(env, bytes.size());
-  if (!bytes.empty()) std::memcpy(array.Data(), bytes.data(), bytes.size());
+  if (!bytes.empty() && !array.IsEmpty()) std::memcpy(array.Data(), bytes.data(), bytes.size());
   return array;
 }
 
+Napi::Value FieldOf(const Napi::Object& object, const char* name) {
+  return object.IsEmpty() ? Napi::Value() : object.Get(name);
+}
+
 double NumberOf(const Napi::Object& object, const char* name) {
-  const Napi::Value value = object.Get(name);
+  const Napi::Value value = FieldOf(object, name);
   return value.IsNumber() ? value.As<Napi::Number>().DoubleValue() : 0;
 }
 
@@ -80,7 +84,7 @@ uint32_t CountOf(const Napi::Object& object, const char* name) {
 }
 
 std::string TextOf(const Napi::Object& object, const char* name) {
-  const Napi::Value value = object.Get(name);
+  const Napi::Value value = FieldOf(object, name);
   return value.IsString() ? value.As<Napi::String>().Utf8Value() : std::string();
 }
 

@@ -28,4 +28,7 @@ double NumberOf(const Napi::Object& object, const char* name);
 uint32_t CountOf(const Napi::Object& object, const char* name);
 std::string TextOf(const Napi::Object& object, const char* name);
 
+// In a worker that is being terminated every read gives an empty value, and to read from that would abort the process.
+Napi::Value FieldOf(const Napi::Object& object, const char* name);
+
 }  // namespace skein::binding
