@@ -12,14 +12,14 @@ import type { MemberEntry, MemberStatus } from '../model.js'
 import type { Verdicts } from '../reachability.js'
 import { memberView } from '../view.js'
 import { Attendance } from './attendance.js'
-import { isDownable, isEntitled, standingOf } from './counting.js'
+import { isEntitled, standingOf } from './counting.js'
 import { cautionOf, type Decided, decide, decideDownAll, reverse } from './decide.js'
 import { DoubtedNewcomers } from './doubted-newcomers.js'
 import { HeadStart } from './head-start.js'
 import { LeaseHold } from './lease-hold.js'
 import { observe, observedMembers } from './observe.js'
 import { isReached, shownMembers, timedMembers } from './shown.js'
-import type { LeaseTerms, Observation, ObservedMember } from './strategy.js'
+import type { LeaseTerms, Observation } from './strategy.js'
 import { DowningTiming, type TimedMember } from './timing.js'
 import { isAllowed, judge } from './verdict.js'
 
@@ -325,9 +325,8 @@ export class DowningDriver {
     if (areAllHere && !this.doubted.mayInclude(answer.holder)) return this.timing.asked(env.nowMs, false)
     const decided = decide(env.settings.downing, observation)
     const evidence = { ...decided.evidence, lease: 'refused', why: `without the lease: ${answer.detail}` }
-    const reversed = { ...reverse(decided, observation), evidence }
-    if (this.eachForItself) this.endOneself(reversed)
-    else this.act({ ...reversed, down: onThisSide(observation) })
+    // Nobody else is marked: the holder would take the mark for a noted removal, and whoever has not heard of it could get the lease later.
+    this.endOneself({ ...reverse(decided, observation), evidence })
   }
 
   /** Whoever finds itself in the note was removed by another side, and whoever else is in it is out here as well. */
@@ -459,15 +458,6 @@ export class DowningDriver {
       evidence,
     })
   }
-}
-
-/**
- * Whoever is heard, be it through others, also where somebody has a bad link to it. Without the lease nobody else may be marked: those that are
- * left would take the marks for the word of its holder, and go on.
- */
-function onThisSide({ members, seenBy, self }: Observation): readonly ObservedMember[] {
-  const isHere = (m: ObservedMember) => m.uid === self || m.reachable || seenBy.has(m.uid)
-  return members.filter((m) => isDownable(m) && isHere(m))
 }
 
 function withToken(decided: Decided, token: number): Decided {

@@ -309,13 +309,13 @@ it.each<Setup>([{}, { downing: LEASE, self: peer(2) }])(
   },
 )
 
-it('under any downs all that it hears of, without the lease', () => {
+it('under any marks nobody but itself without the lease', () => {
   const { s, driver, step, miss, down } = setUp({ downing: LEASE, aggregation: 'any' })
   miss(4, 5)
   step(2500).report(4)
   step(5001)
   driver.leaseAnswered(REFUSED)
-  expect(down()).toEqual([1, 2, 3, 4])
+  expect(down()).toEqual([1])
   expect(s.events()).toMatchObject([{ evidence: { lease: 'refused', why: 'without the lease: taken' } }])
 })
 

@@ -10,6 +10,14 @@ export const RELAPSES: readonly Bug[] = [
   ...MEMORY_RELAPSES,
   ...WAITING_RELAPSES,
   relapse(
+    'refused-leader-marks-its-side',
+    'oneSideSurvives',
+    1,
+    'core/downing/driver.ts',
+    'this.endOneself({ ...reverse(decided, observation), evidence })',
+    'this.act({ ...reverse(decided, observation), evidence })',
+  ),
+  relapse(
     'last-words-beside-a-dead-member',
     'oneCluster',
     1,
