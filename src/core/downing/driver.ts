@@ -15,6 +15,7 @@ import { Attendance } from './attendance.js'
 import { isEntitled, standingOf } from './counting.js'
 import { cautionOf, type Decided, decide, decideDownAll, reverse } from './decide.js'
 import { DoubtedNewcomers } from './doubted-newcomers.js'
+import { whyNotToAsk } from './forgetful-lease.js'
 import { HeadStart } from './head-start.js'
 import { LeaseHold } from './lease-hold.js'
 import { observe, observedMembers } from './observe.js'
@@ -253,12 +254,9 @@ export class DowningDriver {
     return { ...terms, acquireDelayMs }
   }
 
-  /** A lease that forgets may have been used against a node that stood still, and be free again: it must not be asked for. */
   private ask(decided: Decided, terms: LeaseTerms): void {
-    const mayBeRemoved = this.stoodStill || this.isFenced()
-    if (this.env.settings.downing.forgetsRemoved !== true || !mayBeRemoved)
-      return this.lease.request(terms, 'verdict')
-    const why = 'this process stood still, and others may have removed it meanwhile'
+    const why = whyNotToAsk(this.env, this.timing, decided, this.stoodStill || this.isFenced())
+    if (why === undefined) return this.lease.request(terms, 'verdict')
     this.endOneself({ ...decided, decision: 'downReachable', evidence: { ...decided.evidence, why } })
   }
 

@@ -406,3 +406,19 @@ it('ends when the lease is refused for a verdict, after it was refused for an or
   driver.leaseAnswered(REFUSED)
   expect(s.status(1)).toBe('down')
 })
+
+it.each([
+  { missed: [3, 4, 5], lateMs: 19_000, forgetsRemoved: true, ends: false },
+  { missed: [3, 4, 5], lateMs: 19_001, forgetsRemoved: true, ends: true },
+  { missed: [3, 4, 5], lateMs: 19_001, forgetsRemoved: false, ends: false },
+  { missed: [4, 5], lateMs: 30_000, forgetsRemoved: true, ends: false },
+  { missed: [3, 4, 5], lateMs: 1, forgetsRemoved: true, releaseAfterMs: 1000, ends: false },
+])('asks late on the smaller side only for a lease with a note: %j', (given) => {
+  const { missed, lateMs, forgetsRemoved, releaseAfterMs, ends } = given
+  const rule = leaseMajorityRule({ stableAfterMs: 5000, downAllWhenUnstableMs: false, releaseAfterMs })
+  const { driver, step, miss, down } = setUp({ downing: { ...rule, forgetsRemoved } })
+  miss(...missed)
+  step(5000 + lateMs)
+  expect(down()).toEqual(ends ? [1] : [])
+  expect(driver.waitsFor().lease).toBe(!ends)
+})
