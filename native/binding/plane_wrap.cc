@@ -207,7 +207,7 @@ Napi::Value PlaneWrap::SetHeartbeat(const Napi::CallbackInfo& info) {
 }
 
 void PlaneWrap::RecordBeats(const Napi::CallbackInfo& info) {
-  plane_->RecordBeats(info[0].ToBoolean().Value());
+  plane_->RecordBeats(info[0].IsBoolean() && info[0].As<Napi::Boolean>().Value());
 }
 
 Napi::Value PlaneWrap::Close(const Napi::CallbackInfo& info) {

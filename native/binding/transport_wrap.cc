@@ -167,7 +167,7 @@ Napi::Value TransportWrap::SetTls(const Napi::CallbackInfo& info) {
 }
 
 void TransportWrap::RecordBeats(const Napi::CallbackInfo& info) {
-  if (attached_) host_->RecordBeats(info[0].ToBoolean().Value());
+  if (attached_) host_->RecordBeats(info[0].IsBoolean() && info[0].As<Napi::Boolean>().Value());
 }
 
 Napi::Value TransportWrap::AdoptLane(const Napi::CallbackInfo& info) {
