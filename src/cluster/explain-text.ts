@@ -83,10 +83,11 @@ export class ExplainText {
     if (decidesInMs === undefined) return `${strategy} has decided to keep ${whom}`
     const who = responsible === undefined ? 'nobody' : this.#name(responsible)
     const when = decidesInMs === 0 ? 'may decide now' : `decides in ${durationText(decidesInMs)}`
+    const but = strategy === 'leaseMajority' ? ' but the holder of the lease' : ''
     const all =
       downsAllInMs === undefined
         ? ''
-        : `. If that has settled nothing in ${durationText(downsAllInMs)}, everybody goes down`
+        : `. If that has settled nothing in ${durationText(downsAllInMs)}, everybody goes down${but}`
     const stays = few === undefined ? '' : `. Nobody is removed: ${few}, and this side ends then`
     return `${strategy} ${when} about ${whom}, unless something changes; ${who} is responsible${all}${stays}`
   }

@@ -115,6 +115,9 @@ describe('an explanation', () => {
     expect(downing({ decidesInMs: 1, downsAllInMs: 30_000 })).toMatch(
       /If that has settled nothing in 30 s, everybody goes down$/,
     )
+    expect(downing({ strategy: 'leaseMajority', decidesInMs: 1, downsAllInMs: 30_000 })).toMatch(
+      /everybody goes down but the holder of the lease$/,
+    )
     expect(downing({ decidesInMs: 0, awaitsLease: true })).toMatch(/waits for its lease/)
     expect(downing({ strategy: 'manual', stableAfterMs: 0 })).toMatch(
       /never decides by itself: down n3, or wait/,

@@ -89,8 +89,9 @@ function decisionText({ explanation, explainedAtMs }: ClusterView, nowMs: number
   if (awaitsLease) return `; ${strategy} waits for its lease`
   if (decidesInMs === undefined) return `; ${strategy} has decided to keep them`
   const passedMs = nowMs - explainedAtMs
+  const who = strategy === 'leaseMajority' ? 'everybody without the lease' : 'everybody'
   if (downsAllInMs !== undefined && downsAllInMs < decidesInMs)
-    return `; reachability does not come to rest: everybody goes down in ${seconds(downsAllInMs - passedMs)}`
+    return `; reachability does not come to rest: ${who} goes down in ${seconds(downsAllInMs - passedMs)}`
   const leftMs = decidesInMs - passedMs
   return leftMs <= 0 ? `; ${strategy} decides now` : `; ${strategy} decides in ${seconds(leftMs)}`
 }
