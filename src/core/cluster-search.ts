@@ -134,6 +134,7 @@ export class ClusterSearch {
     // Whoever starts there finds the cluster by itself as long as it has a seed.
     if (seeds.every(isFree)) elsewhere.push(...this.parts.vacated())
     if (leads && seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.parts.leftAt())
+    if (seeds.length > 0 && seeds.every(isFree)) elsewhere.push(...this.movedFrom())
     // Its own address is free, too, in the step in which this node goes down.
     const isOther = (address: Address) => !sameAddress(address, this.env.settings.self.address)
     calls.only('search', elsewhere.filter(isFree).filter(isOther))
@@ -154,6 +155,15 @@ export class ClusterSearch {
     const sought = this.parts.peers().filter((peer) => this.isSought(peer))
     for (const { uid } of sought) this.parts.answer(uid)
     this.remindMs = sought.length > 0 ? nowMs + REMIND_INTERVAL_MS : undefined
+  }
+
+  /** Where members were in the last cluster that are elsewhere now. A process that starts there under the same name has to hear that it is taken. */
+  private movedFrom(): readonly Address[] {
+    const now = new Map(this.env.living().map((m) => [m.nodeId, m.address]))
+    return this.env.settings.lastMembers
+      .filter(({ nodeId, address }) => !sameAddress(now.get(nodeId) ?? address, address))
+      .slice(0, MISSED_MAX)
+      .map((m) => m.address)
   }
 
   /** Members of the last cluster that have not come back: they may have founded one as well. */

@@ -29,4 +29,12 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     "'recovered', 'memberDowned', 'memberRemoved']",
     "'recovered']",
   ),
+  relapse(
+    'copy-takes-a-name-in-the-next-cluster',
+    'oneClusterAgain',
+    1,
+    'core/cluster-search.ts',
+    '...this.movedFrom()',
+    '',
+  ),
 ]
