@@ -34,11 +34,11 @@ it('calls seeds, lost members and fifteen of the last cluster, while it leads an
   s.add(8)
   expect(step().did()).toEqual(['disconnect 8', 'connect 2', 'connect 3'])
   s.env.seeds = [at(2), at(7)]
-  expect(step().did()).toEqual(['connect 7'])
+  expect(step().did(), 'without a seed also where a member was before').toEqual(['connect 7', 'connect 50'])
   node.leader = 4
   expect(step().did(), 'no seed is a member').toEqual([])
   s.env.seeds = [2, 4, 7].map(at)
-  expect(step().did()).toHaveLength(18)
+  expect(step().did()).toHaveLength(19)
   node.leader = 1
   expect(step().did()).toHaveLength(18)
 })

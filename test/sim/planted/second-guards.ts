@@ -28,6 +28,12 @@ export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
     find: '!this.lease.isSpare',
     replace: 'true',
   },
+  // A member that has joined again remembers the same address.
+  'copy takes the name in a cluster without seeds': {
+    file: 'core/cluster-search.ts',
+    find: '...this.movedFrom()',
+    replace: '',
+  },
   'founder wakes to old questions': NOTICE,
   'two newcomers are left alone': NOTICE,
   'two last members return together': NOTICE,
