@@ -3,7 +3,7 @@ import type { Env } from '../env.js'
 import type { Decided } from './decide.js'
 import type { DowningTiming } from './timing.js'
 
-/** A timer is never exactly on time: the first leader of a side has its turn also where the lease is kept only briefly. */
+/** A timer is never exactly on time: a side that has missed all at once has its turn also where the lease is kept only briefly. */
 const ON_TIME_MS = 250
 
 /** Undefined where the lease may be asked for. */
