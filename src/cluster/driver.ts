@@ -42,7 +42,7 @@ export interface DrivenMachine {
   /** Where it has gone down: for how long it had missed each nodeId. */
   missedMembers?(): ReadonlyMap<string, number>
   /** While it is outside: the members of its last cluster, where some were heard at new addresses. */
-  movedMembers?(): readonly LastMember[] | undefined
+  membersWhileOutside?(): readonly LastMember[] | undefined
   affiliationOf?(uid: Uid): Affiliation
   toldDate?(): ToldDate | undefined
   /** Until when the member that was asked for admission has time to answer. */

@@ -206,8 +206,8 @@ export class Incarnation {
     return this.#machine?.state().members.some((member) => member.uid === uid) === true
   }
 
-  get movedMembers(): readonly LastMember[] | undefined {
-    return this.#machine?.movedMembers?.()
+  get membersWhileOutside(): readonly LastMember[] | undefined {
+    return this.#machine?.membersWhileOutside?.()
   }
 
   submit(...inputs: Parameters<Driver['submit']>[0]): void {

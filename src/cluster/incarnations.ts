@@ -238,7 +238,7 @@ export class Incarnations {
   readonly #membersNow = (): readonly LastMember[] | undefined =>
     this.#current.isInside
       ? lastMembersOf(this.state, this.#options.minMembers, this.#current.machine.recentlyRemoved())
-      : this.#current.movedMembers
+      : this.#current.membersWhileOutside
 
   #membersWhenDown(): readonly LastMember[] | undefined {
     if (!this.#current.isInside) return undefined

@@ -141,7 +141,7 @@ export class Joining {
   }
 
   /** What is to be remembered while this node is outside; undefined where nothing has changed. */
-  movedMembers(): readonly LastMember[] | undefined {
+  membersWhileOutside(): readonly LastMember[] | undefined {
     return this.done ? undefined : this.founding.moves.lastMembers()
   }
 

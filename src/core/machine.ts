@@ -265,8 +265,8 @@ export class Machine {
     return missedMembers(this.env, this.downing.timing)
   }
 
-  movedMembers(): readonly LastMember[] | undefined {
-    return this.joining.movedMembers()
+  membersWhileOutside(): readonly LastMember[] | undefined {
+    return this.joining.membersWhileOutside()
   }
 
   toldDate(): ToldDate | undefined {

@@ -298,7 +298,7 @@ export class SimulatedFleet {
         ? undefined
         : (stayersOf(machine.fewThatStay()) ??
           withMissed(host.lastMembers, machine.missedMembers()) ??
-          machine.movedMembers()))
+          machine.membersWhileOutside()))
     if (seen !== undefined) host.lastMembers = withFormer(seen, host.lastMembers)
     if (host.lastMembers.length > 0) host.sentTo = []
   }
