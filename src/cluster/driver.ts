@@ -41,7 +41,7 @@ export interface DrivenMachine {
   fewThatStay?(): readonly LastMember[]
   /** Where it has gone down: for how long it had missed each nodeId. */
   missedMembers?(): ReadonlyMap<string, number>
-  /** While it is outside: the members of its last cluster, where some were heard at new addresses. */
+  /** While it is outside: the members of its last cluster, where some were heard at new addresses, or in a later cluster. */
   membersWhileOutside?(): readonly LastMember[] | undefined
   affiliationOf?(uid: Uid): Affiliation
   toldDate?(): ToldDate | undefined
@@ -87,6 +87,8 @@ export interface DriverOutlet {
   terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void
   /** Of the downing strategy. A `lease` input answers `acquire` and `note`. */
   lease(request: 'acquire' | 'release' | 'note', removed: readonly string[]): void
+  /** `membersWhileOutside` has changed. */
+  remember?(): void
   /** A message this node could not even encode or send: a bug worth a log line, never a crash. */
   sendFault(error: unknown, message: Message): void
   /** The machine or a listener's bracket broke; the driver has stopped. */
@@ -230,6 +232,8 @@ export class Driver {
       this.#outlet.terminated(effect.reason, effect.detail, effect.next)
     } else if (effect.type === 'acquireLease' || effect.type === 'releaseLease') {
       this.#outlet.lease(effect.type === 'acquireLease' ? 'acquire' : 'release', [])
+    } else if (effect.type === 'remember') {
+      this.#outlet.remember?.()
     } else if (effect.type === 'noteLease') {
       this.#outlet.lease('note', effect.removed)
     } else {
@@ -336,7 +340,7 @@ function command(
   links: LinkWisher,
   effect: Exclude<
     Effect,
-    { type: 'send' | 'publish' | 'terminate' | 'acquireLease' | 'releaseLease' | 'noteLease' }
+    { type: 'send' | 'publish' | 'terminate' | 'acquireLease' | 'releaseLease' | 'noteLease' | 'remember' }
   >,
 ): void {
   switch (effect.type) {

@@ -78,6 +78,8 @@ export interface Holder {
   findSeeds(self: UniqueAddress, seeker: Seeker): Promise<readonly Address[] | undefined> | undefined
   /** Told before everybody else. */
   noted(event: ClusterEvent): void
+  /** What is to be remembered has changed without an event. */
+  remember(): void
   /** Before the exit. */
   finishWork(done: () => void): void
   /** Up or weakly up. */
@@ -320,6 +322,7 @@ export class Incarnation {
       publish: (event) => this.#publish(event),
       terminated: (reason, detail, next) => this.#terminated(reason, detail, next),
       lease: (request, removed) => this.#lease[request](removed),
+      remember: () => this.#holder.remember(),
       crashed: (error) => this.#crashed(error),
       sendFault: (error, message) => this.#sendFault(error, message),
       malformed: (from, detail) =>

@@ -66,7 +66,8 @@ export type FindSeeds = (
 ) => Promise<readonly Address[] | undefined>
 
 /** What stays of a node while its incarnations come and go. */
-export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'sentTo' | 'entered' | 'ended'> {
+export interface StayingNode
+  extends Omit<Holder, 'state' | 'isNew' | 'sentTo' | 'remember' | 'entered' | 'ended'> {
   readonly watches: DeathWatches
   /** Tells to stop whatever it may do as a member only. */
   stopWork(): void
@@ -224,6 +225,7 @@ export class Incarnations {
         return staying.findSeeds(self, seeker)
       },
       noted: (event) => this.#note(event),
+      remember: () => this.#memory.changed(this.#membersNow),
       finishWork: (done) => staying.finishWork(done),
       entered: () => this.#entered(),
       ended: (ending) => this.#ended(ending),

@@ -1,6 +1,15 @@
 /** Where a node that is outside has reason to expect a cluster that it does not hear: it founds none beside that one, and names no founder. */
-import { type Address, addressKey, NO_UID, parseAddress, sameAddress, type Uid } from './address.js'
+import {
+  type Address,
+  addressKey,
+  NO_UID,
+  parseAddress,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from './address.js'
 import type { Env } from './env.js'
+import { LaterCluster } from './later-cluster.js'
 import { WORD_HOLDS_MS } from './nomination.js'
 import type { Outsider, Outsiders } from './outsiders.js'
 import type { Refusals } from './refusals.js'
@@ -27,6 +36,7 @@ export class ExpectedClusters {
   private newFounder: Uid | undefined
   /** That is the cluster which has spoken last: the members of an earlier one have no say on whether it goes on. */
   isLater: boolean
+  readonly later: LaterCluster
   /** Members that have spoken, and are not among those remembered, by address; the latest last. */
   private readonly unremembered = new Map<string, { readonly address: Address; readonly atMs: number }>()
 
@@ -36,15 +46,21 @@ export class ExpectedClusters {
     private readonly refusals: Refusals,
     private readonly parts: Parts,
   ) {
-    this.isLater = env.settings.isClusterLater
+    this.later = new LaterCluster(env)
+    const { known } = this.later
+    this.clusterAt = known?.address
+    this.newFounder = known?.laterFounder
+    this.isLater = env.settings.isClusterLater || known !== undefined
   }
 
-  /** A member has spoken there. To be told before it is forgotten as an outsider. */
-  heard(address: Address, founder: Uid | undefined): void {
+  /** A member has spoken. To be told before it is forgotten as an outsider. */
+  heard(peer: UniqueAddress, founder: Uid | undefined): void {
+    const { address } = peer
     const { isClusterLater, clusterAt } = this.env.settings
     const wasSent = isClusterLater && clusterAt.some((at) => sameAddress(at, address))
     if (wasSent || this.outsiders.get(founder ?? NO_UID)?.isHeard === true) this.newFounder = founder
     this.isLater = founder !== undefined && founder === this.newFounder
+    this.later.heard(peer, this.isLater ? founder : undefined)
     this.clusterAt = address
     this.noteMember(address)
   }

@@ -182,14 +182,16 @@ export class Founding {
   answered(from: Uid, word: Extract<Message, { type: 'initJoinNack' }>): void {
     this.outsiders.answered(from, word, this.env.nowMs)
     const outsider = this.outsiders.get(from)
-    if (outsider !== undefined) this.moves.spoke(outsider.peer, word.remembers === true)
+    if (outsider === undefined) return
+    this.moves.spoke(outsider.peer, word.remembers === true)
+    this.expected.later.denied(outsider.peer.address)
   }
 
   /**
    * The peer is a member. When it is heard no more, its cluster may be behind a cut: whoever has nobody of its last one left to ask has nothing else to go by.
    */
   speaksAsMember(peer: UniqueAddress, founder?: Uid): void {
-    this.expected.heard(peer.address, founder)
+    this.expected.heard(peer, founder)
     this.forget(peer.uid)
     this.moves.spoke(peer, true)
   }

@@ -142,7 +142,8 @@ export class Joining {
 
   /** What is to be remembered while this node is outside; undefined where nothing has changed. */
   membersWhileOutside(): readonly LastMember[] | undefined {
-    return this.done ? undefined : this.founding.moves.lastMembers()
+    const { expected, moves } = this.founding
+    return this.done ? undefined : expected.later.notedIn(moves.lastMembers())
   }
 
   linkUp(peer: UniqueAddress): void {

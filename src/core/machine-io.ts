@@ -102,6 +102,8 @@ export type Effect =
   | { readonly type: 'releaseLease' }
   /** Has the lease note, under its newest token, that these are removed; one `lease` input answers. */
   | { readonly type: 'noteLease'; readonly removed: readonly Uid[] }
+  /** `membersWhileOutside` has changed, and is to be kept for the next process. */
+  | { readonly type: 'remember' }
   | { readonly type: 'publish'; readonly event: ClusterEvent }
   /** This node's membership is over; nothing follows. The shell closes the transport. `next`: for the next incarnation of this node. */
   | {

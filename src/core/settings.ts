@@ -33,6 +33,8 @@ export interface LastMember {
   readonly isRemoved?: boolean
   /** For so long nothing had been heard of it, through anybody, when this node went down. */
   readonly missedForMs?: number
+  /** It has spoken since for a cluster that was founded while this node was outside: by whom. */
+  readonly laterFounder?: string
 }
 
 export interface MachineSettings extends IdentityRules {

@@ -74,9 +74,10 @@ function askedIn(
 ): readonly Address[] {
   const others = othersIn(lastMembers, self, isOwn)
   const members = others.filter(({ isFormer }) => isFormer !== true)
-  return [...sample(members), ...others.filter(({ isFormer }) => isFormer === true)].map(
-    ({ address }) => address,
+  const further = others.filter(
+    ({ isFormer, laterFounder }) => isFormer === true || laterFounder !== undefined,
   )
+  return [...sample(members), ...further].map(({ address }) => address)
 }
 
 function othersIn(

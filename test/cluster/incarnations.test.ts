@@ -181,6 +181,16 @@ describe('the members that are kept', () => {
     return { written, read: async () => known, write }
   }
 
+  it('are written where the machine asks for it', async () => {
+    const lastMembers = keeper()
+    const { life, run } = await member({}, { lastMembers })
+    await run(10)
+    life().removed = [aMember(9)]
+    life().act({ type: 'remember' })
+    await run(10)
+    expect(lastMembers.written.at(-1)).toBe('n1,n200,n9')
+  })
+
   it('are read before the first join', async () => {
     const { life } = await joining({}, { lastMembers: keeper([OTHER]) })
     expect(life().made?.facts?.lastMembers).toEqual([OTHER])

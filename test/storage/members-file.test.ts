@@ -32,9 +32,12 @@ test('a node remembers the last members, and nobody where nobody remained', asyn
   expect([...first.faults, ...second.faults]).toEqual([])
 })
 
-test('for how long a member was missed outlasts the process', async () => {
+test('what is known of a member outlasts the process', async () => {
   const { file, path } = await fileIn()
-  const remembered = [B, { ...C, isRemoved: true, missedForMs: 20_001 }]
+  const remembered = [
+    { ...B, laterFounder: '62f42b8e97adc906' },
+    { ...C, isRemoved: true, missedForMs: 20_001 },
+  ]
   file.write(remembered)
   await file.settled()
   expect(await (await fileIn(join(path, '..'))).file.read()).toEqual(remembered)

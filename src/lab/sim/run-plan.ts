@@ -136,9 +136,10 @@ export class Run {
       ...(this.sites?.rules ?? []),
       {
         name: 'triggers',
-        step: ({ node, events }) => {
+        step: ({ node, events, effects }) => {
           for (const event of events) this.injector.heard(event)
-          if (events.some(changesLastMembers)) fleet().noteMembers(node)
+          if (events.some(changesLastMembers) || effects.some(({ type }) => type === 'remember'))
+            fleet().noteMembers(node)
         },
       },
       {

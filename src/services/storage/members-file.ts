@@ -21,6 +21,7 @@ interface LastMember extends Pick<UniqueAddress, 'nodeId' | 'address'> {
   readonly isJoining?: boolean
   readonly isRemoved?: boolean
   readonly missedForMs?: number
+  readonly laterFounder?: string
 }
 
 export class MembersFile {
@@ -126,12 +127,13 @@ function textOf(members: readonly LastMember[], cluster: string): string {
   const told = (isFormer: boolean) =>
     members
       .filter((member) => (member.isFormer ?? false) === isFormer)
-      .map(({ nodeId, address, isJoining, isRemoved, missedForMs }) => ({
+      .map(({ nodeId, address, isJoining, isRemoved, missedForMs, laterFounder }) => ({
         nodeId,
         address: formatAddress(address),
         isJoining,
         isRemoved,
         missedForMs,
+        laterFounder,
       }))
   // Whoever is only to be asked stands apart: releases that do not know of it would wait for its vote.
   const former = told(true)
@@ -159,7 +161,7 @@ function membersIn(text: string, cluster: string): readonly LastMember[] | strin
 
 function memberOf(member: unknown): LastMember | undefined {
   if (!isObject(member)) return undefined
-  const { nodeId, address: text, isJoining, isRemoved, missedForMs } = member
+  const { nodeId, address: text, isJoining, isRemoved, missedForMs, laterFounder } = member
   const address = typeof text === 'string' ? parseAddress(text) : undefined
   if (typeof nodeId !== 'string' || address === undefined) return undefined
   const wasMissed = typeof missedForMs === 'number' && missedForMs > 0
@@ -169,6 +171,7 @@ function memberOf(member: unknown): LastMember | undefined {
     ...(isJoining === true && { isJoining }),
     ...(isRemoved === true && { isRemoved }),
     ...(wasMissed && { missedForMs }),
+    ...(typeof laterFounder === 'string' && { laterFounder }),
   }
 }
 

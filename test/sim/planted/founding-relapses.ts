@@ -385,7 +385,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'two-lone-survivors-found-at-once',
     'oneCluster',
-    1,
+    2,
     'core/founding.ts',
     ' || this.nomination.holdsBack()',
     '',

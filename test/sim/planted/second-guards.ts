@@ -14,6 +14,13 @@ const LATER_STATE: Edit = {
 /** Whoever is about to found a cluster alone says so, and awaits the answers. */
 const NOTICE: Edit = { file: 'core/founding.ts', find: 'needsNobody &&', replace: 'false &&' }
 
+/** Where a later cluster has spoken is kept with the last members. */
+const LATER_CLUSTER: Edit = {
+  file: 'core/later-cluster.ts',
+  find: 'if (!this.hasChanged)',
+  replace: 'if (true)',
+}
+
 /** By the titles of their bugs. */
 export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
   // The next beat tells the age of the stall anew.
@@ -34,6 +41,8 @@ export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
     find: '...this.movedFrom()',
     replace: '',
   },
+  'moved member is heard before a restart': LATER_CLUSTER,
+  'sent to a founder that falls silent': LATER_CLUSTER,
   'founder wakes to old questions': NOTICE,
   'two newcomers are left alone': NOTICE,
   'two last members return together': NOTICE,

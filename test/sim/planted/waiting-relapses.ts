@@ -30,6 +30,14 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     "'recovered']",
   ),
   relapse(
+    'voter-forgets-the-later-cluster',
+    'oneCluster',
+    1,
+    'core/later-cluster.ts',
+    'if (!this.hasChanged)',
+    'if (true)',
+  ),
+  relapse(
     'copy-takes-a-name-in-the-next-cluster',
     'oneClusterAgain',
     1,
