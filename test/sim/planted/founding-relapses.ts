@@ -176,7 +176,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'moved-member-is-heard-before-a-restart',
     'oneCluster',
-    1,
+    55,
     'core/moves.ts',
     'this.movedTo.size === 0',
     'true',
