@@ -2,13 +2,11 @@
 import type { Uid } from './address.js'
 import { type Env, earliest } from './env.js'
 import type { IsFresh } from './evidence.js'
+import { FINDS_OUT_MS, LateObservers } from './late-observers.js'
 import { computeVerdicts, type Verdicts } from './reachability.js'
 import type { Returns } from './returns.js'
 import { ANSWERS_WITHIN_MS, type RollCall } from './roll-call.js'
 import type { Topology } from './topology.js'
-
-/** An observer finds out within this time that it does not hear somebody. */
-const FINDS_OUT_MS = 12_000
 
 export class Judgement {
   private version = -1
@@ -19,12 +17,15 @@ export class Judgement {
   private topology: Topology | undefined
   /** Who watched whom before members came or went, and until when that matters. */
   private former: { readonly topology: Topology; untilMs: number } | undefined
+  private readonly late: LateObservers
 
   constructor(
     private readonly env: Env,
     private readonly rollCall: RollCall,
     private readonly returns: Returns,
-  ) {}
+  ) {
+    this.late = new LateObservers(env)
+  }
 
   settle(): void {
     const { env } = this
@@ -34,6 +35,7 @@ export class Judgement {
     const version = membersVersion + rowsVersion + rollCallVersion
     const unheard = this.rollCall.unheard()
     const unsettled = this.returns.unsettled()
+    this.late.settle()
     const isFresh = this.freshness()
     const isSame = version === this.version && unheard === this.unheard && unsettled === this.unsettled
     if (isSame && (this.againMs === undefined || env.nowMs < this.againMs)) return
@@ -60,7 +62,11 @@ export class Judgement {
       isFresh,
       zones: env.zoneObservers(),
     })
-    this.againMs = earliest(isOpen ? env.nowMs + ANSWERS_WITHIN_MS : undefined, this.former?.untilMs)
+    this.againMs = earliest(
+      isOpen ? env.nowMs + ANSWERS_WITHIN_MS : undefined,
+      this.former?.untilMs,
+      this.late.nextDeadline(),
+    )
     // Most rules look at the status alone, and know by the map that nothing has changed.
     env.verdicts = { confirmed, status: isSameStatus(before, status) ? before : status, culprits, isOpen }
     this.returns.judged()
@@ -84,10 +90,12 @@ export class Judgement {
     this.topology = topology
     if (this.former !== undefined && nowMs >= this.former.untilMs) this.former = undefined
     const former = this.former?.topology
-    if (former === undefined) return undefined
+    if (former === undefined && !this.late.isAny) return undefined
     return (observer, subject) => {
       const uid = topology.uids[subject] as Uid
       if (before.get(uid) !== 'unreachable') return false
+      if (this.late.has(topology.uids[observer] as Uid)) return true
+      if (former === undefined) return false
       const place = former.placeOf(uid)
       const by = former.placeOf(topology.uids[observer] as Uid)
       return place === undefined || by === undefined || !former.observersOf(place).includes(by)

@@ -30,6 +30,14 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     "'recovered']",
   ),
   relapse(
+    'late-observers-clear-the-cut-off',
+    'verdictsAreTrue',
+    1,
+    'core/judgement.ts',
+    'this.late.settle()',
+    '',
+  ),
+  relapse(
     'voter-forgets-the-later-cluster',
     'oneCluster',
     1,
