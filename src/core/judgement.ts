@@ -35,7 +35,7 @@ export class Judgement {
     const version = membersVersion + rowsVersion + rollCallVersion
     const unheard = this.rollCall.unheard()
     const unsettled = this.returns.unsettled()
-    this.late.settle()
+    if (this.late.settle()) this.againMs = env.nowMs
     const isFresh = this.freshness()
     const isSame = version === this.version && unheard === this.unheard && unsettled === this.unsettled
     if (isSame && (this.againMs === undefined || env.nowMs < this.againMs)) return
@@ -105,6 +105,7 @@ export class Judgement {
   /** Time that was not ours is not time in which anybody was found out. */
   excuse(gapMs: number): void {
     if (this.former !== undefined) this.former.untilMs += gapMs
+    this.late.excuse(gapMs)
   }
 
   nextDeadline(): number | undefined {

@@ -9,25 +9,32 @@ import { type Env, earliest } from './env.js'
 export const FINDS_OUT_MS = 12_000
 
 export class LateObservers {
-  /** Until when each has yet to find out; undefined before its first word. */
-  private readonly untilMs = new Map<Uid, number | undefined>()
+  /** Members that are up, and have not said a word. */
+  private unspoken: readonly Uid[] = []
+  /** Those that have spoken since, and until when each has yet to find out. */
+  private readonly untilMs = new Map<Uid, number>()
+  /** There a member may watch for long without a word to all. */
+  private wasLarge = false
 
   constructor(private readonly env: Env) {}
 
-  /** In a large cluster a member may watch for long without a word to all. */
-  settle(): void {
+  /** True where somebody has just spoken for the first time. */
+  settle(): boolean {
     const { verdicts, isLarge, state, nowMs, self } = this.env
-    if (verdicts.status.size === 0 || isLarge) {
+    this.wasLarge ||= isLarge
+    if (verdicts.status.size === 0 || this.wasLarge) {
       if (this.isAny) this.untilMs.clear()
-      return
+      if (this.unspoken.length > 0) this.unspoken = []
+      return false
     }
-    for (const [uid, untilMs] of this.untilMs) {
-      if (state.living(uid) === undefined || (untilMs !== undefined && nowMs >= untilMs))
-        this.untilMs.delete(uid)
-      else if (untilMs === undefined && state.presences.has(uid)) this.untilMs.set(uid, nowMs + FINDS_OUT_MS)
-    }
-    for (const { uid, status } of this.env.living())
-      if (status === 'up' && uid !== self && !state.presences.has(uid)) this.untilMs.set(uid, undefined)
+    for (const [uid, untilMs] of this.untilMs) if (nowMs >= untilMs) this.untilMs.delete(uid)
+    const spoken = this.unspoken.filter((uid) => state.presences.has(uid))
+    for (const uid of spoken) this.untilMs.set(uid, nowMs + FINDS_OUT_MS)
+    this.unspoken = this.env
+      .living()
+      .filter(({ uid, status }) => status === 'up' && uid !== self && !state.presences.has(uid))
+      .map(({ uid }) => uid)
+    return spoken.length > 0
   }
 
   get isAny(): boolean {
@@ -36,6 +43,10 @@ export class LateObservers {
 
   has(uid: Uid): boolean {
     return this.untilMs.has(uid)
+  }
+
+  excuse(gapMs: number): void {
+    for (const [uid, untilMs] of this.untilMs) this.untilMs.set(uid, untilMs + gapMs)
   }
 
   nextDeadline(): number | undefined {

@@ -35,7 +35,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     1,
     'core/judgement.ts',
     'this.late.settle()',
-    '',
+    'false',
   ),
   relapse(
     'voter-forgets-the-later-cluster',
