@@ -24,6 +24,9 @@ const THOROUGH = [
   .map((name) => `test/${name}.test.ts`)
   .concat(INSTALLS)
 
+/** Looks for a `binding.gyp`, which lies there while a test of `pack` rebuilds a stale addon: it must not run beside those. */
+const MANIFEST = ['test/tidy/package.test.ts']
+
 /** Computes: without clocks, sockets and state of its own outside a test. */
 const PURE = ['core', 'detectors', 'sim', 'wire'].map((folder) => `test/${folder}/**/*.test.ts`)
 
@@ -158,7 +161,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'pure',
-          include: PURE,
+          include: [...PURE, ...MANIFEST],
           exclude: [...configDefaults.exclude, ...leftOut, ...PLANTED],
           ...COMPUTING,
         },
@@ -169,7 +172,15 @@ export default defineConfig({
         test: {
           name: 'patient',
           include: PATIENT,
-          exclude: [...configDefaults.exclude, ...leftOut, ...ALONE, ...IDLE, ...COMPILES, ...INSTALLS],
+          exclude: [
+            ...configDefaults.exclude,
+            ...leftOut,
+            ...ALONE,
+            ...IDLE,
+            ...COMPILES,
+            ...INSTALLS,
+            ...MANIFEST,
+          ],
           maxWorkers: WAITING_WORKERS,
           // Against hanging only. Compilers and package managers among these take 40 s where they get a third of a core.
           testTimeout: 180_000,
