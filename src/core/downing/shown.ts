@@ -47,7 +47,9 @@ export function timedMembers(env: Env): readonly TimedMember[] {
     const { uid, status } = member
     if (status !== standingOf(member)) return { uid, status: standingOf(member) }
     if (status !== 'down' && status !== 'exiting') return member
-    return agreement.counts(member) ? { uid, status: 'up' } : []
+    // Under `any` the quiet time has to start over: a proof of life from before its end would still hold.
+    const isOver = env.settings.aggregation === 'quorum' && agreement.isOver(member)
+    return agreement.counts(member) ? { uid, status: 'up', isOver } : []
   })
 }
 

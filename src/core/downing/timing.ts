@@ -11,6 +11,8 @@ import type { DowningStrategy } from './strategy.js'
 export interface TimedMember {
   readonly uid: Uid
   readonly status: MemberStatus
+  /** It has said its last word, and counts all the same. */
+  readonly isOver?: boolean
 }
 
 interface Absence extends TimedMember {
@@ -62,6 +64,7 @@ export class DowningTiming {
   ): void {
     const { absences } = this
     const absent = new Map<Uid, Absence>()
+    let haveSomeEnded = false
     const areSame = members === this.members
     if (!areSame && breaksQuiet(this.members, members)) this.quietMs = nowMs
     for (const member of areSame && suspects !== undefined ? this.withAbsent(suspects) : members) {
@@ -75,9 +78,12 @@ export class DowningTiming {
         this.newcomersMs = nowMs
         continue
       }
-      this.quietMs = nowMs
+      if (member.isOver === true) haveSomeEnded = true
+      else this.quietMs = nowMs
       this.unstableSinceMs ??= nowMs
     }
+    // Members of a losing side end a moment apart: each of them would cost the rest another quiet time.
+    if (haveSomeEnded && !this.absent.some((m) => counts(m) && absent.has(m.uid))) this.quietMs = nowMs
     this.members = members
     this.absences = absent
     this.absent = [...absent.values()].filter(isDownable)
@@ -178,7 +184,8 @@ export class DowningTiming {
 function breaksQuiet(before: readonly TimedMember[], members: readonly TimedMember[]): boolean {
   let at = 0
   for (const member of members) {
-    const { uid, status } = member
+    const { uid, status, isOver } = member
+    if (isOver === true) continue
     while (at < before.length && (before[at] as TimedMember).uid < uid) at++
     const known = before[at]?.uid === uid ? before[at] : undefined
     if (known !== member && known?.status !== status && BREAKS_QUIET.has(status)) return true

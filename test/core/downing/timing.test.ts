@@ -5,11 +5,11 @@ import type { MemberStatus } from '../../../src/core/model.js'
 
 type Times = Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'perMember'>
 
-/** `A B- C?`: a minus is unreachable, a question mark joining, an exclamation mark exiting. */
+/** `A B- C?`: a minus is unreachable, a question mark joining, an exclamation mark exiting, a full stop over. */
 function members(text: string): (TimedMember & { reachable: boolean })[] {
   return text.split(' ').map((word) => {
     const status: MemberStatus = word.includes('?') ? 'joining' : word.includes('!') ? 'exiting' : 'up'
-    return { uid: word.charAt(0), status, reachable: !word.includes('-') }
+    return { uid: word.charAt(0), status, reachable: !word.includes('-'), isOver: word.includes('.') }
   })
 }
 
@@ -54,6 +54,34 @@ describe('quiet time', () => {
         change,
       ).toBe('decide')
     }
+  })
+
+  it('is not put off by members that have ended and still count, or count again', () => {
+    for (const before of ['A B- C', 'A B-']) {
+      const { timing } = play(TIMES, [
+        [0, before],
+        [600, 'A B- C-.'],
+      ])
+      expect(timing.decideAtMs(), before).toBe(1000)
+    }
+  })
+
+  it('begins with such a member where nobody who counts was missed', () => {
+    for (const before of ['A B C', 'A B?- C']) {
+      const { timing } = play(TIMES, [
+        [0, before],
+        [600, before.replace('C', 'C-.')],
+      ])
+      expect(timing.decideAtMs(), before).toBe(1600)
+    }
+  })
+
+  it('begins anew where the one that was missed goes in the same step', () => {
+    const { timing } = play(TIMES, [
+      [0, 'A B- C'],
+      [600, 'A C-.'],
+    ])
+    expect(timing.decideAtMs()).toBe(1600)
   })
 
   it('is not put off by a newcomer that comes and goes', () => {

@@ -238,7 +238,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'left-over-member-follows-an-old-word',
     'oneCluster',
-    1,
+    75,
     'core/meeting.ts',
     'this.isOvertaken(contact)',
     'false',

@@ -53,4 +53,12 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     '...this.movedFrom()',
     '',
   ),
+  relapse(
+    'losing-side-ends-one-by-one',
+    'oneClusterAgain',
+    1,
+    'core/downing/shown.ts',
+    "env.settings.aggregation === 'quorum'",
+    'false',
+  ),
 ]
