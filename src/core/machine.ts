@@ -11,6 +11,7 @@ import { DataCenters } from './centers/data-centers.js'
 import { Commands } from './commands.js'
 import { Cuts } from './cuts.js'
 import { DeathWatch } from './death-watch.js'
+import { Defectors } from './defectors.js'
 import { Departure } from './departure.js'
 import { DowningDriver } from './downing/driver.js'
 import { missedMembers } from './downing/missed.js'
@@ -88,6 +89,7 @@ export class Machine {
   private readonly fence: Fence
   private readonly departure: Departure
   private readonly lastWords: LastWords
+  private readonly defectors: Defectors
   private readonly restarts: Restarts
   private readonly formation: Formation
   private readonly view: View
@@ -145,6 +147,7 @@ export class Machine {
     this.fence = parts.add(new Fence(env, this.links, this.rollCall))
     this.departure = parts.add(new Departure(env, this.links))
     this.lastWords = parts.add(new LastWords(env))
+    this.defectors = new Defectors(env.state)
     this.restarts = parts.add(
       new Restarts(
         env,
@@ -433,6 +436,7 @@ export class Machine {
     const entry = state.members.get(from)
     // It takes itself for a member, and was removed so long ago that only the floor remembers it.
     if (this.env.isMember && state.isForgotten(from)) return this.quarantine.add(peer, 'removedAfterDown')
+    if (this.defectors.has(from)) return this.env.drop(from, 'senderDown')
     switch (message.type) {
       case 'follow':
       case 'unfollow':
@@ -455,6 +459,7 @@ export class Machine {
         if (!isPlausible(state, message.delta)) return this.env.drop(from, 'malformed')
         const delta = this.links.understand(from, message)
         if (delta === undefined) return
+        if (this.defectors.hear(from, delta)) return this.env.drop(from, 'senderDown')
         return entry.status === 'down' ? this.lastWords.hear(from, delta) : state.merge(delta, from)
       }
       case 'system':

@@ -416,6 +416,7 @@ export class Meeting {
       env.state.yieldsTo.length === 0
     ) {
       env.state.yieldsTo = addresses
+      env.state.yieldsBy = env.self
       prepareShutdown(env)
     }
   }

@@ -124,6 +124,8 @@ export interface Delta {
   readonly lineage?: Lineage | undefined
   /** This cluster gives way to another of its name, which is found there. */
   readonly yieldsTo?: readonly Address[] | undefined
+  /** Who has decided that. */
+  readonly yieldsBy?: Uid | undefined
 }
 
 /** All living members that are up by a number no higher than this one, and a digest of who they are. */

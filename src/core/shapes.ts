@@ -16,7 +16,7 @@ export function stamped(entry: Omit<MemberEntry, 'origin' | 'seq'>, origin: Uid,
 export function deltaOf(
   { members, rows, presences, metadata, broadcasts, vector }: Delta,
   { settled, settledTo }: Pick<Delta, 'settled' | 'settledTo'>,
-  { lineage, yieldsTo }: Pick<Delta, 'lineage' | 'yieldsTo'>,
+  { lineage, yieldsTo, yieldsBy }: Pick<Delta, 'lineage' | 'yieldsTo' | 'yieldsBy'>,
 ): Delta {
   const delta: { -readonly [Key in keyof Delta]: Delta[Key] } = {
     members,
@@ -30,6 +30,7 @@ export function deltaOf(
   if (settledTo !== undefined) delta.settledTo = settledTo
   if (lineage !== undefined) delta.lineage = lineage
   if (yieldsTo !== undefined) delta.yieldsTo = yieldsTo
+  if (yieldsBy !== undefined) delta.yieldsBy = yieldsBy
   return delta
 }
 

@@ -63,7 +63,7 @@ function onlyAnswers(before: PresenceEntry | undefined, after: PresenceEntry): b
 }
 
 /** What concerns the cluster as a whole. */
-export type Agreement = Pick<Delta, 'lineage' | 'yieldsTo'>
+export type Agreement = Pick<Delta, 'lineage' | 'yieldsTo' | 'yieldsBy'>
 
 const NOWHERE: readonly Address[] = []
 
@@ -96,6 +96,8 @@ export class ReplicatedState {
   lineage: Lineage | undefined
   /** Where the cluster is that this one gives way to; spreads like the lineage. */
   yieldsTo: readonly Address[] = NOWHERE
+  /** Who has decided that. */
+  yieldsBy: Uid | undefined
   private agreed: Agreement = {}
   /** Rises with every change of anything. */
   version = 0
@@ -264,8 +266,10 @@ export class ReplicatedState {
       this.yieldsTo.length === 0 &&
       delta.yieldsTo !== undefined &&
       this.members.get(from)?.status !== 'removed'
-    )
+    ) {
       this.yieldsTo = delta.yieldsTo
+      this.yieldsBy = delta.yieldsBy
+    }
     if (hasOnlyRows(delta)) this.mergeRows(delta.rows, from)
     else this.mergeEntries(delta, from)
   }
@@ -408,9 +412,9 @@ export class ReplicatedState {
 
   /** What concerns the cluster as a whole; the same object until it changes. */
   agreement(): Agreement {
-    const { lineage, yieldsTo } = this
+    const { lineage, yieldsTo, yieldsBy } = this
     if (this.agreed.lineage !== lineage || (this.agreed.yieldsTo ?? NOWHERE) !== yieldsTo)
-      this.agreed = { ...(lineage && { lineage }), ...(yieldsTo.length > 0 && { yieldsTo }) }
+      this.agreed = { ...(lineage && { lineage }), ...(yieldsTo.length > 0 && { yieldsTo, yieldsBy }) }
     return this.agreed
   }
 

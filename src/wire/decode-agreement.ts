@@ -7,15 +7,16 @@ import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'
 import { uidText } from './uid-text.js'
 
-type Agreement = Pick<Delta, 'settled' | 'settledTo' | 'lineage' | 'yieldsTo'>
+type Agreement = Pick<Delta, 'settled' | 'settledTo' | 'lineage' | 'yieldsTo' | 'yieldsBy'>
 
 export function readAgreement(root: Message, tables: DecodeTables): Agreement {
   const settled = readSettled(root, tables)
   const digest = readDigest(root.settledDigest())
   const lineage = readLineage(root)
   const yieldsTo = readAddresses(root, tables)
+  const yieldsBy = root.leader() === 0 ? undefined : tables.uid(root.leader(), 'yieldsBy')
   const settledTo = digest && { upNumber: sequence(root.settledTo(), 'settledTo'), digest }
-  return { settled, settledTo, lineage, yieldsTo: yieldsTo.length === 0 ? undefined : yieldsTo }
+  return { settled, settledTo, lineage, yieldsTo: yieldsTo.length === 0 ? undefined : yieldsTo, yieldsBy }
 }
 
 export function readLineage(root: Message): Lineage | undefined {

@@ -10,7 +10,7 @@ import { Message as Root } from './generated/message.js'
 
 /** Writes the vectors; the result adds them to the root, which must be under way by then. */
 export function writeAgreement(builder: Builder, tables: EncodeTables, delta: Delta): () => void {
-  const { settled = [], settledTo, lineage, yieldsTo = [] } = delta
+  const { settled = [], settledTo, lineage, yieldsTo = [], yieldsBy } = delta
   entries(settled.length, 'settled')
   const settledAt =
     settled.length === 0
@@ -22,6 +22,7 @@ export function writeAgreement(builder: Builder, tables: EncodeTables, delta: De
   const votelessAt = writeVoteless(builder, tables, delta)
   const views = writeViews(builder, delta)
   const addresses = writeAddresses(builder, tables, yieldsTo)
+  const decider = yieldsBy === undefined ? 0 : uid(tables, yieldsBy, 'yieldsBy')
   return () => {
     Root.addSettled(builder, settledAt)
     Root.addVoteless(builder, votelessAt)
@@ -31,6 +32,7 @@ export function writeAgreement(builder: Builder, tables: EncodeTables, delta: De
     }
     views()
     addresses()
+    Root.addLeader(builder, decider)
     addLineage(builder, lineage)
   }
 }

@@ -34,7 +34,8 @@ function isSameDelta(a: Delta, b: Delta): boolean {
     a.settledTo?.upNumber === b.settledTo?.upNumber &&
     a.settledTo?.digest === b.settledTo?.digest &&
     a.lineage === b.lineage &&
-    a.yieldsTo === b.yieldsTo
+    a.yieldsTo === b.yieldsTo &&
+    a.yieldsBy === b.yieldsBy
   )
 }
 

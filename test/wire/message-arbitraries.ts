@@ -163,11 +163,14 @@ function bytes(length: number): fc.Arbitrary<Uint8Array> {
 
 const uidPool = fc.uniqueArray(uids, { minLength: 1, maxLength: 8 })
 
-const agreements = (pool: readonly Uid[]): fc.Arbitrary<Pick<Delta, 'settled' | 'lineage' | 'yieldsTo'>> =>
+const agreements = (
+  pool: readonly Uid[],
+): fc.Arbitrary<Pick<Delta, 'settled' | 'lineage' | 'yieldsTo' | 'yieldsBy'>> =>
   fc
     .tuple(
       optional('settled', fc.shuffledSubarray([...pool], { minLength: 1 })),
       optional('lineage', lineage),
+      optional('yieldsBy', fc.constantFrom(...pool)),
       optional('yieldsTo', fc.array(address, { minLength: 1, maxLength: 3 })),
     )
     .map((parts) => Object.assign({}, ...parts))

@@ -54,6 +54,14 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     '',
   ),
   relapse(
+    'word-of-a-removed-member-is-passed-on',
+    'endsHaveCauses',
+    1,
+    'core/defectors.ts',
+    'yieldsBy === undefined',
+    'true',
+  ),
+  relapse(
     'losing-side-ends-one-by-one',
     'oneClusterAgain',
     1,
