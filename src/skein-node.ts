@@ -175,6 +175,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       {
         runtime,
         directory,
+        disk: storage?.part('units'),
         snapshots: this.#watch?.watched,
         handOver,
         isKeptAt: own?.isKeptAt,
@@ -206,6 +207,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   override async join(fallbackReason?: string): Promise<void> {
     try {
       await this.directory.load()
+      await this.#work.load()
     } catch (error) {
       await this.close()
       throw error
@@ -312,7 +314,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     const closed = await super.closed
     this.#shortages?.stop()
     await this.#sessions.close()
-    await this.#work.stop()
+    await this.#work.close()
     await this.directory.close()
     await this.#ownSnapshots?.close()
     await this.#storage?.close()

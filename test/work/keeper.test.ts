@@ -63,7 +63,7 @@ test('nobody is given more units than one member may hold', () => {
 
 test('what an earlier keeper has ordered, and does not run yet, is void', () => {
   const effects: WorkEffect[] = []
-  const runner = new Runner((effect) => void effects.push(effect))
+  const runner = new Runner((effect) => void effects.push(effect), false)
   runner.offer(ONE)
   const [first, second] = [1, 2].map((number): Term => ({ number, keeper: `00000000000000a${number}` })) as [
     Term,
@@ -71,12 +71,12 @@ test('what an earlier keeper has ordered, and does not run yet, is void', () => 
   ]
   const orders = (number: number, units: readonly string[]) =>
     ({ type: 'orders', term: first, number, report: 0, units, gifts: [1], unlike: [] }) as const
-  runner.asked(first)
+  runner.asked(first, 0)
   runner.ordered(orders(1, ['one']))
   runner.ordered(orders(2, []))
   runner.ordered(orders(3, ['one']))
   expect(effects.map(({ type }) => type)).toEqual(['start', 'stop'])
-  runner.asked(second)
+  runner.asked(second, 0)
   runner.stopped('one')
   expect(effects).toHaveLength(2)
   expect(runner.holds).toEqual([])
@@ -84,10 +84,10 @@ test('what an earlier keeper has ordered, and does not run yet, is void', () => 
 
 test('what is ordered again while it is stopping starts when it has stopped', () => {
   const effects: WorkEffect[] = []
-  const runner = new Runner((effect) => void effects.push(effect))
+  const runner = new Runner((effect) => void effects.push(effect), false)
   runner.offer(ONE)
   const term = { number: 1, keeper: '00000000000000a1' }
-  runner.asked(term)
+  runner.asked(term, 0)
   for (const [number, units] of [[], ['one'], [], ['one']].entries())
     runner.ordered({ type: 'orders', term, number, report: 0, units, gifts: [1], unlike: [] })
   runner.stopped('one')

@@ -10,7 +10,7 @@ const UNITS = ['a', 'b', 'c']
 
 /** One member and what the keeper knows of it, with messages both ways that are lost, doubled and late. */
 class Pair {
-  readonly runner = new Runner((effect) => this.effects.push(effect))
+  readonly runner = new Runner((effect) => this.effects.push(effect), false)
   readonly peer = new KnownMember('00000000000000bb', 'b')
   readonly effects: WorkEffect[] = []
   readonly wire: WorkMessage[] = []
@@ -18,7 +18,7 @@ class Pair {
 
   constructor() {
     for (const group of UNITS) this.runner.offer({ group, placement: 'home', shards: 0, standBy: undefined })
-    this.runner.asked(TERM)
+    this.runner.asked(TERM, 0)
     this.talk()
   }
 

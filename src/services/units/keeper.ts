@@ -117,7 +117,8 @@ export class Keeper {
     this.#meet(living, nowMs)
     const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
     this.#ask(term, silent, nowMs)
-    this.#allocate(living, silent.length === 0, nowMs)
+    // Its own offers are the standard for all, and its disk may be slower than those of others.
+    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(living, silent.length === 0, nowMs)
     for (const peer of this.#peers.values()) {
       const message = peer.orders(term, nowMs, WORK_LIMITS.repeatMs)
       if (message !== undefined) this.#emit({ type: 'send', to: peer.uid, message })

@@ -33,6 +33,8 @@ export const WORK_LIMITS = {
   wordMs: 2000,
   /** A founder gives no unit away before the members of the last cluster that it has heard are up, or for so long. */
   returningMs: 3000,
+  /** A member answers a new keeper when the term is on its disk, or after so long: one disk that hangs must not stop all units. */
+  storeTermMs: 2000,
   /** What was not answered is said again after this. */
   repeatMs: 500,
   /** Among more members it is not while it is still under way, which may take as long once more for each so many, up to the second. */

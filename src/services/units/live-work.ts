@@ -20,6 +20,7 @@ import { WORK_LIMITS } from './limits.js'
 import { WorkMachine } from './machine.js'
 import { groupOf, type Offer, SHARD_SIGN } from './offer.js'
 import { Tenancy } from './tenancy.js'
+import { type TermDisk, TermStore } from './term-store.js'
 import type { UnitProgram } from './unit.js'
 import { UnitLife } from './unit-life.js'
 import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './whereabouts.js'
@@ -56,6 +57,8 @@ interface Group {
 export interface WorkRuntime {
   readonly runtime: ServiceRuntime
   readonly directory: RankedDirectory
+  /** Of the `dataDir`. */
+  readonly disk?: TermDisk | undefined
   /** Undefined: there is nowhere to keep the state of units. */
   readonly snapshots: SnapshotStore | undefined
   /** Where members keep them on their disks: whether that one has a state of the unit, or one `after` this. */
@@ -74,6 +77,7 @@ export class LiveWork {
   #machine: WorkMachine
   readonly #timer: OneTimer
   readonly #post: WorkPost
+  readonly #terms: TermStore | undefined
   readonly #assurance: Assurance
   readonly #groups = new Map<string, Group>()
   readonly #lives = new Map<string, UnitLife>()
@@ -97,7 +101,10 @@ export class LiveWork {
     const { cluster, clock } = given.runtime
     this.#given = given
     this.#self = self
-    this.#machine = new WorkMachine(self.uid, clock.nowMs())
+    const { disk } = given
+    this.#terms =
+      disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
+    this.#machine = new WorkMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
     this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
     this.#post = new WorkPost(cluster, (from, message) => this.#submit([{ type: 'message', from, message }]))
     this.#assurance = new Assurance(given.runtime, given.removalMarginMs ?? 0, () => this.#stopAll('fenced'))
@@ -125,6 +132,12 @@ export class LiveWork {
 
   get clock(): ShellClock {
     return this.#given.runtime.clock
+  }
+
+  /** Before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
+  async load(): Promise<void> {
+    const term = await this.#terms?.load()
+    if (term !== undefined) this.#submit([{ type: 'termRestored', term }])
   }
 
   /** Offers to run the units of a group. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_CLOSED`. */
@@ -195,6 +208,12 @@ export class LiveWork {
     })
   }
 
+  /** After the node has closed, and before its storage does. */
+  async close(): Promise<void> {
+    await this.stop()
+    await this.#terms?.close()
+  }
+
   #stopAll(reason: UnitStopReason): void {
     for (const life of this.#lives.values()) life.stop(reason)
     this.tenancy.lose(reason !== 'closed')
@@ -231,7 +250,8 @@ export class LiveWork {
   /** As in a process that has just started, and offers the same. */
   #goOnAs(uid: Uid): void {
     this.#self = { ...this.#self, uid }
-    this.#machine = new WorkMachine(uid, this.clock.nowMs())
+    const restored = { type: 'termRestored', term: this.#machine.term } as const
+    this.#machine = new WorkMachine(uid, this.clock.nowMs(), this.#terms !== undefined)
     this.#news.length = 0
     this.#isIdle = false
     this.#settleWatch()
@@ -242,7 +262,8 @@ export class LiveWork {
     })
     const offered = [...this.#groups.values()].filter(({ gone }) => gone.length === 0)
     const offers = offered.map(({ offer }) => ({ type: 'offer', offer }) as const)
-    this.#submit([{ type: 'termSeen', number: this.#termSeen }, ...held, ...this.#state(), ...offers])
+    const seen = { type: 'termSeen', number: this.#termSeen } as const
+    this.#submit([seen, restored, ...held, ...this.#state(), ...offers])
   }
 
   #wake(): void {
@@ -334,6 +355,7 @@ export class LiveWork {
 
   #apply(effect: WorkEffect): void {
     if (effect.type === 'send') return this.#post.send(effect.to, effect.message)
+    if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
     if (effect.type === 'differs') return this.#tellOfDifference(effect.group)
     const { unit } = effect
     if (effect.type === 'stop') return this.#lives.get(unit)?.stop(effect.reason)

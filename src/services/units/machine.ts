@@ -47,15 +47,20 @@ export class WorkMachine {
   #own: WorkMessage[] = []
 
   /** `sinceMs`: when this incarnation was started, by the clock that `handle` is told. */
-  constructor(self: Uid, sinceMs: number) {
+  constructor(self: Uid, sinceMs: number, hasDisk = false) {
     this.#self = self
     this.#date = new LatestDate(self, sinceMs)
     const emit = (effect: WorkEffect): void => {
       if (effect.type === 'send' && effect.to === self) this.#own.push(effect.message)
       else this.#effects.push(effect)
     }
-    this.#runner = new Runner(emit)
+    this.#runner = new Runner(emit, hasDisk)
     this.#keeper = new Keeper(self, emit, this.#mourning)
+  }
+
+  /** The latest that this node has agreed to follow. */
+  get term(): Term {
+    return this.#runner.term
   }
 
   /** What may be running here. */
@@ -137,6 +142,11 @@ export class WorkMachine {
         // Units run in the present one, too.
         if (input.number > this.#latest) this.#latestOther = this.#latest = input.number
         return
+      case 'termRestored':
+        this.#latest = Math.max(this.#latest, input.term.number)
+        return this.#runner.restore(input.term)
+      case 'termStored':
+        return this.#runner.stored(input.term)
       case 'deadline':
         return
     }
@@ -192,7 +202,8 @@ export class WorkMachine {
     if ((message.type === 'ask' || message.type === 'orders') && !this.#isIn(from)) return
     switch (message.type) {
       case 'ask':
-        if (number < this.#latestKept || !this.#runner.asked(message.term)) this.#outbid(from, message.term)
+        if (number < this.#latestKept || !this.#runner.asked(message.term, nowMs))
+          this.#outbid(from, message.term)
         return
       case 'stale':
         return
@@ -215,7 +226,9 @@ export class WorkMachine {
   /** Of a term with the same number the next one is named, which every keeper takes for a later one. */
   #outbid(keeper: Uid, { number }: Term): void {
     const { term } = this.#runner
-    const later = { ...term, number: Math.max(term.number, number + 1, this.#latestKept) }
+    const least = Math.max(number + 1, this.#latestKept)
+    // A term needs a keeper to be read, and one that is not the asker to outbid it.
+    const later = term.number >= least ? term : { number: least, keeper: this.#self }
     const message = { type: 'stale', term: later } as const
     if (keeper === this.#self) this.#latestOther = this.#latest = Math.max(this.#latest, later.number)
     else this.#effects.push({ type: 'send', to: keeper, message })

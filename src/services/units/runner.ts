@@ -27,7 +27,12 @@ export class Runner {
   readonly #offers = new Map<string, Offer>()
   /** All that may be running here. */
   readonly #holds = new Map<string, 'running' | 'stopping'>()
+  readonly #hasDisk: boolean
   #term = NO_TERM
+  /** The same, once it has been asked. Before that the last term of an earlier incarnation. */
+  #promised = NO_TERM
+  /** While the term is on its way to the disk nothing is reported. */
+  #storesUntilMs = Number.NEGATIVE_INFINITY
   /** The last orders of this term, and what is left of them, with the fence that comes with each unit. */
   #order = 0
   #ordered = new Map<string, number>()
@@ -40,13 +45,14 @@ export class Runner {
   /** Who has asked, and is answered whoever the keeper is in the eyes of this member. */
   #asker: Uid | undefined
 
-  constructor(emit: (effect: WorkEffect) => void) {
+  constructor(emit: (effect: WorkEffect) => void, hasDisk: boolean) {
     this.#emit = emit
+    this.#hasDisk = hasDisk
   }
 
-  /** The latest that this member has heard of. */
+  /** The latest that this node has agreed to follow. */
   get term(): Term {
-    return this.#term
+    return this.#promised
   }
 
   get offersAnything(): boolean {
@@ -98,11 +104,11 @@ export class Runner {
    * False: this member has followed a later term, or one of the same number. It takes no orders of an earlier one, and of two keepers that gave units away
    * under one number nobody could tell which owner is the later one.
    */
-  asked(term: Term): boolean {
-    const isNew = !isSameTerm(term, this.#term)
-    if (isNew && term.number <= this.#term.number) return false
-    if (isNew) {
-      this.#term = term
+  asked(term: Term, nowMs: number): boolean {
+    if (!isSameTerm(term, this.#promised) && term.number <= this.#promised.number) return false
+    if (!isSameTerm(term, this.#term)) {
+      this.#term = this.#promised = term
+      if (this.#hasDisk) this.#store(term, nowMs)
       this.#order = 0
       // What was ordered and does not run yet is void: the new keeper hears only of what does.
       this.#ordered = new Map([...this.#ordered].filter(([unit]) => this.#holds.get(unit) === 'running'))
@@ -110,6 +116,14 @@ export class Runner {
     this.#asker = term.keeper
     this.changed()
     return true
+  }
+
+  restore(term: Term): void {
+    if (term.number > this.#promised.number) this.#promised = term
+  }
+
+  stored(term: Term): void {
+    if (isSameTerm(term, this.#term)) this.#storesUntilMs = Number.NEGATIVE_INFINITY
   }
 
   ordered({ term, number, report, units, gifts, unlike }: Message<'orders'>): void {
@@ -157,7 +171,13 @@ export class Runner {
   }
 
   nextDeadline(): number {
-    return this.#heard === this.#report ? Number.POSITIVE_INFINITY : this.#sentMs + WORK_LIMITS.repeatMs
+    if (this.#heard === this.#report) return Number.POSITIVE_INFINITY
+    return Math.max(this.#sentMs + WORK_LIMITS.repeatMs, this.#storesUntilMs)
+  }
+
+  #store(term: Term, nowMs: number): void {
+    this.#storesUntilMs = nowMs + WORK_LIMITS.storeTermMs
+    this.#emit({ type: 'storeTerm', term })
   }
 
   #start(unit: string, fence: number): void {

@@ -70,7 +70,7 @@ function readName(value: unknown): string | undefined {
   return isName ? value : undefined
 }
 
-function readTerm(value: unknown): Term | undefined {
+export function readTerm(value: unknown): Term | undefined {
   if (!isPlain(value)) return undefined
   const { number, keeper } = value
   // Before the first term there is no keeper.

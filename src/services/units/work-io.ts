@@ -70,11 +70,16 @@ export type WorkInput =
   | { readonly type: 'dialFailed'; readonly address: Address; readonly isRefused: boolean }
   /** A unit has run in this term, by what is kept of it. */
   | { readonly type: 'termSeen'; readonly number: number }
+  /** An earlier incarnation of this node has agreed to follow it. */
+  | { readonly type: 'termRestored'; readonly term: Term }
+  /** Answers `storeTerm`, also where the disk has refused it. */
+  | { readonly type: 'termStored'; readonly term: Term }
   | { readonly type: 'deadline' }
 
 export type WorkEffect =
   | { readonly type: 'send'; readonly to: Uid; readonly message: WorkMessage }
   | { readonly type: 'start'; readonly unit: string; readonly group: string; readonly fence: number }
+  | { readonly type: 'storeTerm'; readonly term: Term }
   | { readonly type: 'differs'; readonly group: string }
   | { readonly type: 'stop'; readonly unit: string; readonly reason: 'handedOver' | 'withdrawn' }
 

@@ -6,7 +6,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'voters-name-each-other-in-a-circle',
     'oneClusterAgain',
-    1,
+    5,
     'core/nomination.ts',
     'this.closesCircle(lowest as UniqueAddress)',
     'false',
@@ -38,7 +38,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-has-lost-its-disk',
     'keptStateGoesOn',
-    1,
+    16,
     'core/joining.ts',
     'this.founding.returning()',
     '[]',

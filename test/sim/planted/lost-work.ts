@@ -34,7 +34,7 @@ export const LOST_WORK: readonly Bug[] = [
     find: 'const awaits = isNew ? this.#awaited : this.#overdue()',
     replace: 'const awaits = undefined',
     rule: 'keptStateGoesOn',
-    from: 1,
+    from: 5,
     aim: underPlan('holder-comes-right-after-the-founding'),
   },
 ]

@@ -14,7 +14,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'state-of-an-earlier-owner-has-the-version-of-a-new-one',
     'keptStateGoesOn',
-    1,
+    21,
     'services/snapshots/strangers.ts',
     'origin.fence > fence',
     'false',
@@ -22,7 +22,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'holder-comes-up-and-falls-silent',
     'keptStateGoesOn',
-    1,
+    27,
     'services/snapshots/peer-shelves.ts',
     "status === 'up' ||",
     '',
@@ -86,7 +86,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-went-before-the-first-snapshot',
     'keptStateGoesOn',
-    1,
+    11,
     'services/snapshots/witnesses.ts',
     '[...this.#came.keys()]',
     '[]',
@@ -230,7 +230,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'founder-wakes-before-its-holder-is-in',
     'keptStateGoesOn',
-    1,
+    3,
     'services/snapshots/witnesses.ts',
     'if (wasWaiting)',
     'if (false)',

@@ -45,7 +45,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'unit-is-left-from-a-cluster-that-gave-way',
     'oneOwner',
-    1,
+    10,
     'services/units/runner.ts',
     'gifts[at] !== 0',
     'true',
@@ -61,7 +61,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-stands-still-with-an-older-state',
     'keptStateGoesOn',
-    1,
+    2,
     'time/awake-time.ts',
     'this.timer = this.clock.schedule(TICK_MS, () => {',
     'const atMs = this.clock.nowMs() + TICK_MS; this.timer = this.clock.schedule(TICK_MS, () => { this.elapsedMs += this.clock.nowMs() - atMs',
@@ -77,7 +77,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'empty-holder-is-given-an-older-copy',
     'keptStateGoesOn',
-    3,
+    8,
     'services/snapshots/copy-care.ts',
     'record.missing?.at ?? []',
     '[]',
@@ -93,7 +93,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'former-holder-comes-late-and-first',
     'keptStateGoesOn',
-    1,
+    3,
     'services/snapshots/witnesses.ts',
     'at.some(hasJustCome)',
     'false',
@@ -118,7 +118,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'exiting-witness-counts-again',
     'keptStateGoesOn',
-    4,
+    42,
     'services/snapshots/witnesses.ts',
     "'memberDowned', ",
     '',
@@ -223,7 +223,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'holder-comes-back-and-falls-silent',
     'keptStateGoesOn',
-    1,
+    10,
     'services/snapshots/witnesses.ts',
     'here.has(nodeId)',
     'false',
@@ -239,7 +239,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'disk-of-a-cluster-with-later-clocks-returns',
     'keptStateGoesOn',
-    3,
+    9,
     'services/snapshots/strangers.ts',
     'own <= 0',
     'true',
@@ -279,7 +279,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-let-in-before-the-holder',
     'keptStateGoesOn',
-    1,
+    7,
     'services/snapshots/witnesses.ts',
     ' && !isTooEarly',
     '',
@@ -287,7 +287,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-left-alone-with-an-earlier-clock',
     'fencesRise',
-    1,
+    25,
     'core/dates.ts',
     'date !== undefined',
     'false',
@@ -360,7 +360,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'holders-come-back-from-a-second-cluster',
     'keptStateGoesOn',
-    12,
+    16,
     'services/snapshots/holders.ts',
     'owns.filter(isHolding).sort(newestFirst)[0] ?? noted',
     'noted',
@@ -416,7 +416,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'namesake-keeps-the-latest-clock-out',
     'fencesRise',
-    1,
+    18,
     'services/units/machine.ts',
     'event.newestUid !== undefined',
     'false',
@@ -497,7 +497,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'last-member-brings-a-later-state',
     'keptStateGoesOn',
-    1,
+    3,
     'services/snapshots/copied-shelf.ts',
     'return wasHolder &&',
     'return false &&',
@@ -537,7 +537,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-is-its-own-witness',
     'keptStateGoesOn',
-    1,
+    48,
     'services/snapshots/witnesses.ts',
     ' && !this.#lacksElder(answers)',
     '',

@@ -6,6 +6,14 @@ const ATTENDANCE = 'core/downing/attendance.ts'
 
 export const WAITING_RELAPSES: readonly Bug[] = [
   relapse(
+    'term-is-forgotten-in-a-restart',
+    'fencesRise',
+    1,
+    'services/units/live-work.ts',
+    'await this.#terms?.load()',
+    'undefined',
+  ),
+  relapse(
     'leader-is-cut-off-before-it-uses-the-lease',
     'oneClusterAgain',
     1,

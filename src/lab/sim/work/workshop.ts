@@ -83,9 +83,12 @@ export class Workshop {
     const removalMarginMs = downing.downRemovalMarginMs ?? downing.stableAfterMs
     const { handOver, isKeptAt } = snapshots
     this.directory = directory
-    this.work = new LiveWork({ runtime, directory, snapshots, handOver, isKeptAt, removalMarginMs }, self)
+    this.work = new LiveWork(
+      { runtime, directory, disk: this.open.part('units'), snapshots, handOver, isKeptAt, removalMarginMs },
+      self,
+    )
     sim.pace.notePromises()
-    void directory.load().then(() => this.offer())
+    void Promise.all([directory.load(), this.work.load()]).then(() => this.offer())
   }
 
   tell({ node, inputs, effects, events }: Step): void {
