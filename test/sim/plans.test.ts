@@ -1,4 +1,4 @@
-/** Plans that once broke a rule, as small as they got. */
+/** Plans that once broke a rule, as small as they got. `SKEIN_PLAN_SEEDS=20` also tries each named one with so many other seeds. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { afterAll, expect, it } from 'vitest'
@@ -98,4 +98,12 @@ const NAMED = new URL('plans/', import.meta.url)
 
 it.each(readdirSync(NAMED))('no rule is broken by %s', async (name) => {
   expect(await violationOf(readFileSync(new URL(name, NAMED), 'utf8'))).toBeUndefined()
+})
+
+const otherSeeds = Number(process.env['SKEIN_PLAN_SEEDS'] ?? 0)
+
+it.each(otherSeeds > 0 ? readdirSync(NAMED) : [])('nor with other seeds: %s', async (name) => {
+  const plan = readPlan(readFileSync(new URL(name, NAMED), 'utf8'))
+  const plans = Array.from({ length: otherSeeds }, (_, i) => ({ ...plan, seed: plan.seed + 1 + i }))
+  expect(await runner.firstCaught(plans)).toBeUndefined()
 })
