@@ -286,6 +286,8 @@ describe('witnesses', () => {
       if (who === 'holder') a.believe(markOf('f'), 'af')
       if (who === 'owner') a.directory.takeIn('', 'unit/x', { key: 'unit/x', version: 1, author: 'f' })
       a.emit('clusterFounded', who === 'returning' ? { returning: ['f'] } : {})
+      // One that was heard lives, and has as long as a cut takes to end.
+      if (who === 'returning') await a.pass(6000)
       const claim = a.claim('other')
       await a.pass(4999)
       expect([await outcome(claim), await outcome(b.claim('other'))]).toEqual(['pending', 'pending'])
@@ -314,6 +316,14 @@ describe('witnesses', () => {
     }
   })
 
+  test('of a founder do not bring the longer wait into its next cluster', async () => {
+    const { a } = linked('a')
+    a.emit('clusterFounded', { returning: ['f'] })
+    await a.pass(5000)
+    a.change('a', { uid: uidOf('e') })
+    expect(await outcome(a.claim())).toMatchObject({ fence: 1 })
+  })
+
   test('of a new cluster wait from when its founder is up, however long that takes', async () => {
     const { a, b } = linked('ab')
     a.change('a', { status: 'joining' })
@@ -322,6 +332,7 @@ describe('witnesses', () => {
     expect(await outcome(b.claim('early'))).toBe('pending')
     a.change('a', { status: 'up' })
     a.emit('memberUp', { member: a.self })
+    await a.pass(6000)
     const claim = a.claim()
     await a.pass(4999)
     expect(await outcome(claim)).toBe('pending')

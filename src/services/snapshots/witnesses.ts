@@ -51,6 +51,8 @@ export class Witnesses {
   readonly #entry: LateEntry
   #foundedAtMs = 0
   #awaited: readonly string[] = []
+  /** Those of them that were heard in the moment of founding. */
+  #returning: ReadonlySet<string> = new Set()
   #formerly: Promise<readonly string[]> | undefined
   #isClosed = false
 
@@ -75,6 +77,7 @@ export class Witnesses {
       this.#stopWaiting()
       // A founder that has lost its disk knows of no holders.
       this.#awaited = returning
+      this.#returning = new Set(returning)
       this.#beginWaiting()
     })
     // A founder may wait long for `minMembers`, and the others may find it only through those that come last.
@@ -84,7 +87,8 @@ export class Witnesses {
     // After a standstill it lets nobody in until it is confirmed, and others have to find it again.
     let wasWaiting = false
     runtime.cluster.on('selfFenced', () => {
-      wasWaiting = this.#founded.elapsedMs <= SNAPSHOT_LIMITS.foundedMs
+      const waitsLonger = this.#awaited.some((nodeId) => this.#isOnItsWay(nodeId))
+      wasWaiting = this.#founded.elapsedMs <= (waitsLonger ? this.patienceMs : SNAPSHOT_LIMITS.foundedMs)
     })
     runtime.cluster.on('selfConfirmed', () => {
       if (wasWaiting) this.#beginWaiting()
@@ -150,13 +154,18 @@ export class Witnesses {
     return at.some(hasJustCome) && !this.#runtime.cluster.state.members.some(({ uid }) => uid === owner?.uid)
   }
 
-  /** Those that have come back may fall silent before they have said all that they know: they are waited for until they can have been removed. */
+  /** Those that have come back may fall silent before they are in, or have said all that they know: they are waited for until they can have been removed. */
   #overdue(): readonly string[] | undefined {
     if (this.#founded.elapsedMs >= this.patienceMs) return undefined
     const { cluster } = this.#runtime
     const here = new Set(cluster.state.members.map(({ nodeId }) => nodeId))
-    const overdue = this.#awaited.filter((nodeId) => here.has(nodeId))
+    const overdue = this.#awaited.filter((nodeId) => here.has(nodeId) || this.#isOnItsWay(nodeId))
     return overdue.length > 0 ? overdue : undefined
+  }
+
+  #isOnItsWay(nodeId: string): boolean {
+    const isFounder = this.#runtime.cluster.self.uid === this.#founder
+    return isFounder && this.#returning.has(nodeId) && !this.#came.has(nodeId)
   }
 
   /** What others have of a unit, once enough have answered. Rejects with `ERR_SKEIN_STORAGE`. */

@@ -61,7 +61,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'founder-stands-still-with-an-older-state',
     'keptStateGoesOn',
-    2,
+    6,
     'time/awake-time.ts',
     'this.timer = this.clock.schedule(TICK_MS, () => {',
     'const atMs = this.clock.nowMs() + TICK_MS; this.timer = this.clock.schedule(TICK_MS, () => { this.elapsedMs += this.clock.nowMs() - atMs',

@@ -6,6 +6,14 @@ const ATTENDANCE = 'core/downing/attendance.ts'
 
 export const WAITING_RELAPSES: readonly Bug[] = [
   relapse(
+    'founder-goes-deaf-before-its-voters-are-in',
+    'keptStateGoesOn',
+    1,
+    'services/snapshots/witnesses.ts',
+    ' || this.#isOnItsWay(nodeId)',
+    '',
+  ),
+  relapse(
     'term-is-forgotten-in-a-restart',
     'fencesRise',
     1,
