@@ -65,7 +65,8 @@ export class Founding {
     this.silent = new SilentCallees(
       env,
       () => this.silentCallees(),
-      () => this.refusingSeeds(),
+      () =>
+        differing([...this.refusingSeeds(), ...this.called.all.filter((at) => this.refusals.isLossy(at))]),
     )
     this.nextVoters = new NextVoters({
       electorateAfter: (passed) => electorateOf(env.settings, env.seeds, this.isOwn, passed),

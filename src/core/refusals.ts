@@ -5,6 +5,9 @@ import { type Env, earliest } from './env.js'
 /** Between two calls at an address that has refused for long enough, to hear whether it still does. */
 const CONFIRM_MS = 1000
 
+/** Between two calls after dials that were lost. One can also fail at once, for lack of a route. */
+const REDIAL_MS = 500
+
 /** The transport may leave so long between two dials: what else happens between two refusals is not seen then either. */
 const DIALS_APART_MS = 10_000
 
@@ -14,6 +17,8 @@ const FRESH_MS = 2000
 interface Refusal {
   sinceMs: number
   lastMs: number
+  /** When it was last called for a dial that was lost since. */
+  redialedMs?: number
 }
 
 export class Refusals {
@@ -59,12 +64,31 @@ export class Refusals {
       this.refusals.delete(name)
       this.interrupted.set(name, known)
     }
+    // At the pace of the back-off a few lost dials would be enough to start the wait anew.
+    if (!isRefused && this.mayGoOn(name)) this.redial(address, this.interrupted.get(name) as Refusal)
+  }
+
+  private redial(address: Address, refusal: Refusal): void {
+    if (this.env.nowMs < (refusal.redialedMs ?? Number.NEGATIVE_INFINITY) + REDIAL_MS) return
+    refusal.redialedMs = this.env.nowMs
+    this.env.calls.again(address)
+  }
+
+  /** It refuses, and a dial to it was lost before. */
+  isLossy(address: Address): boolean {
+    return this.has(address) && this.interrupted.has(formatAddress(address))
+  }
+
+  /** A refusal now would count with those before the silence. */
+  private mayGoOn(name: string): boolean {
+    const before = this.interrupted.get(name)
+    return before !== undefined && this.env.nowMs <= before.lastMs + DIALS_APART_MS
   }
 
   private refusesSinceMs(name: string): number {
     const { nowMs } = this.env
     const before = this.interrupted.get(name)
-    const goesOn = before !== undefined && nowMs <= before.lastMs + DIALS_APART_MS
+    const goesOn = before !== undefined && this.mayGoOn(name)
     return this.refusals.get(name)?.sinceMs ?? (goesOn ? before.sinceMs : nowMs)
   }
 

@@ -22,7 +22,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'half-of-the-seeds-that-are-left',
     'oneCluster',
-    27,
+    1,
     'core/founding-quorum.ts',
     '!this.areMostHeard(others, count)',
     'false',
@@ -59,7 +59,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
     'minMembers < 3',
     'true',
   ),
-  relapse('referee-was-no-member', 'oneCluster', 1, 'core/expected-clusters.ts', '...this.referee()', ''),
+  relapse('referee-was-no-member', 'oneCluster', 4, 'core/expected-clusters.ts', '...this.referee()', ''),
   relapse(
     'referee-is-killed-while-it-exits',
     'oneCluster',
@@ -168,7 +168,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'only-other-seed-founds-meanwhile',
     'oneCluster',
-    1,
+    5,
     'core/founding.ts',
     ': aloneMs',
     ': calleeCount === 1 ? seedNodeTimeoutMs : aloneMs',
@@ -176,7 +176,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'moved-member-is-heard-before-a-restart',
     'oneCluster',
-    55,
+    56,
     'core/moves.ts',
     'this.movedTo.size === 0',
     'true',
@@ -353,7 +353,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'dial-from-a-cut-stands-in-for-a-call',
     'oneCluster',
-    1,
+    6,
     'core/founding.ts',
     'else this.silent.timedOut(address)',
     '',
@@ -385,7 +385,7 @@ export const FOUNDING_RELAPSES: readonly Bug[] = [
   relapse(
     'two-lone-survivors-found-at-once',
     'oneCluster',
-    2,
+    13,
     'core/founding.ts',
     ' || this.nomination.holdsBack()',
     '',

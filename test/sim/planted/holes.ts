@@ -142,7 +142,7 @@ export const HOLES: readonly Bug[] = [
     find: 'return own.peak < other.peak',
     replace: 'return true',
     rule: 'oneCluster',
-    from: 1,
+    from: 3,
     aim: underPlan('two-clusters-meet-and-each-waits'),
   },
   {

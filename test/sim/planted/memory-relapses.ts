@@ -22,7 +22,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'holder-comes-up-and-falls-silent',
     'keptStateGoesOn',
-    27,
+    1,
     'services/snapshots/peer-shelves.ts',
     "status === 'up' ||",
     '',
@@ -270,7 +270,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'newcomer-of-a-forgotten-member',
     'leaderActsOnAgreement',
-    13,
+    14,
     'core/epochs.ts',
     'cut.entries.has(entry)',
     'true',
@@ -286,7 +286,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
   relapse(
     'two-that-name-nobody-are-left-alone',
     'oneCluster',
-    49,
+    104,
     'core/nomination.ts',
     ', ...this.outsiders.objectors()',
     '',

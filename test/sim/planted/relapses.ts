@@ -53,7 +53,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'quorum-changes-between-two-saves',
     'keptStateGoesOn',
-    9,
+    13,
     'services/snapshots/witnesses.ts',
     'this.#known.clear()',
     '{}',
@@ -545,7 +545,7 @@ export const RELAPSES: readonly Bug[] = [
   relapse(
     'record-of-another-cluster-has-a-lower-fence',
     'everyUnitHasAnOwner',
-    1,
+    5,
     'services/units/live-work.ts',
     'if (this.#isOfStranger(record))',
     'if (false)',

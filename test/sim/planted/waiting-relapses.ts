@@ -6,6 +6,14 @@ const ATTENDANCE = 'core/downing/attendance.ts'
 
 export const WAITING_RELAPSES: readonly Bug[] = [
   relapse(
+    'lost-dials-start-the-wait-anew',
+    'oneClusterAgain',
+    90,
+    'core/refusals.ts',
+    '!isRefused && this.mayGoOn(name)',
+    'false',
+  ),
+  relapse(
     'founder-goes-deaf-before-its-voters-are-in',
     'keptStateGoesOn',
     1,
