@@ -65,8 +65,7 @@ export class Founding {
     this.silent = new SilentCallees(
       env,
       () => this.silentCallees(),
-      () =>
-        differing([...this.refusingSeeds(), ...this.called.all.filter((at) => this.refusals.isLossy(at))]),
+      () => differing([...this.refusingSeeds(), ...this.refusals.lossyAmong(this.called.all)]),
     )
     this.nextVoters = new NextVoters({
       electorateAfter: (passed) => electorateOf(env.settings, env.seeds, this.isOwn, passed),

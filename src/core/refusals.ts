@@ -1,6 +1,7 @@
 /** Addresses where connections are refused: there is no process, while in a cut there is silence. */
 import { type Address, formatAddress } from './address.js'
 import { type Env, earliest } from './env.js'
+import { VOTERS_MAX } from './voters.js'
 
 /** Between two calls at an address that has refused for long enough, to hear whether it still does. */
 const CONFIRM_MS = 1000
@@ -17,7 +18,7 @@ const FRESH_MS = 2000
 interface Refusal {
   sinceMs: number
   lastMs: number
-  /** When it was last called for a dial that was lost since. */
+  /** When it was last called for a dial that was lost. */
   redialedMs?: number
 }
 
@@ -59,7 +60,12 @@ export class Refusals {
   dialFailed(address: Address, isRefused: boolean): void {
     const name = formatAddress(address)
     const known = this.refusals.get(name)
-    if (isRefused) this.refusals.set(name, { sinceMs: this.refusesSinceMs(name), lastMs: this.env.nowMs })
+    if (isRefused)
+      this.refusals.set(name, {
+        ...this.interrupted.get(name),
+        sinceMs: this.refusesSinceMs(name),
+        lastMs: this.env.nowMs,
+      })
     else if (known !== undefined) {
       this.refusals.delete(name)
       this.interrupted.set(name, known)
@@ -74,9 +80,11 @@ export class Refusals {
     this.env.calls.again(address)
   }
 
-  /** It refuses, and a dial to it was lost before. */
-  isLossy(address: Address): boolean {
-    return this.has(address) && this.interrupted.has(formatAddress(address))
+  /** Some of those that refuse, and to which a dial was lost before: one cut does that to all members of a large cluster. */
+  lossyAmong(addresses: readonly Address[]): readonly Address[] {
+    return addresses
+      .filter((at) => this.has(at) && this.interrupted.has(formatAddress(at)))
+      .slice(0, VOTERS_MAX)
   }
 
   /** A refusal now would count with those before the silence. */
