@@ -65,7 +65,7 @@ export class Founding {
     this.silent = new SilentCallees(
       env,
       () => this.silentCallees(),
-      () => differing([...this.refusingSeeds(), ...this.refusals.lossyAmong(this.called.all)]),
+      () => this.furtherCallees(),
     )
     this.nextVoters = new NextVoters({
       electorateAfter: (passed) => electorateOf(env.settings, env.seeds, this.isOwn, passed),
@@ -422,6 +422,12 @@ export class Founding {
 
   private silentCallees(): readonly Address[] {
     return this.callees().filter((address) => !this.hasSpokenAt(address))
+  }
+
+  private furtherCallees(): readonly Address[] {
+    const { all } = this.called
+    const strangers = this.nomination.lostCandidate().filter((at) => !all.some((one) => sameAddress(one, at)))
+    return differing([...this.refusingSeeds(), ...this.refusals.lossyAmong(all), ...strangers])
   }
 
   /** One that starts knows nothing of the cluster that this node remembers, and founds another unless it hears of it. */

@@ -57,6 +57,13 @@ export class Nomination {
     this.named = { uid, address, turn: ++this.outsiders.turn }
   }
 
+  /** Where the one was that this node has named, and hears no more. The word binds until that address refuses, which takes a call. */
+  lostCandidate(): readonly Address[] {
+    const { named } = this
+    if (named === undefined || named.uid === this.env.self) return []
+    return this.outsiders.isHeardAt(named.address) ? [] : [named.address]
+  }
+
   /** Whom this node would have found the cluster. An earlier word stands, and is not given again once that one seems to withdraw. */
   choose(): Pick<UniqueAddress, 'uid' | 'address'> | undefined {
     const candidate = this.lowerRival(this.candidate())

@@ -6,6 +6,14 @@ const ATTENDANCE = 'core/downing/attendance.ts'
 
 export const WAITING_RELAPSES: readonly Bug[] = [
   relapse(
+    'voter-is-bound-to-a-dead-stranger',
+    'oneClusterAgain',
+    1,
+    'core/founding.ts',
+    ', ...strangers',
+    '',
+  ),
+  relapse(
     'lost-dials-start-the-wait-anew',
     'oneClusterAgain',
     90,
