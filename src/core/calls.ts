@@ -10,6 +10,7 @@ const ANYBODY: Uid = 'ffffffffffffffff'
 
 export type Caller =
   | 'joining'
+  | 'nomination'
   | 'invitation'
   | 'welcome'
   | 'search'

@@ -33,7 +33,7 @@ export class Founding {
   private readonly refusals: Refusals
   readonly moves: Moves
   readonly expected: ExpectedClusters
-  private readonly nomination: Nomination
+  readonly nomination: Nomination
   private readonly quorum: FoundingQuorum
   readonly votes: FoundingVotes
   private readonly silent: SilentCallees

@@ -138,6 +138,7 @@ export class Joining {
   /** Links to those that were asked are kept only where the overlay wants them. */
   letGo(): void {
     this.env.calls.only('joining', [])
+    this.env.calls.only('nomination', [])
   }
 
   /** What is to be remembered while this node is outside; undefined where nothing has changed. */
@@ -165,6 +166,7 @@ export class Joining {
     )
       this.env.calls.connect('joining', peer.address)
     this.linked.delete(uid)
+    if (!this.done) this.founding.nomination.linkDown(uid)
     this.founding.forget(uid)
     if (this.members.delete(uid)) this.memberHeardMs = this.env.nowMs
     this.givenUp.delete(uid)

@@ -1,5 +1,5 @@
 /** Whom a node outside any cluster names as the founder of the next one, and when it is free to name another. */
-import { type Address, compareAddress, NO_UID, type Uid, type UniqueAddress } from './address.js'
+import { type Address, compareAddress, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
 import type { Env } from './env.js'
 import { FoundingNotice } from './founding-notice.js'
 import { LISTEN_MS } from './founding-quorum.js'
@@ -38,6 +38,8 @@ export class Nomination {
   alone: { readonly turn: number; readonly sinceMs: number } | undefined
   /** Whom this node has named to others, and when last. */
   private named: { readonly uid: Uid; readonly address: Address; turn: number } | undefined
+  /** Where the last candidate was whose link has ended. */
+  private calledAt: Address | undefined
   /** When the lowest that is heard has last named this node. */
   private namedBy: { readonly uid: Uid; readonly atMs: number } | undefined
   /** When this node has first and last found itself the lowest of a circle. */
@@ -57,7 +59,18 @@ export class Nomination {
     this.named = { uid, address, turn: ++this.outsiders.turn }
   }
 
-  /** Where the one was that this node has named, and hears no more. The word binds until that address refuses, which takes a call. */
+  /** The word binds until the candidate's address refuses, which takes a call. It has to be a standing one: the transport tells of no probe that is lost. */
+  linkDown(uid: Uid): void {
+    const { named, calledAt } = this
+    if (named?.uid !== uid) return
+    const { calls } = this.env
+    calls.only('nomination', [named.address])
+    this.calledAt = named.address
+    const isGivenUp = calledAt !== undefined && !sameAddress(calledAt, named.address)
+    if (isGivenUp && !calls.isCalled('joining', calledAt)) this.refusals.forget(calledAt)
+  }
+
+  /** Where the one was that this node has named, and hears no more. */
   lostCandidate(): readonly Address[] {
     const { named } = this
     if (named === undefined || named.uid === this.env.self) return []

@@ -23,6 +23,12 @@ const LATER_CLUSTER: Edit = {
 
 /** By the titles of their bugs. */
 export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
+  // The end of the candidate's link leads to a call as well.
+  'voter is bound to a dead stranger': {
+    file: 'core/nomination.ts',
+    find: "calls.only('nomination', [named.address])",
+    replace: '',
+  },
   // The next beat tells the age of the stall anew.
   'clock jump adds to a stall': {
     file: 'transport/control/control-plane.ts',
