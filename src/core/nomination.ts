@@ -1,11 +1,11 @@
 /** Whom a node outside any cluster names as the founder of the next one, and when it is free to name another. */
-import { type Address, compareAddress, NO_UID, sameAddress, type Uid, type UniqueAddress } from './address.js'
+import { type Address, compareAddress, NO_UID, type Uid, type UniqueAddress } from './address.js'
 import type { Env } from './env.js'
 import { FoundingNotice } from './founding-notice.js'
 import { LISTEN_MS } from './founding-quorum.js'
 import type { Outsider, Outsiders } from './outsiders.js'
 import type { Refusals } from './refusals.js'
-import type { Electorate, Voter } from './voters.js'
+import { differing, type Electorate, type Voter } from './voters.js'
 
 /** Whoever has said nothing for longer may be in a cluster by now: everybody is asked several times in this time. */
 export const WORD_HOLDS_MS = 2000
@@ -38,8 +38,8 @@ export class Nomination {
   alone: { readonly turn: number; readonly sinceMs: number } | undefined
   /** Whom this node has named to others, and when last. */
   private named: { readonly uid: Uid; readonly address: Address; turn: number } | undefined
-  /** Where the last candidate was whose link has ended. */
-  private calledAt: Address | undefined
+  /** Where the last candidate was whose link has ended; and earlier ones that are back, whose links would close with the call. */
+  private calledAt: readonly Address[] = []
   /** When the lowest that is heard has last named this node. */
   private namedBy: { readonly uid: Uid; readonly atMs: number } | undefined
   /** When this node has first and last found itself the lowest of a circle. */
@@ -64,10 +64,10 @@ export class Nomination {
     const { named, calledAt } = this
     if (named?.uid !== uid) return
     const { calls } = this.env
-    calls.only('nomination', [named.address])
-    this.calledAt = named.address
-    const isGivenUp = calledAt !== undefined && !sameAddress(calledAt, named.address)
-    if (isGivenUp && !calls.isCalled('joining', calledAt)) this.refusals.forget(calledAt)
+    this.calledAt = differing([named.address, ...calledAt.filter((at) => this.outsiders.isHeardAt(at))])
+    calls.only('nomination', this.calledAt)
+    for (const at of calledAt)
+      if (!calls.isCalled('nomination', at) && !calls.isCalled('joining', at)) this.refusals.forget(at)
   }
 
   /** Where the one was that this node has named, and hears no more. */

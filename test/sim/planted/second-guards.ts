@@ -26,7 +26,7 @@ export const SECOND_GUARDS: Readonly<Record<string, Edit>> = {
   // The end of the candidate's link leads to a call as well.
   'voter is bound to a dead stranger': {
     file: 'core/nomination.ts',
-    find: "calls.only('nomination', [named.address])",
+    find: "calls.only('nomination', this.calledAt)",
     replace: '',
   },
   // The next beat tells the age of the stall anew.
