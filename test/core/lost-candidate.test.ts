@@ -1,7 +1,9 @@
 /** A member that has lost its disk names a founder that is none of its seeds, and that one dies before it founds. */
 import { expect, it } from 'vitest'
-import { REMEMBERED_REFUSES_MS } from '../../src/core/founding.js'
+import { Founding, REMEMBERED_REFUSES_MS } from '../../src/core/founding.js'
+import { Joining } from '../../src/core/joining.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
+import { peer, Scene, uid } from './scene.js'
 
 const at = (i: number) => ({ host: '10.0.0.1', port: 20_000 + i })
 const lastMembers = [0, 1, 2, 3, 4].map((i) => ({ nodeId: `m${i}`, address: at(i) }))
@@ -48,4 +50,21 @@ it.each([1, 2])('silence between two refusals does not free the voter (seed %i)'
   sim.runFor(4900)
   expect(next.eventsOf('clusterFounded')).toEqual([])
   sim.runUntil(() => sim.agree(2), 10_000, 'the two are a cluster')
+})
+
+it('calls the last lost candidate, keeps the link to one that is back, and gives all up as a member', () => {
+  const s = new Scene(0)
+  const founding = new Founding(s.env)
+  const lose = (n: number) => {
+    founding.nomination.name(peer(n))
+    founding.nomination.linkDown(uid(n))
+    return s.did()
+  }
+  expect(lose(2)).toEqual(['connect 2'])
+  expect(lose(3)).toEqual(['disconnect 2', 'connect 3'])
+  founding.questionTo(peer(3))
+  founding.answered(uid(3), { type: 'initJoinNack', reason: 'notJoined', named: uid(4) })
+  expect(lose(4)).toEqual(['connect 4'])
+  new Joining(s.env).letGo()
+  expect(s.did()).toEqual(['disconnect 3', 'disconnect 4'])
 })
