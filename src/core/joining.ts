@@ -7,6 +7,7 @@ import { differences, digestOf } from './configuration.js'
 import { standingOf } from './downing/counting.js'
 import { type Env, earliest } from './env.js'
 import { Founding } from './founding.js'
+import { isSameCluster } from './lineage.js'
 import type { Delta, JoinRefusal, JoinRequest, MemberEntry, Message, Participation } from './model.js'
 import type { LastMember } from './settings.js'
 import { Stranding } from './stranding.js'
@@ -170,6 +171,7 @@ export class Joining {
     this.founding.forget(uid)
     if (this.members.delete(uid)) this.memberHeardMs = this.env.nowMs
     this.givenUp.delete(uid)
+    this.stranding.linkDown(uid)
     if (uid !== this.target || this.phase !== 'asking') return
     if (this.isPlaceHeld && !this.wasPutOff) {
       // Making room for this node costs the link: it may be a member by now.
@@ -187,7 +189,7 @@ export class Joining {
 
   /** `peak`: of its cluster, where the peer tells of that unasked. */
   ack(from: Uid, founder: Uid | undefined, peak?: number): void {
-    if (this.done) return this.askAgain(from)
+    if (this.done) return this.askAgain(from, founder)
     if (!this.linked.has(from)) return
     // A member that is left over looks for the next cluster, and would put off its founding with each call.
     if (peak === 0 && this.founding.isLeftOver(from)) return
@@ -269,6 +271,9 @@ export class Joining {
     const asked =
       this.mayGrantLate(from) ||
       (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
+    // A cluster that has begun anew may have the same founder, and its state must not be mixed with this one.
+    const isStranger = this.stranding.hasAsked(from) && !this.env.state.members.has(from)
+    if (isStranger && !isSameCluster(state.lineage, this.env.state.lineage)) return false
     return asked && state.members.some((m) => m.uid === this.env.self && m.status !== 'removed')
   }
 
@@ -425,11 +430,14 @@ export class Joining {
   }
 
   /** Admitted by members that did not live to tell the others: a newcomer asks again, one that is up is known to all. */
-  private askAgain(from: Uid): void {
+  private askAgain(from: Uid, founder: Uid | undefined): void {
     const { selfEntry, state } = this.env
     const standing = selfEntry && standingOf(selfEntry)
-    if ((standing !== 'joining' && standing !== 'weaklyUp') || state.living(from) === undefined) return
-    if (selfEntry?.status === 'leaving')
+    if (standing !== 'joining' && standing !== 'weaklyUp') return
+    const isKnownThere = this.stranding.hasAsked(from)
+    const isFellow = isKnownThere && founder !== undefined && founder === state.lineage?.founder
+    if (state.living(from) === undefined && !isFellow) return
+    if (selfEntry?.status === 'leaving' && !isKnownThere)
       return this.env.end('left', 'left; those that go on have never known it')
     this.askedAgain.add(from)
     this.env.send(from, { type: 'join', request: this.request() })

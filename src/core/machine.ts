@@ -443,6 +443,7 @@ export class Machine {
         return this.links.receiveFollow(from, message.type === 'follow')
       case 'vector':
         this.links.receiveVector(from, message)
+        this.joining.stranding.knownTo(from)
         return this.fence.hear(from, message)
       case 'digest':
         if (!this.env.isMember) return

@@ -1,4 +1,5 @@
 /** A newcomer whose cluster has gone before it came up belongs to nobody: it must not go on as a cluster of its own. */
+import type { Uid } from './address.js'
 import { counts, isDownable, standingOf } from './downing/counting.js'
 import { type Env, nextAfter } from './env.js'
 import type { MemberEntry } from './model.js'
@@ -9,6 +10,8 @@ const SOUGHT_MS = 2000
 export class Stranding {
   /** Since when no member that is up can be reached. */
   private aloneSinceMs: number | undefined
+  /** Linked peers that take this node for a member, were none here, and have been asked for their cluster. */
+  private readonly strangers = new Set<Uid>()
 
   /** `startOver`: this node is to come back as another incarnation. */
   constructor(
@@ -26,7 +29,7 @@ export class Stranding {
       return this.giveUp('all members that were up have gone down, and this one was still coming in')
     // Nobody has come up yet: there is nothing to have lost, and the others are still to come.
     if (!env.formed) return
-    const isAlone = !env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
+    const isAlone = this.isAlone()
     this.aloneSinceMs = isAlone ? (this.aloneSinceMs ?? env.nowMs) : undefined
     if (selfEntry?.status === 'joining' && env.nowMs >= this.removedMs()) return this.startOver()
     if (!isAlone || env.nowMs < this.endMs(startedMs)) return
@@ -46,6 +49,31 @@ export class Stranding {
     const mayTakeOver = (m: MemberEntry) => m.upNumber === 0 && m.uid !== env.self && !agreement.hasEnded(m)
     if (env.living().some((m) => mayTakeOver(m) && env.isUnreachable(m.uid)))
       this.giveUp('all members that were up have left, and another newcomer that may go on cannot be reached')
+  }
+
+  /** The peer takes this node for a member. It may have come in just after it, and all who could tell of that are out of reach. */
+  knownTo(peer: Uid): void {
+    const { env } = this
+    if (env.selfEntry?.upNumber !== 0 || env.state.members.has(peer) || env.verdicts.status.size === 0) return
+    const isCutOff = env.formed
+      ? this.isAlone()
+      : env.agreement.counted().every(({ uid }) => env.isUnreachable(uid))
+    if (!isCutOff) return
+    this.strangers.add(peer)
+    env.send(peer, { type: 'initJoin' })
+  }
+
+  hasAsked(peer: Uid): boolean {
+    return this.strangers.has(peer)
+  }
+
+  linkDown(peer: Uid): void {
+    this.strangers.delete(peer)
+  }
+
+  private isAlone(): boolean {
+    const { env } = this
+    return !env.living().some((m) => counts({ status: standingOf(m) }) && !env.isUnreachable(m.uid))
   }
 
   private giveUp(why: string): void {

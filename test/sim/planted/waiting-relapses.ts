@@ -6,6 +6,14 @@ const ATTENDANCE = 'core/downing/attendance.ts'
 
 export const WAITING_RELAPSES: readonly Bug[] = [
   relapse(
+    'newcomer-ignores-a-member-that-came-after-it',
+    'newcomersComeIn',
+    1,
+    'core/machine.ts',
+    'this.joining.stranding.knownTo(from)',
+    '',
+  ),
+  relapse(
     'voter-is-bound-to-a-dead-stranger',
     'oneClusterAgain',
     1,
