@@ -141,7 +141,7 @@ export const RELAPSES: readonly Bug[] = [
   ),
   relapse(
     'old-beats-let-a-restart-pass',
-    'oneClusterAgain',
+    'oneSideSurvives',
     1,
     'core/restarts.ts',
     'this.doubt(uid)',

@@ -64,7 +64,7 @@ export class OneCluster implements Rule {
     const { used } = this
     for (const [i, cluster] of clusters.entries()) {
       for (const other of clusters.slice(i + 1)) {
-        this.leansOn(this.excuseOfClusters(cluster, other))
+        if (!this.leansOn(this.excuseOfClusters(cluster, other))) this.expectOneToEnd(cluster, other)
         this.expectApart(cluster, other)
       }
     }
@@ -77,6 +77,16 @@ export class OneCluster implements Rule {
   leansOn(excuse: Excuse | undefined): boolean {
     if (excuse !== undefined) this.used.add(excuse)
     return excuse !== undefined
+  }
+
+  /** Sides need not have removed each other to go on both: one may never have heard of those that the other consists of. */
+  private expectOneToEnd(...sides: readonly (readonly SimNode[])[]): void {
+    const [a, b] = sides.map((side) => side.find((node) => missesNobody(node, side)))
+    if (a === undefined || b === undefined || !this.haveOneFounder(a, b)) return
+    throw new Violation(
+      'oneSideSurvives',
+      `${a.nodeId} and ${b.nodeId} were let into one cluster, and go on in two\n${this.sim.describe()}`,
+    )
   }
 
   private expectApart(cluster: readonly SimNode[], other: readonly SimNode[]): void {
@@ -317,6 +327,11 @@ function isUp({ state }: SimNode): boolean {
 /** Who stands still does nothing, nor does it when it wakes, before others have confirmed that it is a member. */
 function isWorking(node: SimNode): boolean {
   return isUp(node) && isAwake(node) && !node.state.fenced
+}
+
+function missesNobody(node: SimNode, side: readonly SimNode[]): boolean {
+  const isHere = (uid: Uid) => side.some((one) => one.uid === uid)
+  return isWorking(node) && node.state.members.every(({ uid, upNumber }) => upNumber === 0 || isHere(uid))
 }
 
 /** Whoever is marked as down is on the other side, until it has ended or is removed. */
