@@ -19,7 +19,7 @@ import { whyNotToAsk } from './forgetful-lease.js'
 import { HeadStart } from './head-start.js'
 import { LeaseHold } from './lease-hold.js'
 import { observe, observedMembers } from './observe.js'
-import { isReached, shownMembers, timedMembers } from './shown.js'
+import { hasOnlyNewcomers, isReached, shownMembers, timedMembers } from './shown.js'
 import type { LeaseTerms, Observation } from './strategy.js'
 import { DowningTiming, type TimedMember } from './timing.js'
 import { isAllowed, judge } from './verdict.js'
@@ -158,6 +158,7 @@ export class DowningDriver {
     const { env, timing, lease } = this
     lease.tick(this.needsLease || this.attendance.isOpen)
     if (lease.isPending) return
+    if (this.holdsLease && lease.purpose !== 'order' && hasOnlyNewcomers(env)) lease.release()
     if (this.eachForItself) return this.judgeIfDue()
     const due = timing.due(env.nowMs, this.ownStatus, this.leads, this.holdsLease)
     if (due === undefined) return this.bideTime()
@@ -239,10 +240,18 @@ export class DowningDriver {
     const { lease } = this
     const uids = decided.down.map((m) => m.uid)
     if (decided.lease === undefined || uids.length === 0) return this.act(decided)
+    if (hasOnlyNewcomers(this.env)) return this.forgoLease()
     if (lease.token === undefined) return this.ask(decided, this.termsFor(uids, decided.lease))
     const verdict = withToken(decided, lease.token)
     if (lease.notes(uids)) this.act(verdict)
     else this.unwritten = verdict
+  }
+
+  /** One that is still joining has run nothing, and starts over in a moment (`stranding.ts`). */
+  private forgoLease(): void {
+    if (this.ownStatus === 'joining') return this.timing.asked(this.env.nowMs, false)
+    const why = 'only newcomers are on this side, and the lease is for members that are up'
+    this.endOneself({ decision: 'downReachable', evidence: { why } })
   }
 
   /** A mark may be older than the quiet time before those are missed who were cut off with it: then this side is not known to be the larger one. */

@@ -9,7 +9,7 @@ import type { Epochs } from '../epochs.js'
 import type { MemberEntry } from '../model.js'
 import { decide } from './decide.js'
 import type { LeaseHold } from './lease-hold.js'
-import { isReached } from './shown.js'
+import { hasOnlyNewcomers, isReached } from './shown.js'
 import type { LeaseTerms, Observation } from './strategy.js'
 import type { DowningTiming } from './timing.js'
 
@@ -76,7 +76,7 @@ export class HeadStart {
   takeIfDue(observe: () => Observation): void {
     const { env, epochs } = this
     const atMs = this.dueAtMs()
-    if (atMs === undefined || env.nowMs < atMs) return
+    if (atMs === undefined || env.nowMs < atMs || hasOnlyNewcomers(env)) return
     // A recent cut will do: under `any` the answers to it say who is alive, and a new one would begin without them.
     epochs.cutAfter(atMs - env.settings.downing.stableAfterMs / 2)
     const observation = observe()

@@ -53,6 +53,16 @@ export function timedMembers(env: Env): readonly TimedMember[] {
   })
 }
 
+/**
+ * This side has nobody who counts. The others may never have heard of it, or remove it without the lease: then they do not look at the lease's note, and
+ * would go on beside a newcomer that has written them there.
+ */
+export function hasOnlyNewcomers(env: Env): boolean {
+  if (env.selfEntry?.upNumber !== 0) return false
+  const counted = env.agreement.counted()
+  return counted.length > 0 && !counted.some((member) => isReached(env, member))
+}
+
 export function isReached(env: Env, { uid, status }: Pick<MemberEntry, 'uid' | 'status'>): boolean {
   return status !== 'down' && !env.isUnreachable(uid)
 }

@@ -6,6 +6,14 @@ const ATTENDANCE = 'core/downing/attendance.ts'
 
 export const WAITING_RELAPSES: readonly Bug[] = [
   relapse(
+    'unknown-newcomer-takes-the-lease',
+    'oneSideSurvives',
+    1,
+    'core/downing/shown.ts',
+    'return counted.length > 0 &&',
+    'return false &&',
+  ),
+  relapse(
     'newcomer-ignores-a-member-that-came-after-it',
     'newcomersComeIn',
     1,
