@@ -13,6 +13,7 @@ import { givesWay, isSameCluster, precedes } from './lineage.js'
 import type { Links } from './links.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from './model.js'
 import { prepareShutdown, shutdownPhase } from './shutdown.js'
+import { Twins } from './twins.js'
 
 /** Between two words to a member of another cluster: one of the two may have grown. */
 const GREET_INTERVAL_MS = 1000
@@ -57,6 +58,7 @@ export class Meeting {
   /** By lineage: what users were told last, and when it was heard of last. */
   private readonly told = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
   private readonly estrangement: Estrangement
+  private readonly twins: Twins
   readonly search: ClusterSearch
   private list: readonly OtherCluster[] = []
   /** The last word of somebody who says that it is all that is left of its cluster. */
@@ -80,6 +82,7 @@ export class Meeting {
     this.isFenced = isFenced
     this.configuration = digestOf(env.settings.configuration)
     this.estrangement = new Estrangement(env)
+    this.twins = new Twins(env)
     this.search = new ClusterSearch(env, {
       leads: () => this.leads,
       isLeftOver: () => this.isLeftOver,
@@ -148,7 +151,11 @@ export class Meeting {
     if (card.lineage !== undefined && this.isOwn(peer.uid, card.lineage)) {
       this.contacts.delete(peer.uid)
       this.elsewhere.delete(peer.uid)
-      return
+      if (env.state.members.has(peer.uid)) return
+      const isUndisputed = !this.isFenced() && !this.isYielding && this.list.length === 0
+      this.twins.hear(peer.uid, card.leader, this.leads && isUndisputed)
+      // Only one of two clusters may have an address of the other.
+      return this.answer(peer.uid)
     }
     if (env.state.members.has(peer.uid)) {
       // It was let in here, and has founded a cluster or come into another one before it heard so.
@@ -227,6 +234,7 @@ export class Meeting {
 
   linkDown(uid: Uid): void {
     this.answeredMs.delete(uid)
+    this.twins.forget(uid)
     this.contacts.delete(uid)
     this.elsewhere.delete(uid)
   }
@@ -305,7 +313,7 @@ export class Meeting {
     }
     // Their leader decides for them: it has to hear of this cluster.
     const leaders = [...this.contacts.values()].flatMap(({ card }) => card.leader ?? [])
-    env.calls.only('meeting', this.leads ? leaders : [])
+    env.calls.only('meeting', [...(this.leads ? leaders : []), ...this.twins.leaders()])
     if (!isSameList(list, this.list)) this.list = list
   }
 
