@@ -42,15 +42,15 @@ export {
 } from './cluster/strategies.js'
 export type { JoinTrace, LeaveTrace } from './cluster/tracing.js'
 export type { WaitOptions } from './cluster/waits.js'
-export type { Address, Uid, UniqueAddress } from './core/address.js'
-export type { DataCenter } from './core/centers/data-center.js'
-export { indirectVerdict } from './core/downing/indirect.js'
-export type { KeepMajorityOptions } from './core/downing/keep-majority.js'
-export type { KeepOldestOptions } from './core/downing/keep-oldest.js'
-export type { KeepRefereeOptions } from './core/downing/keep-referee.js'
-export { manual } from './core/downing/manual.js'
-export type { DowningOptions } from './core/downing/options.js'
-export type { StaticQuorumOptions } from './core/downing/static-quorum.js'
+export type { DataCenter } from './core/data-centers/model.js'
+export { indirectVerdict } from './core/downing/strategies/indirectly-connected.js'
+export type { KeepMajorityOptions } from './core/downing/strategies/keep-majority.js'
+export type { KeepOldestOptions } from './core/downing/strategies/keep-oldest.js'
+export type { KeepRefereeOptions } from './core/downing/strategies/keep-referee.js'
+export { manual } from './core/downing/strategies/manual.js'
+export type { DowningOptions } from './core/downing/strategies/options.js'
+export type { StaticQuorumOptions } from './core/downing/strategies/static-quorum.js'
+export type { UnsafeAutoDownOptions } from './core/downing/strategies/unsafe-auto-down.js'
 export type {
   DowningStrategy,
   LeaseTerms,
@@ -59,7 +59,7 @@ export type {
   ObservedMember,
   Verdict,
 } from './core/downing/strategy.js'
-export type { UnsafeAutoDownOptions } from './core/downing/unsafe-auto-down.js'
+export type { Address, Uid, UniqueAddress } from './core/model/address.js'
 export type {
   Blocker,
   ClusterEvent,
@@ -77,9 +77,9 @@ export type {
   RowStatus,
   TerminationCause,
   TerminationReason,
-} from './core/model.js'
-export type { AggregationPolicy } from './core/settings.js'
-export { type Zone, zonesOf } from './core/zones/zones.js'
+} from './core/model/model.js'
+export type { AggregationPolicy } from './core/model/settings.js'
+export { type Zone, zonesOf } from './core/model/zones.js'
 export { describeOptions } from './describe-join-options.js'
 export type { DetectionSetting, DetectionTargets } from './detectors/quality/configurator.js'
 export { isSkeinError, SkeinError, type SkeinErrorCode } from './errors.js'

@@ -21,5 +21,5 @@ export type {
   MemberFacts,
   PhaseFacts,
   QuarantineFacts,
-} from './core/explain.js'
-export type { Troubles } from './core/troubles.js'
+} from './core/view/explain.js'
+export type { Troubles } from './core/view/troubles.js'

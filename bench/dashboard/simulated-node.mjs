@@ -4,7 +4,7 @@ import { DetectionKeeper } from '../../dist/cluster/detection/keeper.js'
 import { EventHub } from '../../dist/cluster/event-hub.js'
 import { explanationOf } from '../../dist/cluster/explanation.js'
 import { decideAll } from '../../dist/core/downing/decide-all.js'
-import { keepMajority } from '../../dist/core/downing/keep-majority.js'
+import { keepMajority } from '../../dist/core/downing/strategies/keep-majority.js'
 import { Simulation } from '../../dist/lab/sim/simulation.js'
 import { HEARTBEAT_DEFAULTS } from '../../dist/transport/defaults.js'
 

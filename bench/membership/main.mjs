@@ -3,7 +3,7 @@
 // Rows: bytes of a quiet cluster of 100 and of 400, bytes to form 400, a stream of joins, and the speed at --nodes. With --cuts only the cuts
 // 10|990, 100|900 and 500|500 of --nodes members (in proportion), each with --seeds seeds: never two surviving sides, no majority downed.
 import { parseArgs } from 'node:util'
-import { keepMajority } from '../../dist/core/downing/keep-majority.js'
+import { keepMajority } from '../../dist/core/downing/strategies/keep-majority.js'
 import { Simulation } from '../../dist/lab/sim/simulation.js'
 import { MemoryStream } from '../../dist/transport/memory/memory-stream.js'
 import { describeMachine } from '../transport/machine.mjs'

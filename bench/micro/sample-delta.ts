@@ -1,6 +1,6 @@
 /** A cluster of plausible size and names as one delta: what a welcome or a healed cut carries. */
-import { makeUid, NO_UID } from '../../src/core/address.js'
-import type { Delta } from '../../src/core/model.js'
+import { makeUid, NO_UID } from '../../src/core/model/address.js'
+import type { Delta } from '../../src/core/model/model.js'
 
 const STARTED_AT_MS = 1_700_000_000_000
 

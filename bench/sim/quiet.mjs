@@ -2,7 +2,7 @@
 // node bench/sim/quiet.mjs [--nodes 100] [--engine native|typescript] [--seconds 20] [--links] [--json]
 // With --links there is no membership: control links alone, each node watching ten others.
 import { parseArgs } from 'node:util'
-import { makeUid } from '../../dist/core/address.js'
+import { makeUid } from '../../dist/core/model/address.js'
 import { Simulation } from '../../dist/lab/sim/simulation.js'
 import { VirtualClock } from '../../dist/time/virtual-clock.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../../dist/transport/defaults.js'

@@ -6,7 +6,7 @@
  * nothing was heard of it for a minute; until then it names nobody. And a candidate counts only what it has asked for since it has
  * been one, and only for as long as a word is fresh. So no word is ever counted twice.
  */
-import type { Address, Uid } from '../core/address.js'
+import type { Address, Uid } from '../core/model/address.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
 export interface Candidate {

@@ -1,6 +1,6 @@
 /** The coordinator among real contact points: asks them, asks discovery, keeps its timer, and tells what becomes of it. */
-import { type Address, formatAddress, type UniqueAddress } from '../core/address.js'
-import type { LastCluster, Participation } from '../core/model.js'
+import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
+import type { LastCluster, Participation } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer, readAsker } from './contact.js'

@@ -4,7 +4,7 @@
  * An answer counts until the next one is overdue, and not at all once a later question has failed. Its life so follows from the
  * interval by which it was planned: no setting of one can outrun the other.
  */
-import { type Address, formatAddress, type Uid } from '../core/address.js'
+import { type Address, formatAddress, type Uid } from '../core/model/address.js'
 import type { ContactAnswer } from './contact.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 

@@ -1,6 +1,6 @@
 /** What a node says of itself at its contact point, and how it is read. */
-import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../core/address.js'
-import type { ClusterState, MemberStatus } from '../core/model.js'
+import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../core/model/address.js'
+import type { ClusterState, MemberStatus } from '../core/model/model.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
 /** The answer of `GET /bootstrap/contact`. Addresses are texts there. */

@@ -1,6 +1,6 @@
 /** What goes into the coordinator and what comes out of it: plain data, so that a live node and a test drive the same code. */
-import type { Address } from '../core/address.js'
-import type { Participation } from '../core/model.js'
+import type { Address } from '../core/model/address.js'
+import type { Participation } from '../core/model/model.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import type { Waiting } from './waiting.js'
 

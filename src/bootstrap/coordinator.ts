@@ -14,7 +14,7 @@ import {
   sameAddress,
   type Uid,
   type UniqueAddress,
-} from '../core/address.js'
+} from '../core/model/address.js'
 import { Ballot, type Candidate } from './ballot.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import { type ContactPoint, ContactPoints } from './contact-points.js'

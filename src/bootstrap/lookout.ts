@@ -3,8 +3,8 @@
  * address of the other. So the leader goes on asking: now and then a few of the contact points that discovery names. Whoever answers
  * there for members that are none of this cluster belongs to another one, and where those are found is told.
  */
-import { type Address, formatAddress, type UniqueAddress } from '../core/address.js'
-import type { ClusterState } from '../core/model.js'
+import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
+import type { ClusterState } from '../core/model/model.js'
 import type { Discovery } from '../discovery/discovery.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer } from './contact.js'

@@ -1,10 +1,10 @@
 /**
  * What the members of its last cluster mean to a node that looks for one by discovery. Where all of them answer, and are outside, none can have gone
  * on: contact points agree on a founder as at a first start. Where some are missing, or contact points cannot agree, those that remember decide by the
- * rules of `core/founding.ts`, and nobody else founds a cluster meanwhile. A node gives its word in one of the two ways at a time.
+ * rules of `core/founding/founding.ts`, and nobody else founds a cluster meanwhile. A node gives its word in one of the two ways at a time.
  */
-import { type Address, compareAddress, formatAddress, type Uid } from '../core/address.js'
-import type { FoundingPart, LastCluster } from '../core/model.js'
+import { type Address, compareAddress, formatAddress, type Uid } from '../core/model/address.js'
+import type { FoundingPart, LastCluster } from '../core/model/model.js'
 import type { ContactAnswer } from './contact.js'
 import type { BootstrapEffect } from './coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'

@@ -1,5 +1,5 @@
 /** What a node that has not joined yet waits for, as facts and as a sentence that says what an operator can do. */
-import { type Address, formatAddress } from '../core/address.js'
+import { type Address, formatAddress } from '../core/model/address.js'
 
 export type Waiting =
   /** The newest lookup failed: what is known may be out of date. */

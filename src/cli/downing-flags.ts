@@ -1,7 +1,7 @@
 /** `--downing` and the flags of each strategy. */
 import { type Command, Option } from 'commander'
 import { fileLease } from '../cluster/lease/file-lease.js'
-import { DOWNING_NAMES, type DowningName, strategyOf } from '../core/downing/choice.js'
+import { DOWNING_NAMES, type DowningName, strategyOf } from '../core/downing/by-name.js'
 import type { DowningStrategy } from '../core/downing/strategy.js'
 import { whole } from './whole.js'
 

@@ -2,7 +2,7 @@
 import type { NodeReference } from '../cluster/member-lookup.js'
 import type { Membership } from '../cluster/membership.js'
 import type { WaitOptions } from '../cluster/waits.js'
-import type { Member } from '../core/model.js'
+import type { Member } from '../core/model/model.js'
 import type { MessagingEvent } from '../messaging/endpoint.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'

@@ -1,7 +1,7 @@
 /** `connectCluster`: a transport without membership, whose peers are the members that a contact tells of. */
 import { JoinDiary } from '../cluster/join-failure.js'
-import { type Address, formatAddress } from '../core/address.js'
-import { CORE_LIMITS } from '../core/limits.js'
+import { type Address, formatAddress } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import { timeoutCheck } from '../messaging/check-options.js'
 import { prepareTransport } from '../messaging/standalone.js'

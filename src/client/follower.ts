@@ -1,7 +1,7 @@
 /** Follows the membership by way of one member, the contact, and looks for another when that one fails, leaves, or may be cut off from the rest. */
 import { VIEW_TOPIC, type View } from '../cluster/view-service.js'
-import { isUid, type Uid } from '../core/address.js'
-import type { Member } from '../core/model.js'
+import { isUid, type Uid } from '../core/model/address.js'
+import type { Member } from '../core/model/model.js'
 import { isSkeinError } from '../errors.js'
 import { json } from '../messaging/bytes.js'
 import { peerText, textOf } from '../messaging/failures.js'

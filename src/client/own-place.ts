@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import type { Address } from '../core/address.js'
+import type { Address } from '../core/model/address.js'
 import { SkeinError } from '../errors.js'
 import { textOf } from '../messaging/failures.js'
 import { isForHost } from '../transport/certificate-hosts.js'

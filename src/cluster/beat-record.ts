@@ -1,5 +1,5 @@
 /** Beats for whoever records them. The transport tells of them only meanwhile: each costs an event. */
-import type { Uid } from '../core/address.js'
+import type { Uid } from '../core/model/address.js'
 import type { Transport, TransportEvent } from '../transport/transport.js'
 
 /** What happens to beats at this node, in order. Times are in milliseconds and monotonic. */

@@ -1,5 +1,5 @@
 /** What may be broadcast, and when not. */
-import { CORE_LIMITS } from '../core/limits.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import { text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'

@@ -1,8 +1,9 @@
 /** What can be told of a downing strategy before it is needed. Of a user's own only the shape. */
-import { formatAddress } from '../core/address.js'
-import { LEASE_ANSWER_MS } from '../core/downing/lease-majority.js'
+
+import { LEASE_ANSWER_MS } from '../core/downing/strategies/lease-majority.js'
 import type { DowningStrategy } from '../core/downing/strategy.js'
-import { CORE_LIMITS } from '../core/limits.js'
+import { formatAddress } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { address, type Check, flag, integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import type { Lease } from './lease/lease.js'

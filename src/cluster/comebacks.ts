@@ -1,6 +1,6 @@
 /** Whether a node comes back after an incarnation of it has ended, as which one, and when. */
-import type { Address, Uid } from '../core/address.js'
-import type { JoinRefusal } from '../core/model.js'
+import type { Address, Uid } from '../core/model/address.js'
+import type { JoinRefusal } from '../core/model/model.js'
 import type { Ending } from './incarnation.js'
 import { refusalOf } from './join-failure.js'
 

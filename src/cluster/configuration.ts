@@ -2,7 +2,7 @@
  * What all members must be set up with alike: who watches whom, how words become a verdict, and who decides on downing are
  * computed by each for itself, and must come out the same.
  */
-import { CORE_LIMITS } from '../core/limits.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import type { ResolvedOptions } from './member-options.js'
 

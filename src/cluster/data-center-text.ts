@@ -1,5 +1,5 @@
 /** What is said of other data centres: the same words in the log, in an explanation and on the dashboard. */
-import type { DataCenter, DataCenterEvent } from '../core/centers/data-center.js'
+import type { DataCenter, DataCenterEvent } from '../core/data-centers/model.js'
 
 export interface DataCenterFacts extends Pick<DataCenter, 'name' | 'reachability'> {
   /** How many members it has, or had when it was last heard. */

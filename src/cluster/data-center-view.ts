@@ -1,5 +1,5 @@
 /** The members of other data centres, for whoever sends to them. */
-import type { ClusterState, Member } from '../core/model.js'
+import type { ClusterState, Member } from '../core/model/model.js'
 
 /** The state as if it were that of this centre, as far as members go; the same object until something changes. */
 export function stateIn(dataCenter: string, state: () => ClusterState): () => ClusterState {

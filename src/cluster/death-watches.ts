@@ -1,7 +1,7 @@
 /** What `cluster.watch` returns: a promise for the end of another node. */
-import type { Uid, UniqueAddress } from '../core/address.js'
-import type { Input } from '../core/machine-io.js'
-import type { TerminationCause } from '../core/model.js'
+import type { Uid, UniqueAddress } from '../core/model/address.js'
+import type { Input } from '../core/model/machine-io.js'
+import type { TerminationCause } from '../core/model/model.js'
 import { Deferred } from './deferred.js'
 
 export interface WatchOptions {

@@ -1,5 +1,5 @@
 /** The resolved options as a table: what a node would run with, and where each value comes from. */
-import { formatAddress } from '../core/address.js'
+import { formatAddress } from '../core/model/address.js'
 import type { DetectionTargets } from '../detectors/quality/configurator.js'
 import type { OptionOrigin } from '../options/types.js'
 import { nativeAvailable } from '../transport/native/load.js'

@@ -4,10 +4,10 @@
  * The machine is never re-entered: what arrives while effects are applied (a command from a listener, a send
  * that failed) waits for the next turn of the loop. Effects are applied in the order in which they were given.
  */
-import { type Address, parseAddress, type Uid, type UniqueAddress } from '../core/address.js'
+
 import type { Observation } from '../core/downing/strategy.js'
-import type { ClusterFacts } from '../core/explain.js'
-import type { Effect, Input, NextIncarnation } from '../core/machine-io.js'
+import { type Address, parseAddress, type Uid, type UniqueAddress } from '../core/model/address.js'
+import type { Effect, Input, NextIncarnation } from '../core/model/machine-io.js'
 import type {
   Affiliation,
   ClusterEvent,
@@ -18,10 +18,11 @@ import type {
   Metadata,
   TerminationReason,
   ToldDate,
-} from '../core/model.js'
-import { BACKLOG_MS } from '../core/pace.js'
-import type { IdentityRules, LastMember } from '../core/settings.js'
-import type { Troubles } from '../core/troubles.js'
+} from '../core/model/model.js'
+import { BACKLOG_MS } from '../core/model/pacing.js'
+import type { IdentityRules, LastMember } from '../core/model/settings.js'
+import type { ClusterFacts } from '../core/view/explain.js'
+import type { Troubles } from '../core/view/troubles.js'
 import type { ShellClock } from '../time/clock.js'
 import type { Transport, TransportEvent } from '../transport/transport.js'
 import { SHELL_LIMITS } from './defaults.js'

@@ -6,8 +6,8 @@
  */
 import diagnostics from 'node:diagnostics_channel'
 import { EventEmitter } from 'node:events'
-import type { Uid } from '../core/address.js'
-import type { ClusterState } from '../core/model.js'
+import type { Uid } from '../core/model/address.js'
+import type { ClusterState } from '../core/model/model.js'
 import { silent } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import type { Logger } from '../options/types.js'

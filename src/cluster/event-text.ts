@@ -3,10 +3,10 @@
  * say what an operator can do where there is something to do.
  */
 
-import { type Address, formatAddress, type UniqueAddress } from '../core/address.js'
-import type { DataCenterEvent } from '../core/centers/data-center.js'
-import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../core/model.js'
-import type { ZoneEvent } from '../core/zones/zones.js'
+import type { DataCenterEvent } from '../core/data-centers/model.js'
+import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
+import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../core/model/model.js'
+import type { ZoneEvent } from '../core/model/zones.js'
 import type { DeadLetter } from '../messaging/messaging.js'
 import type { Logger } from '../options/types.js'
 import { certificateText } from './certificate-text.js'

@@ -1,6 +1,6 @@
 /** What a node tells its users: the core's events, and those of the shell around it. */
-import type { Address, Uid, UniqueAddress } from '../core/address.js'
-import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../core/model.js'
+import type { Address, Uid, UniqueAddress } from '../core/model/address.js'
+import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../core/model/model.js'
 import type { DetectionTargets } from '../detectors/quality/configurator.js'
 import type { MessagingEvent } from '../messaging/endpoint.js'
 import type {

@@ -1,5 +1,6 @@
 /** One sentence for each fact of an explanation: what it means, and what an operator can do about it. */
-import type { Uid } from '../core/address.js'
+import type { Uid } from '../core/model/address.js'
+import type { Blocker } from '../core/model/model.js'
 import type {
   AdmissionFacts,
   BadLinkFacts,
@@ -10,8 +11,7 @@ import type {
   MemberFacts,
   PhaseFacts,
   QuarantineFacts,
-} from '../core/explain.js'
-import type { Blocker } from '../core/model.js'
+} from '../core/view/explain.js'
 import { durationText } from './duration-text.js'
 import { nodeText, quarantineCauseText } from './event-text.js'
 

@@ -1,5 +1,6 @@
 /** What `cluster.explain()` returns: the facts of the core, each with its sentence. */
 
+import type { OtherCluster } from '../core/model/model.js'
 import type {
   AdmissionFacts,
   BadLinkFacts,
@@ -10,8 +11,7 @@ import type {
   MemberFacts,
   PhaseFacts,
   QuarantineFacts,
-} from '../core/explain.js'
-import type { OtherCluster } from '../core/model.js'
+} from '../core/view/explain.js'
 import { type DataCenterFacts, dataCenterFacts } from './data-center-text.js'
 import type { DetectionReport } from './detection/report.js'
 import { ExplainText } from './explain-text.js'

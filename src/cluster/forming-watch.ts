@@ -1,5 +1,5 @@
 /** A node that was let in, and waits until the first members are enough, says so: nothing else would happen meanwhile. */
-import type { ClusterState } from '../core/model.js'
+import type { ClusterState } from '../core/model/model.js'
 import type { ShellClock } from '../time/clock.js'
 import { SHELL_LIMITS } from './defaults.js'
 import type { EventOf } from './events.js'

@@ -1,5 +1,5 @@
 /** Whether a node is to be given work, and why not: the same for `cluster.health()` and `/health/ready`. */
-import type { ClusterState } from '../core/model.js'
+import type { ClusterState } from '../core/model/model.js'
 import type { EventHub } from './event-hub.js'
 import { eventText } from './event-text.js'
 

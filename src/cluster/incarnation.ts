@@ -2,10 +2,10 @@
  * One incarnation of a node: a transport, a machine, and a driver between them. Its life is starting -> joining -> member -> ending ->
  * closed; whatever ends it closes the transport exactly once. What users hold on to outlives it, and is in `member-node.ts`.
  */
-import type { Address, UniqueAddress } from '../core/address.js'
-import type { NextIncarnation } from '../core/machine-io.js'
-import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../core/model.js'
-import type { LastMember } from '../core/settings.js'
+import type { Address, UniqueAddress } from '../core/model/address.js'
+import type { NextIncarnation } from '../core/model/machine-io.js'
+import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../core/model/model.js'
+import type { LastMember } from '../core/model/settings.js'
 import { isThenable } from '../messaging/bytes.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'

@@ -2,9 +2,9 @@
  * The incarnations of one node, one at a time: each ends in its own way, and then either the next one begins or the node is closed.
  * What outlives them is in `member-node.ts`.
  */
-import type { Address, Uid, UniqueAddress } from '../core/address.js'
-import type { ClusterEvent, ClusterState } from '../core/model.js'
-import type { LastMember } from '../core/settings.js'
+import type { Address, Uid, UniqueAddress } from '../core/model/address.js'
+import type { ClusterEvent, ClusterState } from '../core/model/model.js'
+import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import type { TlsOptions, Transport } from '../transport/transport.js'

@@ -1,9 +1,9 @@
 /** `joinAsMember`: options in, a member out, on which nothing stands yet. */
 
-import type { Address, Uid } from '../core/address.js'
 import { Machine } from '../core/machine.js'
-import { MACHINE_DEFAULTS, type MachineSettings } from '../core/settings.js'
-import { siteOf } from '../core/site.js'
+import type { Address, Uid } from '../core/model/address.js'
+import { MACHINE_DEFAULTS, type MachineSettings } from '../core/model/settings.js'
+import { siteOf } from '../core/model/site.js'
 import { isLoopback } from '../options/checks.js'
 import { admissionOf } from '../options/network.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'

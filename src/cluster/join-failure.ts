@@ -1,6 +1,6 @@
 /** Why a node did not become a member, as an error that says what happened, what is left, and what to do. */
-import { type Address, formatAddress, sameAddress, type Uid } from '../core/address.js'
-import type { Blocker, JoinRefusal, TerminationReason } from '../core/model.js'
+import { type Address, formatAddress, sameAddress, type Uid } from '../core/model/address.js'
+import type { Blocker, JoinRefusal, TerminationReason } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import type { TransportEvent } from '../transport/transport.js'
 import { certificateText } from './certificate-text.js'

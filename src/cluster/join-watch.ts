@@ -1,6 +1,6 @@
 /** How long an incarnation may take to become a member, what it waits for meanwhile, and what its user is told when it does not. */
-import type { Address } from '../core/address.js'
-import type { TerminationReason } from '../core/model.js'
+import type { Address } from '../core/model/address.js'
+import type { TerminationReason } from '../core/model/model.js'
 import type { SkeinError } from '../errors.js'
 import type { ShellClock } from '../time/clock.js'
 import type { TransportEvent } from '../transport/transport.js'

@@ -1,5 +1,5 @@
 /** What carries the messages of this node, for `explain()`. */
-import { formatAddress } from '../core/address.js'
+import { formatAddress } from '../core/model/address.js'
 import { type LaneCarrier, type PeerStatus, WHY_NOT_UNIX, type WhyNotUnix } from '../transport/transport.js'
 
 /** Open data lanes of this node, by what carries them. */

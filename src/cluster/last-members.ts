@@ -1,7 +1,7 @@
 /** What a node remembers of the last cluster that it was in, so that it finds that one again before it founds another. */
-import type { Uid } from '../core/address.js'
-import type { ClusterEvent, ClusterState, Member, MemberStatus } from '../core/model.js'
-import type { LastMember } from '../core/settings.js'
+import type { Uid } from '../core/model/address.js'
+import type { ClusterEvent, ClusterState, Member, MemberStatus } from '../core/model/model.js'
+import type { LastMember } from '../core/model/settings.js'
 import type { SignOfLife } from './referee-absence.js'
 
 /** Of those that are asked without a vote: those of a large cluster are too many. */

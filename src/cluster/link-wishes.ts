@@ -1,5 +1,5 @@
 /** Membership and messaging want links of one transport: a link is given up when neither wants it. */
-import { type Address, formatAddress, type Uid } from '../core/address.js'
+import { type Address, formatAddress, type Uid } from '../core/model/address.js'
 import type { Transport } from '../transport/transport.js'
 
 export type LinkWisher = Pick<Transport, 'connect' | 'disconnect'>

@@ -1,6 +1,6 @@
 /** Which member an operator means by a uid, a nodeId or an address. */
-import { type Address, formatAddress, parseAddress, sameAddress } from '../core/address.js'
-import type { Member } from '../core/model.js'
+import { type Address, formatAddress, parseAddress, sameAddress } from '../core/model/address.js'
+import type { Member } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 

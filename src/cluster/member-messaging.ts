@@ -1,8 +1,8 @@
 /** Messaging among members: names are looked up in the cluster's state, and what is exchanged ends with a membership. */
 
-import type { Uid } from '../core/address.js'
-import type { RemovedMember } from '../core/centers/data-center.js'
-import type { ClusterEvent, ClusterState, Member } from '../core/model.js'
+import type { RemovedMember } from '../core/data-centers/model.js'
+import type { Uid } from '../core/model/address.js'
+import type { ClusterEvent, ClusterState, Member } from '../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../errors.js'
 import type { Payload } from '../messaging/bytes.js'
 import { Detours } from '../messaging/detours/detours.js'

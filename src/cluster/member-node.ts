@@ -3,11 +3,11 @@
  * (`incarnations.ts`); what they need of it they are given by `StayingNode`, so that nothing is ever registered twice.
  */
 import { type InspectOptions, inspect } from 'node:util'
-import { formatAddress, type UniqueAddress } from '../core/address.js'
 import { decideAll, type WhatIf } from '../core/downing/decide-all.js'
-import type { ClusterState, Member, Metadata } from '../core/model.js'
-import type { IdentityRules } from '../core/settings.js'
-import type { Troubles } from '../core/troubles.js'
+import { formatAddress, type UniqueAddress } from '../core/model/address.js'
+import type { ClusterState, Member, Metadata } from '../core/model/model.js'
+import type { IdentityRules } from '../core/model/settings.js'
+import type { Troubles } from '../core/view/troubles.js'
 import { SkeinError } from '../errors.js'
 import type { Payload } from '../messaging/bytes.js'
 import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'

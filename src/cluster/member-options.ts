@@ -1,8 +1,9 @@
 /** What `joinAsMember` takes. Resolution and checks are in `resolve-options.ts`, cross-field rules in `option-rules.ts`. */
-import type { Address } from '../core/address.js'
+
 import type { DowningStrategy } from '../core/downing/strategy.js'
-import type { Metadata } from '../core/model.js'
-import type { AggregationPolicy } from '../core/settings.js'
+import type { Address } from '../core/model/address.js'
+import type { Metadata } from '../core/model/model.js'
+import type { AggregationPolicy } from '../core/model/settings.js'
 import type { DetectionTargets } from '../detectors/quality/configurator.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from '../messaging/options.js'
 import type { AddressOption, Logger, Resolved, TransportFactory } from '../options/types.js'

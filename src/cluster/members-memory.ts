@@ -1,6 +1,6 @@
 /** The members of the cluster that this node is in, or was in last: where its next incarnation looks first. */
-import type { Address } from '../core/address.js'
-import type { LastMember } from '../core/settings.js'
+import type { Address } from '../core/model/address.js'
+import type { LastMember } from '../core/model/settings.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import { type LastMembersKeeper, withFormer } from './last-members.js'

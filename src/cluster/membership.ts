@@ -1,7 +1,7 @@
 /** The handle of a running node, as users see it. `MemberNode` implements it. */
 import type { WhatIf } from '../core/downing/decide-all.js'
-import type { ClusterState, Member } from '../core/model.js'
-import type { Troubles } from '../core/troubles.js'
+import type { ClusterState, Member } from '../core/model/model.js'
+import type { Troubles } from '../core/view/troubles.js'
 import type { Payload } from '../messaging/bytes.js'
 import type { Answers, RequestAllOptions } from '../messaging/everybody/answers.js'
 import type { MessageHeaders } from '../messaging/headers.js'

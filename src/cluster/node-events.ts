@@ -1,5 +1,5 @@
 /** All the ways to hear of a node's events: listeners, iterators, promises, and those of Node's `events` module. */
-import type { ClusterState } from '../core/model.js'
+import type { ClusterState } from '../core/model/model.js'
 import { Messenger } from '../messaging/messenger.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../messaging/registration.js'
 import { abortSignal, callable, integer } from '../options/checks.js'

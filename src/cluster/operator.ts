@@ -1,6 +1,6 @@
 /** What those ask of a node who run it, or measure it; a service needs none of it. */
 import type { WhatIf } from '../core/downing/decide-all.js'
-import type { Troubles } from '../core/troubles.js'
+import type { Troubles } from '../core/view/troubles.js'
 import type { BeatListener } from './beat-record.js'
 
 export interface Operator {

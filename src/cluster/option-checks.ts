@@ -1,6 +1,6 @@
 /** The kinds of value that only a cluster's options have. */
-import { CORE_LIMITS } from '../core/limits.js'
-import type { Metadata } from '../core/model.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import type { Metadata } from '../core/model/model.js'
 import { type Check, integer, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 

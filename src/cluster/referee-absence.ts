@@ -2,9 +2,10 @@
  * Whether the referee of `keepReferee` was gone for so long that the others may have founded a cluster without it. A process that is killed cannot
  * say when, so it leaves a sign of life every few seconds.
  */
-import { type Address, formatAddress } from '../core/address.js'
+
 import type { DowningStrategy } from '../core/downing/strategy.js'
-import { REMEMBERED_REFUSES_MS } from '../core/founding.js'
+import { REMEMBERED_REFUSES_MS } from '../core/founding/founding.js'
+import { type Address, formatAddress } from '../core/model/address.js'
 import type { ShellClock } from '../time/clock.js'
 
 const SIGN_INTERVAL_MS = 2000

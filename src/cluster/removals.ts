@@ -1,5 +1,5 @@
 /** Waits for members to be gone. A removal may wait for others for ever, so every wait for one has an end that says whom it waits for. */
-import type { ClusterState, Member } from '../core/model.js'
+import type { ClusterState, Member } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import type { ShellClock } from '../time/clock.js'
 import { Deferred } from './deferred.js'

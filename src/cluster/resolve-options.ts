@@ -3,10 +3,10 @@
  * anything happens. Defaults that depend on other options follow them, so that no default breaks a rule.
  */
 
-import { type Address, addressKey } from '../core/address.js'
-import { manual } from '../core/downing/manual.js'
-import { CORE_LIMITS } from '../core/limits.js'
-import { MACHINE_DEFAULTS } from '../core/settings.js'
+import { manual } from '../core/downing/strategies/manual.js'
+import { type Address, addressKey } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import { MACHINE_DEFAULTS } from '../core/model/settings.js'
 import { readMessaging } from '../messaging/check-options.js'
 import {
   abortSignal,

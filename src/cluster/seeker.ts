@@ -1,8 +1,9 @@
 /** An incarnation, as whoever looks for its seeds sees it. */
-import { type Address, sameAddress, type UniqueAddress } from '../core/address.js'
-import type { LastCluster, Participation } from '../core/model.js'
-import type { LastMember } from '../core/settings.js'
-import { electorateOf } from '../core/voters.js'
+
+import { electorateOf } from '../core/founding/voters.js'
+import { type Address, sameAddress, type UniqueAddress } from '../core/model/address.js'
+import type { LastCluster, Participation } from '../core/model/model.js'
+import type { LastMember } from '../core/model/settings.js'
 
 export interface Seeker {
   readonly lastCluster: LastCluster | undefined

@@ -1,6 +1,6 @@
 /** What a node gives to whatever stands on it: sessions, the directory, units. */
-import type { Uid } from '../core/address.js'
-import type { Affiliation, ToldDate } from '../core/model.js'
+import type { Uid } from '../core/model/address.js'
+import type { Affiliation, ToldDate } from '../core/model/model.js'
 import type { Handler } from '../messaging/messaging.js'
 import type { Reach } from '../messaging/reach.js'
 import type { Logger } from '../options/types.js'

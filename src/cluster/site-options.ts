@@ -1,7 +1,7 @@
 /** The options that say where a node runs. */
-import { addressKey } from '../core/address.js'
-import { CORE_LIMITS } from '../core/limits.js'
-import { siteOf } from '../core/site.js'
+import { addressKey } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import { siteOf } from '../core/model/site.js'
 import { address, listOf, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import type { Reader } from '../options/reader.js'

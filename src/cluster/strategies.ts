@@ -1,15 +1,27 @@
 /** The downing strategies as users call them: those of the core, which checks nothing, behind a look at the names of their options. */
-import { downAll as downAllRule } from '../core/downing/down-all.js'
-import { type KeepMajorityOptions, keepMajority as keepMajorityRule } from '../core/downing/keep-majority.js'
-import { type KeepOldestOptions, keepOldest as keepOldestRule } from '../core/downing/keep-oldest.js'
-import { type KeepRefereeOptions, keepReferee as keepRefereeRule } from '../core/downing/keep-referee.js'
-import type { DowningOptions } from '../core/downing/options.js'
-import { type StaticQuorumOptions, staticQuorum as staticQuorumRule } from '../core/downing/static-quorum.js'
-import type { DowningStrategy } from '../core/downing/strategy.js'
+import { downAll as downAllRule } from '../core/downing/strategies/down-all.js'
+import {
+  type KeepMajorityOptions,
+  keepMajority as keepMajorityRule,
+} from '../core/downing/strategies/keep-majority.js'
+import {
+  type KeepOldestOptions,
+  keepOldest as keepOldestRule,
+} from '../core/downing/strategies/keep-oldest.js'
+import {
+  type KeepRefereeOptions,
+  keepReferee as keepRefereeRule,
+} from '../core/downing/strategies/keep-referee.js'
+import type { DowningOptions } from '../core/downing/strategies/options.js'
+import {
+  type StaticQuorumOptions,
+  staticQuorum as staticQuorumRule,
+} from '../core/downing/strategies/static-quorum.js'
 import {
   type UnsafeAutoDownOptions,
   unsafeAutoDown as unsafeAutoDownRule,
-} from '../core/downing/unsafe-auto-down.js'
+} from '../core/downing/strategies/unsafe-auto-down.js'
+import type { DowningStrategy } from '../core/downing/strategy.js'
 import { spellingOf } from '../options/spelling.js'
 
 /** The options that all strategies with a quiet time have. */

@@ -1,5 +1,5 @@
 /** Whom an operator gives up, so that the rest may go on: checked first, since it cannot be taken back. */
-import type { ClusterState } from '../core/model.js'
+import type { ClusterState } from '../core/model/model.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { nodeText } from './event-text.js'
 import { findMember, type NodeReference } from './member-lookup.js'

@@ -3,8 +3,8 @@
  * `TracingChannel` has them. What happens in a moment is on `skein:event`.
  */
 import { tracingChannel } from 'node:diagnostics_channel'
-import type { Uid } from '../core/address.js'
-import type { Member } from '../core/model.js'
+import type { Uid } from '../core/model/address.js'
+import type { Member } from '../core/model/model.js'
 
 export interface JoinTrace {
   readonly cluster: string

@@ -3,7 +3,7 @@
  * second. So a member keeps nothing of its clients, and the membership never hears of them.
  */
 import { createHash } from 'node:crypto'
-import type { ClusterState, Member } from '../core/model.js'
+import type { ClusterState, Member } from '../core/model/model.js'
 import { NotTaken } from '../messaging/failures.js'
 import type { Membership } from './membership.js'
 

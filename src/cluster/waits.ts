@@ -1,5 +1,5 @@
 /** Promises of a state or an event. Each ends: by what it waits for, its time, its signal, or the end of the node. */
-import type { ClusterState } from '../core/model.js'
+import type { ClusterState } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import { abortSignal, callable, integer } from '../options/checks.js'
 import { Reader } from '../options/reader.js'

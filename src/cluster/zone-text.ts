@@ -1,6 +1,6 @@
 /** What is said of zones: the same words in the log, in an explanation and on the dashboard. */
-import type { Member } from '../core/model.js'
-import { type Zone, type ZoneEvent, type ZonePair, zonesOf } from '../core/zones/zones.js'
+import type { Member } from '../core/model/model.js'
+import { type Zone, type ZoneEvent, type ZonePair, zonesOf } from '../core/model/zones.js'
 
 /** Names in one sentence; of more, the number is told. */
 const NAMES_MAX = 5

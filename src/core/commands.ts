@@ -1,15 +1,16 @@
 /** Words of this node's own user or operator. */
-import type { Uid } from './address.js'
-import type { Broadcasts } from './broadcasts.js'
-import type { DeathWatch } from './death-watch.js'
-import type { Departure } from './departure.js'
-import type { Env } from './env.js'
-import { goOnWithout, whatItTakes } from './going-on.js'
+
+import type { Env } from './context/context.js'
+import type { Broadcasts } from './gossip/broadcasts.js'
 import type { Command } from './input-kinds.js'
-import type { Joining } from './joining.js'
-import type { Quarantine } from './quarantine.js'
-import { prepareShutdown } from './shutdown.js'
-import type { SystemMessages } from './system-messages.js'
+import type { Joining } from './join/joining.js'
+import { prepareShutdown } from './leave/cluster-shutdown.js'
+import type { DeathWatch } from './leave/death-watch.js'
+import type { Departure } from './leave/leaving.js'
+import type { Quarantine } from './leave/quarantine.js'
+import type { SystemMessages } from './leave/system-messages.js'
+import { goOnWithout, whatItTakes } from './merge/force-new-cluster.js'
+import type { Uid } from './model/address.js'
 
 export class Commands {
   constructor(

@@ -1,6 +1,6 @@
 /** Inputs of the machine by what they ask of it. */
-import type { Input } from './machine-io.js'
-import type { Message } from './model.js'
+import type { Input } from './model/machine-io.js'
+import type { Message } from './model/model.js'
 
 const PATIENT: ReadonlySet<Input['type'] | Message['type']> = new Set([
   ...(['deadline', 'linkUp', 'linkDown', 'sendFailed', 'dialFailed'] as const),

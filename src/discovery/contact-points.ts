@@ -1,5 +1,5 @@
 /** Contact points as they are read, whatever they are read from. */
-import { formatAddress } from '../core/address.js'
+import { formatAddress } from '../core/model/address.js'
 import { endpoint } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { type ContactPoint, DiscoveryError } from './discovery.js'

@@ -2,7 +2,7 @@
  * Messages that keep their order whatever their size, as frameworks expect of a broker. A large message travels on a lane of its own,
  * and may be overtaken. So a mark takes its place among the small ones, and the receiver holds back what comes behind the mark.
  */
-import type { Uid } from '../core/address.js'
+import type { Uid } from '../core/model/address.js'
 import type { Sender } from '../messaging/messaging.js'
 import type { Cluster } from '../skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'

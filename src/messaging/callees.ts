@@ -3,7 +3,7 @@
  * something for a peer that was out of reach dials it now, and does not wait out a back-off; a peer for which nothing waits is not dialled
  * at all; and what was sent to an address while nobody could be reached there goes to whoever is found there in the end.
  */
-import { type Address, addressKey, parseAddress, type Uid } from '../core/address.js'
+import { type Address, addressKey, parseAddress, type Uid } from '../core/model/address.js'
 import { Deadline } from '../time/deadlines.js'
 import type { DialOptions, PeerHello, Transport, TransportEvent } from '../transport/transport.js'
 import type { MessagingEndpoint } from './endpoint.js'

@@ -1,6 +1,6 @@
 /** Why a message could not be sent or answered, as errors. */
 
-import { formatAddress } from '../core/address.js'
+import { formatAddress } from '../core/model/address.js'
 import { isSkeinError, SkeinError } from '../errors.js'
 import type { AssociationEnd } from '../transport/data/association.js'
 import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'

@@ -1,5 +1,5 @@
 /** An endpoint on a real loop: time, turns and randomness are the platform's, or those of whoever tests it. */
-import { sameAddress } from '../core/address.js'
+import { sameAddress } from '../core/model/address.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { LoopSocket } from '../transport/data/loop-socket.js'

@@ -6,7 +6,7 @@
  * in chunks that take turns with those of others: it may be overtaken, also by a later large one. What cannot be delivered
  * is a dead letter with its reason; whether its last part had arrived may then be unknown.
  */
-import type { Address, Uid } from '../core/address.js'
+import type { Address, Uid } from '../core/model/address.js'
 import type { DataLane } from '../transport/transport.js'
 import type { Payload } from './bytes.js'
 import type { MessageHeaders } from './headers.js'

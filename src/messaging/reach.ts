@@ -1,5 +1,5 @@
 /** What this node alone knows of the way to each member. The cluster's state is the common view: by it one bad link makes nobody unreachable. */
-import type { Uid } from '../core/address.js'
+import type { Uid } from '../core/model/address.js'
 
 /**
  * The lower the better. `relayed`: by way of another member. `silent`: it owes a word, and may be busy. `lost`: silent for long, or known

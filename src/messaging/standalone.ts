@@ -1,7 +1,7 @@
 /** Messaging without membership: a transport of its own, peers by address. */
 import { EventEmitter } from 'node:events'
 import { type InspectOptions, inspect } from 'node:util'
-import { type Address, formatAddress, parseAddress, type Uid } from '../core/address.js'
+import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
 import { flag, integer, logger, text } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import {

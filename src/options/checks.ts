@@ -3,7 +3,7 @@
  * what it expected; it never guesses. Undefined means "not given" everywhere and never reaches a check.
  */
 import { isIP } from 'node:net'
-import { type Address, normalHost, parseAddress } from '../core/address.js'
+import { type Address, normalHost, parseAddress } from '../core/model/address.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import type { Logger } from './types.js'

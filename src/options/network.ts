@@ -1,5 +1,5 @@
 /** The options of a node on a network: where it listens, on which transport, how it dials and beats. */
-import { type Address, formatAddress } from '../core/address.js'
+import { type Address, formatAddress } from '../core/model/address.js'
 import { BadTlsOption } from '../transport/bad-tls-option.js'
 import {
   ACCEPTABLE_PAUSE_MIN_MS,

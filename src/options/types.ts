@@ -1,5 +1,5 @@
 /** What options are made of, wherever they are taken. */
-import type { Address } from '../core/address.js'
+import type { Address } from '../core/model/address.js'
 import type { Transport, TransportOptions } from '../transport/transport.js'
 
 /**

@@ -3,7 +3,7 @@
  * writes to them until it has crashed, so that nothing is kept of what it does while it is cleared away.
  */
 import type { LastMembersKeeper } from '../cluster/last-members.js'
-import type { LastMember } from '../core/settings.js'
+import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
 import type { ObjectStore, StoredObject } from '../services/snapshots/object-store.js'
 import type { Storage, StoragePart } from '../services/storage/storage.js'

@@ -1,8 +1,8 @@
 /** One process of a test cluster: a node from its start to its end. A restart is another one on the same machine. */
 
 import { Deferred } from '../cluster/deferred.js'
-import type { Address } from '../core/address.js'
-import { keepMajority } from '../core/downing/keep-majority.js'
+import { keepMajority } from '../core/downing/strategies/keep-majority.js'
+import type { Address } from '../core/model/address.js'
 import { type JoinOptions, joinRemembering } from '../join-cluster.js'
 import { callable, text } from '../options/checks.js'
 import { objectSnapshots } from '../services/snapshots/object-snapshots.js'

@@ -1,6 +1,6 @@
 /** A `TestCluster`: its machines, the processes on them, and what a test does to both. */
-import type { Address } from '../core/address.js'
-import { CORE_LIMITS } from '../core/limits.js'
+import type { Address } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import { integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'

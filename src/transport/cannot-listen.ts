@@ -1,5 +1,5 @@
 /** The error of a transport that cannot listen. */
-import { type Address, formatAddress } from '../core/address.js'
+import { type Address, formatAddress } from '../core/model/address.js'
 import { SkeinError } from '../errors.js'
 
 /** `why`: in the words of the system, with the name of its error. */

@@ -1,6 +1,6 @@
 /** Names of incarnations, as this process gives them. */
 import { randomInt } from 'node:crypto'
-import { makeUid, startOf, type Uid } from '../core/address.js'
+import { makeUid, startOf, type Uid } from '../core/model/address.js'
 
 const RANDOM_BITS = 22
 /** Two that are told the same uid to be above do not often draw the same start. */

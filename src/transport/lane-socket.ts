@@ -2,7 +2,7 @@
  * One socket of a data lane, from its hand-over by the control plane to its end. It runs on the JavaScript loop of
  * its transport and carries bytes; frames, positions and what is kept for resending are `data/`'s.
  */
-import type { Address } from '../core/address.js'
+import type { Address } from '../core/model/address.js'
 import type { WhyNotUnix } from './transport.js'
 
 /** How the peer's side of a lane socket ended. `ended`: FIN, after all of its data. */

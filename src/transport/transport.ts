@@ -9,7 +9,7 @@
  * Events arrive in batches, in the order in which they happened on that transport. An adapter never calls the
  * sink from inside a command, and never throws because of a peer.
  */
-import type { Address, Uid } from '../core/address.js'
+import type { Address, Uid } from '../core/model/address.js'
 import type { Shadow } from '../detectors/detection-tally.js'
 import type { LaneSocket } from './lane-socket.js'
 

@@ -1,7 +1,7 @@
 /** What a cluster agrees on as a whole, as the core has it. Nodes of 9bb8f11 and older tell none of it. */
-import type { Address } from '../core/address.js'
-import { CORE_LIMITS } from '../core/limits.js'
-import type { Delta, Digest, Lineage } from '../core/model.js'
+import type { Address } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import type { Delta, Digest, Lineage } from '../core/model/model.js'
 import { type DecodeTables, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'

@@ -4,9 +4,9 @@
  * nothing is made to read those.
  */
 
-import { CORE_LIMITS } from '../core/limits.js'
-import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model.js'
-import { deltaOf } from '../core/shapes.js'
+import { deltaOf } from '../core/model/entry-factories.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model/model.js'
 import { readAgreement, readVoteless, Views } from './decode-agreement.js'
 import { nameOf } from './decode-names.js'
 import { type DecodeTables, listMarks, malformed, SeenOnce, sequence } from './decode-tables.js'

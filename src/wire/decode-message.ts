@@ -5,9 +5,9 @@
  */
 
 import { ByteBuffer } from 'flatbuffers'
-import { CENTER_WORDS } from '../core/centers/data-center.js'
-import { CORE_LIMITS } from '../core/limits.js'
-import type { ClusterCard, IdentityProof, JoinRequest, Message } from '../core/model.js'
+import { CENTER_WORDS } from '../core/data-centers/model.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import type { ClusterCard, IdentityProof, JoinRequest, Message } from '../core/model/model.js'
 import { readAddresses, readDigest, readLineage, readUid, readUidOrNone } from './decode-agreement.js'
 import { readDelta, readVector } from './decode-delta.js'
 import { reasonOf } from './decode-names.js'

@@ -3,9 +3,9 @@
  * refers to it. References are from 1; every one is checked here, so that the decoder proper handles values only.
  */
 
-import { NO_UID, type Uid } from '../core/address.js'
-import { mix } from '../core/hash.js'
-import { CORE_LIMITS } from '../core/limits.js'
+import { NO_UID, type Uid } from '../core/model/address.js'
+import { mix } from '../core/model/hash.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'
 import { WIRE_LIMITS } from './limits.js'

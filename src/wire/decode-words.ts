@@ -1,6 +1,6 @@
 /** What nodes say in their own words, as core entries: metadata and broadcasts. */
-import { CORE_LIMITS } from '../core/limits.js'
-import type { Broadcast, BroadcastsEntry, MetadataEntry } from '../core/model.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import type { Broadcast, BroadcastsEntry, MetadataEntry } from '../core/model/model.js'
 import { type DecodeTables, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'
 import { BroadcasterRecord } from './generated/broadcaster-record.js'

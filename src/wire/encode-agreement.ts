@@ -1,8 +1,8 @@
 /** What a cluster agrees on as a whole: who is settled, in which view its members report, and which cluster of its name it is. */
 import type { Builder, Offset } from 'flatbuffers'
-import type { Address } from '../core/address.js'
-import { CORE_LIMITS } from '../core/limits.js'
-import type { Delta, Digest, Lineage } from '../core/model.js'
+import type { Address } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import type { Delta, Digest, Lineage } from '../core/model/model.js'
 import { type EncodeTables, halvesOf, refuse } from './encode-tables.js'
 import { counter, entries, uid } from './encode-values.js'
 import { Halves } from './generated/halves.js'

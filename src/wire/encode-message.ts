@@ -5,9 +5,9 @@
  */
 
 import { Builder, type Offset } from 'flatbuffers'
-import { NO_UID, type Uid } from '../core/address.js'
-import { CENTER_WORDS, type DataCenterMessage } from '../core/centers/data-center.js'
-import { CORE_LIMITS } from '../core/limits.js'
+import { CENTER_WORDS, type DataCenterMessage } from '../core/data-centers/model.js'
+import { NO_UID, type Uid } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import type {
   ClusterCard,
   Delta,
@@ -17,7 +17,7 @@ import type {
   Message,
   PresenceEntry,
   RowsEntry,
-} from '../core/model.js'
+} from '../core/model/model.js'
 import { addLineage, createHalves, writeAddresses, writeAgreement } from './encode-agreement.js'
 import { EncodeTables, halvesOf, refuse, type TableOffsets } from './encode-tables.js'
 import { counter, entries, uid } from './encode-values.js'

@@ -3,8 +3,8 @@
  * Filled while the records are written, written last.
  */
 import type { Builder, Offset } from 'flatbuffers'
-import { NO_UID, type Uid } from '../core/address.js'
-import { CORE_LIMITS } from '../core/limits.js'
+import { NO_UID, type Uid } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { Halves } from './generated/halves.js'
 import { Message } from './generated/message.js'
 import { WIRE_LIMITS } from './limits.js'

@@ -1,5 +1,5 @@
 /** Values of records, refused where no peer would take them. */
-import { NO_UID, type Uid } from '../core/address.js'
+import { NO_UID, type Uid } from '../core/model/address.js'
 import { type EncodeTables, refuse } from './encode-tables.js'
 import { WIRE_LIMITS } from './limits.js'
 

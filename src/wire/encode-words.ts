@@ -1,7 +1,7 @@
 /** What nodes say in their own words: metadata and broadcasts. */
 import type { Builder, Offset } from 'flatbuffers'
-import { CORE_LIMITS } from '../core/limits.js'
-import type { BroadcastsEntry, Delta, MetadataEntry } from '../core/model.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
+import type { BroadcastsEntry, Delta, MetadataEntry } from '../core/model/model.js'
 import { type EncodeTables, refuse } from './encode-tables.js'
 import { counter, entries, uid } from './encode-values.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'

@@ -5,7 +5,7 @@
  * Writers, and the readers of what comes most often, spell the layout out; a test holds them equal to the accessors generated from the schema.
  */
 import { ByteBuffer } from 'flatbuffers'
-import type { Uid } from '../core/address.js'
+import type { Uid } from '../core/model/address.js'
 import { crc32c } from './crc32c.js'
 import { FrameFlag } from './generated/frame-flag.js'
 import { FrameHeader } from './generated/frame-header.js'

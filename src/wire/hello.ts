@@ -3,7 +3,7 @@
  * by secrets needs. Frozen from the first release: a later version may append after that, which this one ignores.
  */
 import { ByteBuffer } from 'flatbuffers'
-import { type Address, isUid, type Uid } from '../core/address.js'
+import { type Address, isUid, type Uid } from '../core/model/address.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import type { DataLane } from '../transport/transport.js'
 import { bitsToUid, encodeFrame, type FrameKind, Lane, uidToBits, viewOf } from './frame.js'

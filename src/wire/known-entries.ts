@@ -3,9 +3,9 @@
  * the memory where a thousand nodes share a process, stays in the processor's cache, and is told from another one by its address.
  */
 
-import type { Uid } from '../core/address.js'
-import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model.js'
-import { sameSite } from '../core/site.js'
+import type { Uid } from '../core/model/address.js'
+import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model/model.js'
+import { sameSite } from '../core/model/site.js'
 
 /** Of so many members, and as many before them, entries are kept. */
 const MEMBERS_MAX = 4096

@@ -2,7 +2,7 @@
  * Messages that were read a moment ago, found by their bytes. News comes over several links in the same words, and a welcome to all nodes of a
  * process that were let in together: to compare bytes costs a small part of reading them.
  */
-import type { Message } from '../core/model.js'
+import type { Message } from '../core/model/model.js'
 
 /** A power of two. Messages that share a place replace each other. */
 const PLACES = 512

@@ -1,5 +1,5 @@
 /** Bounds of the membership codec that follow from its encoding; those of membership itself are CORE_LIMITS. */
-import { CORE_LIMITS } from '../core/limits.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 
 export const WIRE_LIMITS = {
   /** Sequences, roll calls, epochs and upNumbers are u32: 4.3e9 changes in the life of one incarnation. */

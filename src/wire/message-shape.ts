@@ -1,5 +1,5 @@
 /** What the verifier has to know of `schema/messages.fbs`: a test holds the two equal, field by field. */
-import { CORE_LIMITS } from '../core/limits.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'
 import { BroadcasterRecord } from './generated/broadcaster-record.js'
 import { Halves } from './generated/halves.js'

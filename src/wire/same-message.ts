@@ -1,5 +1,5 @@
 /** Whether two messages have the same bytes, where that can be told at a glance: a node says the same on each of its links. */
-import type { Delta, Message } from '../core/model.js'
+import type { Delta, Message } from '../core/model/model.js'
 
 type Vector = Delta['vector']
 

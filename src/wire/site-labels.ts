@@ -2,7 +2,7 @@
  * A member's site travels in its list of roles, each name behind a control character, which no role can have. Members of 9bb8f11 would drop a
  * field that they do not know from what they pass on; roles they pass on whole, also those of a newcomer that they let in themselves.
  */
-import { SITE_KEYS, type Site } from '../core/site.js'
+import { SITE_KEYS, type Site } from '../core/model/site.js'
 
 const MARKS: Readonly<Record<keyof Site, string>> = { host: '\x1f', zone: '\x1e', dataCenter: '\x1d' }
 

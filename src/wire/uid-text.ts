@@ -2,7 +2,7 @@
  * Uids as text. The same few thousand come and go in message after message: one string for each spares building it again, hashing it again at
  * every lookup, and a copy in every entry that is kept. The tables have fixed sizes, so no peer can fill them.
  */
-import { interned, type Uid } from '../core/address.js'
+import { interned, type Uid } from '../core/model/address.js'
 
 /** More than the members of any cluster; a power of two. A uid has two places, and takes one from another uid where both are taken. */
 const PLACES = 16_384

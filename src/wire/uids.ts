@@ -1,5 +1,5 @@
 /** The uids of a message that is being written. The same few thousand come and go in message after message: each is read once. */
-import type { Uid } from '../core/address.js'
+import type { Uid } from '../core/model/address.js'
 import { WIRE_LIMITS } from './limits.js'
 
 /** As many as a message has room for, twice: the table is cleared between two messages only. */

@@ -1,6 +1,6 @@
 /** Nodes by number, and what they say at their contact points. */
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 
 export const point = (number: number): Address => ({ host: `10.0.0.${number}`, port: 7626 })
 export const addressOf = (number: number): Address => ({ ...point(number), port: 7355 })

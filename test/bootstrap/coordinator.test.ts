@@ -4,7 +4,7 @@ import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from '../../src/bootstrap/limits.js'
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import { DEFAULTS } from './world.js'
 
 const point = (number: number): Address => ({ host: `10.0.0.${number}`, port: 7626 })

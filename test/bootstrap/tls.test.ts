@@ -2,7 +2,7 @@
 import { afterEach, expect, it } from 'vitest'
 import { Credentials } from '../../src/bootstrap/credentials.js'
 import { Questioner } from '../../src/bootstrap/questioner.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { staticDiscovery } from '../../src/discovery/static.js'
 import { type JoinOptions, joinCluster } from '../../src/join-cluster.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'

@@ -5,7 +5,7 @@ import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
 import type { BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
 import { waitingText } from '../../src/bootstrap/waiting.js'
-import { formatAddress } from '../../src/core/address.js'
+import { formatAddress } from '../../src/core/model/address.js'
 import { addressOf, answerOf, nodeOf, point, uidOf } from './answers.js'
 import { DEFAULTS } from './world.js'
 

@@ -3,8 +3,8 @@
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
-import type { Address, UniqueAddress } from '../../src/core/address.js'
-import { compareAddress, formatAddress } from '../../src/core/address.js'
+import type { Address, UniqueAddress } from '../../src/core/model/address.js'
+import { compareAddress, formatAddress } from '../../src/core/model/address.js'
 import { type Timer, VirtualClock } from '../../src/time/virtual-clock.js'
 
 export interface NodePlan {

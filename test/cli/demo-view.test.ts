@@ -6,7 +6,7 @@ import { isAbout, told } from '../../src/cli/demo/observed.js'
 import { jsonReporter, type Summary } from '../../src/cli/demo/report.js'
 import { summaryLines } from '../../src/cli/demo/summary-table.js'
 import { type Screen, Timeline } from '../../src/cli/demo/timeline.js'
-import type { ClusterState, Member, RowStatus } from '../../src/core/model.js'
+import type { ClusterState, Member, RowStatus } from '../../src/core/model/model.js'
 import { aMember, aState } from '../cluster/views.js'
 
 function member(n: number, reachability: RowStatus = 'reachable'): Member {

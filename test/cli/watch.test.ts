@@ -6,8 +6,8 @@ import { pageLines, type Seen } from '../../src/cli/watch/page.js'
 import { toldText } from '../../src/cli/watch/told.js'
 import { arranged, FIRST_WISHES, type Key, press, type Wishes } from '../../src/cli/watch/wishes.js'
 import type { ClusterExplanation } from '../../src/cluster/explanation.js'
-import { makeUid } from '../../src/core/address.js'
-import type { Member } from '../../src/core/model.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { Member } from '../../src/core/model/model.js'
 import { aMember, aState } from '../cluster/views.js'
 
 const NOW_MS = 1_700_000_090_000

@@ -1,7 +1,7 @@
 /** A client from outside, against real nodes on loopback. */
 import { inspect } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { formatAddress } from '../../src/core/address.js'
+import { formatAddress } from '../../src/core/model/address.js'
 import {
   type Cluster,
   type ConnectOptions,

@@ -7,7 +7,7 @@ import type { ShellEvent } from '../../src/cluster/events.js'
 import { fileLease } from '../../src/cluster/lease/file-lease.js'
 import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
 import type { Membership } from '../../src/cluster/membership.js'
-import { unsafeAutoDown } from '../../src/core/downing/unsafe-auto-down.js'
+import { unsafeAutoDown } from '../../src/core/downing/strategies/unsafe-auto-down.js'
 import { Nodes, nodeIds, waitFor } from './support.js'
 
 let nodes: Nodes

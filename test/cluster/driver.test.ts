@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { type DrivenMachine, Driver, type DriverOutlet } from '../../src/cluster/driver.js'
 import type { Observation } from '../../src/core/downing/strategy.js'
-import type { ClusterFacts } from '../../src/core/explain.js'
-import type { Effect, Input } from '../../src/core/machine-io.js'
-import type { ClusterEvent, ClusterState, Member, Message } from '../../src/core/model.js'
+import type { Effect, Input } from '../../src/core/model/machine-io.js'
+import type { ClusterEvent, ClusterState, Member, Message } from '../../src/core/model/model.js'
+import type { ClusterFacts } from '../../src/core/view/explain.js'
 import type { PeerHello, SendResult, Transport, TransportEvent } from '../../src/transport/transport.js'
 
 const PEER = '00000000000000aa'

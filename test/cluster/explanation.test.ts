@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { durationText } from '../../src/cluster/duration-text.js'
 import { explanationOf } from '../../src/cluster/explanation.js'
-import type { ClusterFacts, MemberFacts } from '../../src/core/explain.js'
+import type { ClusterFacts, MemberFacts } from '../../src/core/view/explain.js'
 import { aMember } from './views.js'
 
 function member(n: number, change: Partial<MemberFacts> = {}): MemberFacts {

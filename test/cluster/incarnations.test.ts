@@ -2,8 +2,8 @@
 
 import { describe, expect, it, vi } from 'vitest'
 import { Deferred } from '../../src/cluster/deferred.js'
-import type { ClusterEvent } from '../../src/core/model.js'
-import type { LastMember } from '../../src/core/settings.js'
+import type { ClusterEvent } from '../../src/core/model/model.js'
+import type { LastMember } from '../../src/core/model/settings.js'
 import { checkTls } from '../../src/transport/tls-options.js'
 import type { PeerStatus } from '../../src/transport/transport.js'
 import { Authority } from '../transport/tls-certificates.js'

@@ -3,8 +3,8 @@ import { afterEach, describe, expect, it } from 'vitest'
 import type { StreamItem } from '../../src/cluster/events.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import {
   at,
   eventTypes,

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { finishAnswers } from '../../src/cluster/last-answers.js'
 import { MemberMessaging } from '../../src/cluster/member-messaging.js'
-import type { ClusterEvent, ClusterState, Member } from '../../src/core/model.js'
+import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { addEndpoint, bytesOf, type EndpointNode, textOf } from '../messaging/endpoint-world.js'
 import { LaneWorld } from '../transport/data/lane-world.js'

@@ -1,7 +1,7 @@
 /** Broadcasts of which one member cannot be sent its part. */
 import { describe, expect, it } from 'vitest'
 import { MemberMessaging } from '../../src/cluster/member-messaging.js'
-import type { ClusterState, Member } from '../../src/core/model.js'
+import type { ClusterState, Member } from '../../src/core/model/model.js'
 import { DATA_LIMITS } from '../../src/transport/limits.js'
 import { addEndpoint, bytesOf, type EndpointNode, eventsOf } from '../messaging/endpoint-world.js'
 import { LaneWorld } from '../transport/data/lane-world.js'

@@ -1,7 +1,7 @@
 /** A node that has ended has nothing planned any more, however it ended. */
 import { expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { manual } from '../../src/core/downing/manual.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import { DetectionWorld } from './detection/world.js'
 
 it('no timer is left when all nodes have left, were downed, or were closed', async () => {

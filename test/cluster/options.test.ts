@@ -3,12 +3,15 @@ import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
 import type { MemberOptions } from '../../src/cluster/member-options.js'
 import { resolveOptions } from '../../src/cluster/resolve-options.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { keepReferee } from '../../src/core/downing/keep-referee.js'
-import { type LeaseMajorityRule, leaseMajorityRule } from '../../src/core/downing/lease-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
-import { staticQuorum } from '../../src/core/downing/static-quorum.js'
-import { unsafeAutoDown } from '../../src/core/downing/unsafe-auto-down.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { keepReferee } from '../../src/core/downing/strategies/keep-referee.js'
+import {
+  type LeaseMajorityRule,
+  leaseMajorityRule,
+} from '../../src/core/downing/strategies/lease-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { staticQuorum } from '../../src/core/downing/strategies/static-quorum.js'
+import { unsafeAutoDown } from '../../src/core/downing/strategies/unsafe-auto-down.js'
 import { InvalidOptionError } from '../../src/options/invalid-option.js'
 
 const BASE: MemberOptions = { name: 'orders', listen: '127.0.0.1:7355' }

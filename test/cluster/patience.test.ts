@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { DeathWatches } from '../../src/cluster/death-watches.js'
 import { resolveOptions } from '../../src/cluster/resolve-options.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import type { Input } from '../../src/core/machine-io.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import type { Input } from '../../src/core/model/machine-io.js'
 
 it('a node is watched with the least patience of those that watch it now', async () => {
   const inputs: Input[] = []

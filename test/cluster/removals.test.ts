@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { EventHub, type Listener } from '../../src/cluster/event-hub.js'
 import type { ShellEventType } from '../../src/cluster/events.js'
 import { Removals } from '../../src/cluster/removals.js'
-import type { ClusterState, Member } from '../../src/core/model.js'
+import type { ClusterState, Member } from '../../src/core/model/model.js'
 import { silent } from '../../src/options/network.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { eventText } from '../../src/cluster/event-text.js'
 import type { EventOf } from '../../src/cluster/events.js'
-import { formatAddress } from '../../src/core/address.js'
+import { formatAddress } from '../../src/core/model/address.js'
 import type { SecretMismatch } from '../../src/transport/transport.js'
 import { Nodes, type TransportName, waitFor } from './support.js'
 

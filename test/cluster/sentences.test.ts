@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { blockersText, eventText, nodeText } from '../../src/cluster/event-text.js'
 import type { ShellEvent } from '../../src/cluster/events.js'
 import { ExplainText } from '../../src/cluster/explain-text.js'
-import type { ClusterFacts, MemberFacts } from '../../src/core/explain.js'
+import type { ClusterFacts, MemberFacts } from '../../src/core/view/explain.js'
 import { aMember } from './views.js'
 
 const [a, b] = [aMember(1), aMember(2)]

@@ -1,7 +1,7 @@
 /** The turns of a node's machine: when they come, and what counts of the last one. */
 
 import { expect, it, vi } from 'vitest'
-import { manual } from '../../src/core/downing/manual.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import { DetectionWorld } from './detection/world.js'
 import { joining, member, OTHER } from './scripted-node.js'
 import { aMember } from './views.js'

@@ -1,5 +1,5 @@
 /** Members and states as a node hands them out, for tests of what is made of them. */
-import type { ClusterState, Member } from '../../src/core/model.js'
+import type { ClusterState, Member } from '../../src/core/model/model.js'
 
 /** `n<number>`, up and reachable. */
 export function aMember(number: number, change: Partial<Member> = {}): Member {

@@ -1,7 +1,7 @@
 /** What nodes tell all others in their own words: metadata and broadcasts. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { CORE_LIMITS } from '../../src/core/limits.js'
+import { CORE_LIMITS } from '../../src/core/model/limits.js'
 import { eventTypes, Nodes, waitFor } from './support.js'
 
 let nodes: Nodes

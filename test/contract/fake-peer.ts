@@ -1,6 +1,6 @@
 /** A peer played by the test: speaks frames over a raw stream, as badly as the test wants it to. */
 import { randomBytes } from 'node:crypto'
-import type { Address, Uid } from '../../src/core/address.js'
+import type { Address, Uid } from '../../src/core/model/address.js'
 import { FrameBuffer } from '../../src/transport/control/frame-buffer.js'
 import {
   decodeFrame,

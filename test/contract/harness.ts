@@ -4,8 +4,8 @@
  */
 
 import { expect } from 'vitest'
-import type { Address, Uid } from '../../src/core/address.js'
-import { makeUid } from '../../src/core/address.js'
+import type { Address, Uid } from '../../src/core/model/address.js'
+import { makeUid } from '../../src/core/model/address.js'
 import type {
   DialOptions,
   HeartbeatOptions,

@@ -1,5 +1,5 @@
 /** The harness for the memory adapter: a virtual clock, one seed, no waiting. */
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import type { MemoryHost } from '../../src/transport/memory/memory-host.js'
 import { type EngineKind, MemoryNetwork } from '../../src/transport/memory/memory-network.js'

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import * as tls from 'node:tls'
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import type { TlsOptions, Transport, TransportOptions } from '../../src/transport/transport.js'
 import { type Harness, type RawListener, type RawStream, WAIT_MS_MAX } from './harness.js'
 

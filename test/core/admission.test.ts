@@ -1,8 +1,8 @@
 /** Newcomers that want the place of somebody who says nothing. */
 import { expect, it } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
 import { Machine } from '../../src/core/machine.js'
-import type { Message } from '../../src/core/model.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { Message } from '../../src/core/model/model.js'
 import { settingsOf } from './machines.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })

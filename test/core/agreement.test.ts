@@ -1,6 +1,6 @@
 /** Never two sides that go on, whatever happens during a cut; and whoever is enough does. */
 import { describe, expect, it } from 'vitest'
-import { leaseMajorityRule } from '../../src/core/downing/lease-majority.js'
+import { leaseMajorityRule } from '../../src/core/downing/strategies/lease-majority.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 const names = (nodes: readonly TestNode[]): string => nodes.map((n) => n.self.nodeId).join(' ')

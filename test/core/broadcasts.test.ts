@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../src/core/downing/manual.js'
-import { CORE_LIMITS } from '../../src/core/limits.js'
-import { MACHINE_DEFAULTS } from '../../src/core/settings.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { CORE_LIMITS } from '../../src/core/model/limits.js'
+import { MACHINE_DEFAULTS } from '../../src/core/model/settings.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { TestMachines, type TestNode } from './machines.js'
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { sameView } from '../../src/core/agreement.js'
-import { leaseMajorityRule } from '../../src/core/downing/lease-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
-import { goOnWithout, whatItTakes } from '../../src/core/going-on.js'
-import { Joining } from '../../src/core/joining.js'
-import { givesWay, isSameCluster, mergeLineages } from '../../src/core/lineage.js'
+import { leaseMajorityRule } from '../../src/core/downing/strategies/lease-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { Joining } from '../../src/core/join/joining.js'
+import { goOnWithout, whatItTakes } from '../../src/core/merge/force-new-cluster.js'
+import { sameView } from '../../src/core/quorum/voting-members.js'
+import { givesWay, isSameCluster, mergeLineages } from '../../src/core/state/lineage.js'
 import { delta, entry, numberOf, peer, range, Scene, uid } from './scene.js'
 
 const isEnough = (s: Scene, ...reached: number[]) =>

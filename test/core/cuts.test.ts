@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { Cuts } from '../../src/core/cuts.js'
-import { Returns } from '../../src/core/returns.js'
-import { RollCall } from '../../src/core/roll-call.js'
+import { Cuts } from '../../src/core/reachability/partition-batching.js'
+import { RollCall } from '../../src/core/reachability/roll-call.js'
+import { Returns } from '../../src/core/reachability/stale-observers.js'
 import { numberOf, Scene, type Setup, uid } from './scene.js'
 
 function setUp(setup: Setup = {}) {

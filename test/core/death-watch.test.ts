@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { DeathWatch } from '../../src/core/death-watch.js'
+import { DeathWatch } from '../../src/core/leave/death-watch.js'
 import { peer, Scene, uid } from './scene.js'
 
 function setUp() {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Defectors } from '../../src/core/defectors.js'
+import { Defectors } from '../../src/core/merge/stale-yield.js'
 import { at, delta, Scene, uid } from './scene.js'
 
 const decidedBy = (n: number) => delta({ yieldsTo: [at(9)], yieldsBy: uid(n) })

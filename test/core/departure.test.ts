@@ -1,6 +1,6 @@
 /** Whoever has left may go on answering: its links end all the same. */
 import { expect, it } from 'vitest'
-import type { Effect } from '../../src/core/machine-io.js'
+import type { Effect } from '../../src/core/model/machine-io.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 it('a link to a member that has left is let go after a while, and so is the next one', () => {

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { Broadcasts } from '../../src/core/broadcasts.js'
-import { Departure } from '../../src/core/departure.js'
-import { LastWords } from '../../src/core/last-words.js'
-import { Links } from '../../src/core/links.js'
-import type { MemberEntry } from '../../src/core/model.js'
-import { Quarantine } from '../../src/core/quarantine.js'
+import { Broadcasts } from '../../src/core/gossip/broadcasts.js'
+import { Links } from '../../src/core/gossip/gossip-links.js'
+import { LastWords } from '../../src/core/leave/exit-confirmations.js'
+import { Departure } from '../../src/core/leave/leaving.js'
+import { Quarantine } from '../../src/core/leave/quarantine.js'
+import type { MemberEntry } from '../../src/core/model/model.js'
 import { at, delta, entry, peer, presence, range, Scene, uid } from './scene.js'
 
 const LAST = delta({ presences: [presence(2, { seq: 50, exitConfirmed: true })] })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { Epochs } from '../../src/core/epochs.js'
-import { Reports } from '../../src/core/reports.js'
+import { Reports } from '../../src/core/convergence/epoch-acks.js'
+import { Epochs } from '../../src/core/convergence/epochs.js'
 import { at, peer, range, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Estrangement } from '../../src/core/estrangement.js'
+import { Estrangement } from '../../src/core/merge/mutual-removal.js'
 import { at, peer, range, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count: number, lost: number[], setup: Setup = {}) {

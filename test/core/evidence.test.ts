@@ -5,7 +5,7 @@ import {
   degradedLinks,
   type ReachabilityInputs,
   type Verdicts,
-} from '../../src/core/reachability.js'
+} from '../../src/core/reachability/aggregate.js'
 import { numberOf, range, Scene, uid } from './scene.js'
 
 /** `2>34`: node 2 accuses 3 and 4; `2~3`: calls it stalled. All have answered the call but those that are `silent`, whose time is over. */

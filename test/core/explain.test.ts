@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
-import type { ClusterFacts, MemberFacts } from '../../src/core/explain.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import type { ClusterFacts, MemberFacts } from '../../src/core/view/explain.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 function factsOf(net: TestMachines, node: TestNode): ClusterFacts {

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { NO_UID } from '../../src/core/address.js'
-import { downAll } from '../../src/core/downing/down-all.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { leaseMajorityRule } from '../../src/core/downing/lease-majority.js'
-import { Fence } from '../../src/core/fence.js'
-import { Links } from '../../src/core/links.js'
+import { downAll } from '../../src/core/downing/strategies/down-all.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { leaseMajorityRule } from '../../src/core/downing/strategies/lease-majority.js'
+import { Fence } from '../../src/core/fencing/self-fence.js'
+import { Links } from '../../src/core/gossip/gossip-links.js'
+import { NO_UID } from '../../src/core/model/address.js'
 import { at, peer, range, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count = 3, setup: Setup = {}) {

@@ -1,9 +1,9 @@
 /** Removed incarnations are forgotten, and stay out all the same. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { Delta } from '../../src/core/model.js'
-import { isPlausible } from '../../src/core/plausible.js'
-import type { ReplicatedState } from '../../src/core/state.js'
+import type { Delta } from '../../src/core/model/model.js'
+import type { ReplicatedState } from '../../src/core/state/replicated-state.js'
+import { isPlausible } from '../../src/core/state/validate-delta.js'
 import {
   act,
   answer,

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { makeUid, type Uid } from '../../src/core/address.js'
-import { neighboursOf, placesOf } from '../../src/core/following.js'
-import type { MemberStatus } from '../../src/core/model.js'
-import { Overlay } from '../../src/core/overlay.js'
+import { neighboursOf, placesOf } from '../../src/core/gossip/gossip-peers.js'
+import { makeUid, type Uid } from '../../src/core/model/address.js'
+import type { MemberStatus } from '../../src/core/model/model.js'
+import { Overlay } from '../../src/core/overlay/overlay.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 const FOLLOWED_MAX = 6

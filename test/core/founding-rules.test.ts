@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { NO_UID } from '../../src/core/address.js'
-import { keepReferee } from '../../src/core/downing/keep-referee.js'
-import { Founding } from '../../src/core/founding.js'
-import { electorateOf } from '../../src/core/voters.js'
+import { keepReferee } from '../../src/core/downing/strategies/keep-referee.js'
+import { Founding } from '../../src/core/founding/founding.js'
+import { electorateOf } from '../../src/core/founding/voters.js'
+import { NO_UID } from '../../src/core/model/address.js'
 import { at, numberOf, peer, range, Scene, type Setup, uid } from './scene.js'
 
 const remembering = (count: number) => ({ lastMembers: range(1, count).map((n) => peer(n)) })

@@ -1,6 +1,6 @@
 /** Who founds a cluster, and who waits. Whole nodes in virtual time: what decides is who answers, who refuses and who is silent. */
 import { describe, expect, it } from 'vitest'
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 const at = (port: number): Address => ({ host: '10.0.0.1', port })

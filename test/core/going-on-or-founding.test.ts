@@ -3,14 +3,14 @@
  * asks the real `Agreement` whether it goes on, all others are outside and ask the real `FoundingQuorum` whether they found a cluster.
  */
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { keepOldest } from '../../src/core/downing/keep-oldest.js'
-import { keepReferee } from '../../src/core/downing/keep-referee.js'
-import { staticQuorum } from '../../src/core/downing/static-quorum.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { keepOldest } from '../../src/core/downing/strategies/keep-oldest.js'
+import { keepReferee } from '../../src/core/downing/strategies/keep-referee.js'
+import { staticQuorum } from '../../src/core/downing/strategies/static-quorum.js'
 import type { DowningStrategy } from '../../src/core/downing/strategy.js'
-import { FoundingQuorum } from '../../src/core/founding-quorum.js'
-import { Outsiders } from '../../src/core/outsiders.js'
-import type { Voter } from '../../src/core/voters.js'
+import { FoundingQuorum } from '../../src/core/founding/founding-quorum.js'
+import { Outsiders } from '../../src/core/founding/outsiders.js'
+import type { Voter } from '../../src/core/founding/voters.js'
 import { at, numberOf, peer, range, Scene } from './scene.js'
 
 /** One letter for each node: `h` here, still a member; outside are `r` removed, `k` has reported the removal, `u` has not heard of it. */

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { Cuts } from '../../src/core/cuts.js'
-import { Hearsay } from '../../src/core/hearsay.js'
-import { Returns } from '../../src/core/returns.js'
-import { RollCall } from '../../src/core/roll-call.js'
-import { Settling } from '../../src/core/settling.js'
+import { Cuts } from '../../src/core/reachability/partition-batching.js'
+import { RollCall } from '../../src/core/reachability/roll-call.js'
+import { Returns } from '../../src/core/reachability/stale-observers.js'
+import { Hearsay } from '../../src/core/reachability/suspicion-debounce.js'
+import { Settling } from '../../src/core/rule-scheduler.js'
 import { range, Scene, type Setup } from './scene.js'
 
 /** The rules were applied at 0, and it is a second later. */

@@ -1,8 +1,8 @@
 /** Random histories of four nodes that each change a copy of the state and tell each other, in any order. */
 import fc from 'fast-check'
-import { makeUid, NO_UID } from '../../src/core/address.js'
-import type { Delta, MemberStatus } from '../../src/core/model.js'
-import { ReplicatedState } from '../../src/core/state.js'
+import { makeUid, NO_UID } from '../../src/core/model/address.js'
+import type { Delta, MemberStatus } from '../../src/core/model/model.js'
+import { ReplicatedState } from '../../src/core/state/replicated-state.js'
 
 export const UIDS = [1, 2, 3, 4].map((n) => makeUid(1_700_000_000_000 + n, n))
 const STATUSES: readonly MemberStatus[] = ['weaklyUp', 'up', 'leaving', 'exiting', 'down', 'removed']

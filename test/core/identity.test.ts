@@ -1,7 +1,7 @@
 /** A nodeId that is bound to a key: who has not the key is refused before anything is done about its owner. */
 import { expect, it } from 'vitest'
-import type { IdentityProof } from '../../src/core/model.js'
-import type { IdentityRules, IdentityVerdict } from '../../src/core/settings.js'
+import type { IdentityProof } from '../../src/core/model/model.js'
+import type { IdentityRules, IdentityVerdict } from '../../src/core/model/settings.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 const proof: IdentityProof = { publicKey: new Uint8Array(32), signature: new Uint8Array(64) }

@@ -1,8 +1,8 @@
 /** Uids only have to rise for each nodeId; the clock is a first guess. */
 import { expect, it } from 'vitest'
-import { makeUid, type Uid } from '../../src/core/address.js'
 import { Machine } from '../../src/core/machine.js'
-import type { Message } from '../../src/core/model.js'
+import { makeUid, type Uid } from '../../src/core/model/address.js'
+import type { Message } from '../../src/core/model/model.js'
 import { settingsOf } from './machines.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })

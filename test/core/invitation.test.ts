@@ -1,7 +1,7 @@
 /** Outsiders that are found at a member's address are called in; only for as long as they can be meant. */
 import { expect, it } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
-import type { Effect } from '../../src/core/machine-io.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { Effect } from '../../src/core/model/machine-io.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 it('stops calling an outsider once a younger incarnation has joined from its address', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { FORMER_SEEDS_MAX, JoinCallees } from '../../src/core/join-callees.js'
+import { FORMER_SEEDS_MAX, JoinCallees } from '../../src/core/founding/join-callees.js'
 import { at, peer, range, Scene } from './scene.js'
 
 it('lets go of the oldest former seeds, and of no remembered member', () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { NO_UID } from '../../src/core/address.js'
-import { Joining } from '../../src/core/joining.js'
-import type { MemberStatus } from '../../src/core/model.js'
+import { Joining } from '../../src/core/join/joining.js'
+import { NO_UID } from '../../src/core/model/address.js'
+import type { MemberStatus } from '../../src/core/model/model.js'
 import { at, delta, entry, peer, range, Scene, type Setup, uid } from './scene.js'
 
 const WELCOME = delta({ members: [entry(1)] })

@@ -1,9 +1,9 @@
 /** What a node takes from whom while it looks for a cluster. */
 import { expect, it } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
 import { Machine } from '../../src/core/machine.js'
-import type { Input } from '../../src/core/machine-io.js'
-import type { Message } from '../../src/core/model.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { Input } from '../../src/core/model/machine-io.js'
+import type { Message } from '../../src/core/model/model.js'
 import { settingsOf } from './machines.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { Judgement } from '../../src/core/judgement.js'
-import { Returns } from '../../src/core/returns.js'
-import { RollCall } from '../../src/core/roll-call.js'
+import { RollCall } from '../../src/core/reachability/roll-call.js'
+import { Returns } from '../../src/core/reachability/stale-observers.js'
+import { Judgement } from '../../src/core/reachability/verdict-cache.js'
 import { numberOf, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count: number, setup: Setup = {}) {

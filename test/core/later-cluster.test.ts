@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { Founding } from '../../src/core/founding.js'
-import type { LastMember } from '../../src/core/settings.js'
+import { Founding } from '../../src/core/founding/founding.js'
+import type { LastMember } from '../../src/core/model/settings.js'
 import { at, peer, range, Scene, uid } from './scene.js'
 
 function start(lastMembers: readonly LastMember[]) {

@@ -1,9 +1,9 @@
 /** What two leaders do to each other, and one for whoever is down and stays. */
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { Env } from '../../src/core/env.js'
-import { Epochs } from '../../src/core/epochs.js'
-import { Reports } from '../../src/core/reports.js'
+import { Env } from '../../src/core/context/context.js'
+import { Reports } from '../../src/core/convergence/epoch-acks.js'
+import { Epochs } from '../../src/core/convergence/epochs.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { act, answer, play, putPresence, UIDS, uid } from './histories.js'
 import { settingsOf, TestMachines, type TestNode } from './machines.js'
 

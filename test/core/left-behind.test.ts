@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { leaseMajorityRule } from '../../src/core/downing/lease-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
-import { LeftBehind } from '../../src/core/left-behind.js'
+import { leaseMajorityRule } from '../../src/core/downing/strategies/lease-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { LeftBehind } from '../../src/core/fencing/isolated-leaver.js'
 import { peer, Scene, type Setup } from './scene.js'
 
 /** The third of three has begun to leave; the first leads. */

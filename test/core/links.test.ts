@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { NO_UID, type Uid } from '../../src/core/address.js'
-import { neighboursOf } from '../../src/core/following.js'
-import { Inquiry } from '../../src/core/inquiry.js'
-import { begunAnew } from '../../src/core/lineage.js'
-import { Links } from '../../src/core/links.js'
-import type { Message } from '../../src/core/model.js'
+import { Inquiry } from '../../src/core/fencing/membership-check.js'
+import { Links } from '../../src/core/gossip/gossip-links.js'
+import { neighboursOf } from '../../src/core/gossip/gossip-peers.js'
+import { NO_UID, type Uid } from '../../src/core/model/address.js'
+import type { Message } from '../../src/core/model/model.js'
+import { begunAnew } from '../../src/core/state/lineage.js'
 import { delta, numberOf, peer, range, Scene, uid } from './scene.js'
 
 /** Linked to node 2, which knows all. Digests are compared at each full second. */

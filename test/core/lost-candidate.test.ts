@@ -1,7 +1,7 @@
 /** A member that has lost its disk names a founder that is none of its seeds, and that one dies before it founds. */
 import { expect, it } from 'vitest'
-import { Founding, REMEMBERED_REFUSES_MS } from '../../src/core/founding.js'
-import { Joining } from '../../src/core/joining.js'
+import { Founding, REMEMBERED_REFUSES_MS } from '../../src/core/founding/founding.js'
+import { Joining } from '../../src/core/join/joining.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 import { peer, Scene, uid } from './scene.js'
 

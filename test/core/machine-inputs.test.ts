@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { NO_UID } from '../../src/core/address.js'
-import { keepReferee } from '../../src/core/downing/keep-referee.js'
+import { keepReferee } from '../../src/core/downing/strategies/keep-referee.js'
 import { Machine } from '../../src/core/machine.js'
-import type { Input } from '../../src/core/machine-io.js'
-import type { Delta, MemberEntry, Message } from '../../src/core/model.js'
+import { NO_UID } from '../../src/core/model/address.js'
+import type { Input } from '../../src/core/model/machine-io.js'
+import type { Delta, MemberEntry, Message } from '../../src/core/model/model.js'
 import { settingsOf } from './machines.js'
 import { at, delta, entry, inShort, numberOf, peer, presence, range, type Setup, uid } from './scene.js'
 

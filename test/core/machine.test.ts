@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { makeUid } from '../../src/core/model/address.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 describe('membership machine', () => {

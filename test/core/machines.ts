@@ -2,12 +2,13 @@
  * Several machines wired directly to each other, without a transport: links open at once, messages arrive in
  * order after one millisecond, and the test itself plays the detector. For rules of the core; whole-node behaviour is tested in the simulator.
  */
-import { makeUid, sameAddress, type Uid, type UniqueAddress } from '../../src/core/address.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
+
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { Machine } from '../../src/core/machine.js'
-import type { Effect, Input } from '../../src/core/machine-io.js'
-import type { ClusterEvent, Member } from '../../src/core/model.js'
-import { MACHINE_DEFAULTS, type MachineSettings } from '../../src/core/settings.js'
+import { makeUid, sameAddress, type Uid, type UniqueAddress } from '../../src/core/model/address.js'
+import type { Effect, Input } from '../../src/core/model/machine-io.js'
+import type { ClusterEvent, Member } from '../../src/core/model/model.js'
+import { MACHINE_DEFAULTS, type MachineSettings } from '../../src/core/model/settings.js'
 import { createRandom } from '../../src/time/random.js'
 
 export interface TestNode {

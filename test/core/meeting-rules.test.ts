@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import type { UniqueAddress } from '../../src/core/address.js'
-import { digestOf } from '../../src/core/configuration.js'
-import { begunAnew } from '../../src/core/lineage.js'
-import { Meeting, notePeak } from '../../src/core/meeting.js'
-import type { ClusterCard } from '../../src/core/model.js'
+import { Meeting, notePeak } from '../../src/core/merge/cluster-merge.js'
+import type { UniqueAddress } from '../../src/core/model/address.js'
+import { digestOf } from '../../src/core/model/config-check.js'
+import type { ClusterCard } from '../../src/core/model/model.js'
+import { begunAnew } from '../../src/core/state/lineage.js'
 import { at, peer, range, Scene, type Setup, uid } from './scene.js'
 
 const cardOf = (peak: number, founder = 9): ClusterCard => ({

@@ -1,9 +1,9 @@
 /** Two clusters of one name that can hear each other become one. Whoever has given way is started again here, as the live node does by itself. */
 import { describe, expect, it } from 'vitest'
-import type { Address } from '../../src/core/address.js'
-import { manual } from '../../src/core/downing/manual.js'
-import { unsafeAutoDown } from '../../src/core/downing/unsafe-auto-down.js'
-import type { ReplicatedState } from '../../src/core/state.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { unsafeAutoDown } from '../../src/core/downing/strategies/unsafe-auto-down.js'
+import type { Address } from '../../src/core/model/address.js'
+import type { ReplicatedState } from '../../src/core/state/replicated-state.js'
 import {
   type NodeOptions,
   type SimNode,

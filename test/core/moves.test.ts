@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Moves } from '../../src/core/moves.js'
+import { Moves } from '../../src/core/founding/moves.js'
 
 const at = (port: number) => ({ host: '10.0.0.1', port })
 const node = (nodeId: string, port: number) => ({ nodeId, address: at(port), uid: '0000000000000001' })

@@ -1,6 +1,6 @@
 /** A member lets a newcomer in behind a cut, and dies. The others never hear of the newcomer, and so the lease does not note it. */
 import { expect, it } from 'vitest'
-import { leaseMajorityRule } from '../../src/core/downing/lease-majority.js'
+import { leaseMajorityRule } from '../../src/core/downing/strategies/lease-majority.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 
 it.each([1, 2, 3])('the newcomer does not take the lease, and remove all others (seed %i)', (seed) => {

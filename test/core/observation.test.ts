@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { FlapDamping } from '../../src/core/flap-damping.js'
-import { Observation } from '../../src/core/observation.js'
-import { Quarantine } from '../../src/core/quarantine.js'
-import { Returns } from '../../src/core/returns.js'
-import { RollCall } from '../../src/core/roll-call.js'
+import { Quarantine } from '../../src/core/leave/quarantine.js'
+import { FlapDamping } from '../../src/core/reachability/flap-damping.js'
+import { Observation } from '../../src/core/reachability/local-suspicions.js'
+import { RollCall } from '../../src/core/reachability/roll-call.js'
+import { Returns } from '../../src/core/reachability/stale-observers.js'
 import { numberOf, peer, range, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count = 5, setup: Setup = {}) {

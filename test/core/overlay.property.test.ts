@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
-import { Overlay } from '../../src/core/overlay.js'
+import { makeUid } from '../../src/core/model/address.js'
+import { Overlay } from '../../src/core/overlay/overlay.js'
 
 const uids = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => makeUid(1_700_000_000_000 + i * 7, i * 13))

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
-import { Env } from '../../src/core/env.js'
+import { Env } from '../../src/core/context/context.js'
+import { makeUid } from '../../src/core/model/address.js'
 import { settingsOf } from './machines.js'
 
 it('what concerns everybody waits longer while turns come late, and no longer once they do not', () => {

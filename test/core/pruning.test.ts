@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
-import { manual } from '../../src/core/downing/manual.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { makeUid } from '../../src/core/model/address.js'
 import { EPOCH_MS, type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 /** Tombstones are kept for minutes instead of hours. */

@@ -1,7 +1,7 @@
 /** An address that has refused, and whose dials are then lost. */
 import { expect, test } from 'vitest'
-import type { Env } from '../../src/core/env.js'
-import { Refusals } from '../../src/core/refusals.js'
+import type { Env } from '../../src/core/context/context.js'
+import { Refusals } from '../../src/core/founding/refusals.js'
 
 const ADDRESS = { host: 'a', port: 7000 }
 

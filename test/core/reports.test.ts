@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { Digest } from '../../src/core/model.js'
-import { Reports } from '../../src/core/reports.js'
+import { Reports } from '../../src/core/convergence/epoch-acks.js'
+import type { Digest } from '../../src/core/model/model.js'
 import { range, Scene, uid } from './scene.js'
 
 const FIRST = { number: 1, leader: uid(2) }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import type { UniqueAddress } from '../../src/core/address.js'
-import type { DownReason } from '../../src/core/model.js'
-import { Restarts } from '../../src/core/restarts.js'
+import { Restarts } from '../../src/core/leave/restart-detection.js'
+import type { UniqueAddress } from '../../src/core/model/address.js'
+import type { DownReason } from '../../src/core/model/model.js'
 import { at, entry, peer, Scene, uid } from './scene.js'
 
 function setUp(newcomers: UniqueAddress[] = [], isWatched = true, downReason: DownReason = 'replaced') {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
-import { Returns } from '../../src/core/returns.js'
-import { RollCall } from '../../src/core/roll-call.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { RollCall } from '../../src/core/reachability/roll-call.js'
+import { Returns } from '../../src/core/reachability/stale-observers.js'
 import { numberOf, range, Scene, type Setup, uid } from './scene.js'
 
 function setUp(count = 5, setup: Setup = {}) {

@@ -1,4 +1,6 @@
 /** One node's surroundings, set by hand: for the parts of a machine, each by itself. Nodes go by numbers, which order uids and addresses alike. */
+
+import { Env } from '../../src/core/context/context.js'
 import {
   type Address,
   makeUid,
@@ -6,9 +8,8 @@ import {
   startOf,
   type Uid,
   type UniqueAddress,
-} from '../../src/core/address.js'
-import { Env } from '../../src/core/env.js'
-import type { Effect } from '../../src/core/machine-io.js'
+} from '../../src/core/model/address.js'
+import type { Effect } from '../../src/core/model/machine-io.js'
 import type {
   ClusterEvent,
   Delta,
@@ -18,10 +19,10 @@ import type {
   Message,
   PresenceEntry,
   Row,
-} from '../../src/core/model.js'
-import type { MachineSettings } from '../../src/core/settings.js'
-import type { MemberChange, ReplicatedState } from '../../src/core/state.js'
-import { memberView } from '../../src/core/view.js'
+} from '../../src/core/model/model.js'
+import type { MachineSettings } from '../../src/core/model/settings.js'
+import type { MemberChange, ReplicatedState } from '../../src/core/state/replicated-state.js'
+import { memberView } from '../../src/core/view/published-view.js'
 import { settingsOf } from './machines.js'
 
 const STARTED_MS = 1_700_000_000_000

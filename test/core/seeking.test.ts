@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { Returns } from '../../src/core/returns.js'
-import { RollCall } from '../../src/core/roll-call.js'
-import { Seeking } from '../../src/core/seeking.js'
+import { Seeking } from '../../src/core/reachability/direct-probes.js'
+import { RollCall } from '../../src/core/reachability/roll-call.js'
+import { Returns } from '../../src/core/reachability/stale-observers.js'
 import { range, Scene, uid } from './scene.js'
 
 /** All but the first two have left a call unanswered. */

@@ -1,9 +1,9 @@
 /** Long lists of settled members are told in a few bytes; where that is not understood, nothing is lost. */
 import { describe, expect, it } from 'vitest'
-import { makeUid, type Uid } from '../../src/core/address.js'
-import type { Delta, Message } from '../../src/core/model.js'
-import { Shorthand } from '../../src/core/shorthand.js'
-import { ReplicatedState } from '../../src/core/state.js'
+import { Shorthand } from '../../src/core/gossip/committed-summary.js'
+import { makeUid, type Uid } from '../../src/core/model/address.js'
+import type { Delta, Message } from '../../src/core/model/model.js'
+import { ReplicatedState } from '../../src/core/state/replicated-state.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 const uid = (number: number): Uid => makeUid(1_700_000_000_000 + number, number)

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { NO_UID } from '../../src/core/address.js'
-import { statusRank } from '../../src/core/entry-order.js'
-import type { Delta } from '../../src/core/model.js'
-import { isPlausible } from '../../src/core/plausible.js'
-import { ReplicatedState } from '../../src/core/state.js'
+import { NO_UID } from '../../src/core/model/address.js'
+import type { Delta } from '../../src/core/model/model.js'
+import { statusRank } from '../../src/core/state/entry-order.js'
+import { ReplicatedState } from '../../src/core/state/replicated-state.js'
+import { isPlausible } from '../../src/core/state/validate-delta.js'
 import { act, answer, blank, exchange, history, merged, picture, play, UIDS, uid } from './histories.js'
 
 const EMPTY: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }

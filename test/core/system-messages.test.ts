@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import type { Notice } from '../../src/core/model.js'
-import { Quarantine } from '../../src/core/quarantine.js'
-import { SystemMessages } from '../../src/core/system-messages.js'
+import { Quarantine } from '../../src/core/leave/quarantine.js'
+import { SystemMessages } from '../../src/core/leave/system-messages.js'
+import type { Notice } from '../../src/core/model/model.js'
 import { peer, range, Scene, uid } from './scene.js'
 
 function setUp() {

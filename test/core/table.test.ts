@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { makeUid, type Uid } from '../../src/core/address.js'
-import { LearnLog } from '../../src/core/learn-log.js'
-import { Seats } from '../../src/core/seats.js'
-import { Table } from '../../src/core/table.js'
-import { VersionVector } from '../../src/core/version-vector.js'
+import { Table } from '../../src/core/collections/entry-table.js'
+import { Seats } from '../../src/core/collections/slots.js'
+import { makeUid, type Uid } from '../../src/core/model/address.js'
+import { LearnLog } from '../../src/core/state/change-log.js'
+import { VersionVector } from '../../src/core/state/version-vector.js'
 
 const uidOf = (number: number): Uid => makeUid(1_700_000_000_000 + number, 0)
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { givesWay } from '../../src/core/lineage.js'
-import { Meeting } from '../../src/core/meeting.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { Meeting } from '../../src/core/merge/cluster-merge.js'
+import { givesWay } from '../../src/core/state/lineage.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 import { at, peer, Scene, uid } from './scene.js'
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { UnawareSeeds } from '../../src/core/unaware-seeds.js'
+import { UnawareSeeds } from '../../src/core/merge/seed-redial.js'
 import { at, peer, Scene, type Setup } from './scene.js'
 
 /** Node 2 was a member, and only node 9 answers. */

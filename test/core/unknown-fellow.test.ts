@@ -1,7 +1,7 @@
 /** Node 1 has let in 2, and then 3, and is lost before 2 has heard of 3. */
 import { expect, it } from 'vitest'
-import { Joining } from '../../src/core/joining.js'
-import type { MemberStatus } from '../../src/core/model.js'
+import { Joining } from '../../src/core/join/joining.js'
+import type { MemberStatus } from '../../src/core/model/model.js'
 import { delta, entry, peer, Scene, uid } from './scene.js'
 
 const lineage = { generation: 0, founder: uid(1), peak: 1 }

@@ -1,6 +1,6 @@
 /** Who is a neighbour, and when each is asked. */
 import { expect, it } from 'vitest'
-import { ringPosition } from '../../src/core/hash.js'
+import { ringPosition } from '../../src/core/model/hash.js'
 import { Edges } from '../../src/services/directory/edges.js'
 import { neighboursOf } from '../../src/services/directory/neighbours.js'
 import { uidOf } from './staged-node.js'

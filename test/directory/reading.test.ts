@@ -1,6 +1,6 @@
 /** What others have written, at the edge of each rule. */
 import { expect, it } from 'vitest'
-import { CORE_LIMITS } from '../../src/core/limits.js'
+import { CORE_LIMITS } from '../../src/core/model/limits.js'
 import { decodeMessage, plainRecord, readRecord } from '../../src/services/directory/codec.js'
 import { fieldsOf, readImpostor, readNote } from '../../src/services/directory/known-node.js'
 import { DIRECTORY_LIMITS } from '../../src/services/directory/limits.js'

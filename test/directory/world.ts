@@ -1,5 +1,5 @@
 /** Machines of the directory in virtual time, with a network that delays, loses, repeats and is cut. */
-import type { Uid } from '../../src/core/address.js'
+import type { Uid } from '../../src/core/model/address.js'
 import { decodeMessage, encodeMessage } from '../../src/services/directory/codec.js'
 import type { JsonValue } from '../../src/services/directory/directory.js'
 import { jsonOf } from '../../src/services/directory/record.js'

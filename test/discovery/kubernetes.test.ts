@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { CORE_LIMITS } from '../../src/core/limits.js'
+import { CORE_LIMITS } from '../../src/core/model/limits.js'
 import {
   type KubernetesDiscoveryOptions,
   kubernetesDiscovery,

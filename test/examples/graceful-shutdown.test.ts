@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { formatAddress } from '../../src/core/address.js'
+import { formatAddress } from '../../src/core/model/address.js'
 import { joinCluster, keepMajority } from '../../src/index.js'
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/graceful-shutdown.mjs', import.meta.url))

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 import { expect, onTestFinished } from 'vitest'
-import { formatAddress } from '../../src/core/address.js'
+import { formatAddress } from '../../src/core/model/address.js'
 import { type Cluster, joinCluster, keepMajority } from '../../src/index.js'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))

@@ -1,6 +1,6 @@
 /** A process that is late itself does not blame its peers for that, and a process among slow ones makes nobody more work. */
 import { expect, it } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { Detours } from '../../src/messaging/detours/detours.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { Logger } from '../../src/options/types.js'

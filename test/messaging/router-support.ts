@@ -1,7 +1,7 @@
 /** Members, states and a messaging port for tests of routers: what a request comes to is said by the test. */
 
-import { makeUid } from '../../src/core/address.js'
-import type { ClusterState, Member, MemberStatus, RowStatus } from '../../src/core/model.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { ClusterState, Member, MemberStatus, RowStatus } from '../../src/core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../src/errors.js'
 import type { RequestOptions } from '../../src/messaging/messaging.js'
 import { Routee } from '../../src/messaging/routing/routee.js'

@@ -1,7 +1,7 @@
 /** A transport without membership, on a simulated network and under simulated time. */
 
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { formatAddress } from '../../src/core/address.js'
+import { formatAddress } from '../../src/core/model/address.js'
 import { copyBytes } from '../../src/messaging/messaging.js'
 import { requestChannel } from '../../src/messaging/request-tracing.js'
 import {

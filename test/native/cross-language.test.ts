@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isUid } from '../../src/core/address.js'
+import { isUid } from '../../src/core/model/address.js'
 import { PhiSentDetector } from '../../src/detectors/phi-sent.js'
 import { createRandom } from '../../src/time/random.js'
 import {

@@ -4,7 +4,7 @@
  */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { SecureContext } from 'node:tls'
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import { createRandom, pick, type Random, randomInteger } from '../../src/time/random.js'
 import { encodeFrame, FrameKind, Lane } from '../../src/wire/frame.js'
 import { fakeHelloBody } from '../contract/fake-peer.js'

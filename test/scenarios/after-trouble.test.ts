@@ -1,8 +1,8 @@
 /** What a node tells when trouble on the network has ended, for it or with it. */
 import { describe, expect, it } from 'vitest'
-import { downAll } from '../../src/core/downing/down-all.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
+import { downAll } from '../../src/core/downing/strategies/down-all.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { ENGINES } from '../sim/engines.js'
 

@@ -1,6 +1,6 @@
 /** When a state is agreed on, and who leads: the rules alone, on views written down by hand. */
 import { expect, it } from 'vitest'
-import { compareAddress } from '../../src/core/address.js'
+import { compareAddress } from '../../src/core/model/address.js'
 import { blockersOf, leaderOf } from './one-view.js'
 
 // Where Akka asks who has seen this version, skein asks who has reported the leader's newest epoch.

@@ -1,6 +1,6 @@
 /** Networks that fall apart and come together again. Nobody is downed here unless a person says so. */
 import { expect, it } from 'vitest'
-import { manual } from '../../src/core/downing/manual.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 type Five = [SimNode, SimNode, SimNode, SimNode, SimNode]

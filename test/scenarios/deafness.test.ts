@@ -1,7 +1,7 @@
 /** Nodes that send and do not hear: they go, and whoever hears each other stays, in one cluster. */
 import { describe, expect, it } from 'vitest'
-import { type DowningName, strategyOf } from '../../src/core/downing/choice.js'
-import type { AggregationPolicy } from '../../src/core/settings.js'
+import { type DowningName, strategyOf } from '../../src/core/downing/by-name.js'
+import type { AggregationPolicy } from '../../src/core/model/settings.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { createRandom, pick, type Random, randomInteger } from '../../src/time/random.js'
 

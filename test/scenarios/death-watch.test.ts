@@ -1,7 +1,7 @@
 /** Hearing of another node's end, and of nothing less. */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../src/core/downing/manual.js'
-import type { MachineSettings } from '../../src/core/settings.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import type { MachineSettings } from '../../src/core/model/settings.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 type Three = [SimNode, SimNode, SimNode]

@@ -1,12 +1,12 @@
 /** Whole clusters under each strategy. */
 import { describe, expect, it } from 'vitest'
-import { downAll } from '../../src/core/downing/down-all.js'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { keepOldest } from '../../src/core/downing/keep-oldest.js'
-import { leaseMajorityRule } from '../../src/core/downing/lease-majority.js'
-import { staticQuorum } from '../../src/core/downing/static-quorum.js'
+import { downAll } from '../../src/core/downing/strategies/down-all.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { keepOldest } from '../../src/core/downing/strategies/keep-oldest.js'
+import { leaseMajorityRule } from '../../src/core/downing/strategies/lease-majority.js'
+import { staticQuorum } from '../../src/core/downing/strategies/static-quorum.js'
+import { unsafeAutoDown } from '../../src/core/downing/strategies/unsafe-auto-down.js'
 import type { DowningStrategy } from '../../src/core/downing/strategy.js'
-import { unsafeAutoDown } from '../../src/core/downing/unsafe-auto-down.js'
 import { type SimNode, Simulation, type SimulationOptions } from '../../src/lab/sim/simulation.js'
 
 const ids = (nodes: readonly SimNode[]): string => nodes.map((n) => n.nodeId).join(' ')

@@ -1,6 +1,6 @@
 /** What a node tells of the cluster: every change once, in an order that can be followed. */
 import { describe, expect, it } from 'vitest'
-import type { ClusterEvent, ClusterState, Member } from '../../src/core/model.js'
+import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { pick, randomInteger } from '../../src/time/random.js'
 

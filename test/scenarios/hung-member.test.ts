@@ -1,6 +1,6 @@
 /** An operator ends a member that hangs: the others go on. */
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 describe('a member that answers no more, and is marked as down', () => {

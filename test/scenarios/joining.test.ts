@@ -1,8 +1,8 @@
 /** Ways in: founding, joining, being refused. */
 import { describe, expect, it } from 'vitest'
-import { type Address, makeUid } from '../../src/core/address.js'
 import { Machine } from '../../src/core/machine.js'
-import type { Input } from '../../src/core/machine-io.js'
+import { type Address, makeUid } from '../../src/core/model/address.js'
+import type { Input } from '../../src/core/model/machine-io.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { randomInteger } from '../../src/time/random.js'
 import { settingsOf } from '../core/machines.js'

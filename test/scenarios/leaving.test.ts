@@ -1,7 +1,7 @@
 /** Ways out: leaving, being downed, and what the others agree on meanwhile. */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../src/core/downing/manual.js'
-import type { ClusterEvent } from '../../src/core/model.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import type { ClusterEvent } from '../../src/core/model/model.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { randomInteger } from '../../src/time/random.js'
 

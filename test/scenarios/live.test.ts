@@ -1,7 +1,7 @@
 /** Scenarios that only a whole node can play: through `joinCluster`, over real sockets where they matter. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { manual } from '../../src/core/downing/manual.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import { at, eventTypes, NATIVE_MISSING, Nodes, nodeIds, statuses, waitFor } from '../cluster/support.js'
 
 let nodes: Nodes

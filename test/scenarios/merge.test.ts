@@ -3,9 +3,9 @@
  * for conflicts: what the reference decides by comparing versions is decided by each entry for itself.
  */
 import { describe, expect, it } from 'vitest'
-import { makeUid, NO_UID } from '../../src/core/address.js'
-import type { Delta, MemberStatus } from '../../src/core/model.js'
-import { ReplicatedState } from '../../src/core/state.js'
+import { makeUid, NO_UID } from '../../src/core/model/address.js'
+import type { Delta, MemberStatus } from '../../src/core/model/model.js'
+import { ReplicatedState } from '../../src/core/state/replicated-state.js'
 import { uidOf } from './one-view.js'
 
 function stateOf(name: string): ReplicatedState {

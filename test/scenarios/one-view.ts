@@ -1,12 +1,12 @@
 /** What one node sees, written down by hand: members, who has seen the newest epoch, who accuses whom. */
 
-import { makeUid, NO_UID, type Uid } from '../../src/core/address.js'
-import { Env } from '../../src/core/env.js'
-import { Epochs } from '../../src/core/epochs.js'
-import type { MemberStatus } from '../../src/core/model.js'
-import { computeVerdicts } from '../../src/core/reachability.js'
-import { Reports } from '../../src/core/reports.js'
-import type { AggregationPolicy } from '../../src/core/settings.js'
+import { Env } from '../../src/core/context/context.js'
+import { Reports } from '../../src/core/convergence/epoch-acks.js'
+import { Epochs } from '../../src/core/convergence/epochs.js'
+import { makeUid, NO_UID, type Uid } from '../../src/core/model/address.js'
+import type { MemberStatus } from '../../src/core/model/model.js'
+import type { AggregationPolicy } from '../../src/core/model/settings.js'
+import { computeVerdicts } from '../../src/core/reachability/aggregate.js'
 import { settingsOf } from '../core/machines.js'
 
 export interface OneView {

@@ -1,9 +1,9 @@
 /** Incarnations that are never listened to again: by whom, why, and how each side hears of it. */
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
-import { CORE_LIMITS } from '../../src/core/limits.js'
-import type { QuarantineCause } from '../../src/core/model.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
+import { CORE_LIMITS } from '../../src/core/model/limits.js'
+import type { QuarantineCause } from '../../src/core/model/model.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 type Three = [SimNode, SimNode, SimNode]

@@ -2,7 +2,7 @@
  * Nodes with sessions in virtual time: the real code over a network that loses, doubles, delays and overtakes, with nodes that are restarted. A
  * receiver may keep how far it has come together with what it did, as a service would, or forget both.
  */
-import { makeUid } from '../../src/core/address.js'
+import { makeUid } from '../../src/core/model/address.js'
 import type { Handler, MessageContext, Sender } from '../../src/messaging/messaging.js'
 import type { MembershipListener, SessionPorts, Undelivered } from '../../src/services/sessions/ports.js'
 import { Sessions } from '../../src/services/sessions/sessions.js'

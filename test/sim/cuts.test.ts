@@ -1,6 +1,6 @@
 /** A cut is one event, however many members it takes away and however differently they are detected. */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../src/core/downing/manual.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import type { SimNode } from '../../src/lab/sim/simulation.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 import { ENGINES } from './engines.js'

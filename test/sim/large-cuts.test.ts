@@ -1,7 +1,7 @@
 /** A cut through a large cluster concerns everybody at once: what it costs must stay bounded, and what is told of it true. */
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
-import { manual } from '../../src/core/downing/manual.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../src/core/downing/strategies/manual.js'
 import { SharedLoops } from '../../src/lab/sim/shared-loops.js'
 import { type SimNode, Simulation, type SimulationOptions } from '../../src/lab/sim/simulation.js'
 

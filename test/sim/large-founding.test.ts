@@ -1,6 +1,6 @@
 /** The next cluster after a large one of which few are left: most of those who would vote on it are gone. */
 import { expect, it, vi } from 'vitest'
-import { electorateOf, VOTERS_MAX } from '../../src/core/voters.js'
+import { electorateOf, VOTERS_MAX } from '../../src/core/founding/voters.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 
 const SIZE = 1000

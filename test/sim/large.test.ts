@@ -1,6 +1,6 @@
 /** What a cluster does otherwise when it is large: so that a change costs a node about as much among a thousand as among ten. */
 import { describe, expect, it, vi } from 'vitest'
-import { LARGE_FROM_MEMBERS } from '../../src/core/pace.js'
+import { LARGE_FROM_MEMBERS } from '../../src/core/model/pacing.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 const SIZE = LARGE_FROM_MEMBERS + 8

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/keep-majority.js'
+import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { SharedLoops } from '../../src/lab/sim/shared-loops.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 

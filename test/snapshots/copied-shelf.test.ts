@@ -1,7 +1,7 @@
 /** Claims, saves and discards where this disk or other members fail, or know better. */
 import { describe, expect, test, vi } from 'vitest'
 import type { DowningStrategy } from '../../src/core/downing/strategy.js'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { json } from '../../src/services/snapshots/copy-keeper.js'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
 import { failure, gate, lower, outcome, uidOf } from '../work/scripted-node.js'

@@ -1,6 +1,6 @@
 /** What members ask each other about snapshots, and what is made of each answer. */
 import { describe, expect, test, vi } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { InvalidOptionError } from '../../src/options/invalid-option.js'
 import { witnessSnapshots } from '../../src/services/snapshots/copied-snapshots.js'
 import { collect, json, WIRE_TOPICS } from '../../src/services/snapshots/copy-keeper.js'

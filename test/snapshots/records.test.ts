@@ -1,7 +1,7 @@
 /** What is noted of snapshots and their holders, and what is read as such. */
 import { crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
-import type { Affiliation } from '../../src/core/model.js'
+import type { Affiliation } from '../../src/core/model/model.js'
 import { readRecord } from '../../src/services/snapshots/check-marks.js'
 import { json } from '../../src/services/snapshots/copy-keeper.js'
 import { copiesMissing, inOrder } from '../../src/services/snapshots/copy-order.js'

@@ -1,7 +1,7 @@
 /** What members say that could not be reached when a unit was claimed elsewhere. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Member, MemberStatus } from '../../src/core/model.js'
+import type { Member, MemberStatus } from '../../src/core/model/model.js'
 import { type CopiedParts, CopiedShelf } from '../../src/services/snapshots/copied-shelf.js'
 import { inOrder } from '../../src/services/snapshots/copy-order.js'
 import { DiskShelf } from '../../src/services/snapshots/disk-shelf.js'

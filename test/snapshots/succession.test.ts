@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Affiliation } from '../../src/core/model.js'
+import type { Affiliation } from '../../src/core/model/model.js'
 import type { SnapshotMark } from '../../src/services/snapshots/shelf.js'
 import { originsAfter, ownFirst } from '../../src/services/snapshots/strangers.js'
 import { failure, uidOf } from '../work/scripted-node.js'

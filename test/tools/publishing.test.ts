@@ -1,6 +1,6 @@
 /** Topics of one node: to whom a message goes, who gets what comes, and what is told of the rest. */
 import { describe, expect, it, vi } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { SkeinError } from '../../src/errors.js'
 import { PUBLISHED_TOPIC } from '../../src/messaging/topics.js'
 import { framed } from '../../src/services/topics/framed.js'

@@ -1,6 +1,6 @@
 /** What each part of detection is worth: the same fault with and without it, on both engines. */
 import { describe, expect, it } from 'vitest'
-import { type Address, makeUid, type Uid } from '../../src/core/address.js'
+import { type Address, makeUid, type Uid } from '../../src/core/model/address.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../../src/transport/defaults.js'
 import { type EngineKind, MemoryNetwork } from '../../src/transport/memory/memory-network.js'

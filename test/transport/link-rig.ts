@@ -1,6 +1,6 @@
 /** One engine driven by hand, with short words for what is wanted of its peer and what that peer does. */
 
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import type { DialFailure } from '../../src/transport/control/io.js'
 import {
   encodeFrame,

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { MemoryStream } from '../../src/transport/memory/memory-stream.js'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { type Address, makeUid, type Uid } from '../../src/core/address.js'
+import { type Address, makeUid, type Uid } from '../../src/core/model/address.js'
 import { createRandom } from '../../src/time/random.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../../src/transport/lane-socket.js'

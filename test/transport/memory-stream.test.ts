@@ -1,7 +1,7 @@
 /** Simulated streams and processes: how they end, and what is as before after a fault. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
-import type { Address } from '../../src/core/address.js'
+import type { Address } from '../../src/core/model/address.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { type DialHandler, MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { MemoryStream } from '../../src/transport/memory/memory-stream.js'

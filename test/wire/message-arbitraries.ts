@@ -1,7 +1,7 @@
 /** Whole messages as the core may build them: every list, every enum value, names of any script, counters at their edges. */
 import fc from 'fast-check'
-import { NO_UID, type Uid } from '../../src/core/address.js'
-import { CORE_LIMITS } from '../../src/core/limits.js'
+import { NO_UID, type Uid } from '../../src/core/model/address.js'
+import { CORE_LIMITS } from '../../src/core/model/limits.js'
 import {
   type BroadcastsEntry,
   type Delta,
@@ -14,7 +14,7 @@ import {
   NOTICES,
   type PresenceEntry,
   type RowsEntry,
-} from '../../src/core/model.js'
+} from '../../src/core/model/model.js'
 import { WIRE_LIMITS } from '../../src/wire/limits.js'
 
 const counter = (min: number): fc.Arbitrary<number> =>

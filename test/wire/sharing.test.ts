@@ -1,7 +1,7 @@
 /** What is read or written once for all who need it must be what each would have got by itself. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import type { Delta, MemberEntry, Message } from '../../src/core/model.js'
+import type { Delta, MemberEntry, Message } from '../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 import { pooled } from '../../src/wire/pool.js'
 import { uidText } from '../../src/wire/uid-text.js'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { CENTER_WORDS, NO_NEWS } from '../../src/core/centers/data-center.js'
-import type { MemberEntry, Message } from '../../src/core/model.js'
+import { CENTER_WORDS, NO_NEWS } from '../../src/core/data-centers/model.js'
+import type { MemberEntry, Message } from '../../src/core/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 
 const uid = '62f3f95a000975ba'

@@ -2,7 +2,7 @@
 
 import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { Assurance } from '../../src/services/units/assurance.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { failure, gate, outcome, ScriptedNode, settled, uidOf } from './scripted-node.js'

@@ -1,7 +1,7 @@
 /** Messages about units arrive as they were sent, and whatever else arrives is none. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
+import { makeUid } from '../../src/core/model/address.js'
 import { decodeWork, encodeWork } from '../../src/services/units/work-codec.js'
 import type { WorkMessage } from '../../src/services/units/work-io.js'
 

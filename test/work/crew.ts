@@ -1,6 +1,6 @@
 /** Members that run units by their own machines. Messages arrive at once, and units start and stop at once. */
-import { makeUid } from '../../src/core/address.js'
-import type { ClusterEvent, ClusterState, Member } from '../../src/core/model.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import { WorkMachine } from '../../src/services/units/machine.js'
 import type { Offer } from '../../src/services/units/offer.js'
 import type { WorkEffect, WorkInput } from '../../src/services/units/work-io.js'

@@ -1,6 +1,6 @@
 /** How soon others have what a lost member ran: at once where its process is known to have ended, else when it must have found out. */
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import type { Offer } from '../../src/services/units/offer.js'
 import { Crew } from './crew.js'

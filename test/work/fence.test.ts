@@ -1,8 +1,8 @@
 /** Fences only rise, whatever an owner does where its successor cannot hear of it. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
-import type { ClusterState } from '../../src/core/model.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { ClusterState } from '../../src/core/model/model.js'
 import { fenceAgain, fenceOf, firstFence, lastFence, termAt, termOf } from '../../src/services/units/fence.js'
 import { WorkMachine } from '../../src/services/units/machine.js'
 

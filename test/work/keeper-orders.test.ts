@@ -1,6 +1,6 @@
 /** Whom a keeper asks, what it orders, and when. */
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { Keeper, type Mourning } from '../../src/services/units/keeper.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { type Offer, unitsOf } from '../../src/services/units/offer.js'

@@ -1,6 +1,6 @@
 /** The keeper of a crew over a long time: terms that are used up, members that stood still, others that know more. */
 import { expect, test } from 'vitest'
-import type { ClusterState, Member } from '../../src/core/model.js'
+import type { ClusterState, Member } from '../../src/core/model/model.js'
 import { lastFence } from '../../src/services/units/fence.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { WorkMachine } from '../../src/services/units/machine.js'

@@ -1,6 +1,6 @@
 /** A unit that has saved nothing yet, and members that come afterwards. */
 import { expect, test, vi } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { type Cluster, manual } from '../../src/index.js'
 import type { Snapshot } from '../../src/services/snapshots/snapshot-store.js'
 import { onLatecomer } from '../../src/services/units/latecomers.js'

@@ -1,7 +1,7 @@
 /** One member's machine, with the test in the place of all others. */
 import { describe, expect, test } from 'vitest'
-import { makeUid } from '../../src/core/address.js'
-import type { Member } from '../../src/core/model.js'
+import { makeUid } from '../../src/core/model/address.js'
+import type { Member } from '../../src/core/model/model.js'
 import { fenceOf } from '../../src/services/units/fence.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { WorkMachine } from '../../src/services/units/machine.js'

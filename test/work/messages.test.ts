@@ -2,7 +2,7 @@
 
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import { SkeinError } from '../../src/errors.js'
 import { UnsentError } from '../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../src/options/invalid-option.js'

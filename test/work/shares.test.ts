@@ -1,7 +1,7 @@
 /** Shards are spread evenly, and move as seldom as they can. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Member } from '../../src/core/model.js'
+import type { Member } from '../../src/core/model/model.js'
 import type { Offer } from '../../src/services/units/offer.js'
 import { Crew } from './crew.js'
 

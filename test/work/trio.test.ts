@@ -1,7 +1,7 @@
 /** One node among three: what it runs when others go, and when they offer something else under the same name. */
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
-import type { ClusterState } from '../../src/core/model.js'
+import type { ClusterState } from '../../src/core/model/model.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { LiveWork, type WorkRuntime } from '../../src/services/units/live-work.js'
 import { WorkMachine } from '../../src/services/units/machine.js'

@@ -1,7 +1,7 @@
 /** What is printed of a decision: names as the file has them, evidence as the node's own event would carry it. */
 import { type Decided, reverse } from '../../core/downing/decide.js'
 import type { Observation, Verdict } from '../../core/downing/strategy.js'
-import type { DowningDecision, DowningEvidence } from '../../core/model.js'
+import type { DowningDecision, DowningEvidence } from '../../core/model/model.js'
 
 export interface Answer {
   /** Null: nothing is decided. */

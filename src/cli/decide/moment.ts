@@ -1,8 +1,9 @@
 /** Decides on one moment as the node in it would. */
-import { endsByQuarantine, isEntitled } from '../../core/downing/counting.js'
+
 import { decide } from '../../core/downing/decide.js'
 import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
-import type { MemberStatus } from '../../core/model.js'
+import type { MemberStatus } from '../../core/model/model.js'
+import { endsByQuarantine, isEntitled } from '../../core/state/member-status.js'
 import { type Answer, answerOf, nothing } from './answer.js'
 import type { Moment, QuarantineNotice, Situation } from './situation.js'
 

@@ -2,11 +2,12 @@
  * Situations to decide on, as a file gives them: moments ("vectors"), each seen from one side of a cut, and timelines of
  * events. Members have short ids; those are also their nodeIds and uids here, so that every answer speaks the file's language.
  */
-import { type Address, compareAddress, formatAddress, type Uid } from '../../core/address.js'
-import { DOWNING_NAMES, strategyOf } from '../../core/downing/choice.js'
+
+import { DOWNING_NAMES, strategyOf } from '../../core/downing/by-name.js'
 import type { DowningStrategy, ObservedAccusation, ObservedMember } from '../../core/downing/strategy.js'
-import { CORE_LIMITS } from '../../core/limits.js'
-import { type MemberStatus, ROW_STATUSES } from '../../core/model.js'
+import { type Address, compareAddress, formatAddress, type Uid } from '../../core/model/address.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import { type MemberStatus, ROW_STATUSES } from '../../core/model/model.js'
 import { address, type Check, flag, integer, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'

@@ -1,8 +1,8 @@
 /** Plays a timeline of events through the node's own timing, and tells what is decided at its ticks. */
 import { decide, decideDownAll } from '../../core/downing/decide.js'
+import { DowningTiming, type Due } from '../../core/downing/stable-after.js'
 import type { Observation, ObservedAccusation } from '../../core/downing/strategy.js'
-import { DowningTiming, type Due } from '../../core/downing/timing.js'
-import type { MemberStatus } from '../../core/model.js'
+import type { MemberStatus } from '../../core/model/model.js'
 import { type Check, integer } from '../../options/checks.js'
 import { type Answer, answerOf } from './answer.js'
 import { decideQuarantine } from './moment.js'

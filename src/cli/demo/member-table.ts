@@ -2,8 +2,8 @@
  * The member table: one row for each incarnation, membership and reachability in separate columns, because they are
  * separate facts. Reachability is what all agents that can be asked say; membership is the first one's view.
  */
-import { formatAddress } from '../../core/address.js'
-import type { ClusterState, Member, MemberStatus, RemovalCause } from '../../core/model.js'
+import { formatAddress } from '../../core/model/address.js'
+import type { ClusterState, Member, MemberStatus, RemovalCause } from '../../core/model/model.js'
 import { tableLines } from '../table.js'
 
 export interface MemberRow {

@@ -1,5 +1,5 @@
 /** Questions to what the agents have told: who saw what of whom, and when, by the agents' own clocks. */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import type { Line } from '../agent-lines.js'
 import type { DemoAgent, Stamped } from './demo-agent.js'
 import { type DemoFleet, StepFailure } from './fleet.js'

@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type Address, parseAddress } from '../../core/address.js'
+import { type Address, parseAddress } from '../../core/model/address.js'
 import { LOAD_BOUNDS } from '../../lab/load/bounds.js'
 import type { LoadPlan } from '../../lab/load/load.js'
 import type { CoordinatorWishes } from '../../lab/load/machines/coordinator.js'

@@ -1,7 +1,7 @@
 /** The way to an agent: its control socket on this machine, or a management server anywhere. Commands see no difference. */
 
 import type { Closed } from '../../cluster/events.js'
-import type { ClusterState } from '../../core/model.js'
+import type { ClusterState } from '../../core/model/model.js'
 import type { AgentDoor } from './agent-door.js'
 import { findAgent } from './find-agent.js'
 import { NoAgent, wrongUsage } from './operator-error.js'

@@ -1,7 +1,7 @@
 /** `skein down`: ends a membership, for good. */
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/event-text.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { canAsk, confirm } from './confirm.js'
 import { openDoor } from './door.js'
 import { namedMember } from './named-member.js'

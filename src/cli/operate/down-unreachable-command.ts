@@ -1,7 +1,7 @@
 /** `skein down-unreachable`: what an operator says of the other side of a cut, or of a machine that is gone. */
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/event-text.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import type { AgentDoor } from './agent-door.js'
 import { canAsk, confirm } from './confirm.js'
 import { openDoor } from './door.js'

@@ -3,7 +3,7 @@
 import { detectionFigures } from '../../cluster/detection/report-text.js'
 import { nodeText } from '../../cluster/event-text.js'
 import type { ClusterExplanation, Explained, SnapshotFacts } from '../../cluster/explanation.js'
-import type { MemberFacts } from '../../core/explain.js'
+import type { MemberFacts } from '../../core/view/explain.js'
 import type { Paint } from '../style.js'
 
 /** A heading with its sentences; one without any is left out. */

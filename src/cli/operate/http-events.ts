@@ -1,7 +1,7 @@
 /** What a management server tells of its node, as it comes. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import WebSocket from 'ws'
-import type { ClusterState } from '../../core/model.js'
+import type { ClusterState } from '../../core/model/model.js'
 import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import type { ToldEvent } from '../../operate/control-socket/protocol.js'

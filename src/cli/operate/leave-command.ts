@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { blockersText, nodeText } from '../../cluster/event-text.js'
 import type { Closed } from '../../cluster/events.js'
-import type { ClusterState, Member } from '../../core/model.js'
+import type { ClusterState, Member } from '../../core/model/model.js'
 import { whole } from '../whole.js'
 import type { AgentDoor } from './agent-door.js'
 import { endedSilently, openDoor, views } from './door.js'

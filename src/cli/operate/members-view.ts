@@ -1,8 +1,8 @@
 /** The members as one agent sees them, for programs and for the table. */
 
-import { formatAddress, startOf } from '../../core/address.js'
-import type { ClusterState, Member } from '../../core/model.js'
-import { type Site, siteOf } from '../../core/site.js'
+import { formatAddress, startOf } from '../../core/model/address.js'
+import type { ClusterState, Member } from '../../core/model/model.js'
+import { type Site, siteOf } from '../../core/model/site.js'
 
 /** One member, as `skein members --json` tells it. */
 export interface MemberRow extends Site {

@@ -1,7 +1,7 @@
 /** The member that an operator names, in a view that the agent has just given. */
 import { findMember, MEMBERS_LISTED_MAX } from '../../cluster/member-lookup.js'
-import { formatAddress } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import { formatAddress } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { nearest } from '../../options/nearest.js'
 import { OperatorError } from './operator-error.js'

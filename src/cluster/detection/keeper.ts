@@ -1,5 +1,5 @@
 /** Keeps the detection that was asked for: looks at what beats tell of the network, sets heartbeats anew, and reports what is achieved. */
-import type { ClusterEvent } from '../../core/model.js'
+import type { ClusterEvent } from '../../core/model/model.js'
 import type { DetectionSetting } from '../../detectors/quality/configurator.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { HeartbeatOptions, PeerStatus, Transport } from '../../transport/transport.js'

@@ -2,7 +2,7 @@
  * What the beats of all peers say about the network, pooled, and forgotten after a while. Detectors count by thresholds that move with the setting;
  * here lateness has a scale of its own, so that what was seen under one setting speaks about another.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Network } from '../../detectors/quality/configurator.js'
 import {
   type Lateness,

@@ -1,5 +1,5 @@
 /** What `cluster.detection()` tells: what was asked for, what is set, and what it achieves. Quality of service in the terms of Chen, Toueg and Aguilera. */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import type { DetectionSetting, DetectionTargets } from '../../detectors/quality/configurator.js'
 import type { PeerDetection, PeerStatus } from '../../transport/transport.js'
 import type { VerdictTally } from './verdict-tally.js'

@@ -1,5 +1,5 @@
 /** The option `detection`: what is asked for, checked, and what to begin with until the network is known. */
-import { MACHINE_DEFAULTS } from '../../core/settings.js'
+import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
 import { phiAkkaInverse } from '../../detectors/phi-akka.js'
 import {
   configure,

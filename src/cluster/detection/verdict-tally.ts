@@ -1,6 +1,6 @@
 /** Members that were reported unreachable and came back: mistakes, as this node's users saw them. A cut counts too: whoever was behind it lived. */
-import type { Uid } from '../../core/address.js'
-import type { ClusterEvent } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterEvent } from '../../core/model/model.js'
 
 export class VerdictTally {
   mistakes = 0

@@ -2,8 +2,8 @@
  * Asks for the lease of a downing strategy when the machine wants it, and renews it until the machine gives it back. Whatever
  * goes wrong is an answer: the machine waits for one.
  */
-import { LEASE_ANSWER_MS } from '../../core/downing/lease-majority.js'
-import type { LeaseAnswer } from '../../core/machine-io.js'
+import { LEASE_ANSWER_MS } from '../../core/downing/strategies/lease-majority.js'
+import type { LeaseAnswer } from '../../core/model/machine-io.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Lease } from './lease.js'
 

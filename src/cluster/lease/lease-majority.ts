@@ -1,4 +1,4 @@
-import { type LeaseMajorityRule, leaseMajorityRule } from '../../core/downing/lease-majority.js'
+import { type LeaseMajorityRule, leaseMajorityRule } from '../../core/downing/strategies/lease-majority.js'
 import type { DowningStrategy, LeaseTerms } from '../../core/downing/strategy.js'
 import { spellingOf } from '../../options/spelling.js'
 import { TIME_NAMES } from '../strategies.js'

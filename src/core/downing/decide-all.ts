@@ -1,13 +1,13 @@
 /** What if: the decision of every strategy on what is seen now. Nothing is done. */
-import { formatAddress } from '../address.js'
-import { counts } from './counting.js'
+import { formatAddress } from '../model/address.js'
+import { counts } from '../state/member-status.js'
 import { type Decided, decide } from './decide.js'
-import { downAll } from './down-all.js'
-import { keepMajority } from './keep-majority.js'
-import { keepOldest } from './keep-oldest.js'
-import { keepReferee } from './keep-referee.js'
-import { leaseMajorityRule } from './lease-majority.js'
-import { staticQuorum } from './static-quorum.js'
+import { downAll } from './strategies/down-all.js'
+import { keepMajority } from './strategies/keep-majority.js'
+import { keepOldest } from './strategies/keep-oldest.js'
+import { keepReferee } from './strategies/keep-referee.js'
+import { leaseMajorityRule } from './strategies/lease-majority.js'
+import { staticQuorum } from './strategies/static-quorum.js'
 import type { DowningStrategy, Observation } from './strategy.js'
 
 export interface WhatIf extends Decided {

@@ -1,8 +1,8 @@
 /** From a strategy and an observation to the members that go down. */
-import type { Uid } from '../address.js'
-import { DOWNING_DECISIONS, type DowningDecision } from '../model.js'
-import { isDownable } from './counting.js'
-import { indirectlyConnected, isIndirect, withoutIndirect } from './indirect.js'
+import type { Uid } from '../model/address.js'
+import { DOWNING_DECISIONS, type DowningDecision } from '../model/model.js'
+import { isDownable } from '../state/member-status.js'
+import { indirectlyConnected, isIndirect, withoutIndirect } from './strategies/indirectly-connected.js'
 import type { DowningStrategy, Observation, ObservedMember, Verdict } from './strategy.js'
 
 /** A verdict and whom it hits, ordered by address. */

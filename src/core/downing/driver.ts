@@ -4,25 +4,26 @@
  * other one. Of a strategy that does not say it, the leader of a side decides for all of it. So does whoever holds the strategy's lease, though
  * another may lead by then: that one would find the lease taken, by its own side, and down it.
  */
-import { type Address, compareAddress, type Uid } from '../address.js'
-import { type Env, earliest, nextAfter } from '../env.js'
-import type { Epochs } from '../epochs.js'
-import type { LeaseAnswer } from '../machine-io.js'
-import type { MemberEntry, MemberStatus } from '../model.js'
-import type { Verdicts } from '../reachability.js'
-import { memberView } from '../view.js'
-import { Attendance } from './attendance.js'
-import { isEntitled, standingOf } from './counting.js'
+
+import { type Env, earliest, nextAfter } from '../context/context.js'
+import type { Epochs } from '../convergence/epochs.js'
+import { type Address, compareAddress, type Uid } from '../model/address.js'
+import type { LeaseAnswer } from '../model/machine-io.js'
+import type { MemberEntry, MemberStatus } from '../model/model.js'
+import type { Verdicts } from '../reachability/aggregate.js'
+import { isEntitled, standingOf } from '../state/member-status.js'
+import { memberView } from '../view/published-view.js'
 import { cautionOf, type Decided, decide, decideDownAll, reverse } from './decide.js'
-import { DoubtedNewcomers } from './doubted-newcomers.js'
-import { whyNotToAsk } from './forgetful-lease.js'
-import { HeadStart } from './head-start.js'
-import { LeaseHold } from './lease-hold.js'
-import { observe, observedMembers } from './observe.js'
-import { hasOnlyNewcomers, isReached, shownMembers, timedMembers } from './shown.js'
+import { HeadStart } from './lease/acquire-delay.js'
+import { LeaseHold } from './lease/holder.js'
+import { whyNotToAsk } from './lease/noteless-lease.js'
+import { DoubtedNewcomers } from './lease/possibly-up-joiners.js'
+import { Attendance } from './lease/side-confirmation.js'
+import { observe, observedMembers } from './observation.js'
+import { hasOnlyNewcomers, isReached, shownMembers, timedMembers } from './quorum-observation.js'
+import { DowningTiming, type TimedMember } from './stable-after.js'
 import type { LeaseTerms, Observation } from './strategy.js'
-import { DowningTiming, type TimedMember } from './timing.js'
-import { isAllowed, judge } from './verdict.js'
+import { isAllowed, judge } from './verdict-checks.js'
 
 /** Members of one side miss the others, and so lose patience, within this time of each other. */
 const PATIENCE_DIFFERS_MS = 2000

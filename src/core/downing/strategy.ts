@@ -2,8 +2,8 @@
  * What a downing strategy is: a pure function from an observation to a verdict, the same on every side of a cut. It is asked
  * only after `stableAfterMs` without a change, and only where the leader of a side asks it.
  */
-import type { Uid, UniqueAddress } from '../address.js'
-import type { DowningDecision, DowningEvidence, MemberStatus } from '../model.js'
+import type { Uid, UniqueAddress } from '../model/address.js'
+import type { DowningDecision, DowningEvidence, MemberStatus } from '../model/model.js'
 
 export interface ObservedMember extends UniqueAddress {
   readonly status: MemberStatus

@@ -2,8 +2,8 @@
  * The other brokers of a namespace: on which member each nodeID runs, and whether it can answer. A broker is known from its offer or from its
  * first packet, whichever comes first, and until it says that it disconnects or its member is removed.
  */
-import type { Uid } from '../../core/address.js'
-import type { ClusterState } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterState } from '../../core/model/model.js'
 import type { Offer } from '../../services/topics/registry.js'
 import { canAnswer } from '../presence.js'
 

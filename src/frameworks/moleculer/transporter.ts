@@ -1,7 +1,7 @@
 /** Carries the packets of one broker. */
 import { Transporters } from 'moleculer'
 import { describeOptions } from '../../cluster/describe-options.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { type JoinOptions, joinCluster } from '../../join-cluster.js'
 import { text } from '../../options/checks.js'

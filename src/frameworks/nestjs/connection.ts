@@ -1,5 +1,5 @@
 /** The instances of one service, as a client that is connected uses them. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Router } from '../../messaging/routing/router.js'
 import type { Cluster } from '../../skein-node.js'

@@ -1,6 +1,6 @@
 /** The way back of one call: the values of its handler, as fast as the client's node takes them, and then the answer. */
 import type { WritePacket } from '@nestjs/microservices'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import type { MessageContext } from '../../messaging/messaging.js'
 import type { Cluster } from '../../skein-node.js'

@@ -6,7 +6,7 @@ import {
   Server,
 } from '@nestjs/microservices'
 import type { EventOf, ShellEventType } from '../../cluster/events.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { DeadLetter, MessageContext } from '../../messaging/messaging.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'

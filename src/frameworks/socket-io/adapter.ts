@@ -10,7 +10,7 @@ import {
   type ClusterResponse,
   MessageType,
 } from 'socket.io-adapter'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { AdapterMessage, GroupAdapter, ServerGroup } from './server-group.js'
 
 type Answer = NonNullable<AdapterMessage['data']>

@@ -3,7 +3,7 @@
  * come and go by thousands.
  */
 import { MessageType } from 'socket.io-adapter'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Offer } from '../../services/topics/registry.js'

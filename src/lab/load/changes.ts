@@ -1,5 +1,5 @@
 /** Scenarios in which nothing breaks: nodes come and go, or send messages, or do nothing. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { LoadHost } from './load-cluster.js'

@@ -1,5 +1,5 @@
 /** Scenarios in which something breaks: processes that die, stand still or stutter, and networks that drop packets. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { victimsKey } from './layout.js'

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Deferred } from '../../cluster/deferred.js'
 import type { Membership } from '../../cluster/membership.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { NodePlace, Roster, Started } from './host-protocol.js'
 import type { HostWork, Joined } from './host-work.js'
 import { testClockMs } from './work/test-clock.js'

@@ -1,5 +1,5 @@
 /** What a process with nodes of a load test is asked, and what it answers. Times are milliseconds of the clock of whoever runs the test. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Expectation, Observed } from './observer.js'
 import type { NodeSetup, SetupFacts } from './setup/node-setup.js'
 import type { Notes } from './work/journal.js'

@@ -1,6 +1,6 @@
 /** Application messages between nodes, as services send them: small, many, each to a few partners that stay the same. */
 import type { Membership } from '../../cluster/membership.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Peer } from '../../messaging/messaging.js'
 
 const TICK_MS = 10

@@ -1,6 +1,6 @@
 /** The cluster under test, and how one scenario is measured on it. */
 import { readFileSync } from 'node:fs'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { HostSpec, LoadCluster, LoadHost } from './load-cluster.js'

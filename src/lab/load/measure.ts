@@ -1,5 +1,5 @@
 /** What the processes have counted, as one result. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Collected, HostCosts, NodeTraffic } from './host-protocol.js'
 import {
   FALSE_REPORTS_MAX,

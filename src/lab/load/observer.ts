@@ -4,9 +4,9 @@
  */
 
 import type { ShellEvent } from '../../cluster/events.js'
-import type { Uid } from '../../core/address.js'
-import { half, mix } from '../../core/hash.js'
-import type { Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import { half, mix } from '../../core/model/hash.js'
+import type { Member } from '../../core/model/model.js'
 
 /** Two views with the same members have the same digest, however they came about. */
 export interface ViewSize {

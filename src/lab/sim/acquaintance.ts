@@ -2,7 +2,7 @@
  * Who has an address of whom: its seeds, the members that it remembers, and all members that it has seen. Nodes none of which has an address
  * of the others cannot find them, whatever they do: all their seeds are lost, or have moved.
  */
-import { type Address, formatAddress } from '../../core/address.js'
+import { type Address, formatAddress } from '../../core/model/address.js'
 import { membersOf } from './rules/lifecycle.js'
 import type { Rule, Step } from './rules/rule.js'
 import type { SimNode } from './sim-node.js'

@@ -4,14 +4,15 @@
  * them joins, and is given what came of it. What they then say of themselves is what the script has said, so that all know the
  * same from the first moment, and no links are open yet.
  */
-import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../core/address.js'
-import { Agreement } from '../../core/agreement.js'
-import { manual } from '../../core/downing/manual.js'
+
+import { manual } from '../../core/downing/strategies/manual.js'
 import type { Machine } from '../../core/machine.js'
-import type { Effect, Input } from '../../core/machine-io.js'
-import type { Delta, Digest, Message } from '../../core/model.js'
-import { LARGE_FROM_MEMBERS, PACE } from '../../core/pace.js'
-import { ReplicatedState } from '../../core/state.js'
+import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../core/model/address.js'
+import type { Effect, Input } from '../../core/model/machine-io.js'
+import type { Delta, Digest, Message } from '../../core/model/model.js'
+import { LARGE_FROM_MEMBERS, PACE } from '../../core/model/pacing.js'
+import { Agreement } from '../../core/quorum/voting-members.js'
+import { ReplicatedState } from '../../core/state/replicated-state.js'
 
 export interface Actor {
   readonly self: UniqueAddress

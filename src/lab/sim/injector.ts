@@ -1,5 +1,5 @@
 /** Carries out the faults of a plan, and knows at any time which ways between nodes are bad. */
-import type { ClusterEvent } from '../../core/model.js'
+import type { ClusterEvent } from '../../core/model/model.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
 import type { Fault, Plan } from './plan/plan.js'
 import type { SimNode, Simulation } from './simulation.js'

@@ -2,8 +2,8 @@
  * Clusters of thousands in virtual time: as many nodes as no machine has sockets for, all of them started at once. What a live node
  * does is done here too, but for the encoding of messages: nodes share the entries that they know, and no rule looks on.
  */
-import type { Uid } from '../../core/address.js'
-import type { ClusterEvent } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterEvent } from '../../core/model/model.js'
 import { type SimNode, Simulation } from './simulation.js'
 
 /** Of a network within one region. */

@@ -1,7 +1,7 @@
 /** The lease of a downing strategy in virtual time: the production rules of who has it, without a promise. */
 import { LeaseState } from '../../cluster/lease/lease-state.js'
-import type { Uid } from '../../core/address.js'
-import type { LeaseAnswer } from '../../core/machine-io.js'
+import type { Uid } from '../../core/model/address.js'
+import type { LeaseAnswer } from '../../core/model/machine-io.js'
 import type { ShellClock } from '../../time/clock.js'
 
 export interface LeaseClient {

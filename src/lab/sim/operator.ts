@@ -2,7 +2,7 @@
  * Whoever runs a cluster under `manual()`: sees what one node of it shows, and marks as down what has been out of reach there for long. Of anything that
  * this node does not know the operator knows nothing either.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { SimNode, Simulation } from './simulation.js'
 
 const LOOKS_EVERY_MS = 5000

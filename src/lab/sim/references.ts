@@ -3,7 +3,7 @@
  * entry at every node most of the memory. On the simulated wire there is a number for each.
  */
 import type { MessageCodec } from '../../cluster/driver.js'
-import type { Message } from '../../core/model.js'
+import type { Message } from '../../core/model/model.js'
 
 const NUMBER_BYTES = 4
 

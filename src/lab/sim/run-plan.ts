@@ -1,9 +1,9 @@
 /** Runs a plan under all rules: faults, then healing, then the cluster must come to rest in time. */
 
 import { changesLastMembers } from '../../cluster/last-members.js'
-import { formatAddress, type Uid } from '../../core/address.js'
-import { strategyOf } from '../../core/downing/choice.js'
+import { strategyOf } from '../../core/downing/by-name.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
+import { formatAddress, type Uid } from '../../core/model/address.js'
 import { Injector } from './injector.js'
 import { Operator } from './operator.js'
 import type { Fault, Plan, PlanSettings } from './plan/plan.js'

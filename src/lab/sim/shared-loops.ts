@@ -3,7 +3,7 @@
  * are done, and what has arrived meanwhile comes at once. Heartbeats go on, as on the control thread of a live process.
  */
 import type { Machine } from '../../core/machine.js'
-import type { Input } from '../../core/machine-io.js'
+import type { Input } from '../../core/model/machine-io.js'
 import type { SimNode } from './sim-node.js'
 import type { Simulation } from './simulation.js'
 

@@ -1,8 +1,8 @@
 /** One incarnation of a simulated node: its machine, its transport, and all that it has told. */
 import type { Driver } from '../../cluster/driver.js'
-import type { Address, Uid } from '../../core/address.js'
 import type { Machine } from '../../core/machine.js'
-import type { ClusterEvent, ClusterState } from '../../core/model.js'
+import type { Address, Uid } from '../../core/model/address.js'
+import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
 import type { Transport } from '../../transport/transport.js'
 import type { NodeClock } from './node-clock.js'
 

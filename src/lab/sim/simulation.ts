@@ -4,13 +4,13 @@
  */
 
 import { Driver, type MessageCodec } from '../../cluster/driver.js'
-import { type Address, makeUid, type Uid } from '../../core/address.js'
-import { keepMajority } from '../../core/downing/keep-majority.js'
+import { keepMajority } from '../../core/downing/strategies/keep-majority.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { Machine } from '../../core/machine.js'
-import type { Input, LeaseAnswer } from '../../core/machine-io.js'
-import type { ClusterEvent } from '../../core/model.js'
-import { MACHINE_DEFAULTS, type MachineSettings } from '../../core/settings.js'
+import { type Address, makeUid, type Uid } from '../../core/model/address.js'
+import type { Input, LeaseAnswer } from '../../core/model/machine-io.js'
+import type { ClusterEvent } from '../../core/model/model.js'
+import { MACHINE_DEFAULTS, type MachineSettings } from '../../core/model/settings.js'
 import type { ShellClock } from '../../time/clock.js'
 import { createRandom, forkRandom, type Random } from '../../time/random.js'
 import { VirtualClock } from '../../time/virtual-clock.js'

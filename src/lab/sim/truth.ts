@@ -2,7 +2,7 @@
  * Who can really hear whom, and since when: what the nodes have to find out, the simulator knows. Rules compare the two. Where a fault
  * leaves it open what a node should see, nothing is claimed.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { SimNode, Simulation } from './simulation.js'
 import type { WayFault } from './way-faults.js'
 

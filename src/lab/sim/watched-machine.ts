@@ -1,7 +1,7 @@
 /** The production machine, with every step shown to whoever watches the simulation. */
 import { Machine } from '../../core/machine.js'
-import type { Effect, Input } from '../../core/machine-io.js'
-import type { ClusterState } from '../../core/model.js'
+import type { Effect, Input } from '../../core/model/machine-io.js'
+import type { ClusterState } from '../../core/model/model.js'
 
 export type Watcher = (
   inputs: readonly Input[],

@@ -3,8 +3,8 @@
  * Acks tell, not heartbeats: they come from every peer that is sent to, observed or not. A lane resumes over its new socket, so what was on the
  * link is neither lost nor handled twice.
  */
-import type { Uid } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import type { Logger } from '../../options/types.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { WayKeeper } from '../../transport/data/data-plane-ports.js'

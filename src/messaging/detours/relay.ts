@@ -1,6 +1,6 @@
 /** What members say to each other to carry a lane around a link: whether one reaches another, and the stream that is its socket then. */
-import { isUid, type Uid } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import { isUid, type Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { DataLane } from '../../transport/transport.js'

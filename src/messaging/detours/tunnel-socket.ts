@@ -1,5 +1,5 @@
 /** A lane's socket whose bytes travel in a stream to another member, which passes them on. The lane resumes over it as over any other. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { LaneSocket, LaneSocketHandler } from '../../transport/lane-socket.js'
 import { DETOUR_LIMITS } from './limits.js'
 

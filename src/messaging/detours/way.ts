@@ -1,6 +1,6 @@
 /** What is known of the way to one peer, for as long as it owes a word or is reached by way of another member. Times are counted in looks. */
-import type { Uid } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import type { Lane } from '../../transport/data/lane.js'
 import type { PeerLink } from '../peer-link.js'
 import { DISTANCE, type Distance } from '../reach.js'

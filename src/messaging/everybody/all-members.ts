@@ -1,7 +1,7 @@
 /** Asks all members at once; on a member it also answers, and passes on, what others ask of all. */
-import type { Uid } from '../../core/address.js'
-import { CORE_LIMITS } from '../../core/limits.js'
-import type { Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import type { Member } from '../../core/model/model.js'
 import { abortSignal, callable, flag, integer, text } from '../../options/checks.js'
 import { spellingOf } from '../../options/spelling.js'
 import { bytesFor, type Payload } from '../bytes.js'

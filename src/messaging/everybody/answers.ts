@@ -1,5 +1,5 @@
 /** What `requestAll` takes and returns. */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import type { MessageHeaders } from '../headers.js'
 
 export interface RequestAllOptions {

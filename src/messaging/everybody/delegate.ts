@@ -1,5 +1,5 @@
 /** Asks a group of members for another one, and keeps their replies until that one fetches them: it gets no more at once than it asks for. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { NotTaken } from '../failures.js'
 import type { PeerLink } from '../peer-link.js'

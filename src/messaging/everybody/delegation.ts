@@ -4,8 +4,8 @@
  *
  * No answer depends on a delegate: where one fails or falls silent another one is asked beside it, and whom none has reached is asked directly.
  */
-import type { Uid } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { Deadline } from '../../time/deadlines.js'
 import { abortedError, about, isRefusal, readFailure, remoteFailure, timeoutError } from '../failures.js'

@@ -1,6 +1,6 @@
 /** One `requestAll`: every member that is meant ends as an answer or as a silence, once. */
-import type { Uid } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { abortedError, about, peerText, UnsentError, unreachableError } from '../failures.js'

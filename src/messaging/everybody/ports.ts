@@ -1,6 +1,6 @@
 /** The world as those need it who ask everybody, pass a question on, or answer it. */
-import type { Uid } from '../../core/address.js'
-import type { ClusterState, Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterState, Member } from '../../core/model/model.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peer-link.js'
 

@@ -2,7 +2,7 @@
  * Answers questions that may come by way of delegates. Where a delegate fails, the same question comes again by another way: so each is
  * remembered with its reply, and its handler is called once.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import { bytesFor, isThenable, type Payload } from '../bytes.js'

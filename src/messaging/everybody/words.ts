@@ -1,5 +1,5 @@
 /** What members say to each other to ask many: a head of JSON behind its length, then bytes. */
-import { isUid, type Uid } from '../../core/address.js'
+import { isUid, type Uid } from '../../core/model/address.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { ASKING_LIMITS } from './limits.js'
 

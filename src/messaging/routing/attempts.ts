@@ -1,6 +1,6 @@
 /** The failed attempts of one request, and the one error they come to. */
 
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { about } from '../failures.js'
 import { retryRule } from './retry-rules.js'

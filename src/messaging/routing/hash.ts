@@ -1,5 +1,5 @@
 /** Hashes for rendezvous: the same on every node and platform. Not cryptographic. */
-import { mix } from '../../core/hash.js'
+import { mix } from '../../core/model/hash.js'
 
 const STEP = 0x9e3779b1
 

@@ -1,6 +1,6 @@
 /** One after the other in the order of addresses. Who comes or goes disturbs nobody's turn but its own. */
-import { compareAddress } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import { compareAddress } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import type { Routee, RoutingStrategy } from './routee.js'
 
 export class RoundRobin implements RoutingStrategy {

@@ -1,5 +1,5 @@
 /** A member as one router sees it: whom it may choose, and what it has learned of it by sending. */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { DISTANCE, type Distance } from '../reach.js'
 import { hashText } from './hash.js'
 

@@ -3,8 +3,8 @@
  * Of them those come last that this node reaches by way of another member, or not at all.
  * Lists are ordered by address, and the same array until something changes, so that asking again costs nothing.
  */
-import { formatAddress, type Uid } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import { formatAddress, type Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import { DISTANCE, nearestOf, type Reach } from '../reach.js'
 import { ROUTING_LIMITS } from './limits.js'
 import { Routee } from './routee.js'

@@ -1,6 +1,6 @@
 /** What can be set about a router and about one request through it. Times in milliseconds. */
 
-import { CORE_LIMITS } from '../../core/limits.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
 import { type Check, flag, integer, oneOf, real, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'

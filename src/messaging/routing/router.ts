@@ -5,7 +5,7 @@
  * It reads the cluster's state at each choice and owns no timer: attempts are bounded by the timeouts they are given.
  */
 
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { bytesFor, type Payload } from '../bytes.js'

@@ -2,7 +2,7 @@
 import { nodeText } from '../../cluster/event-text.js'
 import { findMember } from '../../cluster/member-lookup.js'
 import type { Membership } from '../../cluster/membership.js'
-import { formatAddress } from '../../core/address.js'
+import { formatAddress } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Outsider } from './outsider.js'
 import type {

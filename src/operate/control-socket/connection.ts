@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net'
 import type { Closed } from '../../cluster/events.js'
-import type { ClusterState } from '../../core/model.js'
+import type { ClusterState } from '../../core/model/model.js'
 import { answer, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'
 import type { ServerLimits } from './limits.js'

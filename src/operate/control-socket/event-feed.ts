@@ -3,7 +3,7 @@ import diagnostics from 'node:diagnostics_channel'
 import { EVENT_CHANNEL } from '../../cluster/event-hub.js'
 import { eventJson } from '../../cluster/event-json.js'
 import type { DiagnosticsMessage } from '../../cluster/events.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Happened, ToldEvent } from './protocol.js'
 
 export class SocketEventFeed {

@@ -7,9 +7,9 @@ import type { BeatEvent } from '../../cluster/beat-record.js'
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { Closed, ShellEventType } from '../../cluster/events.js'
 import type { ClusterExplanation } from '../../cluster/explanation.js'
-import type { Uid } from '../../core/address.js'
 import type { WhatIf } from '../../core/downing/decide-all.js'
-import type { ClusterState, MemberStatus } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterState, MemberStatus } from '../../core/model/model.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
 /** Raised when an old end could misunderstand a new one. New commands and fields are no such change. */

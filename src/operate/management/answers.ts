@@ -5,7 +5,7 @@
 import { ENDED, whyNotReady } from '../../cluster/health.js'
 import { findMember } from '../../cluster/member-lookup.js'
 import type { Membership } from '../../cluster/membership.js'
-import type { ClusterState } from '../../core/model.js'
+import type { ClusterState } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { answer, type Controlled } from '../control-socket/commands.js'
 import type { ControlAnswer, ControlCommand, ControlRefusal } from '../control-socket/protocol.js'

@@ -1,5 +1,5 @@
 /** The bodies of requests that change something: checked whole, before anything happens. */
-import { parseAddress } from '../../core/address.js'
+import { parseAddress } from '../../core/model/address.js'
 import type { Answers } from './answers.js'
 import { type Reply, refusal } from './exchange.js'
 import { MANAGEMENT_LIMITS } from './limits.js'

@@ -1,5 +1,5 @@
 /** What may be said of the management server, and how it is checked. */
-import type { Address } from '../../core/address.js'
+import type { Address } from '../../core/model/address.js'
 import { address, type Check, flag, logger, oneOf } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { silent, tlsOption } from '../../options/network.js'

@@ -1,6 +1,6 @@
 /** The management server of a node: HTTP and WebSocket, for people, probes and other nodes. */
 import type { Membership } from '../../cluster/membership.js'
-import { formatAddress } from '../../core/address.js'
+import { formatAddress } from '../../core/model/address.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { CertificateOptions } from '../../transport/transport.js'

@@ -1,8 +1,8 @@
 /** All metrics of a node, in the order in which the documentation has them. */
 
 import { EVENT_TYPES } from '../../cluster/event-types.js'
-import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model.js'
-import { type Zone, zonesOf } from '../../core/zones/zones.js'
+import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model/model.js'
+import { type Zone, zonesOf } from '../../core/model/zones.js'
 import { BAD_INPUT_REASONS } from '../../transport/control/counters.js'
 import { WHY_NOT_UNIX } from '../../transport/transport.js'
 import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-values.js'

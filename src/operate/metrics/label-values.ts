@@ -1,5 +1,5 @@
 /** Every value that a label may have. Whatever peers send, there are never more series than these lists have entries. */
-import type { DropReason, QuarantineCause } from '../../core/model.js'
+import type { DropReason, QuarantineCause } from '../../core/model/model.js'
 import type { DeadLetterReason } from '../../messaging/messaging.js'
 
 /** The keys of an object that has one for each member of a union: the compiler sees to it that none is missing. */

@@ -2,9 +2,9 @@
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import { type LaneFacts, laneFacts } from '../../cluster/lane-facts.js'
 import type { Membership } from '../../cluster/membership.js'
-import { formatAddress } from '../../core/address.js'
-import type { ClusterState } from '../../core/model.js'
-import type { Troubles } from '../../core/troubles.js'
+import { formatAddress } from '../../core/model/address.js'
+import type { ClusterState } from '../../core/model/model.js'
+import type { Troubles } from '../../core/view/troubles.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
 export type Counters = Readonly<Record<string, number>>

@@ -3,7 +3,7 @@ import type { Attributes, Span, Tracer } from '@opentelemetry/api'
 import { eventText } from '../../cluster/event-text.js'
 import type { DiagnosticsMessage, ShellEvent, ShellEventType } from '../../cluster/events.js'
 import type { JoinTrace } from '../../cluster/tracing.js'
-import type { Uid, UniqueAddress } from '../../core/address.js'
+import type { Uid, UniqueAddress } from '../../core/model/address.js'
 
 /** What may come thousands of times, and would push the rest out of a span, which holds 128 events by default. */
 const TOO_MANY: ReadonlySet<ShellEventType> = new Set([

@@ -1,5 +1,5 @@
 /** Messages of the directory as JSON. Reading is total: what is no such message is undefined. */
-import { CORE_LIMITS } from '../../core/limits.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { DirectoryRecord } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { BUCKETS, isName, jsonOf } from './record.js'

@@ -1,5 +1,5 @@
 /** With which neighbours this node is of one mind, and when it asks the others. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 
 interface Edge {
   /** Undefined while both are known to have the same. */

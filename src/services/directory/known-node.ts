@@ -1,6 +1,6 @@
 /** What the directory says of nodeIds: `node/<nodeId>`, `key/<nodeId>`, `impostor/<nodeId>`. Others may have written it: reading is total. */
-import { parseAddress, type Uid, type UniqueAddress } from '../../core/address.js'
-import type { MemberStatus } from '../../core/model.js'
+import { parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
+import type { MemberStatus } from '../../core/model/model.js'
 import type { JsonValue } from './directory.js'
 
 export const NODE = 'node/'

@@ -1,6 +1,6 @@
 /** The directory of a live node: the machine with a clock, messages to other members, and a disk where there is one. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { OneTimer } from '../../time/clock.js'

@@ -2,8 +2,8 @@
  * With whom a node compares its map. Each pair is of one mind about it, and all pairs together connect everybody: once every pair agrees,
  * all do. In a large cluster it is a few, however many there are.
  */
-import type { Uid } from '../../core/address.js'
-import { ringPosition } from '../../core/hash.js'
+import type { Uid } from '../../core/model/address.js'
+import { ringPosition } from '../../core/model/hash.js'
 
 /** Up to so many others each one is a neighbour. */
 export const NEIGHBOURS_MAX = 8

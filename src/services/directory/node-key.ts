@@ -1,7 +1,7 @@
 /** The key that a nodeId is bound to: Ed25519, made from the node's secret, so that there is no file to lose. */
 import { createPrivateKey, createPublicKey, hkdfSync, type KeyObject, sign, verify } from 'node:crypto'
-import { formatAddress, type UniqueAddress } from '../../core/address.js'
-import type { IdentityProof } from '../../core/model.js'
+import { formatAddress, type UniqueAddress } from '../../core/model/address.js'
+import type { IdentityProof } from '../../core/model/model.js'
 
 /** PKCS #8 of an Ed25519 key, up to its 32 bytes; RFC 8410. */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex')

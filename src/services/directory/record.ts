@@ -1,6 +1,6 @@
 /** A record with what is reckoned from it once: its place and its part in the digest. */
 import crypto from 'node:crypto'
-import { mix } from '../../core/hash.js'
+import { mix } from '../../core/model/hash.js'
 import type { DirectoryRecord, JsonValue } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 

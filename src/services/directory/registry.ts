@@ -3,9 +3,9 @@
  * members then let nobody else in under it, whether its owner lives or not.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { formatAddress, type Uid, type UniqueAddress } from '../../core/address.js'
-import type { IdentityProof, Member } from '../../core/model.js'
-import type { IdentityRules, IdentityVerdict } from '../../core/settings.js'
+import { formatAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
+import type { IdentityProof, Member } from '../../core/model/model.js'
+import type { IdentityRules, IdentityVerdict } from '../../core/model/settings.js'
 import type { JsonValue } from './directory.js'
 import {
   fieldsOf,

@@ -1,5 +1,5 @@
 /** What goes into the machine of the directory and comes out of it, and what one says to another. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { DirectoryRecord } from './directory.js'
 import type { Entry, Written } from './record.js'
 

@@ -4,7 +4,7 @@
  * A change goes to the neighbours at once, and in a large cluster from there to theirs. Neighbours then compare digests until both have
  * the same, whatever was lost; what differs they exchange in groups. When all agree nothing is sent, and an empty map sends nothing at all.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { DirectoryRecord } from './directory.js'
 import { Edges } from './edges.js'
 import { DIRECTORY_LIMITS } from './limits.js'

@@ -1,5 +1,5 @@
 /** An election is a unit without work of its own that stays with whoever has it: its owner leads. */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { text } from '../../options/checks.js'
 import { lastFence } from '../units/fence.js'
 import { WORK_LIMITS } from '../units/limits.js'

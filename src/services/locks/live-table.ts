@@ -3,8 +3,8 @@
  * nothing away before all have said it or are known to have ended. Who has ended it learns from the keeper of units, so a lock moves when a unit would.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/address.js'
-import type { ClusterState, Member } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { NotTaken } from '../../messaging/failures.js'
 import type { RankedDirectory } from '../directory/directory.js'

@@ -1,5 +1,5 @@
 /** Locks and elections, as users hold them. */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 
 export interface LockOptions {
   /** How long to wait for it. Default 60_000. */

@@ -2,7 +2,7 @@
  * The locks that this node holds or waits for. It knows them itself, and reports what has changed to the table, all of one round trip together.
  * After a failure, and to a new table, it reports all of them. It offers to be the table from its first lock on.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { timeoutCheck } from '../../messaging/routing/router-options.js'
 import { abortSignal, text } from '../../options/checks.js'

@@ -1,5 +1,5 @@
 /** Who holds which lock, and who waits for it. Without I/O: reports go in, verdicts come out. A name that nobody claims takes no memory. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { LOCK_LIMITS } from './limits.js'
 import type { ClaimWord, Report, Verdict } from './words.js'
 

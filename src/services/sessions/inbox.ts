@@ -1,5 +1,5 @@
 /** The sessions that others have with this node. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { Deadline } from '../../time/deadlines.js'
 import { areEntries } from './entries.js'

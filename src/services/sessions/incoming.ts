@@ -2,7 +2,7 @@
  * The receiving end of a session, without clock and network: what has arrived, in which order it is handed out, and what its sender is
  * told. One parcel is out at a time; the next one follows when every message of it is finished.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Ack, BatchHead, Range } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'
 

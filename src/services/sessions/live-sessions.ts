@@ -1,7 +1,7 @@
 /** Sessions on a live node. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { formatAddress, NO_UID } from '../../core/address.js'
-import type { Member } from '../../core/model.js'
+import { formatAddress, NO_UID } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { DeadLetterBox } from '../../messaging/dead-letters.js'
 import type { Handler } from '../../messaging/messaging.js'

@@ -1,5 +1,5 @@
 /** What goes into the sending end of a session, and what comes out of it. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Ack } from './frames.js'
 import type { GivenUp } from './session-outbox.js'
 

@@ -3,7 +3,7 @@
  * sends batches within a window until each is acknowledged. What is silence and what is a gap it learns from acknowledgements; the lanes below lose
  * nothing while an association lasts, so it seldom sends twice.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { type Ack, BATCH_HEAD_BYTES, helloFrame, shortFrame, writeBatchHead } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { OutgoingEffect, OutgoingInput, SessionLoss } from './outgoing-io.js'

@@ -1,5 +1,5 @@
 /** What sessions need of the node they stand on. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Handler, Sender } from '../../messaging/messaging.js'
 import type { Logger } from '../../options/types.js'
 import type { ShellClock } from '../../time/clock.js'

@@ -1,5 +1,5 @@
 /** All sessions of one node, those of others with it included: frames in, frames out, and one timer for all. */
-import { NO_UID, type Uid } from '../../core/address.js'
+import { NO_UID, type Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Sender } from '../../messaging/messaging.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'

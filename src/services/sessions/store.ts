@@ -2,7 +2,7 @@
  * A durable outbox on disk: a record that says whose it is and how far it has come, and one for each batch. One write is under way at a time;
  * what comes meanwhile goes with the next.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Change, StoragePart } from '../storage/storage.js'
 import { areEntries, ENTRY_OVERHEAD_BYTES_MAX } from './entries.js'

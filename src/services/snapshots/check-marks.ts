@@ -1,5 +1,5 @@
 /** What claims and snapshots look like that come from elsewhere: another node, a shared store. */
-import { isUid } from '../../core/address.js'
+import { isUid } from '../../core/model/address.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { ClaimMark, Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
 

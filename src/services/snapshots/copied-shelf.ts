@@ -3,7 +3,7 @@
  * that can be reached; whoever claims a unit asks everybody. Where the downing strategy lets both sides of a cut go on, what both wrote is found by
  * its versions afterwards. Where this disk takes nothing one more of the others has it.
  */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { isClaim, readRecord } from './check-marks.js'
 import type { Verdict } from './copy-keeper.js'

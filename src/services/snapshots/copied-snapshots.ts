@@ -1,7 +1,7 @@
 import type { Explained, SnapshotFacts } from '../../cluster/explanation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import type { HandedDirectory } from '../directory/directory.js'
 import type { Storage } from '../storage/storage.js'
 import { CopiedShelf } from './copied-shelf.js'

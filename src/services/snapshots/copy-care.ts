@@ -3,7 +3,7 @@
  * others still do, and gives it to those that lack it. A member that leaves does so before it goes.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import type { CopiedShelf } from './copied-shelf.js'
 import { copiesMissing, inOrder } from './copy-order.js'
 import { type Holders, isLastFound } from './holders.js'

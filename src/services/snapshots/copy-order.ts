@@ -1,6 +1,6 @@
 /** Which members have the copies of a unit. Pure. */
-import type { Member } from '../../core/model.js'
-import { machineOf } from '../../core/site.js'
+import type { Member } from '../../core/model/model.js'
+import { machineOf } from '../../core/model/site.js'
 import { hashText } from '../../messaging/routing/hash.js'
 
 type Sited = Pick<Member, 'address' | 'host' | 'zone'>

@@ -1,7 +1,7 @@
 /** The snapshots of other members, as this one reaches them. As a rule, whoever fails to answer is gone on without. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/address.js'
-import type { Member, MemberStatus } from '../../core/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { Member, MemberStatus } from '../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../errors.js'
 import { isMark, parseJson, readRecord } from './check-marks.js'
 import { collect, json, type Question, type ReadQuestion, type Verdict, WIRE_TOPICS } from './copy-keeper.js'

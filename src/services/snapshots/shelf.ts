@@ -2,7 +2,7 @@
  * What keeps snapshots for a store: a disk, a bucket, several disks. It knows who may write, and leaves it to the store what is made of that.
  * Claims and snapshots are in one order everywhere: that of their fences, then, where two sides of a cut gave the same one, of their owners' uids.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { SnapshotOwner } from './snapshot-store.js'
 
 export interface ClaimMark {

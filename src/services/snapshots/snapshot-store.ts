@@ -2,7 +2,7 @@
  * Where units keep their state. A unit has one owner at a time: whoever claims it gets the newest snapshot, and whoever had claimed it
  * before can write no more.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 
 export interface SnapshotOwner {
   readonly nodeId: string

@@ -3,7 +3,7 @@
  * what comes from another one, on a disk that returns.
  */
 import type { Affiliation } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import { newestFirst } from './order.js'
 import type { Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'

@@ -3,7 +3,7 @@
  * know who it is: each begins only when the oldest member has its claim. That one gives the units away, and so can be reached as a rule.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { readRecord } from './check-marks.js'
 import { forgetFirst } from './known-units.js'

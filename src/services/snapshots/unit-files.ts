@@ -1,6 +1,6 @@
 /** How the files of a unit are called. Names say what is later than what, so that a damaged file still does. */
 import { createHash } from 'node:crypto'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 
 /** Readable as far as file systems agree on characters, and one unit's alone. */
 export function folderOf(unit: string): string {

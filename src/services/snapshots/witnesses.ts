@@ -3,9 +3,9 @@
  * members know that, and whoever claims a unit hears enough of them: by the downing strategy any two such sets have a member in common.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { compareAddress, type Uid } from '../../core/address.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
-import type { Member } from '../../core/model.js'
+import { compareAddress, type Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { AwakeTime } from '../../time/awake-time.js'
 import type { Storage } from '../storage/storage.js'

@@ -1,7 +1,7 @@
 /** The members of a node's last cluster in a small file, so that it looks for them after a restart before it founds a cluster of its own. */
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { formatAddress, parseAddress, type UniqueAddress } from '../../core/address.js'
+import { formatAddress, parseAddress, type UniqueAddress } from '../../core/model/address.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
 import { type OnFault, reasonOf, WriteWatch } from './faults.js'
 import { SignFile } from './sign-file.js'

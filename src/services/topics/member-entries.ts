@@ -4,8 +4,8 @@
  * a new one does not inherit it.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { isUid, NO_UID, type Uid } from '../../core/address.js'
-import type { ClusterState, Member } from '../../core/model.js'
+import { isUid, NO_UID, type Uid } from '../../core/model/address.js'
+import type { ClusterState, Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { TOOLS_LIMITS } from './limits.js'

@@ -1,7 +1,7 @@
 /** Who offers what: a registry that every member has. */
 import { metadata as metadataCheck } from '../../cluster/option-checks.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { ClusterState, Member } from '../../core/model.js'
+import type { ClusterState, Member } from '../../core/model/model.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
 import { createRouter, type Router } from '../../messaging/routing/router.js'

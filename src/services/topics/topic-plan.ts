@@ -1,5 +1,5 @@
 /** To which nodes a message to a topic goes, by what members say they subscribe to. */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { isReady, type MemberEntry } from './member-entries.js'
 import { topicHead } from './topic-frame.js'
 

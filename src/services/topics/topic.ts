@@ -1,5 +1,5 @@
 /** A topic as its users hold it. */
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { MessageType } from '../../messaging/message-type.js'

@@ -3,7 +3,7 @@
  * handed out there.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
 import { bytesOfText, isBytes } from '../../messaging/bytes.js'
 import { checkHeaders } from '../../messaging/headers.js'

@@ -1,6 +1,6 @@
 /** Lets nothing of a unit out of a node that may have been replaced without knowing it: neither what it keeps nor what it answers. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import type { SnapshotClaim } from '../snapshots/snapshot-store.js'

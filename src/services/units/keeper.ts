@@ -4,9 +4,9 @@
  * until the removal margin is over, for it may not know yet.
  */
 
-import type { Uid } from '../../core/address.js'
-import type { ClusterState, Member, MemberStatus } from '../../core/model.js'
-import { type Site, siteOf } from '../../core/site.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterState, Member, MemberStatus } from '../../core/model/model.js'
+import { type Site, siteOf } from '../../core/model/site.js'
 import { GIFTS_MAX, type TermStart } from './fence.js'
 import { KnownMember } from './known-member.js'
 import { WORK_LIMITS } from './limits.js'

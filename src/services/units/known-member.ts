@@ -1,5 +1,5 @@
 /** What the keeper knows of one member in this term. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Offer } from './offer.js'
 import type { Term, WorkMessage } from './work-io.js'
 

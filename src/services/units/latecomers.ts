@@ -4,7 +4,7 @@
  * with a later state, the unit starts again from that one.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import type { Snapshot, SnapshotClaim } from '../snapshots/snapshot-store.js'
 

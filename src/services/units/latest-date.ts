@@ -2,7 +2,7 @@
  * The date as the latest clock has it that this member knows of. An incarnation's uid tells when it was started, by its own host's clock: so one clock that is
  * behind does not matter beside others that are right.
  */
-import { startOf, type Uid } from '../../core/address.js'
+import { startOf, type Uid } from '../../core/model/address.js'
 
 export class LatestDate {
   /** From this process's own time to it. */

@@ -3,9 +3,9 @@
  * whoever is downed ends within the removal margin. Pure, as the machine of membership is: inputs in, effects out, one deadline.
  */
 
-import type { Uid } from '../../core/address.js'
-import type { ClusterEvent, ClusterState } from '../../core/model.js'
-import { siteOf } from '../../core/site.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
+import { siteOf } from '../../core/model/site.js'
 import { termAt } from './fence.js'
 import { Keeper, type Mourning } from './keeper.js'
 import { LatestDate } from './latest-date.js'

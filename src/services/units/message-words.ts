@@ -1,5 +1,5 @@
 /** What is said to whoever runs a unit, and of what did not reach it. */
-import { type Address, NO_UID, type Uid } from '../../core/address.js'
+import { type Address, NO_UID, type Uid } from '../../core/model/address.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
 import type { DeadLetter, DeadLetterReason } from '../../messaging/messaging.js'
 import { UNIT_TOPIC } from '../../messaging/topics.js'

@@ -1,7 +1,7 @@
 /** Messages to a unit, wherever it runs: the waiting room decides, this carries them. */
 import { AsyncResource } from 'node:async_hooks'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../messaging/bytes.js'
 import { about } from '../../messaging/failures.js'

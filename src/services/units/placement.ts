@@ -1,7 +1,7 @@
 /** Who should have a unit that is no shard, by what the members offer. */
 
-import type { Uid } from '../../core/address.js'
-import type { Site } from '../../core/site.js'
+import type { Uid } from '../../core/model/address.js'
+import type { Site } from '../../core/model/site.js'
 import type { Offer } from './offer.js'
 
 export interface Candidate {

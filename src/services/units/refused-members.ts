@@ -2,8 +2,8 @@
  * Members that others miss, and at whose address connections are refused: in a cut there is silence, so that process has ended. Whoever ends
  * within its process closes its address too, and its units may take a moment to stop: so it counts once it has refused for a while.
  */
-import { type Address, sameAddress, type Uid } from '../../core/address.js'
-import type { ClusterState, Member } from '../../core/model.js'
+import { type Address, sameAddress, type Uid } from '../../core/model/address.js'
+import type { ClusterState, Member } from '../../core/model/model.js'
 import { WORK_LIMITS } from './limits.js'
 import type { Refusal } from './work-io.js'
 

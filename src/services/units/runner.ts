@@ -1,5 +1,5 @@
 /** What one member holds: it starts and stops what it is ordered to, and reports until it has been heard. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { fenceOf } from './fence.js'
 import { WORK_LIMITS } from './limits.js'
 import { groupOf, type Offer } from './offer.js'

@@ -4,8 +4,8 @@
  * has much of what it had.
  */
 
-import type { Uid } from '../../core/address.js'
-import { mix } from '../../core/hash.js'
+import type { Uid } from '../../core/model/address.js'
+import { mix } from '../../core/model/hash.js'
 import { type Candidate, hashOf } from './placement.js'
 import { zoneQuotas } from './zone-quotas.js'
 

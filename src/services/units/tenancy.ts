@@ -1,6 +1,6 @@
 /** What is no unit, and must be in one place only all the same: it stops when units would, and moves when they may. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { isUid, type Uid } from '../../core/address.js'
+import { isUid, type Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Assurance } from './assurance.js'
 import { WORK_LIMITS } from './limits.js'

@@ -5,7 +5,7 @@
 import type { UnitStopReason } from '../../cluster/events.js'
 import { HandlerFailure } from '../../cluster/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Member } from '../../core/model.js'
+import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { isBytes, notBytes, type Payload } from '../../messaging/bytes.js'
 import { NotTaken, textOf } from '../../messaging/failures.js'

@@ -6,7 +6,7 @@
  * handled is not sent again unless it is idempotent. Those that wait for a unit, or for one entity of a shard, go in the order in which
  * they came. Each entity has its own queue: a slow one takes no room from its neighbours.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { Deadline, DeadlineHeap } from '../../time/deadlines.js'
 import { TOOLS_LIMITS } from '../topics/limits.js'
 import { fullOf, type HeldLoad } from './held-load.js'

@@ -1,6 +1,6 @@
 /** Where a unit is, by what the directory says of its owner and the cluster of its members. */
-import { isUid, type Uid } from '../../core/address.js'
-import type { ClusterState } from '../../core/model.js'
+import { isUid, type Uid } from '../../core/model/address.js'
+import type { ClusterState } from '../../core/model/model.js'
 import type { DirectoryRecord } from '../directory/directory.js'
 import type { Place } from './waiting-room.js'
 

@@ -1,5 +1,5 @@
 /** Messages about units as JSON: they are few. Reading is total: what is no such message is undefined. */
-import { isUid } from '../../core/address.js'
+import { isUid } from '../../core/model/address.js'
 import { WORK_LIMITS } from './limits.js'
 import type { Offer, StandBy } from './offer.js'
 import type { Mourned, Refusal, Term, WorkMessage } from './work-io.js'

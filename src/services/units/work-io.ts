@@ -1,6 +1,6 @@
 /** What goes into the machine of the units and what comes out of it, and what the machines of two members say to each other. */
-import type { Address, Uid } from '../../core/address.js'
-import type { ClusterEvent, ClusterState, ToldDate } from '../../core/model.js'
+import type { Address, Uid } from '../../core/model/address.js'
+import type { ClusterEvent, ClusterState, ToldDate } from '../../core/model/model.js'
 import type { Offer } from './offer.js'
 
 /** Who allocates, and for the how-manieth time somebody does. */

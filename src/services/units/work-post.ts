@@ -1,6 +1,6 @@
 /** Carries the words of keeper and runners. Both repeat what is not answered, which among many members must not make a slow one slower. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import { WORK_LIMITS } from './limits.js'
 import { encodeWork } from './work-codec.js'

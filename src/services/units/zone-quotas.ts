@@ -2,7 +2,7 @@
  * How many shards each member is to have where all are in zones. Each zone has as many as the next, so that the loss of any one takes the same share; within
  * a zone each member has. A zone that has few members left must not be crushed by that: nobody gets more than twice the mean of all.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { Candidate } from './placement.js'
 
 const SHARE_MAX = 2

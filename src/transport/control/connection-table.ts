@@ -1,5 +1,5 @@
 /** The sockets of one engine: their names, their making and their end. Iterates in the order of their making. */
-import { type Address, formatAddress, type Uid } from '../../core/address.js'
+import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'

@@ -2,7 +2,7 @@
  * State of one socket. A connection walks through its phases once, never back; what each phase may receive is
  * decided in `control-plane.ts`.
  */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'
 import type { DataLane, PeerHello } from '../transport.js'

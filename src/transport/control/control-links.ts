@@ -1,7 +1,7 @@
 /**
  * The one link per pair: completing, replacing, losing and closing it, and the frames that come in on it.
  */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import {
   decodeGoodbye,
   decodeHeartbeat,

@@ -3,7 +3,7 @@
  * effects come out; it never throws because of a peer, draws randomness only from the generator handed in, and
  * iterates in insertion order, so that one sequence of inputs gives one sequence of effects.
  */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import { encodeFrame, FRAME_OVERHEAD_BYTES, FrameKind, GoodbyeReason } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { PeerStatus, QuarantineReason, SendResult, TransportCounters } from '../transport.js'

@@ -2,7 +2,7 @@
  * Who is dialled, and when: at most one dial in flight to an address, back-off with full jitter, and what the
  * outcome of a dial says about the incarnations wanted there (gone, alive, final refusals).
  */
-import { type Address, formatAddress, type Uid } from '../../core/address.js'
+import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { Connection } from './connection.js'
 import type { ConnectionTable } from './connection-table.js'

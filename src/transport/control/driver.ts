@@ -2,7 +2,7 @@
  * Drives one engine on behalf of an adapter: applies effects in order, batches events for the sink, keeps the one
  * timer armed. Knows neither sockets nor clocks; the adapter hands them in as ports.
  */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type {

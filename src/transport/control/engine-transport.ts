@@ -1,5 +1,5 @@
 /** What the transports that stand on the pure engine have in common: every command goes to its driver. */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import type {
   DataLane,
   HeartbeatOptions,

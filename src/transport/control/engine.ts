@@ -2,7 +2,7 @@
  * The control link's engine as its driver sees it: `ControlPlane` beside this file, or its C++ twin behind
  * `native/native-plane.ts`. Inputs and their time go in, effects come out.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { FRAME_HEADER_BYTES } from '../../wire/frame.js'
 import { TRANSPORT_LIMITS } from '../limits.js'

@@ -2,7 +2,7 @@
  * Hello, helloAck, ready: who may become a link or a data lane. Both roles check a hello alike; the acceptor answers
  * what it does not take with a refusal, the dialler closes.
  */
-import { NO_UID, type Uid } from '../../core/address.js'
+import { NO_UID, type Uid } from '../../core/model/address.js'
 import {
   decodeGoodbye,
   decodeRefusal,

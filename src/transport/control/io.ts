@@ -2,7 +2,7 @@
  * What goes into the control-link engine and what comes out of it: plain data. An adapter turns sockets, a timer
  * and the commands of the transport contract into inputs, and applies effects in order.
  */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import type {
   BadInputReason,
   DataLane,

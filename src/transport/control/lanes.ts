@@ -2,7 +2,7 @@
  * Data lanes up to their hand-over: dialled beside a link, shaken hands on, and forgotten here. Whatever becomes of
  * one, links, targets and suspicion are not touched by it.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { encodeFrame, FrameKind } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'

@@ -2,7 +2,7 @@
  * What is known of other incarnations: the pair's link, its session and dial numbers, quarantine. Remembers a
  * bounded number of incarnations beyond those in use; forgetting one only restarts its numbers.
  */
-import { type Address, formatAddress, type Uid } from '../../core/address.js'
+import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { QuarantineReason } from '../transport.js'
 import type { Connection } from './connection.js'

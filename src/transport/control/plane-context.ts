@@ -2,7 +2,7 @@
  * What the parts of one engine share: options, the time of the current input, deadlines, counters, and the effects
  * collected for it.
  */
-import type { Address } from '../../core/address.js'
+import type { Address } from '../../core/model/address.js'
 import { LocalHealth } from '../../detectors/local-health.js'
 import { DeadlineHeap } from '../../time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'

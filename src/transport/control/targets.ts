@@ -1,5 +1,5 @@
 /** What is wanted at one address, and how dialling it has gone so far. Data only; `dialler.ts` decides. */
-import { type Address, formatAddress, type Uid } from '../../core/address.js'
+import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { Connection } from './connection.js'
 import type { Watch } from './watch.js'

@@ -1,5 +1,5 @@
 /** One watched peer: its detector and the verdicts raised about it. Data only; `watcher.ts` decides. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { DetectionTally } from '../../detectors/detection-tally.js'
 import type { PhiSentDetector } from '../../detectors/phi-sent.js'
 import { Deadline } from '../../time/deadlines.js'

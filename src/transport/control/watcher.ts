@@ -2,7 +2,7 @@
  * The observing half: asks subjects for beats, feeds their detectors, and raises suspicion, trust and stalls as
  * edges. Detectors read a clock from which our own pauses are subtracted.
  */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { DetectionTally } from '../../detectors/detection-tally.js'
 import { PhiSentDetector, type PhiSentOptions } from '../../detectors/phi-sent.js'
 import { encodeWatch } from '../../wire/frame.js'

@@ -1,5 +1,5 @@
 /** Associations by incarnation and by address, and the control links that stand, also those to peers without an association. */
-import { addressKey, type Uid } from '../../core/address.js'
+import { addressKey, type Uid } from '../../core/model/address.js'
 import type { PeerHello } from '../transport.js'
 import type { Association } from './association.js'
 import type { Lane } from './lane.js'

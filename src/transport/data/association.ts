@@ -1,5 +1,5 @@
 /** What this node knows of one peer incarnation's data lanes. Outlives its sockets; ends with the incarnation, or when it is given up. */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { DataLane } from '../transport.js'
 import type { Lane } from './lane.js'

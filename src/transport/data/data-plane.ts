@@ -9,7 +9,7 @@
  * Reading is never paused as back-pressure between nodes: acks travel on the lane itself, and two nodes that stop reading because their outboxes
  * are full would wait for each other for ever. Outboxes are bounded at the sender, streams by credit, requests by a count that answers `busy`.
  */
-import { type Address, addressKey, type Uid } from '../../core/address.js'
+import { type Address, addressKey, type Uid } from '../../core/model/address.js'
 import type { Deadline } from '../../time/deadlines.js'
 import type { LaneEnd } from '../lane-socket.js'
 import { DATA_LIMITS, TRANSPORT_LIMITS } from '../limits.js'

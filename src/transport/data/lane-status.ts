@@ -1,5 +1,5 @@
 /** What carries the lanes that are open, for operators: a transport does not know what has become of those that it has handed over. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, LaneStatus, PeerStatus } from '../transport.js'
 

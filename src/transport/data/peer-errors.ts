@@ -1,5 +1,5 @@
 /** Why there can be no association with a peer. */
-import type { Uid } from '../../core/address.js'
+import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { DATA_LIMITS } from '../limits.js'
 

@@ -2,7 +2,7 @@
  * A simulated process and its kernel: one listener, its streams, and whether it is running, stopped (SIGSTOP: the
  * kernel goes on accepting and buffering) or dead. Everything that would run in the process goes through here.
  */
-import type { Address } from '../../core/address.js'
+import type { Address } from '../../core/model/address.js'
 import type { Clock } from '../../time/virtual-clock.js'
 import type { MemoryStream } from './memory-stream.js'
 

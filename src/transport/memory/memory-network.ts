@@ -2,7 +2,7 @@
  * A simulated network: hosts by address, connects between them, and the faults of hosts; those of the ways between are in `ways.ts`.
  * Driven by the clock and the seed handed in: under a virtual clock one seed gives one run.
  */
-import { type Address, formatAddress } from '../../core/address.js'
+import { type Address, formatAddress } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { createRandom, forkRandom } from '../../time/random.js'
 import type { Clock } from '../../time/virtual-clock.js'

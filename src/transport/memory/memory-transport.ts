@@ -4,7 +4,7 @@
  * lanes wait.
  * `close` resolves in the time of the network: a virtual clock has to run meanwhile.
  */
-import type { Address } from '../../core/address.js'
+import type { Address } from '../../core/model/address.js'
 import type { Random } from '../../time/random.js'
 import type { Clock, Timer } from '../../time/virtual-clock.js'
 import { ControlPlane } from '../control/control-plane.js'

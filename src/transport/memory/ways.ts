@@ -5,7 +5,7 @@
  * A node is named by the address it listens on, or is `any`: `cut(a, 'any')` cuts a node off, `loss('any', 'any', 0.01)` is a bad
  * network. Faults are of both ways unless `oneWay` is set: then only of the way from the first to the second.
  */
-import { type Address, formatAddress } from '../../core/address.js'
+import { type Address, formatAddress } from '../../core/model/address.js'
 import type { Random } from '../../time/random.js'
 import type { Clock, Timer } from '../../time/virtual-clock.js'
 import type { MemoryHost } from './memory-host.js'

@@ -2,7 +2,7 @@
  * Reads events out of the ring that the control thread fills; layouts are those of `native/io/event_record.h`. What it
  * returns holds copies: the ring is overwritten once it was consumed.
  */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import { uidText } from '../../wire/uid-text.js'
 import type { CertificateFault, DataLane, PeerHello, Stranger, TransportEvent } from '../transport.js'
 import {

@@ -1,5 +1,5 @@
 /** Transport options as the addon takes them: checked, since it reads whatever it is given. */
-import { isUid } from '../../core/address.js'
+import { isUid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import { checkSecrets } from '../option-checks.js'

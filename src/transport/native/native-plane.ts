@@ -2,7 +2,7 @@
  * The C++ control plane in the shape of `ControlPlane`: the same inputs, effects and driver, without sockets or a thread. A simulated
  * node runs what a live one does: its handshake, beats, detector and quarantine.
  */
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import { createCounters } from '../control/counters.js'
 import { type ControlEngine, checkMessage } from '../control/engine.js'
 import type { ConnectionId, Effect, Input } from '../control/io.js'

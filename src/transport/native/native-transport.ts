@@ -3,7 +3,7 @@
  * are only the start, the hand-over of events out of the ring, and the end.
  */
 import { randomBytes } from 'node:crypto'
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { BadTlsOption } from '../bad-tls-option.js'
 import { cannotListen } from '../cannot-listen.js'

@@ -3,7 +3,7 @@
  * does not turn sends no beats, and shows here as a pause of our own; stalls of peers are never reported.
  */
 import { createServer, type Server, type Socket } from 'node:net'
-import type { Address, Uid } from '../../core/address.js'
+import type { Address, Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { Hello } from '../../wire/hello.js'
 import { ControlPlane } from '../control/control-plane.js'

@@ -16,7 +16,7 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls'
-import type { Address } from '../../core/address.js'
+import type { Address } from '../../core/model/address.js'
 import { secureContextOptions } from '../tls-options.js'
 import type { TlsOptions } from '../transport.js'
 import { type TlsFault, tlsFault } from './socket-errors.js'

@@ -3,7 +3,7 @@
  * known to stay. A lane is dialled, admitted and refused on TCP as any other: so no control plane knows a second kind of socket, and what
  * moves is as well authenticated as the connection that it leaves.
  */
-import { formatAddress, type Uid } from '../../core/address.js'
+import { formatAddress, type Uid } from '../../core/model/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { UNIX_LIMITS } from '../limits.js'
 import {

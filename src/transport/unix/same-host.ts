@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import type { Address } from '../../core/address.js'
+import type { Address } from '../../core/model/address.js'
 import { MOVE_PART_BYTES } from '../../wire/lane-move.js'
 import type { TcpEnds } from '../lane-socket.js'
 

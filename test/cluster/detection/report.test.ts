@@ -3,7 +3,7 @@ import { accuracyOf, linksSeen, shadowQuality } from '../../../src/cluster/detec
 import { detectionFigures, detectionText } from '../../../src/cluster/detection/report-text.js'
 import { VerdictTally } from '../../../src/cluster/detection/verdict-tally.js'
 import { eventText } from '../../../src/cluster/event-text.js'
-import type { Member } from '../../../src/core/model.js'
+import type { Member } from '../../../src/core/model/model.js'
 import type { PeerStatus } from '../../../src/transport/transport.js'
 import { FakeLink } from './beats.js'
 

@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { Deferred } from '../../../src/cluster/deferred.js'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
 import { LeaseKeeper } from '../../../src/cluster/lease/lease-keeper.js'
-import type { LeaseAnswer } from '../../../src/core/machine-io.js'
+import type { LeaseAnswer } from '../../../src/core/model/machine-io.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 
 type Note = readonly string[] | undefined

@@ -1,6 +1,6 @@
 /** Clean cuts as short texts: `A B* C? | D`, this side left of the bar. `?` joining, `*` leaving, `!` exiting, `-` down. */
 import type { Observation, ObservedMember } from '../../../src/core/downing/strategy.js'
-import type { MemberStatus } from '../../../src/core/model.js'
+import type { MemberStatus } from '../../../src/core/model/model.js'
 
 const STATUSES: Readonly<Record<string, MemberStatus>> = {
   '?': 'joining',

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { decideAll } from '../../../src/core/downing/decide-all.js'
-import { keepMajority } from '../../../src/core/downing/keep-majority.js'
-import { manual } from '../../../src/core/downing/manual.js'
+import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
 it('asks every strategy about what a node sees now, the one in force first', () => {

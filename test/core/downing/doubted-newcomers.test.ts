@@ -1,7 +1,7 @@
 /** Node 3 was a member, and may have brought up newcomer 4. */
 import { expect, it } from 'vitest'
-import { DoubtedNewcomers } from '../../../src/core/downing/doubted-newcomers.js'
-import { leaseMajorityRule } from '../../../src/core/downing/lease-majority.js'
+import { DoubtedNewcomers } from '../../../src/core/downing/lease/possibly-up-joiners.js'
+import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { Scene, uid } from '../scene.js'
 
 function setUp(cause: 'downed' | 'left', hasSeenItGo: boolean) {

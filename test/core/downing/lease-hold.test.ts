@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { makeUid } from '../../../src/core/address.js'
-import { LeaseHold } from '../../../src/core/downing/lease-hold.js'
-import { Env } from '../../../src/core/env.js'
+import { Env } from '../../../src/core/context/context.js'
+import { LeaseHold } from '../../../src/core/downing/lease/holder.js'
+import { makeUid } from '../../../src/core/model/address.js'
 import { settingsOf } from '../machines.js'
 
 it('waits for the answer while the lease notes somebody, and for the time to give it back before and after', () => {

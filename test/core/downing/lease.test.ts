@@ -1,7 +1,7 @@
 /** The machine and the lease: when it is asked for, and what each answer leads to. */
 import { describe, expect, it } from 'vitest'
-import { leaseMajorityRule } from '../../../src/core/downing/lease-majority.js'
-import type { LeaseAnswer } from '../../../src/core/machine-io.js'
+import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
+import type { LeaseAnswer } from '../../../src/core/model/machine-io.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
 const GRANTED: LeaseAnswer = { outcome: 'granted', token: 7 }

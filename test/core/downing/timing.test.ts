@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { DowningTiming, type TimedMember } from '../../../src/core/downing/stable-after.js'
 import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
-import { DowningTiming, type TimedMember } from '../../../src/core/downing/timing.js'
-import type { MemberStatus } from '../../../src/core/model.js'
+import type { MemberStatus } from '../../../src/core/model/model.js'
 
 type Times = Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'perMember'>
 

@@ -30,7 +30,7 @@ function withUnits(plan: Plan): Plan {
 export const BUGS: readonly Bug[] = [
   {
     title: 'no roll call',
-    file: 'core/roll-call.ts',
+    file: 'core/reachability/roll-call.ts',
     find: 'if (nowMs >= callMs) return state.newest.rollCall + 1',
     replace: 'return state.newest.rollCall',
     rule: 'verdictsAreTrue',
@@ -45,7 +45,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'quorum counts observers that are not confirmed',
-    file: 'core/reachability.ts',
+    file: 'core/reachability/aggregate.ts',
     find: 'if (confirmed.hasPlace(observer) && isVoice(observer, subject, evidence, mayAnswer))',
     replace: 'if (evidence.accuses(observer, subject) || isVoice(observer, subject, evidence, mayAnswer))',
     rule: 'verdictsAreTrue',
@@ -68,7 +68,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'reports of the epoch of another leader count',
-    file: 'core/epochs.ts',
+    file: 'core/convergence/epochs.ts',
     find: 'isReported(presence, epoch) && isOneOf(presence?.view, views)',
     replace: '(presence?.reportNumber ?? 0) > 0',
     rule: 'leaderActsOnAgreement',
@@ -87,7 +87,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'a leader acts on entries after its cut',
-    file: 'core/epochs.ts',
+    file: 'core/convergence/epochs.ts',
     find: 'return known >= entry.seq',
     replace: 'return true',
     rule: 'leaderActsOnAgreement',
@@ -106,7 +106,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'tombstones are forgotten before every member knows of them',
-    file: 'core/pruning.ts',
+    file: 'core/convergence/tombstone-pruning.ts',
     find: 'if (!this.epochs.isLeader || !this.epochs.isKnownToAll()) return',
     replace: 'if (!this.epochs.isLeader) return',
     rule: 'forgetsTheKnown',
@@ -124,7 +124,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'a nodeId is replaced while its owner lives',
-    file: 'core/admission.ts',
+    file: 'core/join/admission.ts',
     find: 'return (this.isMissing(holder) && !this.isForLease) || this.hooks.seesGone(holder.uid)',
     replace: 'return true',
     rule: 'replacesOnlyTheGone',
@@ -134,7 +134,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'a stalled leader is kept',
-    file: 'core/epochs.ts',
+    file: 'core/convergence/epochs.ts',
     find: '|| bad.has(member.uid) ||',
     replace: "|| bad.get(member.uid) === 'unreachable' ||",
     rule: 'verdictsAreTrue',
@@ -162,7 +162,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'an incarnation is known by its address',
-    file: 'core/admission.ts',
+    file: 'core/join/admission.ts',
     find: 'const known = this.env.state.members.get(peer.uid)',
     replace:
       'const known = [...this.env.state.members.values()].find((m) => sameAddress(m.address, peer.address))',
@@ -173,7 +173,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'a strategy decides before its quiet time is over',
-    file: 'core/downing/timing.ts',
+    file: 'core/downing/stable-after.ts',
     find: 'return longest === undefined ? undefined : longest + this.stableAfterMs',
     // Late enough for what it decides upon to have been told.
     replace: 'return longest === undefined ? undefined : longest + this.stableAfterMs / 4',

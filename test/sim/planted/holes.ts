@@ -34,7 +34,7 @@ function most({ nodes }: Plan): number[] {
 export const HOLES: readonly Bug[] = [
   {
     title: 'the first seed founds a cluster where it is restarted alone',
-    file: 'core/founding.ts',
+    file: 'core/founding/founding.ts',
     find: 'this.heard(voter) !== undefined || !this.refusals.isGone(voter.address)',
     replace: 'this.heard(voter) !== undefined',
     rule: 'oneCluster',
@@ -43,7 +43,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'those restarted during a cut found a cluster while the others still run',
-    file: 'core/founding-quorum.ts',
+    file: 'core/founding/founding-quorum.ts',
     find: "if (share === 'half' || !doEnd) return Number.POSITIVE_INFINITY",
     replace: 'return LISTEN_MS',
     rule: 'oneCluster',
@@ -59,7 +59,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'a replaced member stops counting',
-    file: 'core/agreement.ts',
+    file: 'core/quorum/voting-members.ts',
     find: "if (status === 'removed' ||",
     replace: "if (member.downReason === 'replaced' || status === 'removed' ||",
     rule: 'oneSideSurvives',
@@ -72,7 +72,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'whom an operator downs on the smaller side stops counting',
-    file: 'core/agreement.ts',
+    file: 'core/quorum/voting-members.ts',
     find: "if (status === 'removed' ||",
     replace: "if (member.downReason === 'operator' || status === 'removed' ||",
     rule: 'oneSideSurvives',
@@ -85,7 +85,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'a lease forgets whom it was used against',
-    file: 'core/downing/lease-hold.ts',
+    file: 'core/downing/lease/holder.ts',
     find: 'this.noted = answer.removed === undefined ? undefined : new Set(answer.removed)',
     replace: 'this.noted = undefined',
     rule: 'oneSideSurvives',
@@ -122,7 +122,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'whoever founded the cluster dies before the first members are up, and keeps all others waiting',
-    file: 'core/formation.ts',
+    file: 'core/join/initial-members.ts',
     find: 'env.agreement.counts(member)) return this.startOver(member)',
     replace: 'env.agreement.counts(member)) continue',
     rule: 'comesToRest',
@@ -138,7 +138,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'of two clusters that meet both give way',
-    file: 'core/lineage.ts',
+    file: 'core/state/lineage.ts',
     find: 'return own.peak < other.peak',
     replace: 'return true',
     rule: 'oneCluster',
@@ -147,7 +147,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'of two clusters that meet neither gives way',
-    file: 'core/lineage.ts',
+    file: 'core/state/lineage.ts',
     find: 'return own.peak < other.peak',
     replace: 'return false',
     rule: 'oneCluster',
@@ -156,7 +156,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'whoever is deaf to all others keeps its voice',
-    file: 'core/evidence.ts',
+    file: 'core/reachability/suspicion-index.ts',
     find: 'unheard.size > 0 && this.findDeaf()',
     replace: 'false',
     rule: 'oneClusterAgain',

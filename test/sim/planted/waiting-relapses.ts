@@ -2,14 +2,14 @@
 import type { Bug } from './bugs.js'
 import { relapse } from './relapse.js'
 
-const ATTENDANCE = 'core/downing/attendance.ts'
+const ATTENDANCE = 'core/downing/lease/side-confirmation.ts'
 
 export const WAITING_RELAPSES: readonly Bug[] = [
   relapse(
     'unknown-newcomer-takes-the-lease',
     'oneSideSurvives',
     1,
-    'core/downing/shown.ts',
+    'core/downing/quorum-observation.ts',
     'return counted.length > 0 &&',
     'return false &&',
   ),
@@ -25,7 +25,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     'voter-is-bound-to-a-dead-stranger',
     'oneClusterAgain',
     1,
-    'core/founding.ts',
+    'core/founding/founding.ts',
     ', ...strangers',
     '',
   ),
@@ -33,7 +33,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     'lost-dials-start-the-wait-anew',
     'oneClusterAgain',
     90,
-    'core/refusals.ts',
+    'core/founding/refusals.ts',
     '!isRefused && this.mayGoOn(name)',
     'false',
   ),
@@ -81,7 +81,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     'late-observers-clear-the-cut-off',
     'verdictsAreTrue',
     1,
-    'core/judgement.ts',
+    'core/reachability/verdict-cache.ts',
     'this.late.settle()',
     'false',
   ),
@@ -89,7 +89,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     'voter-forgets-the-later-cluster',
     'oneCluster',
     1,
-    'core/later-cluster.ts',
+    'core/founding/later-cluster.ts',
     'if (!this.hasChanged)',
     'if (true)',
   ),
@@ -97,7 +97,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     'copy-takes-a-name-in-the-next-cluster',
     'oneClusterAgain',
     1,
-    'core/cluster-search.ts',
+    'core/merge/cluster-search.ts',
     '...this.movedFrom()',
     '',
   ),
@@ -105,7 +105,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     'word-of-a-removed-member-is-passed-on',
     'endsHaveCauses',
     1,
-    'core/defectors.ts',
+    'core/merge/stale-yield.ts',
     'yieldsBy === undefined',
     'true',
   ),
@@ -113,7 +113,7 @@ export const WAITING_RELAPSES: readonly Bug[] = [
     'losing-side-ends-one-by-one',
     'oneClusterAgain',
     1,
-    'core/downing/shown.ts',
+    'core/downing/quorum-observation.ts',
     "env.settings.aggregation === 'quorum'",
     'false',
   ),

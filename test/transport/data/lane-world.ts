@@ -2,7 +2,7 @@
  * Nodes joined by simulated lanes, under a virtual clock: sockets that take fewer bytes than offered, die at chosen moments and
  * deliver in pieces; links that come and go. What a socket was given is read only when it arrives, so that memory used again too early shows.
  */
-import { type Address, formatAddress, makeUid, type Uid } from '../../../src/core/address.js'
+import { type Address, formatAddress, makeUid, type Uid } from '../../../src/core/model/address.js'
 import { createRandom, type Random, randomInteger } from '../../../src/time/random.js'
 import { type Timer, VirtualClock } from '../../../src/time/virtual-clock.js'
 import type { DataPlanePorts, LaneDialler } from '../../../src/transport/data/data-plane.js'

@@ -1,5 +1,5 @@
 /** Engine C: live processes on this machine, and real faults. One cluster after the other, since they measure the machine as well. */
-import { mix } from '../../../core/hash.js'
+import { mix } from '../../../core/model/hash.js'
 import { createRandom } from '../../../time/random.js'
 import type { Engine } from '../result.js'
 import { coreShare, loadFlag } from './machine-load.js'

@@ -4,7 +4,7 @@
  */
 import { joinAsMember } from '../../../cluster/join-as-member.js'
 import type { Membership } from '../../../cluster/membership.js'
-import { manual } from '../../../core/downing/manual.js'
+import { manual } from '../../../core/downing/strategies/manual.js'
 import { chooseTransport } from '../../../transport/choice.js'
 import type { Transport, TransportEvent, TransportOptions } from '../../../transport/transport.js'
 import { obey } from '../../live/obey.js'

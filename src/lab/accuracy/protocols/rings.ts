@@ -1,5 +1,5 @@
 /** Pseudo-random rings over members: whoever knows the members knows who watches whom. */
-import { mix } from '../../../core/hash.js'
+import { mix } from '../../../core/model/hash.js'
 
 /** The members in the order of ring number `ring`. */
 export function ringOf(members: readonly number[], ring: number): number[] {

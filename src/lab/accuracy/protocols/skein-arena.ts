@@ -2,13 +2,14 @@
  * skein itself as one of the protocols: no model, but the machines, drivers and control planes of the live node in the simulator.
  * Whoever is frozen stands still with its native thread.
  */
-import type { Uid } from '../../../core/address.js'
-import { keepMajority } from '../../../core/downing/keep-majority.js'
-import { manual } from '../../../core/downing/manual.js'
-import type { ClusterEvent } from '../../../core/model.js'
-import { rosterOf } from '../../../core/roster.js'
-import { MACHINE_DEFAULTS } from '../../../core/settings.js'
-import { Topology } from '../../../core/topology.js'
+
+import { rosterOf } from '../../../core/collections/uid-index.js'
+import { keepMajority } from '../../../core/downing/strategies/keep-majority.js'
+import { manual } from '../../../core/downing/strategies/manual.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterEvent } from '../../../core/model/model.js'
+import { MACHINE_DEFAULTS } from '../../../core/model/settings.js'
+import { Topology } from '../../../core/overlay/rings.js'
 import type { VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/ways.js'
 import type { HeartbeatOptions } from '../../../transport/transport.js'

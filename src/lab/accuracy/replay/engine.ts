@@ -1,6 +1,6 @@
 /** Engine A: traces through detectors, be they synthetic, the recorded ones of the package, or a user's own. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { mix } from '../../../core/hash.js'
+import { mix } from '../../../core/model/hash.js'
 import { DETECTORS, detectorNamed } from '../../../detectors/catalogue.js'
 import { SkeinError } from '../../../errors.js'
 import { createRandom, forkRandom } from '../../../time/random.js'

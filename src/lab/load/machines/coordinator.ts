@@ -1,7 +1,7 @@
 /** Runs a load test on other machines, and no node itself. Each node has a port that no other has, on the address of its host. */
 import { lookup } from 'node:dns/promises'
 import { Deferred } from '../../../cluster/deferred.js'
-import { type Address, compareAddress, formatAddress } from '../../../core/address.js'
+import { type Address, compareAddress, formatAddress } from '../../../core/model/address.js'
 import { SkeinError } from '../../../errors.js'
 import { json, text } from '../../../messaging/bytes.js'
 import type { Sender } from '../../../messaging/messaging.js'

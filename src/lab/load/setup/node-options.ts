@@ -1,9 +1,9 @@
 /** The options of one node of a load test: the user's, with the names, addresses and folders that the test hands out. */
 import { join, resolve } from 'node:path'
 import { fileLease } from '../../../cluster/lease/file-lease.js'
-import { parseAddress } from '../../../core/address.js'
-import { DOWNING_NAMES, strategyOf } from '../../../core/downing/choice.js'
+import { DOWNING_NAMES, strategyOf } from '../../../core/downing/by-name.js'
 import type { DowningStrategy } from '../../../core/downing/strategy.js'
+import { parseAddress } from '../../../core/model/address.js'
 import type * as Skein from '../../../index.js'
 import type { ProgramNode } from '../../../load.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../../options/invalid-option.js'

@@ -1,5 +1,5 @@
 /** What the user has said of the nodes, as it travels to their processes, and what that comes to. */
-import type { DowningChoice } from '../../../core/downing/choice.js'
+import type { DowningChoice } from '../../../core/downing/by-name.js'
 import type { Flow } from '../work/flows.js'
 
 export const PROFILES = {

@@ -1,5 +1,5 @@
 /** Who was downed, by whom, and when it was a member again. Who is replaced by its own restart is not downed by anybody. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { Decision, Downed } from '../result.js'
 import type { Happening } from './journal.js'
 

@@ -1,5 +1,5 @@
 /** What a process has seen of calls, units and downings since it was last asked. Times are those of the test's clock. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import { LOAD_BOUNDS } from '../bounds.js'
 import { checkedName } from './flows.js'
 import { addCounts, type Latencies, noteLatency } from './latencies.js'

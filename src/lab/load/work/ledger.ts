@@ -1,5 +1,5 @@
 /** The journals of all processes in one place, and what a scenario has come to by them. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { Consequences } from '../result.js'
 import { CallBook, type Spans } from './call-book.js'
 import { downingsSince, fatesIn } from './downings.js'

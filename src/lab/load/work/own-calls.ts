@@ -1,5 +1,5 @@
 /** Both ends of the flows that the test brings along, on one node. Each call carries when it was due, its number and its sender. */
-import type { ClusterState, Member } from '../../../core/model.js'
+import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { MessageContext } from '../../../messaging/messaging.js'
 import type { Cluster } from '../../../skein-node.js'
 import { type Flow, isOneWay } from './flows.js'

@@ -1,5 +1,5 @@
 /** Who ran which unit when, from the events of all nodes and from what the test did to their processes. No node's directory is asked. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { UnitFigures } from '../result.js'
 import type { Happening } from './journal.js'
 

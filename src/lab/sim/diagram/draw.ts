@@ -1,5 +1,5 @@
 /** A recording as one SVG that needs nothing else: time from left to right, a lane for each node. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { Fault } from '../plan/plan.js'
 import { LANE_HEIGHT, type Lane, LEFT, lanesOf, pack, RIGHT, rowsOf, Scale } from './lanes.js'
 import type { Act, Life, Recording, Sight, Span } from './recording.js'

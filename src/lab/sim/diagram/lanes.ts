@@ -1,5 +1,5 @@
 /** Where everything stands: which incarnations share a lane, and what a moment is on the paper. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { Life, Recording, Span } from './recording.js'
 
 /** Where the lanes begin and end from left to right. */

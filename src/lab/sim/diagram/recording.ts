@@ -1,6 +1,6 @@
 /** What a run looked like from outside, as data: who lived when, how the others saw it, what struck, who acted. */
-import type { Uid } from '../../../core/address.js'
-import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model/model.js'
 import type { Fault } from '../plan/plan.js'
 import type { Rule, Step, Violation } from '../rules/rule.js'
 import type { Run } from '../run-plan.js'

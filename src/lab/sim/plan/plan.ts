@@ -2,8 +2,8 @@
  * A simulated run as data: what a seed draws, what a failure is shrunk to, and what a regression test keeps of it. A plan and its seed
  * decide everything that happens.
  */
-import type { DowningName } from '../../../core/downing/choice.js'
-import type { AggregationPolicy } from '../../../core/settings.js'
+import type { DowningName } from '../../../core/downing/by-name.js'
+import type { AggregationPolicy } from '../../../core/model/settings.js'
 import type { EngineKind } from '../../../transport/memory/memory-network.js'
 
 export interface Plan {

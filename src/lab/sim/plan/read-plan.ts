@@ -1,5 +1,5 @@
 /** A plan from JSON, as a report prints it and a person may have edited it. */
-import { DOWNING_NAMES } from '../../../core/downing/choice.js'
+import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
 import {
   FAULT_KINDS,
   type Fault,

@@ -1,5 +1,5 @@
 /** The scenario `swarm`: everything at random, the configuration included, as one seed has it. */
-import { DOWNING_NAMES } from '../../../core/downing/choice.js'
+import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import {
   type Fault,

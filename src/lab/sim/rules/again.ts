@@ -2,8 +2,8 @@
  * Whatever has happened, there is one cluster again soon after the last change: where enough of those that counted hear each other and go on
  * doing so, or where all others are dead, these are one cluster after one quiet time, a restart and a founding.
  */
-import { sameAddress, type Uid } from '../../../core/address.js'
-import type { Member } from '../../../core/model.js'
+import { sameAddress, type Uid } from '../../../core/model/address.js'
+import type { Member } from '../../../core/model/model.js'
 import type { Post, SimulatedFleet } from '../fleet.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'

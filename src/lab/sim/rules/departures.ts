@@ -1,5 +1,5 @@
 /** Leaving and being downed differ: who has left is quarantined by nobody. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'
 

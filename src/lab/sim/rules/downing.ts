@@ -1,6 +1,6 @@
 /** Who goes down, when, and why. */
-import { sameAddress, type Uid } from '../../../core/address.js'
-import type { ClusterState, Member } from '../../../core/model.js'
+import { sameAddress, type Uid } from '../../../core/model/address.js'
+import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { Truth } from '../truth.js'

@@ -1,6 +1,6 @@
 /** What listeners can rely on. */
-import type { Uid } from '../../../core/address.js'
-import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model/model.js'
 import type { SimNode } from '../sim-node.js'
 import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'

@@ -2,7 +2,7 @@
  * Why there may be two clusters for a while: only what a user chose. An excuse is for two clusters that a cut keeps apart, and ends soon after
  * they can hear each other. How long runs lean on it is counted.
  */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode } from '../sim-node.js'
 

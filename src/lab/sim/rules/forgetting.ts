@@ -1,5 +1,5 @@
 /** What was removed is forgotten only when nobody takes it for a member any more. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'
 

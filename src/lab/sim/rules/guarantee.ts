@@ -3,8 +3,8 @@
  * promise holds for members that knew the same of each other when the cut began, and had nobody unreachable. Where cuts move
  * while sides decide nobody may go on; that never two do is up to `one-cluster.ts`.
  */
-import { type Address, sameAddress } from '../../../core/address.js'
-import type { Member } from '../../../core/model.js'
+import { type Address, sameAddress } from '../../../core/model/address.js'
+import type { Member } from '../../../core/model/model.js'
 import type { Plan } from '../plan/plan.js'
 import { FIRST_SEED, type SimNode, type Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'

@@ -1,6 +1,6 @@
 /** Who wants to join comes in, and nobody is sent away who has never been there. */
-import { sameAddress } from '../../../core/address.js'
-import type { ClusterState } from '../../../core/model.js'
+import { sameAddress } from '../../../core/model/address.js'
+import type { ClusterState } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'

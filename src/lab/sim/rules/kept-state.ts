@@ -1,6 +1,6 @@
 /** The newest kept state always goes on: whoever begins with a unit has every step of which an owner before was told that it is kept. */
-import { compareAddress } from '../../../core/address.js'
-import type { Member } from '../../../core/model.js'
+import { compareAddress } from '../../../core/model/address.js'
+import type { Member } from '../../../core/model/model.js'
 import { SNAPSHOT_LIMITS } from '../../../services/snapshots/limits.js'
 import type { SimNode } from '../sim-node.js'
 import type { Truth } from '../truth.js'

@@ -1,7 +1,7 @@
 /** A leader acts only on what its cut covers: what it moves on, everybody who counts has known before. */
-import type { Uid } from '../../../core/address.js'
-import { statusRank } from '../../../core/entry-order.js'
-import type { ClusterState, Member, MemberStatus } from '../../../core/model.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
+import { statusRank } from '../../../core/state/entry-order.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'

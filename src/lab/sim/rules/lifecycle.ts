@@ -1,7 +1,7 @@
 /** What every node says of the others' lives. */
-import type { Uid } from '../../../core/address.js'
-import { statusRank } from '../../../core/entry-order.js'
-import type { ClusterEvent, Member, MemberStatus } from '../../../core/model.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterEvent, Member, MemberStatus } from '../../../core/model/model.js'
+import { statusRank } from '../../../core/state/entry-order.js'
 import type { SimNode } from '../sim-node.js'
 import { type Rule, type Step, Violation } from './rule.js'
 

@@ -1,5 +1,5 @@
 /** There is one cluster of a name. Two that come about all the same have an excuse, and become one as soon as they can hear each other. */
-import { type Address, sameAddress, type Uid } from '../../../core/address.js'
+import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'

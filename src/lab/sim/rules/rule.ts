@@ -1,6 +1,6 @@
 /** A rule watches a simulation and throws a `Violation` at the first thing that must never be. */
-import type { Effect, Input } from '../../../core/machine-io.js'
-import type { ClusterEvent, ClusterState } from '../../../core/model.js'
+import type { Effect, Input } from '../../../core/model/machine-io.js'
+import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
 import type { SimNode } from '../sim-node.js'
 
 /** What one call of a node's machine did. */

@@ -1,5 +1,5 @@
 /** What nodes say of each other's reachability is true, once it has been true for long enough to be found out. */
-import type { ClusterState, Member, RowStatus } from '../../../core/model.js'
+import type { ClusterState, Member, RowStatus } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'

@@ -2,7 +2,7 @@
  * Data centres know of each other, and decide nothing of each other. No node has a member of another centre among its own, and none ends but by a fault
  * of its own centre. A centre that is cut off is told as unreachable, and one that is there and in reach never is. In the end all know who is where.
  */
-import type { Member } from '../../../core/model.js'
+import type { Member } from '../../../core/model/model.js'
 import { type Rule, type Step, Violation } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
 import { isAwake } from '../truth.js'

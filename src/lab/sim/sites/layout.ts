@@ -1,7 +1,7 @@
 /** Where the nodes of a plan are, where it has zones or other data centres. */
-import type { Address } from '../../../core/address.js'
-import type { MachineSettings } from '../../../core/settings.js'
-import { siteOf } from '../../../core/site.js'
+import type { Address } from '../../../core/model/address.js'
+import type { MachineSettings } from '../../../core/model/settings.js'
+import { siteOf } from '../../../core/model/site.js'
 import type { PlanSettings } from '../plan/plan.js'
 
 /** The centre of the plan's own nodes is number 0. */

@@ -2,7 +2,7 @@
  * Events on zones add up to what the node's own members say, which other rules hold against the truth: a zone is told as lost once, only while none of it
  * is reached, and soon after that is so; and the same for its return.
  */
-import { zonesOf } from '../../../core/zones/zones.js'
+import { zonesOf } from '../../../core/model/zones.js'
 import { type Rule, type Step, Violation } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake } from '../truth.js'

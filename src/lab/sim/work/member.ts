@@ -1,7 +1,7 @@
 /** A simulated process as the services in it see it: the state and events of its node, a clock that waits for its loop, and messages to other members. */
 import type { ExitTask } from '../../../cluster/exit-tasks.js'
-import type { Uid } from '../../../core/address.js'
-import type { ClusterEvent, ClusterState, Member } from '../../../core/model.js'
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterEvent, ClusterState, Member } from '../../../core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../../errors.js'
 import type { ShellClock } from '../../../time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'

@@ -1,5 +1,5 @@
 /** Whom the reader looks at, shared by the ring, the tables and the details. */
-import type { Uid } from '../../../core/address.js'
+import type { Uid } from '../../../core/model/address.js'
 
 export class Focus {
   /** Chosen, until another one is. */

@@ -1,7 +1,7 @@
 /** Chooses who serves, and lets it listen. */
 import cluster from 'node:cluster'
 import { isMainThread } from 'node:worker_threads'
-import { formatAddress } from '../../../core/address.js'
+import { formatAddress } from '../../../core/model/address.js'
 import { SkeinError } from '../../../errors.js'
 import type { TlsOptions } from '../../../transport/transport.js'
 import type { ManagementLimits } from '../limits.js'

@@ -1,5 +1,5 @@
 /** The management endpoints on uWebSockets.js. Nothing is thrown at it: that would end the process. */
-import type { Address } from '../../../core/address.js'
+import type { Address } from '../../../core/model/address.js'
 import { ENDED, type Medium } from '../event-feed.js'
 import {
   type BodyWanted,

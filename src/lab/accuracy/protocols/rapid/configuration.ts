@@ -4,7 +4,7 @@
  * Each member watches those that stand K pseudo-random distances behind it on one ring, not its successors on K rings: these are K different
  * ones, and are watched by K different ones, in a small cluster, too.
  */
-import { mix } from '../../../../core/hash.js'
+import { mix } from '../../../../core/model/hash.js'
 import { ringOf } from '../rings.js'
 
 /** K. */

@@ -1,7 +1,7 @@
 /** All that is known of one member. */
 import { durationText } from '../../../../cluster/duration-text.js'
-import { formatAddress, startOf, type Uid } from '../../../../core/address.js'
-import type { Member } from '../../../../core/model.js'
+import { formatAddress, startOf, type Uid } from '../../../../core/model/address.js'
+import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
 import { digits } from '../../../../page/words.js'
 import { signIcon } from '../ring/sign-icon.js'

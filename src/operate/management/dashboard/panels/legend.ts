@@ -1,6 +1,6 @@
 /** What the signs mean, and how many there are of each. A press goes to the next member that has it. */
 
-import type { Member } from '../../../../core/model.js'
+import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { REACHABILITY_WORDS, STATUS_WORDS } from '../ring/signs.js'

@@ -1,6 +1,6 @@
 /** Finds members by anything that is known of them; Enter goes from one to the next. */
-import { formatAddress } from '../../../../core/address.js'
-import type { Member } from '../../../../core/model.js'
+import { formatAddress } from '../../../../core/model/address.js'
+import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
 import { type Desk, place } from './panel.js'
 

@@ -1,7 +1,7 @@
 /** The members, for those to whom a ring says nothing, and the links of the node that serves the page. */
 import { durationText } from '../../../../cluster/duration-text.js'
-import { formatAddress } from '../../../../core/address.js'
-import type { Member } from '../../../../core/model.js'
+import { formatAddress } from '../../../../core/model/address.js'
+import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
 import { digits, MISSING } from '../../../../page/words.js'
 import type { PeerStatus } from '../../../../transport/transport.js'

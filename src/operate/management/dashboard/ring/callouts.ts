@@ -1,5 +1,5 @@
 /** Names beside the members: next to them where they are few, else in two columns, each with a line to its member. */
-import type { Member } from '../../../../core/model.js'
+import type { Member } from '../../../../core/model/model.js'
 import type { Focus } from '../focus.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { ClusterView } from '../view/cluster-view.js'

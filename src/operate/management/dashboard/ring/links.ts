@@ -1,5 +1,5 @@
 /** Who watches whom, as lines across the ring. */
-import type { Uid } from '../../../../core/address.js'
+import type { Uid } from '../../../../core/model/address.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { ClusterView } from '../view/cluster-view.js'
 import type { ColourName } from './colours.js'

@@ -1,6 +1,6 @@
 /** All members of the ring. Those that nothing is the matter with are drawn once, and copied until something changes. */
-import type { Uid } from '../../../../core/address.js'
-import type { Member } from '../../../../core/model.js'
+import type { Uid } from '../../../../core/model/address.js'
+import type { Member } from '../../../../core/model/model.js'
 import type { RingLayout } from './layout.js'
 import type { Sprites } from './sprites.js'
 

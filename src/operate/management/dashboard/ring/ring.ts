@@ -1,5 +1,5 @@
 /** The members on a canvas, which can be walked through with the arrow keys. */
-import type { Uid } from '../../../../core/address.js'
+import type { Uid } from '../../../../core/model/address.js'
 import { element } from '../../../../page/element.js'
 import type { Focus } from '../focus.js'
 import type { ClusterView } from '../view/cluster-view.js'

@@ -1,5 +1,5 @@
 /** The signs as small pictures, for text. */
-import type { Member } from '../../../../core/model.js'
+import type { Member } from '../../../../core/model/model.js'
 import { RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
 
 const SVG = 'http://www.w3.org/2000/svg'

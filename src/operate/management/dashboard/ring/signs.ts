@@ -2,7 +2,7 @@
  * The two signs of a member. Its status is a shape, its reachability a ring around that: neither needs a colour to be told apart.
  * Outlines in units of the shape's radius, as SVG has them, so that canvas, table and legend show the same.
  */
-import type { MemberStatus, RowStatus } from '../../../../core/model.js'
+import type { MemberStatus, RowStatus } from '../../../../core/model/model.js'
 
 export interface Shape {
   readonly fill?: string

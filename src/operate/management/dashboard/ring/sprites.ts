@@ -1,5 +1,5 @@
 /** Members drawn once for each pair of signs, and copied from then on: a thousand outlines for each frame would be slow. */
-import type { Member, MemberStatus, RowStatus } from '../../../../core/model.js'
+import type { Member, MemberStatus, RowStatus } from '../../../../core/model/model.js'
 import type { Colours } from './colours.js'
 import { RING_RADIUS, RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
 

@@ -3,9 +3,9 @@
 import { eventText } from '../../../../cluster/event-text.js'
 import type { Closed, EventOf, StreamItem } from '../../../../cluster/events.js'
 import type { ClusterExplanation, Explained } from '../../../../cluster/explanation.js'
-import { compareAddress, type Uid, type UniqueAddress } from '../../../../core/address.js'
-import type { MemberFacts } from '../../../../core/explain.js'
-import type { Blocker, ClusterState, Member, OtherCluster } from '../../../../core/model.js'
+import { compareAddress, type Uid, type UniqueAddress } from '../../../../core/model/address.js'
+import type { Blocker, ClusterState, Member, OtherCluster } from '../../../../core/model/model.js'
+import type { MemberFacts } from '../../../../core/view/explain.js'
 
 interface Lists {
   readonly members: readonly Member[]

@@ -1,8 +1,8 @@
 /** Everything that is not as it should be, the gravest first, each with the sentence that the node itself gives for it. */
 import { nodeText } from '../../../../cluster/event-text.js'
 import type { ClusterExplanation } from '../../../../cluster/explanation.js'
-import type { Uid } from '../../../../core/address.js'
-import type { Member } from '../../../../core/model.js'
+import type { Uid } from '../../../../core/model/address.js'
+import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'
 import { type Gravity, names } from './headline.js'
 

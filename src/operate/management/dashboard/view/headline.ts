@@ -2,8 +2,8 @@
 
 import { durationText } from '../../../../cluster/duration-text.js'
 import { zonesText } from '../../../../cluster/zone-text.js'
-import type { Member } from '../../../../core/model.js'
-import { zonesOf } from '../../../../core/zones/zones.js'
+import type { Member } from '../../../../core/model/model.js'
+import { zonesOf } from '../../../../core/model/zones.js'
 import type { ClusterView } from './cluster-view.js'
 
 /** `calm`: nothing to do. `change`: somebody comes or goes. `warning`: not as it should be. `alarm`: somebody is cut off. */

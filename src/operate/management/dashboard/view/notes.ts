@@ -1,5 +1,5 @@
 /** What there is to say of a member besides its name. */
-import type { Member } from '../../../../core/model.js'
+import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'
 
 /** Its place among the others. */

@@ -1,0 +1,54 @@
+/** Since when each member is as it is, as this node learned it: kept from the events that it publishes. */
+
+import { PlaceMap } from '../collections/slot-map.js'
+import type { Seats } from '../collections/slots.js'
+import type { Uid } from '../model/address.js'
+import type { ClusterEvent, Member } from '../model/model.js'
+
+export interface Since {
+  readonly statusSinceMs: number
+  readonly reachabilitySinceMs: number
+}
+
+export class Chronicle {
+  private readonly members: PlaceMap<Since>
+  /** The last one made: many members change at once, and share one. */
+  private latest: Since = { statusSinceMs: 0, reachabilitySinceMs: 0 }
+
+  constructor(seats: Seats) {
+    this.members = new PlaceMap(seats)
+  }
+
+  note(event: ClusterEvent, nowMs: number): void {
+    switch (event.type) {
+      case 'memberJoined':
+      case 'memberWeaklyUp':
+      case 'memberUp':
+      case 'memberLeft':
+      case 'memberExited':
+      case 'memberDowned':
+        return this.put(event.member, nowMs, this.members.get(event.member.uid)?.reachabilitySinceMs ?? nowMs)
+      case 'memberRemoved':
+        this.members.delete(event.member.uid)
+        return
+      case 'unreachable':
+      case 'reachable':
+      case 'stalled':
+      case 'recovered':
+        for (const member of event.members)
+          this.put(member, this.members.get(member.uid)?.statusSinceMs ?? nowMs, nowMs)
+    }
+  }
+
+  /** Zero for who is no member. */
+  of(uid: Uid): Since {
+    return this.members.get(uid) ?? { statusSinceMs: 0, reachabilitySinceMs: 0 }
+  }
+
+  private put({ uid }: Member, statusSinceMs: number, reachabilitySinceMs: number): void {
+    const { latest } = this
+    if (latest.statusSinceMs !== statusSinceMs || latest.reachabilitySinceMs !== reachabilitySinceMs)
+      this.latest = { statusSinceMs, reachabilitySinceMs }
+    this.members.set(uid, this.latest)
+  }
+}

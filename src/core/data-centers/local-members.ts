@@ -1,0 +1,60 @@
+/** What a node tells other centres of its own: the members that have come up, as its users see them. */
+
+import type { Env } from '../context/context.js'
+import type { Uid } from '../model/address.js'
+import type { Delta, MemberEntry, MetadataEntry, Row } from '../model/model.js'
+import { NO_NEWS } from './model.js'
+
+export class OwnMembers {
+  private entries = new Map<Uid, MemberEntry>()
+  private metadata = new Map<Uid, MetadataEntry>()
+  private basis: readonly unknown[] = []
+
+  constructor(
+    private readonly env: Env,
+    private readonly name: string,
+  ) {}
+
+  /** What has changed since the last call; undefined where nothing has. */
+  changes(): Delta | undefined {
+    const { state, told } = this.env
+    const basis = [state.membersVersion, state.metadataVersion, told]
+    const isSameTold = told === this.basis[2]
+    if (basis.every((value, i) => value === this.basis[i])) return undefined
+    this.basis = basis
+    const { entries, metadata } = this
+    const shown = this.env
+      .living()
+      .filter(({ upNumber, site }) => upNumber > 0 && site?.dataCenter === this.name)
+    this.entries = new Map(shown.map((entry) => [entry.uid, entry]))
+    this.metadata = new Map([...state.metadata].filter(([uid]) => this.entries.has(uid)))
+    const removed = [...entries.values()].filter(({ uid }) => !this.entries.has(uid))
+    const changes = this.delta(
+      [
+        ...shown.filter((entry) => entries.get(entry.uid) !== entry),
+        ...removed.map((one) => this.tombstoneOf(one)),
+      ],
+      [...this.metadata.values()].filter((entry) => metadata.get(entry.uid) !== entry),
+    )
+    return isSameTold && changes.members.length + changes.metadata.length === 0 ? undefined : changes
+  }
+
+  /** As of the last `changes`. */
+  whole(): Delta {
+    return this.delta([...this.entries.values()], [...this.metadata.values()])
+  }
+
+  /** A removal may be forgotten in the step in which it is heard of. */
+  private tombstoneOf(entry: MemberEntry): MemberEntry {
+    const known = this.env.state.members.get(entry.uid)
+    return known?.status === 'removed' ? known : { ...entry, status: 'removed', cause: 'downed' }
+  }
+
+  private delta(members: readonly MemberEntry[], metadata: readonly MetadataEntry[]): Delta {
+    const { self, told } = this.env
+    const rows = [...told]
+      .filter(([subject]) => subject !== self && this.entries.has(subject))
+      .map(([subject, status]): Row => ({ subject, status, quarantine: 'none' }))
+    return { ...NO_NEWS, members, metadata, rows: [{ observer: self, seq: 1, rollCall: 0, rows }] }
+  }
+}

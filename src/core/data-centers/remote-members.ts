@@ -1,0 +1,112 @@
+/** The members of another centre, as one of them has told it. Nothing here is ever decided on. */
+import { compareAddress, type Uid } from '../model/address.js'
+import { CORE_LIMITS } from '../model/limits.js'
+import type { Delta, Member, MemberEntry, MetadataEntry, RowStatus } from '../model/model.js'
+import type { RemovedMember } from './model.js'
+
+export class TheirMembers {
+  private readonly entries = new Map<Uid, MemberEntry>()
+  private readonly metadata = new Map<Uid, MetadataEntry>()
+  private views = new Map<Uid, Member>()
+  private ordered: readonly Member[] = []
+  /** The next one that tells may not have heard of these removals yet. */
+  private readonly gone = new Set<Uid>()
+
+  constructor(private readonly name: string) {}
+
+  /** Ordered by address; the same list until it changes. */
+  get all(): readonly Member[] {
+    return this.ordered
+  }
+
+  get(uid: Uid): Member | undefined {
+    return this.views.get(uid)
+  }
+
+  entryOf(uid: Uid): MemberEntry | undefined {
+    return this.entries.get(uid)
+  }
+
+  isGone(uid: Uid): boolean {
+    return this.gone.has(uid)
+  }
+
+  /** `isWhole`: whoever is not named is no member. */
+  take(delta: Delta, isWhole: boolean): { changed: readonly Member[]; removed: readonly RemovedMember[] } {
+    const causes = this.takeEntries(delta, isWhole)
+    const bad = new Map(delta.rows[0]?.rows.map(({ subject, status }) => [subject, status]))
+    const before = this.views
+    this.views = new Map()
+    const changed: Member[] = []
+    for (const entry of this.entries.values()) {
+      const member = this.viewOf(entry, bad.get(entry.uid) ?? 'reachable', before.get(entry.uid))
+      this.views.set(entry.uid, member)
+      if (member !== before.get(entry.uid)) changed.push(member)
+    }
+    const removed = this.ordered
+      .filter(({ uid }) => !this.views.has(uid))
+      .map(
+        (member): RemovedMember => ({
+          member: { ...member, status: 'removed' },
+          cause: causes.get(member.uid) ?? 'unknown',
+        }),
+      )
+    for (const { member } of removed) this.metadata.delete(member.uid)
+    if (changed.length + removed.length > 0) this.ordered = [...this.views.values()].sort(byAddress)
+    return { changed: changed.sort(byAddress), removed }
+  }
+
+  /** Returns why those were removed of whom that is told. */
+  private takeEntries(
+    { members, metadata }: Delta,
+    isWhole: boolean,
+  ): ReadonlyMap<Uid, RemovedMember['cause']> {
+    const { entries, gone } = this
+    const causes = new Map<Uid, RemovedMember['cause']>()
+    if (isWhole) entries.clear()
+    for (const entry of members) {
+      if (entry.site?.dataCenter !== this.name || gone.has(entry.uid)) continue
+      if (entry.cause !== 'none') {
+        entries.delete(entry.uid)
+        gone.add(entry.uid)
+        causes.set(entry.uid, entry.cause)
+      } else if (entries.has(entry.uid) || entries.size < CORE_LIMITS.membersMax)
+        entries.set(entry.uid, entry)
+    }
+    for (const oldest of gone) {
+      if (gone.size <= CORE_LIMITS.tombstonesMax) break
+      gone.delete(oldest)
+    }
+    for (const entry of metadata)
+      if (entries.has(entry.uid) && entry.seq > (this.metadata.get(entry.uid)?.seq ?? 0))
+        this.metadata.set(entry.uid, entry)
+    return causes
+  }
+
+  /** `before` where nothing has changed. */
+  private viewOf(entry: MemberEntry, reachability: RowStatus, before: Member | undefined): Member {
+    const { uid, nodeId, address, roles, appVersion, status, upNumber, site } = entry
+    const words = this.metadata.get(uid)
+    const metadataVersion = words?.seq ?? 0
+    const isSame = before?.status === status && before.reachability === reachability
+    if (isSame && before.metadataVersion === metadataVersion) return before
+    const metadata = Object.fromEntries(words?.metadata ?? [])
+    return {
+      uid,
+      nodeId,
+      address,
+      roles,
+      appVersion,
+      status,
+      upNumber,
+      metadata,
+      metadataVersion,
+      reachability,
+      ...site,
+    }
+  }
+}
+
+function byAddress(a: Member, b: Member): number {
+  return compareAddress(a.address, b.address) || (a.uid < b.uid ? -1 : 1)
+}

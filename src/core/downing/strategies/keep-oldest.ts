@@ -1,0 +1,84 @@
+import type { Uid } from '../../model/address.js'
+import { counts, isLeaving, isNewcomer, split, withRole } from '../../state/member-status.js'
+import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
+import { indirectVerdict } from './indirectly-connected.js'
+import { type DowningOptions, roleSetting, timesOf } from './options.js'
+
+export interface KeepOldestOptions extends DowningOptions {
+  /** An oldest member that is cut off alone goes down itself, so that its crash does not end the cluster. Default true. */
+  readonly downIfAlone?: boolean | undefined
+  /** The oldest of this role, and only members with it count; whole sides are downed all the same. */
+  readonly role?: string | undefined
+}
+
+/**
+ * The side that holds the oldest member survives, however small: for clusters whose singletons run there.
+ *
+ * A side that would survive asks again without leaving members, which may be gone already on their own side. If that
+ * changes the answer, everybody goes down.
+ */
+export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
+  const { downIfAlone = true, role } = options
+  return {
+    name: 'keepOldest',
+    ...timesOf(options),
+    settings: { downIfAlone, ...roleSetting(role) },
+    isEnough: (members, reached) => holdsOldest(withRole(members, role), reached, downIfAlone),
+    decide: (observation) =>
+      indirectVerdict(observation) ?? decideOldest(withRole(observation.members, role), downIfAlone),
+  }
+}
+
+function decideOldest(eligible: readonly ObservedMember[], downIfAlone: boolean): Verdict {
+  const counted = eligible.filter(counts)
+  const plain = sideOfOldest(counted, counted, downIfAlone)
+  if (plain.decision !== 'downUnreachable') return plain
+  const staying = counted.filter((m) => !isLeaving(m))
+  // Newcomers only matter to whether somebody is alone.
+  const company = downIfAlone ? [...staying, ...eligible.filter(isNewcomer)] : staying
+  const again = sideOfOldest(staying, company, downIfAlone)
+  if (again.decision === 'downUnreachable') return plain
+  const why = 'members that were joining or leaving may make the other side decide for itself as well'
+  return { decision: 'downAll', evidence: { ...plain.evidence, pessimistic: again.decision, why } }
+}
+
+/** `candidates` are those who can be the oldest; `company` decides whether it is alone. */
+function sideOfOldest(
+  candidates: readonly ObservedMember[],
+  company: readonly ObservedMember[],
+  downIfAlone: boolean,
+): Verdict {
+  const oldest = oldestOf(candidates)
+  if (oldest === undefined) return { decision: 'downAll', evidence: { why: 'no member counts' } }
+  const { here, there } = split(company)
+  const [its, others] = oldest.reachable ? [here, there] : [there, here]
+  const alone = downIfAlone && its.length === 1 && others.length >= 2
+  const survives = oldest.reachable !== alone
+  const evidence = { oldest: oldest.nodeId, reachable: here.length, unreachable: there.length, alone }
+  const why = alone
+    ? `${oldest.nodeId}, the oldest, is alone: the other side survives`
+    : `the side of ${oldest.nodeId}, the oldest, survives`
+  return { decision: survives ? 'downUnreachable' : 'downReachable', evidence: { ...evidence, why } }
+}
+
+/** With the oldest, unless it is alone; or all but it. Any two such sets have a member in common. */
+function holdsOldest(
+  members: readonly ObservedMember[],
+  reached: ReadonlySet<Uid>,
+  downIfAlone: boolean,
+): boolean {
+  const oldest = oldestOf(members)
+  if (oldest === undefined) return false
+  const here = members.filter((m) => reached.has(m.uid)).length
+  const isAlone = (its: number): boolean => downIfAlone && its === 1 && members.length > 2
+  return reached.has(oldest.uid) ? !isAlone(here) : isAlone(members.length - here)
+}
+
+/** The lowest upNumber; members come ordered by address, which settles ties. */
+function oldestOf(members: readonly ObservedMember[]): ObservedMember | undefined {
+  const age = (m: ObservedMember) => (m.upNumber === 0 ? Number.POSITIVE_INFINITY : m.upNumber)
+  return members.reduce<ObservedMember | undefined>(
+    (oldest, m) => (oldest === undefined || age(m) < age(oldest) ? m : oldest),
+    undefined,
+  )
+}

@@ -1,0 +1,51 @@
+import { type Address, formatAddress, parseAddress, sameAddress } from '../../model/address.js'
+import { counts, split } from '../../state/member-status.js'
+import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
+import { type DowningOptions, timesOf } from './options.js'
+
+export interface KeepRefereeOptions extends DowningOptions {
+  /** The address that the referee advertises, as `host:port` or the two apart. */
+  readonly address: Address | string
+  /** A surviving side with fewer members goes down as well. Default 1. */
+  readonly downAllIfLessThanNodes?: number | undefined
+}
+
+/** The side that holds one named member survives; when that member dies, everybody goes down. */
+export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
+  const { address, downAllIfLessThanNodes = 1 } = options
+  const parsed = typeof address === 'string' ? parseAddress(address) : address
+  const referee = parsed === undefined ? String(address) : formatAddress(parsed)
+  return {
+    name: 'keepReferee',
+    ...timesOf(options),
+    settings: { address: referee, downAllIfLessThanNodes },
+    keepsOne: true,
+    isEnough: (members, reached) => {
+      // Its present incarnation, where an earlier one still counts.
+      const held = members.filter((m) => isAt(m, parsed)).map((m) => m.uid)
+      const present = held.toSorted().at(-1)
+      return present !== undefined && reached.has(present) && reached.size >= downAllIfLessThanNodes
+    },
+    decide: ({ members }) => decideReferee(members, referee, downAllIfLessThanNodes),
+  }
+}
+
+function isAt(member: ObservedMember, address: Address | undefined): boolean {
+  return address !== undefined && sameAddress(member.address, address)
+}
+
+function decideReferee(members: readonly ObservedMember[], referee: string, least: number): Verdict {
+  const { here, there } = split(members.filter(counts))
+  const evidence = { referee, reachable: here.length, unreachable: there.length }
+  const address = parseAddress(referee)
+  if (!here.some((m) => isAt(m, address))) {
+    const why = `${referee}, the referee, is not on this side`
+    return { decision: 'downReachable', evidence: { ...evidence, why } }
+  }
+  if (here.length < least) {
+    const why = `${here.length} on the side of the referee, and fewer than ${least} are not worth keeping`
+    return { decision: 'downAll', evidence: { ...evidence, why } }
+  }
+  const why = `${referee}, the referee, is on this side`
+  return { decision: 'downUnreachable', evidence: { ...evidence, why } }
+}

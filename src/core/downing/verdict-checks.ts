@@ -1,0 +1,53 @@
+/** What a strategy that says who is enough means for the side on which it is asked. */
+import type { Env } from '../context/context.js'
+import type { MemberEntry } from '../model/model.js'
+import { isDownable } from '../state/member-status.js'
+import { type Decided, decide } from './decide.js'
+import type { Observation, ObservedMember } from './strategy.js'
+
+export interface SideVerdict extends Decided {
+  /** This node does not go on: neither does anybody who sees the same, and nobody is marked. */
+  readonly isOver: boolean
+}
+
+/** Whether whoever can be heard, be it through others, is enough for what the strategy would have. Where it does not say who is, they are. */
+export function isAllowed({ agreement }: Env, observation: Observation, decided: Decided): boolean {
+  const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
+  return (
+    decided.lease !== undefined ||
+    agreement.isEnough((uid) => here.has(uid) || observation.seenBy.has(uid) || uid === observation.self)
+  )
+}
+
+/** `silent`: newcomers that cannot be reached; they count nowhere, and go with whoever is downed. */
+export function judge(
+  env: Env,
+  observation: Observation,
+  silent: readonly MemberEntry[],
+  hasLease: boolean,
+): SideVerdict {
+  const gone = silent.map((m): ObservedMember => ({ ...m, reachable: false }))
+  if (observation.members.every((m) => m.reachable)) {
+    const evidence = { why: 'only newcomers are missing, and they do not count' }
+    return { decision: 'downUnreachable', evidence, down: gone, isOver: false }
+  }
+  const { downing } = env.settings
+  const decided = decide(downing, observation)
+  if (decided.decision === 'downNothing') return { ...decided, isOver: false }
+  const isMarkable = ({ uid }: ObservedMember): boolean => {
+    const status = env.state.living(uid)?.status
+    return status !== undefined && (isDownable({ status }) || (downing.decidesByLease ?? false))
+  }
+  const down = [...decided.down.filter(isMarkable), ...gone]
+  // With a lease it is the lease that says who goes on.
+  if (hasLease || decided.lease !== undefined) return { ...decided, down, isOver: false }
+  if (!isAllowed(env, observation, decided)) {
+    const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
+    const { reached, counted } = env.agreement.tally((uid) => here.has(uid))
+    const why = `${reached} of ${counted} members are not enough to go on without the others`
+    const isWin = decided.decision === 'downUnreachable'
+    const evidence = isWin ? { ...decided.evidence, why } : decided.evidence
+    return { decision: isWin ? 'downReachable' : decided.decision, evidence, down, isOver: true }
+  }
+  return { ...decided, down, isOver: decided.down.some((m) => m.uid === env.self) }
+}

@@ -1,0 +1,527 @@
+/**
+ * The way in, from the newcomer's side: find a member, by the seeds and by the members of the last cluster, ask it for admission, take its
+ * state. Whoever answers as a member lets this node in, and that goes before founding a cluster at any time (`founding.ts`).
+ */
+
+import { type Env, earliest } from '../context/context.js'
+import { Founding } from '../founding/founding.js'
+import { type Address, addressKey, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
+import { differences, digestOf } from '../model/config-check.js'
+import type { Delta, JoinRefusal, JoinRequest, MemberEntry, Message, Participation } from '../model/model.js'
+import type { LastMember } from '../model/settings.js'
+import { isSameCluster } from '../state/lineage.js'
+import { standingOf } from '../state/member-status.js'
+import { Stranding } from './orphaned-joiner.js'
+
+/** A member that was asked for admission and says nothing for this share of the whole time is given up for another. */
+export const PATIENCE_SHARE = 0.2
+
+/** A candidate for founding asks again so soon for words that it needs, then later each time. */
+const CANVASS_MS = 10
+
+/** Where a member has spoken there is a cluster, also when it is silent since: it is looked for for so long before another one is founded. */
+const CLUSTER_GONE_MS = 10_000
+
+/** A member that is there has a link again within this time. */
+const RELINKS_MS = 2000
+
+type Phase = 'idle' | 'seeking' | 'asking' | 'done'
+
+export class Joining {
+  private readonly env: Env
+  private phase: Phase = 'idle'
+  private startedMs = 0
+  private retryAtMs: number | undefined
+  private canvassMs = CANVASS_MS
+  private canvassAtMs: number | undefined
+  private target: Uid | undefined
+  /** The cluster that was asked last for admission. */
+  private asked: { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number } | undefined
+  /** A member of another cluster than that, which would let this node in. */
+  private otherOffer: Uid | undefined
+  /** When the target was chosen, or last spoke. */
+  private heardMs = 0
+  private pendingMs = Number.NEGATIVE_INFINITY
+  /** The time to join was made longer for a member that made room. */
+  private wasPutOff = false
+  private readonly founding: Founding
+  readonly stranding: Stranding
+  /** Peers that have spoken as members. */
+  private readonly members = new Set<Uid>()
+  private memberHeardMs = Number.NEGATIVE_INFINITY
+  /** By the last word of a member. */
+  private isClosing = false
+  private readonly linked = new Map<Uid, UniqueAddress>()
+  /** Members asked again after admission, whose welcome is awaited. */
+  private readonly askedAgain = new Set<Uid>()
+  /** Since when those refuse it. */
+  private refusedMs: number | undefined
+  /** Members given up for another. They may yet grant what was asked, and go on from there: their word must not be lost. With when they last spoke. */
+  private readonly givenUp = new Map<Uid, number>()
+  /** Since when the time to join runs: not while this node waits for others before it founds a cluster. */
+  private patienceMs = 0
+  private lastCallMs = Number.NEGATIVE_INFINITY
+  /** Asks to be let in only where the configuration is the same. */
+  private checked = true
+  /** Until when the first member that was asked, or the one that has made room, has time to answer. */
+  answerDueMs = Number.NEGATIVE_INFINITY
+  /** When this node first asked anybody to let it in. */
+  firstAskedMs = Number.POSITIVE_INFINITY
+
+  constructor(env: Env) {
+    this.env = env
+    this.founding = new Founding(env)
+    this.stranding = new Stranding(env, () => this.removed())
+  }
+
+  get done(): boolean {
+    return this.phase === 'done'
+  }
+
+  start({ part, bystanders }: Partial<Participation> = {}): void {
+    if (this.done || (this.phase !== 'idle' && part === undefined)) return
+    if (bystanders !== undefined) this.founding.bystanders = bystanders
+    const { settings, nowMs } = this.env
+    if (this.phase === 'idle') {
+      this.phase = 'seeking'
+      this.startedMs = nowMs
+      this.env.dates.start(nowMs)
+      this.patienceMs = nowMs
+      this.retryAtMs = nowMs + settings.joinRetryMs
+      this.founding.start(part)
+    } else this.founding.goOn(part)
+    for (const address of this.founding.callees()) this.env.calls.connect('joining', address)
+    if (this.phase === 'seeking') this.askAll()
+    this.foundIfDue()
+  }
+
+  /** This process stood still. */
+  excuse(gapMs: number): void {
+    if (this.done) return
+    this.founding.excuse(gapMs)
+    // Answers wait to be read: it would ask to be let in, and give up in the same step.
+    if (gapMs >= this.env.settings.fenceAfterMs)
+      this.patienceMs = Math.min(this.env.nowMs, this.patienceMs + gapMs)
+  }
+
+  /** Whom this node, which is outside, would have found a cluster. */
+  tell(): ReturnType<Founding['tell']> {
+    // A member that does not hear this node has a cluster all the same.
+    const isThere = this.members.size > 0 || this.founding.isMemberSilent
+    return this.founding.tell(isThere && !this.isClosing && this.env.nowMs < this.memberGoneMs)
+  }
+
+  askedBy(peer: UniqueAddress, isAboutToFound: boolean): void {
+    if (!this.done) this.founding.askedBy(peer, isAboutToFound)
+  }
+
+  dialFailed(address: Address, isRefused: boolean): void {
+    if (!this.done) this.founding.dialFailed(address, isRefused)
+  }
+
+  /** Somebody has answered where it was called again. That makes no link, and the next dial may be seconds away. */
+  answers(peer: UniqueAddress): void {
+    if (this.phase !== 'seeking') return
+    if (this.linked.has(peer.uid)) return this.founding.answersAt(peer.address)
+    this.env.calls.connectNow('joining', peer)
+    this.founding.expect()
+  }
+
+  /** This node itself answers there: what it took for others may be itself. */
+  selfFound(address: Address): void {
+    if (!this.done) this.founding.selfFound(address)
+  }
+
+  /** An operator's word: found a cluster, whoever is silent. */
+  order(): void {
+    if (this.phase === 'seeking' || this.phase === 'asking') this.founding.order()
+  }
+
+  /** Links to those that were asked are kept only where the overlay wants them. */
+  letGo(): void {
+    this.env.calls.only('joining', [])
+    this.env.calls.only('nomination', [])
+  }
+
+  /** What is to be remembered while this node is outside; undefined where nothing has changed. */
+  membersWhileOutside(): readonly LastMember[] | undefined {
+    const { expected, moves } = this.founding
+    return this.done ? undefined : expected.later.notedIn(moves.lastMembers())
+  }
+
+  linkUp(peer: UniqueAddress): void {
+    if (this.done) return
+    this.linked.set(peer.uid, peer)
+    this.founding.forget(peer.uid)
+    this.founding.linkUp(peer)
+    if (this.phase === 'seeking') this.inquire(peer)
+    else if (this.phase === 'asking' && peer.uid === this.target) this.ask()
+  }
+
+  linkDown(uid: Uid): void {
+    const peer = this.linked.get(uid)
+    // Some member had called this node in, and will not do so again: it may have removed it meanwhile, and say so. Or it has ended, which only a call shows.
+    if (
+      !this.done &&
+      peer !== undefined &&
+      (this.members.has(uid) || this.founding.expected.isAt(peer.address))
+    )
+      this.env.calls.connect('joining', peer.address)
+    this.linked.delete(uid)
+    if (!this.done) this.founding.nomination.linkDown(uid)
+    this.founding.forget(uid)
+    if (this.members.delete(uid)) this.memberHeardMs = this.env.nowMs
+    this.givenUp.delete(uid)
+    this.stranding.linkDown(uid)
+    if (uid !== this.target || this.phase !== 'asking') return
+    if (this.isPlaceHeld && !this.wasPutOff) {
+      // Making room for this node costs the link: it may be a member by now.
+      const { patienceMs } = this
+      this.allowForAnswer()
+      this.wasPutOff = this.patienceMs > patienceMs
+    }
+    this.seekAgain()
+  }
+
+  /** A member has just said that somebody else has the nodeId or the address of this node, and is not removed yet. */
+  get isPlaceHeld(): boolean {
+    return this.phase === 'asking' && this.env.nowMs < this.pendingMs + RELINKS_MS
+  }
+
+  /** `peak`: of its cluster, where the peer tells of that unasked. */
+  ack(from: Uid, founder: Uid | undefined, peak?: number): void {
+    if (this.done) return this.askAgain(from, founder)
+    if (!this.linked.has(from)) return
+    // A member that is left over looks for the next cluster, and would put off its founding with each call.
+    if (peak === 0 && this.founding.isLeftOver(from)) return
+    this.speaks(from)
+    this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress, founder)
+    if (this.phase === 'asking' && founder !== undefined && this.asked?.founder !== undefined)
+      if (this.isElsewhere(from, founder)) this.otherOffer = from
+    if (this.phase !== 'seeking') return
+    if (this.isElsewhere(from, founder)) {
+      // Making room for this node may cost the link: it would go from one cluster to the next for ever.
+      if (this.env.nowMs < this.pendingMs + RELINKS_MS) return
+      return this.startOver(this.linked.get(from)?.address, 'olderIncarnation', this.env.self)
+    }
+    if (this.asked === undefined) this.allowForAnswer()
+    this.asked = { by: from, founder, atMs: this.env.nowMs }
+    this.phase = 'asking'
+    this.target = from
+    this.heardMs = this.env.nowMs
+    this.ask()
+  }
+
+  /** Whoever asks in its last moment, and gives up, leaves a dead member behind. */
+  private allowForAnswer(): void {
+    const { nowMs, settings } = this.env
+    this.answerDueMs = nowMs + Math.min(settings.joinRetryMs, settings.joinTimeoutMs * PATIENCE_SHARE)
+    this.patienceMs = Math.max(this.patienceMs, this.answerDueMs - settings.joinTimeoutMs)
+  }
+
+  /**
+   * Whoever holds the place for half of the time may be all that is left of its cluster, and unable to make room. A node that was sent to it stays: it
+   * would go from one cluster to the next for ever.
+   */
+  private betterOffer(): Address | undefined {
+    const { nowMs, settings } = this.env
+    if (this.otherOffer === undefined || !this.isPlaceHeld) return undefined
+    const asked = this.linked.get(this.target as Uid)
+    if (asked === undefined || settings.clusterAt.some((at) => sameAddress(at, asked.address)))
+      return undefined
+    if (nowMs < this.patienceMs + settings.joinTimeoutMs / 2) return undefined
+    return this.linked.get(this.otherOffer)?.address
+  }
+
+  /** Another cluster was asked before, and may have let this incarnation in: nobody must be a member of two. */
+  private isElsewhere(from: Uid, founder: Uid | undefined): boolean {
+    // A cluster may begin anew while it makes room for this very node.
+    if (this.asked === undefined || this.asked.by === from) return false
+    if (this.asked.founder !== undefined && founder !== undefined) return this.asked.founder !== founder
+    return this.env.nowMs >= this.asked.atMs + CLUSTER_GONE_MS
+  }
+
+  nack(from: Uid, word: Extract<Message, { type: 'initJoinNack' }>): void {
+    if (!this.linked.has(from) || this.done) return
+    if (from === this.target) {
+      this.asked = undefined
+      this.seekAgain()
+    }
+    this.isClosing = word.reason === 'closing'
+    if (this.isClosing) this.speaks(from)
+    else {
+      this.members.delete(from)
+      this.founding.answered(from, word)
+    }
+    if (this.phase === 'seeking' && this.founding.isCandidate) this.canvass()
+  }
+
+  private speaks(member: Uid): void {
+    this.members.add(member)
+    this.memberHeardMs = this.env.nowMs
+  }
+
+  /** A member is verifying an older incarnation: there is a cluster, and the request is repeated. */
+  pending(from: Uid): void {
+    if (this.linked.has(from)) this.speaks(from)
+    if (from === this.target) this.heardMs = this.pendingMs = this.env.nowMs
+  }
+
+  /** True when `from` was asked for admission and grants it: the state has this node in it. Each request is granted once. */
+  expectsWelcome(from: Uid, state: Delta): boolean {
+    const asked =
+      this.mayGrantLate(from) ||
+      (this.done ? this.askedAgain.delete(from) : this.phase === 'asking' && from === this.target)
+    // A cluster that has begun anew may have the same founder, and its state must not be mixed with this one.
+    const isStranger = this.stranding.hasAsked(from) && !this.env.state.members.has(from)
+    if (isStranger && !isSameCluster(state.lineage, this.env.state.lineage)) return false
+    return asked && state.members.some((m) => m.uid === this.env.self && m.status !== 'removed')
+  }
+
+  /** This newcomer was let in by members that were left behind: it takes one for up whose successor is up there, and of whom nobody would tell it. */
+  isOutdatedBy({ members }: Delta): boolean {
+    if (this.env.selfEntry?.upNumber !== 0) return false
+    const known = new Set(members.map(({ uid }) => uid))
+    const isSucceeded = ({ uid, nodeId }: MemberEntry) =>
+      members.some((m) => m.status === 'up' && m.nodeId === nodeId && m.uid > uid)
+    return this.env.living().some((m) => m.status === 'up' && !known.has(m.uid) && isSucceeded(m))
+  }
+
+  /** A welcome that a cut has held back for a quiet time may be to a cluster that has removed this node, or has ended: it is asked for again. */
+  private mayGrantLate(from: Uid): boolean {
+    const heardMs = this.givenUp.get(from)
+    if (heardMs === undefined) return false
+    return this.done || this.env.nowMs < heardMs + this.welcomeHoldsMs
+  }
+
+  private get welcomeHoldsMs(): number {
+    return Math.max(CLUSTER_GONE_MS, this.env.settings.downing.stableAfterMs || Number.POSITIVE_INFINITY)
+  }
+
+  /** Admitted, or founder: from here on this node speaks for itself. */
+  enter(): void {
+    this.phase = 'done'
+    // Removals that it sees from now on count until all know of them, also before it has first seen all agree.
+    this.env.agreement.noteConverged()
+    const { metadata } = this.env.settings
+    if (metadata.length > 0) this.env.state.putMetadata(metadata)
+  }
+
+  /**
+   * This incarnation was let in, and removed, before it heard of either; or all have gone that could have brought it up. It is to come back as
+   * another one.
+   */
+  removed(at?: Address): void {
+    if (this.phase !== 'idle') this.startOver(at, 'removedIncarnation', this.env.self)
+  }
+
+  /** There is a cluster `at` this address: the next incarnation is to ask there, and must not help others to found one. */
+  private startOver(at: Address | undefined, reason: JoinRefusal, above: Uid | undefined): void {
+    const isClusterLater = at !== undefined && !this.done && this.founding.expected.isLater
+    const next = {
+      ...(above !== undefined && { above }),
+      ...(at !== undefined && { seeds: [at] }),
+      ...(isClusterLater && { isClusterLater }),
+    }
+    this.env.end('joinRefused', reason, next)
+  }
+
+  /** `above`: an incarnation with a higher uid is let in, also where this one was by somebody who did not live to tell. */
+  refused(from: Uid, reason: JoinRefusal, configuration: readonly string[], above: Uid | undefined): void {
+    const isAskedAgain = this.done && this.askedAgain.delete(from) && this.isFinal(above)
+    if (!isAskedAgain && (this.phase !== 'asking' || from !== this.target)) return
+    if (reason !== 'incompatibleConfiguration') {
+      this.startOver(this.linked.get(from)?.address, reason, above)
+      return
+    }
+    const { here, there } = differences(this.env.settings.configuration, configuration)
+    const by = this.linked.get(from)
+    if (this.env.settings.enforceConfiguration || !this.checked || by === undefined) {
+      this.env.end('joinRefused', `${reason}: here ${here.join(', ')}; there ${there.join(', ')}`)
+      return
+    }
+    this.checked = false
+    this.env.publish({ type: 'configurationDiffers', by, here, there })
+    this.ask()
+  }
+
+  /** For a node that was let in elsewhere. Word of that may be under way, and of the end of whoever holds its place: it has the time to join. */
+  private isFinal(above: Uid | undefined): boolean {
+    const { nowMs, settings } = this.env
+    this.refusedMs ??= nowMs
+    return above !== undefined || nowMs >= this.refusedMs + settings.joinTimeoutMs
+  }
+
+  tick(): void {
+    if (this.done) this.stranding.tick(this.startedMs)
+    if (this.phase !== 'seeking' && this.phase !== 'asking') return
+    const { nowMs, settings } = this.env
+    // It may have named the founder of the cluster that it hears no more: another process would not know that.
+    const isCutOff = !this.isClosing && nowMs >= this.memberGoneMs
+    // To the bootstrap a cluster that closes is none, and it has a timeout of its own.
+    const isNone = this.members.size === 0 || (this.isClosing && this.founding.bystanders !== undefined)
+    if (this.founding.mayFound && (isNone || isCutOff)) this.patienceMs = nowMs
+    if (nowMs >= this.patienceMs + settings.joinTimeoutMs) {
+      this.env.end('joinTimeout', this.founding.describe())
+      return
+    }
+    const better = this.betterOffer()
+    if (better !== undefined) return this.startOver(better, 'olderIncarnation', this.env.self)
+    this.foundIfDue()
+    if (this.phase === 'seeking' && nowMs >= (this.canvassAtMs ?? Number.POSITIVE_INFINITY)) this.askVoters()
+    if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return
+    this.retryAtMs = nowMs + settings.joinRetryMs
+    // A link to somebody behind a cut, or stopped, may stand for long: whoever answers first now is asked instead.
+    const isSilent =
+      nowMs >= this.heardMs + Math.min(settings.joinTimeoutMs * PATIENCE_SHARE, this.welcomeHoldsMs)
+    if (this.phase === 'asking' && isSilent) {
+      this.givenUp.set(this.target as Uid, this.heardMs)
+      this.seekAgain()
+    }
+    if (this.phase === 'asking') this.ask()
+    else if (this.phase === 'seeking') this.askAll()
+    this.callBeforeGivingUp()
+  }
+
+  /** The transport's back-off may be longer than the time that is left, and a seed may be back since the last dial. */
+  private callBeforeGivingUp(): void {
+    const { nowMs, settings } = this.env
+    const dueMs = this.patienceMs + settings.joinTimeoutMs - Math.min(RELINKS_MS, settings.joinTimeoutMs / 2)
+    if (this.phase !== 'seeking' || nowMs < dueMs || this.lastCallMs >= dueMs) return
+    this.lastCallMs = nowMs
+    const linked = new Set([...this.linked.values()].map(({ address }) => addressKey(address)))
+    for (const address of this.founding.callees())
+      if (!linked.has(addressKey(address))) this.env.calls.again(address)
+  }
+
+  nextDeadline(): number | undefined {
+    const { settings } = this.env
+    if (this.done) return this.stranding.nextDeadline(this.startedMs)
+    if (this.phase === 'idle') return undefined
+    return earliest(
+      this.retryAtMs,
+      this.patienceMs + settings.joinTimeoutMs,
+      this.phase === 'seeking' ? earliest(this.canvassAtMs, this.founding.nextDeadline()) : undefined,
+      this.memberGoneMs > this.env.nowMs ? this.memberGoneMs : undefined,
+    )
+  }
+
+  /** What others say depends on whom they have heard: while nodes start together that changes within moments. */
+  private canvass(): void {
+    const atMs = this.env.nowMs + this.canvassMs
+    if (this.canvassAtMs !== undefined || atMs >= (this.retryAtMs ?? 0)) return
+    this.canvassAtMs = atMs
+    this.canvassMs = Math.min(2 * this.canvassMs, this.env.settings.joinRetryMs)
+  }
+
+  private askVoters(): void {
+    this.canvassAtMs = undefined
+    for (const peer of this.founding.heardVoters()) this.inquire(peer)
+  }
+
+  private askAll(): void {
+    this.canvassAtMs = undefined
+    for (const peer of this.linked.values()) this.inquire(peer)
+  }
+
+  /** Each question is answered once, in order; the answer says whether the peer is a member, or whom it would have found a cluster. */
+  private inquire(peer: UniqueAddress): void {
+    if (this.founding.isSilent(peer.uid)) return
+    this.env.send(peer.uid, this.founding.questionTo(peer))
+  }
+
+  /** Admitted by members that did not live to tell the others: a newcomer asks again, one that is up is known to all. */
+  private askAgain(from: Uid, founder: Uid | undefined): void {
+    const { selfEntry, state } = this.env
+    const standing = selfEntry && standingOf(selfEntry)
+    if (standing !== 'joining' && standing !== 'weaklyUp') return
+    const isKnownThere = this.stranding.hasAsked(from)
+    const isFellow = isKnownThere && founder !== undefined && founder === state.lineage?.founder
+    if (state.living(from) === undefined && !isFellow) return
+    if (selfEntry?.status === 'leaving' && !isKnownThere)
+      return this.env.end('left', 'left; those that go on have never known it')
+    this.askedAgain.add(from)
+    this.env.send(from, { type: 'join', request: this.request() })
+  }
+
+  private request(): JoinRequest {
+    const { roles, appVersion, site, configuration, proof } = this.env.settings
+    const digest = this.checked ? digestOf(configuration) : undefined
+    return { roles, appVersion, configuration: digest, proof, redraws: true, ...(site && { site }) }
+  }
+
+  private ask(): void {
+    this.firstAskedMs = Math.min(this.firstAskedMs, this.env.nowMs)
+    this.env.send(this.target as Uid, { type: 'join', request: this.request() })
+  }
+
+  private seekAgain(): void {
+    this.phase = 'seeking'
+    this.target = undefined
+  }
+
+  private get hearsMember(): boolean {
+    const { nowMs } = this.env
+    return nowMs < this.memberGoneMs || (this.members.size > 0 && nowMs < this.memberGivenUpMs)
+  }
+
+  /** The link to a process that is stopped stands for ever. */
+  private get memberGivenUpMs(): number {
+    return this.memberHeardMs + (this.env.settings.foundAloneAfterMs || Number.POSITIVE_INFINITY)
+  }
+
+  /** When whoever has spoken as a member last is taken for gone, or cut off: before the time to join is over. */
+  private get memberGoneMs(): number {
+    return this.memberHeardMs + Math.min(CLUSTER_GONE_MS, this.env.settings.joinTimeoutMs / 2)
+  }
+
+  private foundIfDue(): void {
+    if (this.phase !== 'seeking') return
+    const why = this.founding.decide(this.hearsMember)
+    if (why !== undefined) return this.found(why)
+    if (this.hearsMember && this.env.nowMs >= this.memberGoneMs) {
+      const silent = [...this.members].flatMap((uid) => this.linked.get(uid)?.address ?? [])
+      this.founding.waitsFor(silent, this.memberGivenUpMs)
+    }
+    if (!this.founding.votes.asksAgain) return
+    this.founding.votes.asksAgain = false
+    this.askVoters()
+  }
+
+  /**
+   * The first member of a new cluster is up at once, so that the oldest is determined before anybody else comes in; unless
+   * the first ones are to come up together.
+   */
+  private found(why: string): void {
+    const { self, roles, appVersion, site } = this.env.settings
+    const alone = this.env.isEnough([{ uid: self.uid, status: 'up', roles }])
+    // From its first word on it goes before a member that is left over from the last cluster, which has no peak.
+    this.env.state.lineage = { generation: 0, founder: self.uid, peak: alone ? 1 : 0 }
+    this.env.state.addMember({
+      uid: self.uid,
+      nodeId: self.nodeId,
+      address: self.address,
+      roles,
+      appVersion,
+      site,
+      status: alone ? 'up' : 'joining',
+      upNumber: alone ? 1 : 0,
+      cause: 'none',
+      downReason: 'none',
+    })
+    const peers = this.founding.returning()
+    const returning = [...new Set(peers.map(({ nodeId }) => nodeId))]
+    const newestUid = peers
+      .map(({ uid }) => uid)
+      .sort()
+      .at(-1)
+    this.env.publish({
+      type: 'clusterFounded',
+      why,
+      ...(newestUid !== undefined && { returning, newestUid }),
+    })
+    // Whoever grants admission only now belongs to another cluster: its state must not be mixed with this one.
+    this.givenUp.clear()
+    this.enter()
+  }
+}

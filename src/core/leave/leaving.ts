@@ -1,0 +1,91 @@
+/** How this node's own membership ends, and how it parts from members that leave. */
+
+import { type Env, earliest } from '../context/context.js'
+import type { Links } from '../gossip/gossip-links.js'
+import type { Uid } from '../model/address.js'
+import type { TerminationReason } from '../model/model.js'
+
+/** How long an exiting node waits to see its own removal before it goes without. */
+const EXIT_WAIT_MS = 5000
+
+/** How long a link to a member that has left is kept, so that it learns of its removal. */
+const FAREWELL_MS = 2000
+
+export class Departure {
+  private readonly env: Env
+  private readonly links: Links
+  private readonly farewells = new Map<Uid, number>()
+  private seenVersion = -1
+  private exitingSinceMs: number | undefined
+  /** This node has nothing left to finish. */
+  private ready: boolean
+
+  constructor(env: Env, links: Links) {
+    this.env = env
+    this.links = links
+    this.ready = env.settings.holdExit !== true
+  }
+
+  /** What the shell does on its way out is done. */
+  finish(): void {
+    this.ready = true
+  }
+
+  /** Says that this exiting node has finished, which lets the leader remove it. True when it has just said so. */
+  confirmExit(): boolean {
+    const own = this.env.state.ownPresence
+    if (!this.ready || this.env.selfEntry?.status !== 'exiting') return false
+    if (own.exitConfirmed) return false
+    this.env.state.putPresence({ ...own, exitConfirmed: true })
+    this.exitingSinceMs = this.env.nowMs
+    return true
+  }
+
+  /**
+   * Of a node that is down: it has stopped, and others count it no more. The word goes out with all that this node knows, since whoever
+   * counts without it must know what it has agreed to.
+   */
+  sayLastWord(): void {
+    const { state, selfEntry, agreement } = this.env
+    if (selfEntry?.status !== 'down') return
+    const isVoteless =
+      selfEntry.downReason === 'operator' && agreement.giveUpVote((uid) => !this.env.isUnreachable(uid))
+    state.putPresence({ ...state.ownPresence, exitConfirmed: true, ...(isVoteless && { isVoteless }) })
+  }
+
+  /** Links to members that have left are kept a little, so that they learn of it, and then let go. */
+  bidFarewell(): void {
+    const { env } = this
+    const version = env.state.membersVersion + this.links.version
+    if (version !== this.seenVersion) {
+      this.seenVersion = version
+      for (const { uid, cause } of env.state.tombstones()) {
+        if (cause === 'left' && this.links.peer(uid) !== undefined && !this.farewells.has(uid))
+          this.farewells.set(uid, env.nowMs + FAREWELL_MS)
+      }
+    }
+    for (const [uid, at] of this.farewells) {
+      if (env.nowMs < at) continue
+      this.farewells.delete(uid)
+      const peer = this.links.peer(uid)
+      if (peer !== undefined) env.calls.letGo(peer.address)
+    }
+  }
+
+  /** Why this membership is over: found down or removed, or waited for the removal in vain. */
+  ending(): { readonly reason: TerminationReason; readonly detail: string } | undefined {
+    const entry = this.env.selfEntry
+    if (entry === undefined) return undefined
+    if (entry.status === 'down' || entry.cause === 'downed')
+      return { reason: 'downed', detail: `marked down (${entry.downReason})` }
+    if (entry.status === 'removed') return { reason: 'left', detail: 'left the cluster gracefully' }
+    const waitedOut =
+      this.exitingSinceMs !== undefined && this.env.nowMs >= this.exitingSinceMs + EXIT_WAIT_MS
+    return waitedOut ? { reason: 'left', detail: 'left; the removal was not seen from here' } : undefined
+  }
+
+  nextDeadline(): number | undefined {
+    const exit = this.exitingSinceMs === undefined ? undefined : this.exitingSinceMs + EXIT_WAIT_MS
+    return earliest(exit, ...this.farewells.values())
+  }
+}

@@ -1,0 +1,44 @@
+/** What must hold after every step. A violation is a bug of ours, never of a peer, and therefore throws. */
+import type { Uid } from '../model/address.js'
+import type { ReplicatedState } from './replicated-state.js'
+
+export class InvariantViolation extends Error {
+  override readonly name = 'InvariantViolation'
+}
+
+/** The text is made only where it is needed: the simulator asks after each of millions of steps. */
+function must(holds: boolean, of: string, uid: Uid, what: string): void {
+  if (!holds) throw new InvariantViolation(`${of} ${uid}${what}`)
+}
+
+/** Checks the replicated state of one node. */
+export function checkInvariants(state: ReplicatedState): void {
+  for (const [uid, entry] of state.members) {
+    must(uid === entry.uid, 'member', uid, ' is filed under another uid')
+    must(
+      (entry.status === 'removed') === (entry.cause !== 'none'),
+      'member',
+      uid,
+      ': removed without a cause, or the reverse',
+    )
+    must(state.knows(entry.origin, entry.seq), 'member', uid, ': its stamp is not in the vector')
+  }
+  for (const [uid, entry] of state.rows) {
+    must(state.living(uid) !== undefined, 'rows of', uid, ', who is not a member')
+    must((state.vector.get(uid) ?? 0) >= entry.seq, 'rows of', uid, ': the stamp is not in the vector')
+    must(
+      entry.rows.every((row) => row.subject !== uid),
+      'observer',
+      uid,
+      ' accuses itself',
+    )
+  }
+  for (const [uid, entry] of [...state.metadata, ...state.broadcasts]) {
+    must(state.living(uid) !== undefined, 'words of', uid, ', who is not a member')
+    must((state.vector.get(uid) ?? 0) >= entry.seq, 'words of', uid, ': the stamp is not in the vector')
+  }
+  for (const [uid, entry] of state.presences) {
+    must(state.living(uid) !== undefined, 'presence of', uid, ', who is not a member')
+    must((state.vector.get(uid) ?? 0) >= entry.seq, 'presence of', uid, ': the stamp is not in the vector')
+  }
+}

@@ -1,0 +1,50 @@
+/**
+ * What a well-formed delta from an honest peer can contain. The wire's verifier has checked shapes and bounds; this
+ * checks meaning, so that nothing a peer sends can break an invariant of the state.
+ */
+import { NO_UID, sameAddress, type Uid } from '../model/address.js'
+import { hasOnlyRows } from '../model/entry-factories.js'
+import { CORE_LIMITS } from '../model/limits.js'
+import type { Delta, MemberEntry } from '../model/model.js'
+import type { ReplicatedState } from './replicated-state.js'
+
+type IsStamp = (origin: Uid, seq: number) => boolean
+
+export function isPlausible(state: ReplicatedState, delta: Delta): boolean {
+  if (delta.members.length > CORE_LIMITS.membersMax + CORE_LIMITS.tombstonesMax) return false
+  // Nobody else can have a stamp of ours that we have not made.
+  const own = state.vector.get(state.self) ?? 0
+  const isStamp: IsStamp = (origin, seq) =>
+    origin !== NO_UID && seq > 0 && seq <= (origin === state.self ? own : CORE_LIMITS.sequenceMax)
+  return areRowsSound(delta.rows, isStamp) && (hasOnlyRows(delta) || areOthersSound(state, delta, isStamp))
+}
+
+function areRowsSound(entries: Delta['rows'], isStamp: IsStamp): boolean {
+  for (let i = 0; i < entries.length; i++) {
+    const { observer, seq, rows } = entries[i]!
+    if (!isStamp(observer, seq)) return false
+    for (let j = 0; j < rows.length; j++) if (rows[j]!.subject === observer) return false
+  }
+  return true
+}
+
+function areOthersSound(state: ReplicatedState, delta: Delta, isStamp: IsStamp): boolean {
+  return (
+    delta.vector.every(([, seq]) => seq <= CORE_LIMITS.sequenceMax) &&
+    delta.members.every((entry) => isStamp(entry.origin, entry.seq) && isSound(state, entry)) &&
+    delta.presences.every((entry) => isStamp(entry.uid, entry.seq)) &&
+    delta.metadata.every((entry) => isStamp(entry.uid, entry.seq)) &&
+    delta.broadcasts.every((entry) => isStamp(entry.uid, entry.seq))
+  )
+}
+
+/** A removal has a cause and nothing else has; an incarnation never changes its node or its address. */
+function isSound(state: ReplicatedState, entry: MemberEntry): boolean {
+  if ((entry.status === 'removed') !== (entry.cause !== 'none')) return false
+  const known = state.members.get(entry.uid)
+  return (
+    known === undefined ||
+    known === entry ||
+    (known.nodeId === entry.nodeId && sameAddress(known.address, entry.address))
+  )
+}
