@@ -1,6 +1,6 @@
 /** The options of `joinCluster` as a table: those of the member, and of what stands around it. */
 import { resolveBootstrapOptions } from './bootstrap/options.js'
-import { describeOptions as describeMember, type OptionDescription } from './cluster/describe-options.js'
+import { describeOptions as describeMember, type OptionDescription } from './cluster/options/describe.js'
 import { formatAddress } from './core/model/address.js'
 import { checkAround, type JoinOptions } from './join-options.js'
 import { resolveManagementOptions } from './operate/management/options.js'

@@ -8,8 +8,10 @@ export type { BootstrapOptions } from './bootstrap/options.js'
 export type { ClientEvent, ClusterClient, ConnectOptions } from './client/client.js'
 export { connectCluster } from './client/connect-cluster.js'
 export type { DeathWatchHandle, Termination, WatchOptions } from './cluster/death-watches.js'
-export type { OptionDescription } from './cluster/describe-options.js'
 export { DetectionInfeasibleError } from './cluster/detection/infeasible.js'
+export type { ClusterExplanation, Explained } from './cluster/diagnostics/explanation.js'
+export type { Health } from './cluster/diagnostics/health.js'
+export type { LaneFacts } from './cluster/diagnostics/lane-facts.js'
 export type {
   Closed,
   DiagnosticsMessage,
@@ -17,11 +19,8 @@ export type {
   ShellEvent,
   ShellEventType,
   StreamItem,
-} from './cluster/events.js'
-export type { ExitTask } from './cluster/exit-tasks.js'
-export type { ClusterExplanation, Explained } from './cluster/explanation.js'
-export type { Health } from './cluster/health.js'
-export type { LaneFacts } from './cluster/lane-facts.js'
+} from './cluster/events/events.js'
+export type { JoinTrace, LeaveTrace } from './cluster/events/tracing.js'
 export { type FileLeaseOptions, fileLease } from './cluster/lease/file-lease.js'
 export type { Lease, LeaseReply } from './cluster/lease/lease.js'
 export {
@@ -30,8 +29,10 @@ export {
   leaseMajority,
 } from './cluster/lease/lease-majority.js'
 export { type MemoryLeaseOptions, memoryLease } from './cluster/lease/memory-lease.js'
-export type { NodeReference } from './cluster/member-lookup.js'
+export type { ExitTask } from './cluster/lifecycle/exit-tasks.js'
 export type { EventsOptions, LeaveOptions, SendToAllOptions, ShutdownOptions } from './cluster/membership.js'
+export type { NodeReference } from './cluster/messaging/member-lookup.js'
+export type { OptionDescription } from './cluster/options/describe.js'
 export {
   downAll,
   keepMajority,
@@ -39,8 +40,7 @@ export {
   keepReferee,
   staticQuorum,
   unsafeAutoDown,
-} from './cluster/strategies.js'
-export type { JoinTrace, LeaveTrace } from './cluster/tracing.js'
+} from './cluster/options/strategies.js'
 export type { WaitOptions } from './cluster/waits.js'
 export type { DataCenter } from './core/data-centers/model.js'
 export { indirectVerdict } from './core/downing/strategies/indirectly-connected.js'

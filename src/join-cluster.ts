@@ -2,13 +2,14 @@
  * `joinCluster`: a member, with what may stand around it. The management server answers from before the node has joined until it
  * has closed; the bootstrap finds the seeds where none are known.
  */
-import { describeOptions } from './cluster/describe-options.js'
-import { systemGauges } from './cluster/gauges.js'
+
+import { systemGauges } from './cluster/diagnostics/os-resources.js'
+import type { LastMembersKeeper } from './cluster/founding/last-members.js'
 import { type JoinEnvironment, startMember } from './cluster/join-as-member.js'
-import type { LastMembersKeeper } from './cluster/last-members.js'
 import type { MemberNode } from './cluster/member-node.js'
-import type { Known } from './cluster/member-options.js'
 import type { Membership } from './cluster/membership.js'
+import { describeOptions } from './cluster/options/describe.js'
+import type { Known } from './cluster/options/member-options.js'
 import { checkAround, type JoinOptions } from './join-options.js'
 import { FaultFeed } from './services/storage/faults.js'
 import { membersFileIn } from './services/storage/members-file.js'

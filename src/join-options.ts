@@ -1,6 +1,6 @@
 /** What `joinCluster` takes beside the options of a member. */
 import type { BootstrapOptions } from './bootstrap/options.js'
-import type { MemberOptions } from './cluster/member-options.js'
+import type { MemberOptions } from './cluster/options/member-options.js'
 import type { ManagementOptions } from './operate/management/options.js'
 import { type Check, callable, flag, text } from './options/checks.js'
 import { InvalidOptionError } from './options/invalid-option.js'

@@ -5,9 +5,9 @@
  */
 import './node-version.js'
 
-export type { BeatEvent, BeatListener } from './cluster/beat-record.js'
 export type { AccuracySeen, DetectionReport, PeerQuality, ShadowQuality } from './cluster/detection/report.js'
-export type { Shortage, SnapshotFacts } from './cluster/explanation.js'
+export type { Shortage, SnapshotFacts } from './cluster/diagnostics/explanation.js'
+export type { BeatEvent, BeatListener } from './cluster/diagnostics/heartbeat-recorder.js'
 export type { Operator } from './cluster/operator.js'
 export type { WhatIf } from './core/downing/decide-all.js'
 export type {

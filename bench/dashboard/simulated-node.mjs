@@ -1,8 +1,8 @@
 // One node of a simulated cluster, as the management server knows a live one: production machine, events and explanations, in virtual time.
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { DetectionKeeper } from '../../dist/cluster/detection/keeper.js'
-import { EventHub } from '../../dist/cluster/event-hub.js'
-import { explanationOf } from '../../dist/cluster/explanation.js'
+import { DetectionKeeper } from '../../dist/cluster/detection/controller.js'
+import { explanationOf } from '../../dist/cluster/diagnostics/explanation.js'
+import { EventHub } from '../../dist/cluster/events/hub.js'
 import { decideAll } from '../../dist/core/downing/decide-all.js'
 import { keepMajority } from '../../dist/core/downing/strategies/keep-majority.js'
 import { Simulation } from '../../dist/lab/sim/simulation.js'

@@ -1,7 +1,8 @@
 /** What an agent prints: one line for each event, for people or for programs. */
-import { eventJson, wallClockMs } from '../cluster/event-json.js'
-import { type EventText, eventText } from '../cluster/event-text.js'
-import type { ShellEvent } from '../cluster/events.js'
+
+import type { ShellEvent } from '../cluster/events/events.js'
+import { eventJson, wallClockMs } from '../cluster/events/json.js'
+import { type EventText, eventText } from '../cluster/text/events.js'
 
 export type Line =
   | Exclude<ShellEvent, { type: 'listening' }>

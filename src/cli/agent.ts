@@ -2,8 +2,8 @@
  * One node as a process: prints what happens, leaves when asked to, and ends with a code that a supervisor can act on.
  */
 import diagnostics from 'node:diagnostics_channel'
-import { EVENT_CHANNEL } from '../cluster/event-hub.js'
-import type { Closed, DiagnosticsMessage } from '../cluster/events.js'
+import type { Closed, DiagnosticsMessage } from '../cluster/events/events.js'
+import { EVENT_CHANNEL } from '../cluster/events/hub.js'
 import type { Membership } from '../cluster/membership.js'
 import { formatAddress } from '../core/model/address.js'
 import { isSkeinError } from '../errors.js'

@@ -1,6 +1,7 @@
 /** A process that asks a cluster without being a member, as users hold it. */
-import type { NodeReference } from '../cluster/member-lookup.js'
+
 import type { Membership } from '../cluster/membership.js'
+import type { NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../cluster/waits.js'
 import type { Member } from '../core/model/model.js'
 import type { MessagingEvent } from '../messaging/endpoint.js'

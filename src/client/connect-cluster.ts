@@ -1,5 +1,5 @@
 /** `connectCluster`: a transport without membership, whose peers are the members that a contact tells of. */
-import { JoinDiary } from '../cluster/join-failure.js'
+import { JoinDiary } from '../cluster/lifecycle/join-failure.js'
 import { type Address, formatAddress } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'

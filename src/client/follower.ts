@@ -1,5 +1,5 @@
 /** Follows the membership by way of one member, the contact, and looks for another when that one fails, leaves, or may be cut off from the rest. */
-import { VIEW_TOPIC, type View } from '../cluster/view-service.js'
+import { VIEW_TOPIC, type View } from '../cluster/messaging/client-views.js'
 import { isUid, type Uid } from '../core/model/address.js'
 import type { Member } from '../core/model/model.js'
 import { isSkeinError } from '../errors.js'

@@ -1,7 +1,7 @@
 /** A client on its transport: messaging as on a member, over the members that its follower knows. */
 import { type InspectOptions, inspect } from 'node:util'
-import { LinkWishes } from '../cluster/link-wishes.js'
-import { findMember, type NodeReference } from '../cluster/member-lookup.js'
+import { LinkWishes } from '../cluster/lifecycle/link-refs.js'
+import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../cluster/waits.js'
 import type { Address, Uid } from '../core/model/address.js'
 import type { Member } from '../core/model/model.js'

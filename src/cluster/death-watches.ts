@@ -2,7 +2,7 @@
 import type { Uid, UniqueAddress } from '../core/model/address.js'
 import type { Input } from '../core/model/machine-io.js'
 import type { TerminationCause } from '../core/model/model.js'
-import { Deferred } from './deferred.js'
+import { Deferred } from '../time/deferred.js'
 
 export interface WatchOptions {
   /**

@@ -1,7 +1,7 @@
 /** What those ask of a node who run it, or measure it; a service needs none of it. */
 import type { WhatIf } from '../core/downing/decide-all.js'
 import type { Troubles } from '../core/view/troubles.js'
-import type { BeatListener } from './beat-record.js'
+import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 
 export interface Operator {
   /** For how long members have been unreachable or stalled, and convergence blocked. Cheap in a cluster of any size. */

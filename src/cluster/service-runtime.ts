@@ -5,7 +5,7 @@ import type { Handler } from '../messaging/messaging.js'
 import type { Reach } from '../messaging/reach.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
-import type { ShellEvent } from './events.js'
+import type { ShellEvent } from './events/events.js'
 import type { Membership } from './membership.js'
 
 export type { Affiliation }

@@ -6,10 +6,10 @@ import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { refuseUnknownEvent } from '../options/spelling.js'
 import type { ShellClock } from '../time/clock.js'
-import { SHELL_LIMITS } from './defaults.js'
-import type { EventHub } from './event-hub.js'
-import { EVENT_TYPES } from './event-types.js'
-import type { EventOf, ShellEventType } from './events.js'
+import type { EventOf, ShellEventType } from './events/events.js'
+import type { EventHub } from './events/hub.js'
+import { EVENT_TYPES } from './events/types.js'
+import { SHELL_LIMITS } from './limits.js'
 
 export interface WaitOptions {
   /** Rejects with `ERR_SKEIN_TIMEOUT` after so long. Default: waits for as long as the node runs. */

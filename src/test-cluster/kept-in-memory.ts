@@ -2,7 +2,7 @@
  * What outlives the processes of a test cluster: the disk of each machine, and a store of objects that all reach, also across a cut. A process
  * writes to them until it has crashed, so that nothing is kept of what it does while it is cleared away.
  */
-import type { LastMembersKeeper } from '../cluster/last-members.js'
+import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
 import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
 import type { ObjectStore, StoredObject } from '../services/snapshots/object-store.js'

@@ -1,6 +1,5 @@
 /** One process of a test cluster: a node from its start to its end. A restart is another one on the same machine. */
 
-import { Deferred } from '../cluster/deferred.js'
 import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
 import { type JoinOptions, joinRemembering } from '../join-cluster.js'
@@ -8,6 +7,7 @@ import { callable, text } from '../options/checks.js'
 import { objectSnapshots } from '../services/snapshots/object-snapshots.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import type { Cluster } from '../skein-node.js'
+import { Deferred } from '../time/deferred.js'
 import type { BucketInMemory, DiskInMemory } from './kept-in-memory.js'
 import { ProcessClock } from './process-clock.js'
 import type { TestCluster, TestNodeOptions } from './test-cluster.js'

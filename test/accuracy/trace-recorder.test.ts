@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { BeatEvent } from '../../src/cluster/beat-record.js'
+import type { BeatEvent } from '../../src/cluster/diagnostics/heartbeat-recorder.js'
 import { readTraceFile, TraceWriter } from '../../src/lab/accuracy/trace/trace-file.js'
 import { type BeatBatch, TraceRecorder } from '../../src/lab/accuracy/trace/trace-recorder.js'
 

@@ -6,7 +6,7 @@ import { type AgentFlags, agentCommand, joinOptions } from '../../src/cli/agent-
 import { misplacedFlag } from '../../src/cli/downing-flags.js'
 import { entranceFault } from '../../src/cli/management-flags.js'
 import { whole } from '../../src/cli/whole.js'
-import { resolveOptions } from '../../src/cluster/resolve-options.js'
+import { resolveOptions } from '../../src/cluster/options/resolve.js'
 
 const BASE: AgentFlags = { cluster: 'orders', listen: '127.0.0.1:7355', transport: 'net', json: false }
 

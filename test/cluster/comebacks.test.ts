@@ -1,9 +1,9 @@
 /** Which endings a node comes back from, and what it remembers for that. */
 
 import { describe, expect, it, vi } from 'vitest'
-import { Comebacks } from '../../src/cluster/comebacks.js'
-import { lastMembersOf, othersOf } from '../../src/cluster/last-members.js'
-import { MembersMemory } from '../../src/cluster/members-memory.js'
+import { lastMembersOf, othersOf } from '../../src/cluster/founding/last-members.js'
+import { MembersMemory } from '../../src/cluster/founding/members-memory.js'
+import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import type { LastMember } from '../../src/core/model/settings.js'
 import { silent } from '../../src/options/network.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'

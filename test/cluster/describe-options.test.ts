@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { describeOptions } from '../../src/cluster/describe-options.js'
+import { describeOptions } from '../../src/cluster/options/describe.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 
 describe('describeOptions', () => {

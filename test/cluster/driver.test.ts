@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { type DrivenMachine, Driver, type DriverOutlet } from '../../src/cluster/driver.js'
+import { type DrivenMachine, Driver, type DriverOutlet } from '../../src/cluster/lifecycle/driver.js'
 import type { Observation } from '../../src/core/downing/strategy.js'
 import type { Effect, Input } from '../../src/core/model/machine-io.js'
 import type { ClusterEvent, ClusterState, Member, Message } from '../../src/core/model/model.js'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { durationText } from '../../src/cluster/duration-text.js'
-import { explanationOf } from '../../src/cluster/explanation.js'
+import { explanationOf } from '../../src/cluster/diagnostics/explanation.js'
+import { durationText } from '../../src/cluster/text/duration.js'
 import type { ClusterFacts, MemberFacts } from '../../src/core/view/explain.js'
 import { aMember } from './views.js'
 

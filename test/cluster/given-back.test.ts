@@ -1,13 +1,18 @@
 /** Small parts of a node that are used again and again: the next time is like the first, and nothing stays. */
 import { describe, expect, it } from 'vitest'
-import { Comebacks } from '../../src/cluster/comebacks.js'
-import { CounterSums } from '../../src/cluster/counter-sums.js'
-import { VerdictTally } from '../../src/cluster/detection/verdict-tally.js'
-import { type DrivenMachine, Driver, type DriverOutlet, type MessageCodec } from '../../src/cluster/driver.js'
-import { EventHub } from '../../src/cluster/event-hub.js'
-import { ExitTasks } from '../../src/cluster/exit-tasks.js'
-import { LinkWishes } from '../../src/cluster/link-wishes.js'
-import { MembersMemory } from '../../src/cluster/members-memory.js'
+import { VerdictTally } from '../../src/cluster/detection/false-positives.js'
+import { CounterSums } from '../../src/cluster/diagnostics/counter-sums.js'
+import { EventHub } from '../../src/cluster/events/hub.js'
+import { MembersMemory } from '../../src/cluster/founding/members-memory.js'
+import {
+  type DrivenMachine,
+  Driver,
+  type DriverOutlet,
+  type MessageCodec,
+} from '../../src/cluster/lifecycle/driver.js'
+import { ExitTasks } from '../../src/cluster/lifecycle/exit-tasks.js'
+import { LinkWishes } from '../../src/cluster/lifecycle/link-refs.js'
+import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import { formatAddress } from '../../src/core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import type { LastMember } from '../../src/core/model/settings.js'

@@ -1,12 +1,12 @@
 /** One incarnation from its start to its end: what it tells its machine and its user, and when. */
 
 import { describe, expect, it, vi } from 'vitest'
-import { SHELL_LIMITS } from '../../src/cluster/defaults.js'
-import { Deferred } from '../../src/cluster/deferred.js'
-import type { FindSeeds } from '../../src/cluster/incarnations.js'
 import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
+import type { FindSeeds } from '../../src/cluster/lifecycle/supervisor.js'
+import { SHELL_LIMITS } from '../../src/cluster/limits.js'
 import type { Address } from '../../src/core/model/address.js'
+import { Deferred } from '../../src/time/deferred.js'
 import { joining, member, OTHER, OWN, starting } from './scripted-node.js'
 import { nextUncaught } from './support.js'
 import { aMember } from './views.js'

@@ -1,9 +1,9 @@
 /** What passes from one incarnation of a node to the next, and what its user may do in between. */
 
 import { describe, expect, it, vi } from 'vitest'
-import { Deferred } from '../../src/cluster/deferred.js'
 import type { ClusterEvent } from '../../src/core/model/model.js'
 import type { LastMember } from '../../src/core/model/settings.js'
+import { Deferred } from '../../src/time/deferred.js'
 import { checkTls } from '../../src/transport/tls-options.js'
 import type { PeerStatus } from '../../src/transport/transport.js'
 import { Authority } from '../transport/tls-certificates.js'

@@ -1,7 +1,7 @@
 /** What whoever could not join is told. */
 
 import { expect, it } from 'vitest'
-import { attemptText, JoinDiary, joinFailure } from '../../src/cluster/join-failure.js'
+import { attemptText, JoinDiary, joinFailure } from '../../src/cluster/lifecycle/join-failure.js'
 import type { TransportEvent } from '../../src/transport/transport.js'
 import { aMember } from './views.js'
 

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net'
 import { afterEach, describe, expect, it } from 'vitest'
-import type { StreamItem } from '../../src/cluster/events.js'
+import type { StreamItem } from '../../src/cluster/events/events.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'

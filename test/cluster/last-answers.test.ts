@@ -1,7 +1,7 @@
 /** What a member that leaves has taken, and what those get who have asked it. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { finishAnswers } from '../../src/cluster/last-answers.js'
-import { MemberMessaging } from '../../src/cluster/member-messaging.js'
+import { finishAnswers } from '../../src/cluster/lifecycle/request-drain.js'
+import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { addEndpoint, bytesOf, type EndpointNode, textOf } from '../messaging/endpoint-world.js'

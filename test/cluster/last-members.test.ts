@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { lastMembersOf, othersOf, withFormer } from '../../src/cluster/last-members.js'
+import { lastMembersOf, othersOf, withFormer } from '../../src/cluster/founding/last-members.js'
 import type { LastMember } from '../../src/core/model/settings.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 

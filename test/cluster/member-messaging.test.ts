@@ -1,6 +1,6 @@
 /** Broadcasts of which one member cannot be sent its part. */
 import { describe, expect, it } from 'vitest'
-import { MemberMessaging } from '../../src/cluster/member-messaging.js'
+import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
 import { DATA_LIMITS } from '../../src/transport/limits.js'
 import { addEndpoint, bytesOf, type EndpointNode, eventsOf } from '../messaging/endpoint-world.js'

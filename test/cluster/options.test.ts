@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { leaseMajority } from '../../src/cluster/lease/lease-majority.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
-import type { MemberOptions } from '../../src/cluster/member-options.js'
-import { resolveOptions } from '../../src/cluster/resolve-options.js'
+import type { MemberOptions } from '../../src/cluster/options/member-options.js'
+import { resolveOptions } from '../../src/cluster/options/resolve.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { keepReferee } from '../../src/core/downing/strategies/keep-referee.js'
 import {

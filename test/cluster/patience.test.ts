@@ -1,7 +1,7 @@
 /** Of several that have a wish the least patient decides, and options that follow others move with them. */
 import { expect, it } from 'vitest'
 import { DeathWatches } from '../../src/cluster/death-watches.js'
-import { resolveOptions } from '../../src/cluster/resolve-options.js'
+import { resolveOptions } from '../../src/cluster/options/resolve.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import type { Input } from '../../src/core/model/machine-io.js'
 

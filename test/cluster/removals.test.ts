@@ -1,8 +1,8 @@
 /** Waiting for a removal leaves nothing behind, however it ends. */
 import { expect, it } from 'vitest'
-import { EventHub, type Listener } from '../../src/cluster/event-hub.js'
-import type { ShellEventType } from '../../src/cluster/events.js'
-import { Removals } from '../../src/cluster/removals.js'
+import type { ShellEventType } from '../../src/cluster/events/events.js'
+import { EventHub, type Listener } from '../../src/cluster/events/hub.js'
+import { Removals } from '../../src/cluster/removal-waits.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
 import { silent } from '../../src/options/network.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'

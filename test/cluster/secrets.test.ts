@@ -1,7 +1,7 @@
 /** A secret that does not fit is told as that on both sides, with who it is and what to do. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { eventText } from '../../src/cluster/event-text.js'
-import type { EventOf } from '../../src/cluster/events.js'
+import type { EventOf } from '../../src/cluster/events/events.js'
+import { eventText } from '../../src/cluster/text/events.js'
 import { formatAddress } from '../../src/core/model/address.js'
 import type { SecretMismatch } from '../../src/transport/transport.js'
 import { Nodes, type TransportName, waitFor } from './support.js'

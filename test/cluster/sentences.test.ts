@@ -1,9 +1,9 @@
 /** The level of each event, and the facts that its sentence, or that of an explanation, must have. */
 
 import { describe, expect, it } from 'vitest'
-import { blockersText, eventText, nodeText } from '../../src/cluster/event-text.js'
-import type { ShellEvent } from '../../src/cluster/events.js'
-import { ExplainText } from '../../src/cluster/explain-text.js'
+import type { ShellEvent } from '../../src/cluster/events/events.js'
+import { blockersText, eventText, nodeText } from '../../src/cluster/text/events.js'
+import { ExplainText } from '../../src/cluster/text/explain.js'
 import type { ClusterFacts, MemberFacts } from '../../src/core/view/explain.js'
 import { aMember } from './views.js'
 

@@ -1,9 +1,9 @@
 /** Real nodes in one process: quick timings, waiting with generous bounds, and nothing left behind. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ShellEventType } from '../../src/cluster/events.js'
+import type { ShellEventType } from '../../src/cluster/events/events.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
-import type { MemberOptions } from '../../src/cluster/member-options.js'
 import type { Membership } from '../../src/cluster/membership.js'
+import type { MemberOptions } from '../../src/cluster/options/member-options.js'
 import { type Address, formatAddress } from '../../src/core/model/address.js'
 import type { ClusterState } from '../../src/core/model/model.js'
 import type { Logger, TransportFactory } from '../../src/options/types.js'

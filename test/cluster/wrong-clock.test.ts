@@ -1,6 +1,6 @@
 /** A node whose clock was wrong gets in all the same: it draws again above what it is told. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { Comebacks } from '../../src/cluster/comebacks.js'
+import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { Nodes, waitFor } from './support.js'
 

@@ -1,6 +1,6 @@
 /** Who watches a node hears what happens there, whether it reads in time or not. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { EventHub } from '../../src/cluster/event-hub.js'
+import { EventHub } from '../../src/cluster/events/hub.js'
 import { follow } from '../../src/operate/control-socket/client.js'
 import { SocketEventFeed } from '../../src/operate/control-socket/event-feed.js'
 import { aMember, aState } from '../cluster/views.js'

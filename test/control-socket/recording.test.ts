@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import type { BeatEvent, BeatListener } from '../../src/cluster/beat-record.js'
+import type { BeatEvent, BeatListener } from '../../src/cluster/diagnostics/heartbeat-recorder.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { record } from '../../src/operate/control-socket/client.js'
 import { waitFor } from '../cluster/support.js'

@@ -1,7 +1,7 @@
 /** What a service stands on, in virtual time: the test says who is a member, and what happens. */
 import { EventEmitter } from 'node:events'
 import { vi } from 'vitest'
-import type { ShellEvent } from '../../src/cluster/events.js'
+import type { ShellEvent } from '../../src/cluster/events/events.js'
 import type { ServiceRuntime } from '../../src/cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
 import type { BorrowedBytes, Handler, MessageContext } from '../../src/messaging/messaging.js'

@@ -1,6 +1,6 @@
 /** Views are counted from events alone: who agrees, since when, and who was accused without a reason. */
 import { beforeEach, describe, expect, it } from 'vitest'
-import type { ShellEvent } from '../../src/cluster/events.js'
+import type { ShellEvent } from '../../src/cluster/events/events.js'
 import type { Member } from '../../src/core/model/model.js'
 import { Observer } from '../../src/lab/load/observer.js'
 

@@ -1,7 +1,7 @@
 /** Who follows the events of a node gets each of them once, however often somebody came and went before. */
 import diagnostics from 'node:diagnostics_channel'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { EVENT_CHANNEL, EventHub } from '../../src/cluster/event-hub.js'
+import { EVENT_CHANNEL, EventHub } from '../../src/cluster/events/hub.js'
 import { type Medium, SharedEventFeed, type Subscriber } from '../../src/operate/management/event-feed.js'
 import { MANAGEMENT_LIMITS } from '../../src/operate/management/limits.js'
 import { Mishaps } from '../../src/operate/management/mishaps.js'

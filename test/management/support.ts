@@ -2,7 +2,7 @@
 import diagnostics from 'node:diagnostics_channel'
 import { connect, type Socket } from 'node:net'
 import { WebSocket } from 'ws'
-import { EVENT_CHANNEL } from '../../src/cluster/event-hub.js'
+import { EVENT_CHANNEL } from '../../src/cluster/events/hub.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import type { Controlled } from '../../src/operate/control-socket/commands.js'
 import type { ManagementExtras } from '../../src/operate/management/answers.js'

@@ -1,10 +1,10 @@
 import { context, SpanStatusCode, trace } from '@opentelemetry/api'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Deferred } from '../../src/cluster/deferred.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { METRICS } from '../../src/operate/metrics/catalogue.js'
 import { meterCluster, type Traced, traceClusters } from '../../src/operate/otel/index.js'
+import { Deferred } from '../../src/time/deferred.js'
 import { Nodes, waitFor } from '../cluster/support.js'
 import { AsyncContexts, memoryMetrics, memorySpans } from './support.js'
 

@@ -2,7 +2,7 @@
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { EventOf } from '../../src/cluster/events.js'
+import type { EventOf } from '../../src/cluster/events/events.js'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
 import type { SnapshotClaim } from '../../src/services/snapshots/snapshot-store.js'
 import { folderOf, snapshotFile } from '../../src/services/snapshots/unit-files.js'

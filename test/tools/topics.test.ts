@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import type { ShellEvent } from '../../src/cluster/events.js'
+import type { ShellEvent } from '../../src/cluster/events/events.js'
 import type { BorrowedBytes } from '../../src/messaging/messaging.js'
 import { framed } from '../../src/services/topics/framed.js'
 import { TOOLS_LIMITS } from '../../src/services/topics/limits.js'

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import type { EventOf } from '../../src/cluster/events.js'
+import type { EventOf } from '../../src/cluster/events/events.js'
 import { isSkeinError } from '../../src/errors.js'
 import { NotTaken } from '../../src/messaging/failures.js'
 import type { Handler } from '../../src/messaging/messaging.js'

@@ -1,7 +1,7 @@
 /** What a service stands on, in the test's hands: members, events, requests, the directory and the clock. */
 import { EventEmitter } from 'node:events'
 import { onTestFinished } from 'vitest'
-import type { ShellEvent } from '../../src/cluster/events.js'
+import type { ShellEvent } from '../../src/cluster/events/events.js'
 import type { ServiceRuntime } from '../../src/cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
 import { SkeinError } from '../../src/errors.js'

@@ -1,6 +1,6 @@
 /** Entities and units on real nodes, as those see them who send them messages. */
 import { expect, test } from 'vitest'
-import type { EventOf } from '../../src/cluster/events.js'
+import type { EventOf } from '../../src/cluster/events/events.js'
 import { type Cluster, type Entity, manual, type Sharded } from '../../src/index.js'
 import { waitFor } from '../cluster/support.js'
 import { realNodes } from './real-nodes.js'

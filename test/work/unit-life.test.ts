@@ -1,6 +1,6 @@
 /** One unit, its store and its clock in the test's hands. */
 import { describe, expect, test } from 'vitest'
-import type { ShellEvent } from '../../src/cluster/events.js'
+import type { ShellEvent } from '../../src/cluster/events/events.js'
 import type { ServiceRuntime } from '../../src/cluster/service-runtime.js'
 import { SkeinError } from '../../src/errors.js'
 import { NotTaken } from '../../src/messaging/failures.js'

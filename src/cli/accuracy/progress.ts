@@ -1,5 +1,5 @@
 /** How far `skein accuracy` is, on a terminal. */
-import { durationText } from '../../cluster/duration-text.js'
+import { durationText } from '../../cluster/text/duration.js'
 import { StatusLine } from '../status-line.js'
 import type { Job } from './jobs.js'
 

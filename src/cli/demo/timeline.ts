@@ -3,7 +3,7 @@
  * changes. Anywhere else the table is printed after the lines that changed it, and there is no ANSI at all.
  */
 
-import { eventText } from '../../cluster/event-text.js'
+import { eventText } from '../../cluster/text/events.js'
 import type { Line } from '../agent-lines.js'
 import { type Paint as PaintText, painter, visibleLength } from '../style.js'
 import type { DemoAgent, Stamped } from './demo-agent.js'

@@ -1,5 +1,5 @@
 /** How the cluster is doing while it is tested, on a terminal. */
-import { durationText } from '../../cluster/duration-text.js'
+import { durationText } from '../../cluster/text/duration.js'
 import type { Pulse } from '../../lab/load/host-protocol.js'
 import { StatusLine } from '../status-line.js'
 

@@ -1,5 +1,5 @@
 /** What `skein load` tells people of one scenario. */
-import { durationText } from '../../cluster/duration-text.js'
+import { durationText } from '../../cluster/text/duration.js'
 import type { Growth } from '../../lab/load/growth.js'
 import type { Summary } from '../../lab/load/report/report-data.js'
 import type { CallFigures, HostFacts, LoadResult, UserFigures, Verdict } from '../../lab/load/result.js'

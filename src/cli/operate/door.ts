@@ -1,6 +1,6 @@
 /** The way to an agent: its control socket on this machine, or a management server anywhere. Commands see no difference. */
 
-import type { Closed } from '../../cluster/events.js'
+import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
 import type { AgentDoor } from './agent-door.js'
 import { findAgent } from './find-agent.js'

@@ -1,6 +1,6 @@
 /** `skein down`: ends a membership, for good. */
 import type { Command } from 'commander'
-import { nodeText } from '../../cluster/event-text.js'
+import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../core/model/model.js'
 import { canAsk, confirm } from './confirm.js'
 import { openDoor } from './door.js'

@@ -1,6 +1,6 @@
 /** `skein down-unreachable`: what an operator says of the other side of a cut, or of a machine that is gone. */
 import type { Command } from 'commander'
-import { nodeText } from '../../cluster/event-text.js'
+import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../core/model/model.js'
 import type { AgentDoor } from './agent-door.js'
 import { canAsk, confirm } from './confirm.js'

@@ -1,8 +1,8 @@
 /** An explanation as a page: what is asked about on the left, sentences on the right. */
 
 import { detectionFigures } from '../../cluster/detection/report-text.js'
-import { nodeText } from '../../cluster/event-text.js'
-import type { ClusterExplanation, Explained, SnapshotFacts } from '../../cluster/explanation.js'
+import type { ClusterExplanation, Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
+import { nodeText } from '../../cluster/text/events.js'
 import type { MemberFacts } from '../../core/view/explain.js'
 import type { Paint } from '../style.js'
 

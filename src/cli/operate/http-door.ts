@@ -1,6 +1,6 @@
 /** An agent anywhere, through its management server. */
 
-import type { Closed } from '../../cluster/events.js'
+import type { Closed } from '../../cluster/events/events.js'
 import type { Watched } from '../../operate/control-socket/client.js'
 import type { ControlAnswer, ControlCommand } from '../../operate/control-socket/protocol.js'
 import type { AgentDoor } from './agent-door.js'

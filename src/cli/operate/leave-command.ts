@@ -1,7 +1,7 @@
 /** `skein leave`: a graceful departure, followed to its end. */
 import type { Command } from 'commander'
-import { blockersText, nodeText } from '../../cluster/event-text.js'
-import type { Closed } from '../../cluster/events.js'
+import type { Closed } from '../../cluster/events/events.js'
+import { blockersText, nodeText } from '../../cluster/text/events.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { whole } from '../whole.js'
 import type { AgentDoor } from './agent-door.js'

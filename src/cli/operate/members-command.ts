@@ -1,6 +1,6 @@
 /** `skein members`: who is in the cluster, and who can be reached. */
 import type { Command } from 'commander'
-import type { Closed } from '../../cluster/events.js'
+import type { Closed } from '../../cluster/events/events.js'
 import { timeOfDay, wallClockMs } from '../agent-lines.js'
 import { isLive, painter, wantsColours } from '../style.js'
 import { watchLive } from '../watch/live.js'

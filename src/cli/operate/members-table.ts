@@ -2,7 +2,7 @@
  * The member table. Status and reachability are separate columns, because they are separate facts: an unreachable member is
  * still one.
  */
-import { durationText } from '../../cluster/duration-text.js'
+import { durationText } from '../../cluster/text/duration.js'
 import { type Paint, visibleLength } from '../style.js'
 import { columnWidths, tableLines } from '../table.js'
 import { calmness, type MemberRow, type MembersView } from './members-view.js'

@@ -1,5 +1,5 @@
 /** The member that an operator names, in a view that the agent has just given. */
-import { findMember, MEMBERS_LISTED_MAX } from '../../cluster/member-lookup.js'
+import { findMember, MEMBERS_LISTED_MAX } from '../../cluster/messaging/member-lookup.js'
 import { formatAddress } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'

@@ -1,5 +1,5 @@
 /** How far `skein simulate` is, on a terminal. */
-import { durationText } from '../../cluster/duration-text.js'
+import { durationText } from '../../cluster/text/duration.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { StatusLine } from '../status-line.js'
 import { counted } from './report.js'

@@ -1,5 +1,5 @@
 /** What `skein simulate` prints: lines for people, or one JSON object a line. */
-import { durationText } from '../../cluster/duration-text.js'
+import { durationText } from '../../cluster/text/duration.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ownSettings, planLines } from '../../lab/sim/plan/plan-lines.js'
 import type { Paint } from '../style.js'

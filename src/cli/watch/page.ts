@@ -1,5 +1,5 @@
 /** The page of `skein watch`: what is known, as the person wants to see it, in lines that fit the terminal. Pure. */
-import type { ClusterExplanation } from '../../cluster/explanation.js'
+import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import { logLine } from '../agent-lines.js'
 import { type Fact, factLines, memberFacts, wrap } from '../operate/explain-lines.js'
 import { rowLines, type TableSpace, titleLines } from '../operate/members-table.js'

@@ -1,6 +1,7 @@
 /** What a node tells of its events, in the words of its own log. */
-import { type EventText, eventText } from '../../cluster/event-text.js'
-import type { ShellEvent } from '../../cluster/events.js'
+
+import type { ShellEvent } from '../../cluster/events/events.js'
+import { type EventText, eventText } from '../../cluster/text/events.js'
 import type { ToldEvent } from '../../operate/control-socket/protocol.js'
 
 /** An event as a line of a log. */

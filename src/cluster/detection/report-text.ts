@@ -1,5 +1,5 @@
 /** What a report of detection means, in one sentence, and its figures as lines. */
-import { durationText } from '../duration-text.js'
+import { durationText } from '../text/duration.js'
 import { targetsText, wayOutText } from './infeasible.js'
 import type { AccuracySeen, DetectionReport, ShadowQuality } from './report.js'
 

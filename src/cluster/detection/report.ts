@@ -2,7 +2,7 @@
 import type { Address, Uid } from '../../core/model/address.js'
 import type { DetectionSetting, DetectionTargets } from '../../detectors/quality/configurator.js'
 import type { PeerDetection, PeerStatus } from '../../transport/transport.js'
-import type { VerdictTally } from './verdict-tally.js'
+import type { VerdictTally } from './false-positives.js'
 
 const DAY_MS = 86_400_000
 

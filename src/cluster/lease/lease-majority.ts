@@ -1,7 +1,7 @@
 import { type LeaseMajorityRule, leaseMajorityRule } from '../../core/downing/strategies/lease-majority.js'
 import type { DowningStrategy, LeaseTerms } from '../../core/downing/strategy.js'
 import { spellingOf } from '../../options/spelling.js'
-import { TIME_NAMES } from '../strategies.js'
+import { TIME_NAMES } from '../options/strategies.js'
 import type { Lease } from './lease.js'
 
 export interface LeaseMajorityOptions extends LeaseMajorityRule {

@@ -1,6 +1,6 @@
 /** Carries the packets of one broker. */
 import { Transporters } from 'moleculer'
-import { describeOptions } from '../../cluster/describe-options.js'
+import { describeOptions } from '../../cluster/options/describe.js'
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { type JoinOptions, joinCluster } from '../../join-cluster.js'

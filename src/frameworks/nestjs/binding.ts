@@ -1,5 +1,5 @@
 /** What a server or a client has registered at its node, from when it opens until it closes; it may open again. */
-import type { EventOf, ShellEventType } from '../../cluster/events.js'
+import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../skein-node.js'
 import type { ClusterSource } from '../cluster-option.js'

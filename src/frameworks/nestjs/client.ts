@@ -1,7 +1,7 @@
 /** Calls a service, whichever instances it has. */
 import { Logger } from '@nestjs/common'
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices'
-import type { EventOf, ShellEventType } from '../../cluster/events.js'
+import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'

@@ -5,7 +5,7 @@ import {
   type ReadPacket,
   Server,
 } from '@nestjs/microservices'
-import type { EventOf, ShellEventType } from '../../cluster/events.js'
+import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import type { DeadLetter, MessageContext } from '../../messaging/messaging.js'

@@ -1,8 +1,8 @@
 /** The nodes of one process: started, ended and replaced as it is told. One that ends by itself is started again, as a supervisor would. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred } from '../../cluster/deferred.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { Uid } from '../../core/model/address.js'
+import { Deferred } from '../../time/deferred.js'
 import type { NodePlace, Roster, Started } from './host-protocol.js'
 import type { HostWork, Joined } from './host-work.js'
 import { testClockMs } from './work/test-clock.js'

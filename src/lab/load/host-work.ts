@@ -1,12 +1,12 @@
 /** What runs on the nodes of one process: the user's program, and the calls of the test. */
 import { setMaxListeners } from 'node:events'
 import { dirname } from 'node:path'
-import { Deferred } from '../../cluster/deferred.js'
 import { joinAsMember } from '../../cluster/join-as-member.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { JoinOptions } from '../../index.js'
 import type { ProgramContext } from '../../load.js'
 import type { Cluster } from '../../skein-node.js'
+import { Deferred } from '../../time/deferred.js'
 import type { JoinTerms, NodePlace } from './host-protocol.js'
 import { TRAFFIC_TOPIC } from './host-traffic.js'
 import { factsOf, importSkein, nodeOptions } from './setup/node-options.js'

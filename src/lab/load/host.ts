@@ -3,8 +3,8 @@
  * each other but what arrives on their sockets.
  */
 import diagnostics from 'node:diagnostics_channel'
-import { EVENT_CHANNEL } from '../../cluster/event-hub.js'
-import type { DiagnosticsMessage } from '../../cluster/events.js'
+import type { DiagnosticsMessage } from '../../cluster/events/events.js'
+import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { obey } from '../live/obey.js'
 import { CostMeter } from './host-costs.js'
 import { HostNodes } from './host-nodes.js'

@@ -1,7 +1,7 @@
 /** The processes of a load test, and what is done to them. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred } from '../../cluster/deferred.js'
 import type { Uid } from '../../core/model/address.js'
+import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { Collected, HostAnswer, HostCommand, JoinTerms, NodePlace, Pulse } from './host-protocol.js'

@@ -3,7 +3,7 @@
  * node is ever asked for its state. A view is who is up, and who of all is unreachable.
  */
 
-import type { ShellEvent } from '../../cluster/events.js'
+import type { ShellEvent } from '../../cluster/events/events.js'
 import type { Uid } from '../../core/model/address.js'
 import { half, mix } from '../../core/model/hash.js'
 import type { Member } from '../../core/model/model.js'

@@ -2,9 +2,16 @@
  * The nodes of a plan as processes on hosts. A host has a disk, a wall clock, and a supervisor that starts again what has ended; what a
  * node does by itself when its membership is over it does as the live shell.
  */
-import { type Comeback, Comebacks } from '../../cluster/comebacks.js'
-import { lastMembersOf, othersOf, stayersOf, withFormer, withMissed } from '../../cluster/last-members.js'
-import { RefereeAbsence } from '../../cluster/referee-absence.js'
+
+import {
+  lastMembersOf,
+  othersOf,
+  stayersOf,
+  withFormer,
+  withMissed,
+} from '../../cluster/founding/last-members.js'
+import { RefereeAbsence } from '../../cluster/founding/referee-absence.js'
+import { type Comeback, Comebacks } from '../../cluster/lifecycle/rejoin-policy.js'
 import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../core/model/address.js'
 import type { Effect } from '../../core/model/machine-io.js'
 import type { LastMember } from '../../core/model/settings.js'

@@ -2,7 +2,7 @@
  * Messages handed over as they are, for runs so large that encoding and decoding would take a quarter of the time, and a copy of every
  * entry at every node most of the memory. On the simulated wire there is a number for each.
  */
-import type { MessageCodec } from '../../cluster/driver.js'
+import type { MessageCodec } from '../../cluster/lifecycle/driver.js'
 import type { Message } from '../../core/model/model.js'
 
 const NUMBER_BYTES = 4

@@ -1,6 +1,6 @@
 /** Runs a plan under all rules: faults, then healing, then the cluster must come to rest in time. */
 
-import { changesLastMembers } from '../../cluster/last-members.js'
+import { changesLastMembers } from '../../cluster/founding/last-members.js'
 import { strategyOf } from '../../core/downing/by-name.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { formatAddress, type Uid } from '../../core/model/address.js'

@@ -1,5 +1,5 @@
 /** One incarnation of a simulated node: its machine, its transport, and all that it has told. */
-import type { Driver } from '../../cluster/driver.js'
+import type { Driver } from '../../cluster/lifecycle/driver.js'
 import type { Machine } from '../../core/machine.js'
 import type { Address, Uid } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model/model.js'

@@ -3,7 +3,7 @@
  * One seed decides everything. Faults are injected between events; every event of every node is checked.
  */
 
-import { Driver, type MessageCodec } from '../../cluster/driver.js'
+import { Driver, type MessageCodec } from '../../cluster/lifecycle/driver.js'
 import { keepMajority } from '../../core/downing/strategies/keep-majority.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { Machine } from '../../core/machine.js'

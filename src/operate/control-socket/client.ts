@@ -1,7 +1,7 @@
 /** The other end of a control socket: one connection for each question, or one that stays for a watched view. */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import type { Closed } from '../../cluster/events.js'
+import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
 import { CONTROL_LIMITS } from './limits.js'
 import { LineReader } from './line-reader.js'

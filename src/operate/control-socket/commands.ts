@@ -1,7 +1,8 @@
 /** What a node does when it is told to at one of its control doors: the same at each of them. */
-import { nodeText } from '../../cluster/event-text.js'
-import { findMember } from '../../cluster/member-lookup.js'
+
 import type { Membership } from '../../cluster/membership.js'
+import { findMember } from '../../cluster/messaging/member-lookup.js'
+import { nodeText } from '../../cluster/text/events.js'
 import { formatAddress } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Outsider } from './outsider.js'

@@ -3,7 +3,7 @@
  * request is looked at, and of a watched view only the newest state is sent. Whatever it sends can end this connection and nothing else.
  */
 import type { Socket } from 'node:net'
-import type { Closed } from '../../cluster/events.js'
+import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
 import { answer, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'

@@ -1,8 +1,8 @@
 /** What has happened at a node since a client that watches was last told. */
 import diagnostics from 'node:diagnostics_channel'
-import { EVENT_CHANNEL } from '../../cluster/event-hub.js'
-import { eventJson } from '../../cluster/event-json.js'
-import type { DiagnosticsMessage } from '../../cluster/events.js'
+import type { DiagnosticsMessage } from '../../cluster/events/events.js'
+import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
+import { eventJson } from '../../cluster/events/json.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Happened, ToldEvent } from './protocol.js'
 

@@ -1,7 +1,8 @@
 /** A node that is in no cluster, on its way into the first one or back into one: why that is, in its own words. */
-import { eventText } from '../../cluster/event-text.js'
-import { ABSENCES } from '../../cluster/health.js'
+
+import { ABSENCES } from '../../cluster/diagnostics/health.js'
 import type { Membership } from '../../cluster/membership.js'
+import { eventText } from '../../cluster/text/events.js'
 
 export class Outsider {
   readonly #node: Membership

@@ -3,10 +3,10 @@
  * each is a line, and carries the version of this protocol as `v`.
  */
 
-import type { BeatEvent } from '../../cluster/beat-record.js'
 import type { DetectionReport } from '../../cluster/detection/report.js'
-import type { Closed, ShellEventType } from '../../cluster/events.js'
-import type { ClusterExplanation } from '../../cluster/explanation.js'
+import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
+import type { BeatEvent } from '../../cluster/diagnostics/heartbeat-recorder.js'
+import type { Closed, ShellEventType } from '../../cluster/events/events.js'
 import type { WhatIf } from '../../core/downing/decide-all.js'
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState, MemberStatus } from '../../core/model/model.js'

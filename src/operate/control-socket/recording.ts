@@ -1,5 +1,5 @@
 /** The beats of a node for one client that records them, in batches. */
-import type { BeatEvent } from '../../cluster/beat-record.js'
+import type { BeatEvent } from '../../cluster/diagnostics/heartbeat-recorder.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { RecordedBeats } from './protocol.js'
 

@@ -1,6 +1,6 @@
 /** The control socket of a node: a Unix socket that only its owner can open. */
 import { createServer } from 'node:net'
-import type { Closed } from '../../cluster/events.js'
+import type { Closed } from '../../cluster/events/events.js'
 import type { Membership } from '../../cluster/membership.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { Controlled } from './commands.js'

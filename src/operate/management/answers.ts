@@ -2,9 +2,9 @@
  * What the node says at each endpoint. The answers are those of every control door (`control-socket/commands.ts`); here they get a
  * status and, where they take long to make, an age that is allowed to them.
  */
-import { ENDED, whyNotReady } from '../../cluster/health.js'
-import { findMember } from '../../cluster/member-lookup.js'
+import { ENDED, whyNotReady } from '../../cluster/diagnostics/health.js'
 import type { Membership } from '../../cluster/membership.js'
+import { findMember } from '../../cluster/messaging/member-lookup.js'
 import type { ClusterState } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import { answer, type Controlled } from '../control-socket/commands.js'

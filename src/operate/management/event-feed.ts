@@ -3,9 +3,9 @@
  * together. A subscriber gets a snapshot, then every event after it, none twice: both are taken in one turn, in which no event happens.
  */
 import diagnostics from 'node:diagnostics_channel'
-import { EVENT_CHANNEL } from '../../cluster/event-hub.js'
-import { eventJson } from '../../cluster/event-json.js'
-import type { DiagnosticsMessage } from '../../cluster/events.js'
+import type { DiagnosticsMessage } from '../../cluster/events/events.js'
+import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
+import { eventJson } from '../../cluster/events/json.js'
 import type { Subscription } from './exchange.js'
 import type { ManagementLimits } from './limits.js'
 import type { Mishaps } from './mishaps.js'

@@ -1,6 +1,6 @@
 /** The one door for requests, whatever host they came through: checks in the order of their cost, then the route's answer. */
 
-import { wallClockMs } from '../../cluster/event-json.js'
+import { wallClockMs } from '../../cluster/events/json.js'
 import type { Logger } from '../../options/types.js'
 import type { AllowedHosts } from './allowed-hosts.js'
 import type { Answers } from './answers.js'

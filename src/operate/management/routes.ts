@@ -1,6 +1,6 @@
 /** Which path is answered by what, and how. */
 
-import { EVENT_TYPES } from '../../cluster/event-types.js'
+import { EVENT_TYPES } from '../../cluster/events/types.js'
 import type { Answers } from './answers.js'
 import { type Outcome, type Reply, type Request, refusal } from './exchange.js'
 import type { Files } from './files.js'

@@ -1,6 +1,6 @@
 /** All metrics of a node, in the order in which the documentation has them. */
 
-import { EVENT_TYPES } from '../../cluster/event-types.js'
+import { EVENT_TYPES } from '../../cluster/events/types.js'
 import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model/model.js'
 import { type Zone, zonesOf } from '../../core/model/zones.js'
 import { BAD_INPUT_REASONS } from '../../transport/control/counters.js'

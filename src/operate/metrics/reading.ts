@@ -1,6 +1,6 @@
 /** What metrics are computed from: one look at a node, shared by all of them in one scrape. */
 import type { DetectionReport } from '../../cluster/detection/report.js'
-import { type LaneFacts, laneFacts } from '../../cluster/lane-facts.js'
+import { type LaneFacts, laneFacts } from '../../cluster/diagnostics/lane-facts.js'
 import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'

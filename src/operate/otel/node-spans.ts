@@ -1,8 +1,8 @@
 /** Spans that tell what a node goes through: while one of them is open, it gets the node's events. */
 import type { Attributes, Span, Tracer } from '@opentelemetry/api'
-import { eventText } from '../../cluster/event-text.js'
-import type { DiagnosticsMessage, ShellEvent, ShellEventType } from '../../cluster/events.js'
-import type { JoinTrace } from '../../cluster/tracing.js'
+import type { DiagnosticsMessage, ShellEvent, ShellEventType } from '../../cluster/events/events.js'
+import type { JoinTrace } from '../../cluster/events/tracing.js'
+import { eventText } from '../../cluster/text/events.js'
 import type { Uid, UniqueAddress } from '../../core/model/address.js'
 
 /** What may come thousands of times, and would push the rest out of a span, which holds 128 events by default. */

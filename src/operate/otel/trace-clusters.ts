@@ -1,9 +1,9 @@
 /** Spans of what takes time in a cluster, made from what skein tells on `node:diagnostics_channel`. */
 import diagnostics, { type TracingChannel } from 'node:diagnostics_channel'
 import { context, type Span, SpanKind, type Tracer, type TracerProvider, trace } from '@opentelemetry/api'
-import { EVENT_CHANNEL } from '../../cluster/event-hub.js'
-import type { DiagnosticsMessage } from '../../cluster/events.js'
-import { type JoinTrace, joinChannel, type LeaveTrace, leaveChannel } from '../../cluster/tracing.js'
+import type { DiagnosticsMessage } from '../../cluster/events/events.js'
+import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
+import { type JoinTrace, joinChannel, type LeaveTrace, leaveChannel } from '../../cluster/events/tracing.js'
 import { type RequestTrace, requestChannel } from '../../messaging/request-tracing.js'
 import { isOfUsers } from '../../messaging/topics.js'
 import { spellingOf } from '../../options/spelling.js'

@@ -1,4 +1,4 @@
-import type { Explained, SnapshotFacts } from '../../cluster/explanation.js'
+import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { Member } from '../../core/model/model.js'

@@ -1,5 +1,5 @@
 /** Where the state of units stands, as one node sees it: for `explain()`. Pure. */
-import type { Explained, SnapshotFacts } from '../../cluster/explanation.js'
+import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { Directory } from '../directory/directory.js'
 import { holdingsIn } from './holders.js'
 

@@ -1,5 +1,5 @@
 /** A `SnapshotStore` over any shelf: who gets a unit, where they go on, and when they must stop. */
-import type { ShellEvent } from '../../cluster/events.js'
+import type { ShellEvent } from '../../cluster/events/events.js'
 import { isUid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
 import { integer, text } from '../../options/checks.js'

@@ -1,5 +1,5 @@
 /** A store that takes no state, or has damaged some, is told of. Units go on meanwhile, so nobody would notice before their node is lost. */
-import type { Explained, SnapshotFacts } from '../../cluster/explanation.js'
+import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { isSkeinError } from '../../errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'

@@ -1,5 +1,5 @@
 /** Who offers what: a registry that every member has. */
-import { metadata as metadataCheck } from '../../cluster/option-checks.js'
+import { metadata as metadataCheck } from '../../cluster/options/checks.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'

@@ -2,7 +2,7 @@
  * The entities of one shard: made when the first message comes for them, and, where they are remembered, wherever the shard goes. They end when they
  * want to, when they have been idle for long, or when nothing is left of them.
  */
-import { HandlerFailure } from '../../cluster/handler-failure.js'
+import { HandlerFailure } from '../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../errors.js'
 import { isBytes, isThenable, notBytes, type Payload } from '../../messaging/bytes.js'
 import { NotTaken } from '../../messaging/failures.js'

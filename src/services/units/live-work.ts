@@ -1,6 +1,6 @@
 /** The units of a live node: the machine with a clock, messages to other members, and what it starts and stops. */
-import type { ShellEventType, UnitStopReason } from '../../cluster/events.js'
-import type { NodeIdentity } from '../../cluster/incarnation.js'
+import type { ShellEventType, UnitStopReason } from '../../cluster/events/events.js'
+import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'

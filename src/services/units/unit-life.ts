@@ -2,8 +2,8 @@
  * One unit from the moment when this node may run it until it has stopped here: claimed, started from its last snapshot, kept, stopped. What throws is
  * started again from its last snapshot.
  */
-import type { UnitStopReason } from '../../cluster/events.js'
-import { HandlerFailure } from '../../cluster/handler-failure.js'
+import type { UnitStopReason } from '../../cluster/events/events.js'
+import { HandlerFailure } from '../../cluster/events/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'

@@ -1,6 +1,6 @@
 /** What detectors would count of beats that come late as they are told to. */
 
-import type { Observed } from '../../../src/cluster/detection/lateness-memory.js'
+import type { Observed } from '../../../src/cluster/detection/delay-history.js'
 import { DetectionTally } from '../../../src/detectors/detection-tally.js'
 
 export class FakeLink {

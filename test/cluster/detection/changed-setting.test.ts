@@ -1,7 +1,7 @@
 /** What detectors have learnt under one setting says nothing under the next. */
 import { expect, it } from 'vitest'
-import { DetectionKeeper } from '../../../src/cluster/detection/keeper.js'
-import { resolveOptions } from '../../../src/cluster/resolve-options.js'
+import { DetectionKeeper } from '../../../src/cluster/detection/controller.js'
+import { resolveOptions } from '../../../src/cluster/options/resolve.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
 import { FakeLink } from './beats.js'

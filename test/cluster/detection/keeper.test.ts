@@ -1,6 +1,6 @@
 /** The whole path, from beats on a simulated network to heartbeats that are set anew. */
 import { afterEach, expect, it } from 'vitest'
-import type { EventOf } from '../../../src/cluster/events.js'
+import type { EventOf } from '../../../src/cluster/events/events.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { DetectionWorld } from './world.js'
 

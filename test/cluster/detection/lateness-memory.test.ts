@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { GENERATION_MS, LatenessMemory } from '../../../src/cluster/detection/lateness-memory.js'
+import { GENERATION_MS, LatenessMemory } from '../../../src/cluster/detection/delay-history.js'
 import { FakeLink } from './beats.js'
 
 const MINUTE_MS = 60_000

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { configurationOf } from '../../../src/cluster/configuration.js'
 import type { DetectionInfeasibleError } from '../../../src/cluster/detection/infeasible.js'
-import type { MemberOptions } from '../../../src/cluster/member-options.js'
-import { resolveOptions } from '../../../src/cluster/resolve-options.js'
+import type { MemberOptions } from '../../../src/cluster/options/member-options.js'
+import { resolveOptions } from '../../../src/cluster/options/resolve.js'
+import { configurationOf } from '../../../src/cluster/options/shared-config.js'
 import { PhiAkkaDetector } from '../../../src/detectors/phi-akka.js'
 
 function resolve(given: Partial<MemberOptions>) {

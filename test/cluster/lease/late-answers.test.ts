@@ -1,10 +1,10 @@
 /** A keeper whose lease answers late, or not at all. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, vi } from 'vitest'
-import { Deferred } from '../../../src/cluster/deferred.js'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
-import { LeaseKeeper } from '../../../src/cluster/lease/lease-keeper.js'
+import { LeaseKeeper } from '../../../src/cluster/lease/lease-renewer.js'
 import type { LeaseAnswer } from '../../../src/core/model/machine-io.js'
+import { Deferred } from '../../../src/time/deferred.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 
 type Note = readonly string[] | undefined

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
-import { LeaseKeeper } from '../../../src/cluster/lease/lease-keeper.js'
+import { LeaseKeeper } from '../../../src/cluster/lease/lease-renewer.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
 import type { LeaseAnswer } from '../../../src/core/model/machine-io.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'

@@ -4,12 +4,12 @@ import type { FileHandle } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { downingStrategy } from '../../../src/cluster/check-downing.js'
 import { fileLeaseBy } from '../../../src/cluster/lease/file-lease.js'
 import { appendRecord, LEASE_LOG_BYTES_LONG, LeaseLog } from '../../../src/cluster/lease/lease-log.js'
 import { leaseMajority } from '../../../src/cluster/lease/lease-majority.js'
 import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
+import { downingStrategy } from '../../../src/cluster/options/check-downing.js'
 import { type MachineClock, machineClock } from '../../../src/machine-clock.js'
 
 const ignore = () => {}

@@ -1,6 +1,6 @@
 /** What the page makes of events, beside the state of the node that told them. */
 import { describe, expect, it } from 'vitest'
-import { explanationOf } from '../../../src/cluster/explanation.js'
+import { explanationOf } from '../../../src/cluster/diagnostics/explanation.js'
 import type { ClusterState } from '../../../src/core/model/model.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { ClusterView, nodesOf } from '../../../src/operate/management/dashboard/view/cluster-view.js'

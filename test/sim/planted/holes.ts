@@ -105,7 +105,7 @@ export const HOLES: readonly Bug[] = [
   },
   {
     title: 'a node whose clock was ahead once is not let in again',
-    file: 'cluster/comebacks.ts',
+    file: 'cluster/lifecycle/rejoin-policy.ts',
     find: "reason === 'joinRefused' && PAST.has(refusalOf(detail))",
     replace: "reason === 'left'",
     rule: 'oneClusterAgain',

@@ -469,7 +469,7 @@ export const RELAPSES: readonly Bug[] = [
     'two-loops-block-at-once',
     'verdictsAreTrue',
     1,
-    'cluster/driver.ts',
+    'cluster/lifecycle/driver.ts',
     '!batch.some(isStall)',
     'true',
   ),

@@ -1,7 +1,7 @@
 /** `skein simulate --scenario scale`: one cluster of thousands of nodes, in a thread that may use as much memory as they need. */
 
 import { Worker } from 'node:worker_threads'
-import { durationText } from '../../../cluster/duration-text.js'
+import { durationText } from '../../../cluster/text/duration.js'
 import { isSkeinError } from '../../../errors.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../exit.js'
 import { tellCoded, tellFailure } from '../../failure.js'

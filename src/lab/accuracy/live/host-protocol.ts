@@ -1,5 +1,5 @@
 /** What a process with live nodes is asked, and what it answers. Times are milliseconds of the clock that all processes of a machine share. */
-import type { MemberOptions } from '../../../cluster/member-options.js'
+import type { MemberOptions } from '../../../cluster/options/member-options.js'
 
 export interface NodePlace {
   readonly nodeId: string

@@ -1,5 +1,5 @@
 /** What was measured on live clusters, in the shape that all engines share. */
-import { describeOptions } from '../../../cluster/describe-options.js'
+import { describeOptions } from '../../../cluster/options/describe.js'
 import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
 import type { LiveSettings } from './host-protocol.js'

@@ -1,5 +1,5 @@
 /** Beats as a node tells them, into a trace. */
-import type { BeatEvent } from '../../../cluster/beat-record.js'
+import type { BeatEvent } from '../../../cluster/diagnostics/heartbeat-recorder.js'
 import type { TraceWriter } from './trace-file.js'
 
 type Beat = Extract<BeatEvent, { type: 'beat' }>

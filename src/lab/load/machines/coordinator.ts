@@ -1,11 +1,11 @@
 /** Runs a load test on other machines, and no node itself. Each node has a port that no other has, on the address of its host. */
 import { lookup } from 'node:dns/promises'
-import { Deferred } from '../../../cluster/deferred.js'
 import { type Address, compareAddress, formatAddress } from '../../../core/model/address.js'
 import { SkeinError } from '../../../errors.js'
 import { json, text } from '../../../messaging/bytes.js'
 import type { Sender } from '../../../messaging/messaging.js'
 import { createTransport, type MessageTransport } from '../../../messaging/standalone.js'
+import { Deferred } from '../../../time/deferred.js'
 import { LiveFailure } from '../../live/host-process.js'
 import { type Capacity, cannotPlay } from '../capacity.js'
 import { added, type Layout } from '../layout.js'

@@ -1,8 +1,9 @@
 /** A host as the coordinator holds it. Its clock is compared each second, which also tells each that the other is there. */
-import { Deferred } from '../../../cluster/deferred.js'
+
 import { json } from '../../../messaging/bytes.js'
 import type { Sender } from '../../../messaging/messaging.js'
 import type { MessageTransport } from '../../../messaging/standalone.js'
+import { Deferred } from '../../../time/deferred.js'
 import { LiveFailure } from '../../live/host-process.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import type { HostAnswer } from '../host-protocol.js'

@@ -1,5 +1,5 @@
 /** Which events of a node go into the journal. */
-import type { DiagnosticsMessage } from '../../../cluster/events.js'
+import type { DiagnosticsMessage } from '../../../cluster/events/events.js'
 import type { Journal } from './journal.js'
 import { testClockMs } from './test-clock.js'
 

@@ -1,5 +1,5 @@
 /** A simulated process as the services in it see it: the state and events of its node, a clock that waits for its loop, and messages to other members. */
-import type { ExitTask } from '../../../cluster/exit-tasks.js'
+import type { ExitTask } from '../../../cluster/lifecycle/exit-tasks.js'
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../core/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../../errors.js'

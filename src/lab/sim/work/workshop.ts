@@ -1,7 +1,8 @@
 /** Units on simulated nodes. Each process has the directory, the snapshots and the units of a live node, put together as there. */
-import { SHELL_LIMITS } from '../../../cluster/defaults.js'
-import type { EventOf } from '../../../cluster/events.js'
-import { ExitTasks } from '../../../cluster/exit-tasks.js'
+
+import type { EventOf } from '../../../cluster/events/events.js'
+import { ExitTasks } from '../../../cluster/lifecycle/exit-tasks.js'
+import { SHELL_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { LiveDirectory } from '../../../services/directory/live-directory.js'

@@ -1,5 +1,5 @@
 /** The events of the node, over a WebSocket, or as server-sent events where something on the way takes no WebSockets. */
-import type { StreamItem } from '../../../../cluster/events.js'
+import type { StreamItem } from '../../../../cluster/events/events.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { retryDelayMs } from './backoff.js'
 import { placeOf } from './place.js'

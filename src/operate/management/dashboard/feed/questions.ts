@@ -1,5 +1,5 @@
 /** What events do not tell is asked for: after events that matter, and now and then, while somebody looks at the page. */
-import type { ClusterExplanation } from '../../../../cluster/explanation.js'
+import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import type { WhatIf } from '../../../../core/downing/decide-all.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
 import { DASHBOARD_LIMITS } from '../limits.js'

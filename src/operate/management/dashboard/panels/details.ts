@@ -1,5 +1,5 @@
 /** All that is known of one member. */
-import { durationText } from '../../../../cluster/duration-text.js'
+import { durationText } from '../../../../cluster/text/duration.js'
 import { formatAddress, startOf, type Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'

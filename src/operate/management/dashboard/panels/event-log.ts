@@ -1,6 +1,7 @@
 /** What has happened, the newest first: in the words of the log and the command line. */
-import { eventText } from '../../../../cluster/event-text.js'
-import type { ShellEvent } from '../../../../cluster/events.js'
+
+import type { ShellEvent } from '../../../../cluster/events/events.js'
+import { eventText } from '../../../../cluster/text/events.js'
 import type { Uid } from '../../../../core/model/address.js'
 import type { Logger } from '../../../../options/types.js'
 import { element } from '../../../../page/element.js'

@@ -1,5 +1,5 @@
 /** The list of what is wrong, and below it what holds: leader, convergence, downing and detection in the node's own sentences. */
-import type { ClusterExplanation } from '../../../../cluster/explanation.js'
+import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { element } from '../../../../page/element.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { type Finding, findings } from '../view/findings.js'

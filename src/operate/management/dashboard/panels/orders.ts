@@ -1,5 +1,5 @@
 /** What an operator can order: that a member leaves, or is down. Each is asked for by name first, and takes the server's token. */
-import { nodeText } from '../../../../cluster/event-text.js'
+import { nodeText } from '../../../../cluster/text/events.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'
 import { order } from '../feed/questions.js'

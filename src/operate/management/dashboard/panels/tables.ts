@@ -1,5 +1,5 @@
 /** The members, for those to whom a ring says nothing, and the links of the node that serves the page. */
-import { durationText } from '../../../../cluster/duration-text.js'
+import { durationText } from '../../../../cluster/text/duration.js'
 import { formatAddress } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import { element } from '../../../../page/element.js'

@@ -1,6 +1,6 @@
 /** What stands at the top: whose view this is, how old it is, and the one sentence that counts. */
-import { durationText } from '../../../../cluster/duration-text.js'
-import { nodeText } from '../../../../cluster/event-text.js'
+import { durationText } from '../../../../cluster/text/duration.js'
+import { nodeText } from '../../../../cluster/text/events.js'
 import { element } from '../../../../page/element.js'
 import { type Gravity, headline } from '../view/headline.js'
 import { type Desk, place, type Show, showOnce } from './panel.js'

@@ -1,8 +1,8 @@
 /** The cluster as the page knows it: the snapshot, every event since, and the newest explanation. Pure: times are handed in. */
 
-import { eventText } from '../../../../cluster/event-text.js'
-import type { Closed, EventOf, StreamItem } from '../../../../cluster/events.js'
-import type { ClusterExplanation, Explained } from '../../../../cluster/explanation.js'
+import type { ClusterExplanation, Explained } from '../../../../cluster/diagnostics/explanation.js'
+import type { Closed, EventOf, StreamItem } from '../../../../cluster/events/events.js'
+import { eventText } from '../../../../cluster/text/events.js'
 import { compareAddress, type Uid, type UniqueAddress } from '../../../../core/model/address.js'
 import type { Blocker, ClusterState, Member, OtherCluster } from '../../../../core/model/model.js'
 import type { MemberFacts } from '../../../../core/view/explain.js'

@@ -1,6 +1,7 @@
 /** Everything that is not as it should be, the gravest first, each with the sentence that the node itself gives for it. */
-import { nodeText } from '../../../../cluster/event-text.js'
-import type { ClusterExplanation } from '../../../../cluster/explanation.js'
+
+import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
+import { nodeText } from '../../../../cluster/text/events.js'
 import type { Uid } from '../../../../core/model/address.js'
 import type { Member } from '../../../../core/model/model.js'
 import type { ClusterView } from './cluster-view.js'

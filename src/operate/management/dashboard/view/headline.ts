@@ -1,7 +1,7 @@
 /** What an operator reads first: one sentence about the whole cluster, its gravest trouble before all else. */
 
-import { durationText } from '../../../../cluster/duration-text.js'
-import { zonesText } from '../../../../cluster/zone-text.js'
+import { durationText } from '../../../../cluster/text/duration.js'
+import { zonesText } from '../../../../cluster/text/zones.js'
 import type { Member } from '../../../../core/model/model.js'
 import { zonesOf } from '../../../../core/model/zones.js'
 import type { ClusterView } from './cluster-view.js'

@@ -1,0 +1,142 @@
+/** Keeps the detection that was asked for: looks at what beats tell of the network, sets heartbeats anew, and reports what is achieved. */
+import type { ClusterEvent } from '../../core/model/model.js'
+import type { DetectionSetting } from '../../detectors/quality/configurator.js'
+import type { ShellClock } from '../../time/clock.js'
+import type { HeartbeatOptions, PeerStatus, Transport } from '../../transport/transport.js'
+import type { ShellEvent } from '../events/events.js'
+import type { ResolvedOptions } from '../options/member-options.js'
+import { beatBytes } from './cost.js'
+import { LatenessMemory } from './delay-history.js'
+import { VerdictTally } from './false-positives.js'
+import { type DetectionReport, linksSeen, membersSeen, peerQuality, shadowQuality } from './report.js'
+import { detectionText } from './report-text.js'
+import { pauseOf, silenceOf } from './targets.js'
+import { DetectionTuner } from './tuner.js'
+
+/** Between two looks at the network. */
+const LOOK_EVERY_MS = 10_000
+
+type KeeperOptions = Pick<ResolvedOptions, 'detection' | 'heartbeat' | 'observersMax' | 'isSilenceGiven'>
+
+export interface KeeperParts {
+  readonly transport: Pick<Transport, 'peers' | 'setHeartbeat'>
+  readonly clock: ShellClock
+  /** Members besides this node. */
+  readonly others: () => number
+  readonly publish: (event: ShellEvent) => void
+}
+
+export class DetectionKeeper {
+  readonly #options: KeeperOptions
+  readonly #parts: KeeperParts
+  readonly #memory: LatenessMemory
+  readonly #verdicts = new VerdictTally()
+  /** Undefined without targets: then nothing is ever changed. */
+  readonly #tuner: DetectionTuner | undefined
+  #heartbeat: HeartbeatOptions
+  #measured = false
+  #timer: { cancel(): void } | undefined
+
+  constructor(options: KeeperOptions, parts: KeeperParts) {
+    this.#options = options
+    this.#parts = parts
+    this.#heartbeat = options.heartbeat
+    this.#memory = new LatenessMemory(options.heartbeat.windowSize)
+    const { detection } = options
+    this.#tuner = detection && new DetectionTuner(detection.targets, detection.setting)
+  }
+
+  /** From when this node is part of a cluster. */
+  start(): void {
+    this.#count()
+    if (this.#tuner !== undefined) this.#lookLater()
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  note(event: ClusterEvent): void {
+    this.#count()
+    this.#verdicts.note(event, this.#parts.clock.nowMs())
+  }
+
+  report(): DetectionReport {
+    this.#count()
+    const { intervalMs, echoEvery } = this.#heartbeat
+    const watched = this.#watched()
+    const setting = this.#tuner?.setting
+    const silenceMs = setting?.silenceMs ?? silenceOf(this.#heartbeat)
+    const { detection, observersMax, isSilenceGiven } = this.#options
+    const fixed = isSilenceGiven ? 'given' : 'default'
+    const told: Omit<DetectionReport, 'why'> = {
+      ...(detection && { asked: detection.targets }),
+      set: {
+        intervalMs,
+        silenceMs,
+        observersMax,
+        basis: setting === undefined ? fixed : this.#measured ? 'measured' : 'assumed',
+        ...(setting && { expected: setting.expected }),
+      },
+      ...(this.#tuner?.feasible === false && { nearest: this.#tuner.nearest }),
+      members: membersSeen(this.#verdicts),
+      links: linksSeen(watched),
+      bytesPerSecond: (1000 * watched.length * beatBytes(echoEvery)) / intervalMs,
+      peers: watched.map(peerQuality),
+      shadows: shadowQuality(
+        watched.map((peer) => peer.detection),
+        { intervalMs, silenceMs },
+      ),
+    }
+    return { why: detectionText(told), ...told }
+  }
+
+  #lookLater(): void {
+    this.#timer = this.#parts.clock.schedule(LOOK_EVERY_MS, () => {
+      this.#look()
+      this.#lookLater()
+    })
+  }
+
+  #look(): void {
+    const { detection } = this.#options
+    const tuner = this.#tuner
+    if (tuner === undefined || detection === undefined) return
+    const nowMs = this.#parts.clock.nowMs()
+    this.#memory.note(this.#watched(), this.#heartbeat.intervalMs, nowMs)
+    const network = this.#memory.network()
+    if (network === undefined) return
+    this.#measured = true
+    // A small cluster has fewer observers than it might have: all the others.
+    const observers = Math.min(detection.terms.observersMax, this.#parts.others())
+    const terms = { ...detection.terms, observersMin: observers, observersMax: observers }
+    const { changed, feasible } = tuner.tune(network, terms, nowMs)
+    if (changed) this.#set(tuner.setting, network.deviationMs)
+    if (feasible === false) {
+      const { targets } = detection
+      const { nearest, setting } = tuner
+      this.#parts.publish({
+        type: 'detectionInfeasible',
+        targets,
+        nearest,
+        detectsWithinMs: setting.expected.detectWithinMs,
+      })
+    } else if (feasible === true)
+      this.#parts.publish({ type: 'detectionFeasible', targets: detection.targets })
+  }
+
+  #set(setting: DetectionSetting, deviationMs: number): void {
+    this.#heartbeat = { ...this.#heartbeat, ...pauseOf(setting, this.#heartbeat, deviationMs) }
+    this.#memory.settingChanged()
+    this.#parts.transport.setHeartbeat(this.#heartbeat)
+  }
+
+  #watched(): PeerStatus[] {
+    return this.#parts.transport.peers().filter((peer) => peer.watched)
+  }
+
+  #count(): void {
+    this.#verdicts.count(this.#parts.others(), this.#parts.clock.nowMs())
+  }
+}

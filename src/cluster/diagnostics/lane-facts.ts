@@ -1,0 +1,49 @@
+/** What carries the messages of this node, for `explain()`. */
+import { formatAddress } from '../../core/model/address.js'
+import {
+  type LaneCarrier,
+  type PeerStatus,
+  WHY_NOT_UNIX,
+  type WhyNotUnix,
+} from '../../transport/transport.js'
+
+/** Open data lanes of this node, by what carries them. */
+export type LaneFacts = Readonly<Record<LaneCarrier, number>>
+
+const OVER: Readonly<Record<LaneCarrier, string>> = {
+  unix: 'over Unix sockets',
+  tcp: 'over TCP',
+  member: 'by way of another member',
+}
+
+const BECAUSE: Readonly<Record<WhyNotUnix, string>> = {
+  noSocket: 'no Unix socket could be made or reached; look for a lack of file descriptors, or a sandbox',
+  proxy: 'a proxy or a translation of addresses stands between the two',
+  otherHost: 'its address is none of this host, though it has the same boot id',
+  stranger: 'whoever answered on the Unix socket could not be shown to be that node',
+}
+
+export function laneFacts(peers: readonly PeerStatus[]): LaneFacts {
+  const facts = { unix: 0, tcp: 0, member: 0 }
+  for (const { lanes = [] } of peers) for (const { over } of lanes) facts[over] += 1
+  return facts
+}
+
+/** Undefined while no lane is open. */
+export function explainLanes(
+  peers: readonly PeerStatus[],
+): (LaneFacts & { readonly why: string }) | undefined {
+  const facts = laneFacts(peers)
+  const counts = Object.entries(OVER).flatMap(([carrier, over]) => {
+    const count = facts[carrier as LaneCarrier]
+    return count === 0 ? [] : [`${count} ${over}`]
+  })
+  if (counts.length === 0) return undefined
+  const stays = WHY_NOT_UNIX.flatMap((why) => {
+    const [first, ...more] = peers.filter(({ lanes }) => lanes?.some(({ whyNotUnix }) => whyNotUnix === why))
+    if (first === undefined) return []
+    const others = more.length === 0 ? '' : ` and ${more.length} more`
+    return [`on TCP to ${formatAddress(first.address)}${others}: ${BECAUSE[why]}`]
+  })
+  return { ...facts, why: [counts.join(', '), ...stays].join('; ') }
+}

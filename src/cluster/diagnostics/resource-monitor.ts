@@ -1,0 +1,152 @@
+/**
+ * Tells when the disk or the file descriptors of a node run out. Their symptoms point elsewhere: connections are closed as if by the
+ * network, and `node:net` drops those that it cannot accept without a word.
+ */
+import type { ShellClock } from '../../time/clock.js'
+import type { ShellEvent } from '../events/events.js'
+import { durationText } from '../text/duration.js'
+import type { Shortage } from './explanation.js'
+import type { DescriptorReading, DiskReading, Gauges } from './os-resources.js'
+
+const LOOK_EVERY_MS = 5000
+/** Symptoms come by the hundred. */
+const LOOK_APART_MS = 250
+/** What hovers at its bound is one shortage, not many. And without descriptors nobody can connect to ask: `explain` has to know afterwards. */
+const OVER_AFTER_MS = 60_000
+const DESCRIPTORS_SHARE_MAX = 0.9
+/** So little is left by the write that failed. */
+const DISK_FULL_BYTES = 64 * 1024
+const MIB = 2 ** 20
+
+export interface WatchedDisk {
+  readonly path: string
+  /** With less than this a store that has failed once takes no writes. */
+  readonly freeBytesMin: number
+  /** Why the last write has failed; undefined where it has not. */
+  fault(): string | undefined
+}
+
+export interface ShortageParts {
+  readonly gauges: Gauges
+  readonly clock: ShellClock
+  readonly disk: WatchedDisk | undefined
+  readonly publish: (event: ShellEvent) => void
+}
+
+type Resource = Shortage['resource']
+type Found = Omit<Shortage, 'resource'>
+
+interface Known {
+  readonly found: Found
+  readonly seenMs: number
+  /** The last look found less, or nothing. */
+  readonly hasEased: boolean
+}
+
+export class ShortageWatch {
+  readonly #parts: ShortageParts
+  readonly #known = new Map<Resource, Known>()
+  #timer: { cancel(): void } | undefined
+  #lookedMs = Number.NEGATIVE_INFINITY
+  /** A disk that hangs must not take the whole thread pool. */
+  #asksDisk = false
+  /** The fault of a write to a full disk: it says nothing any more once there is room. */
+  #faultOfFull: string | undefined
+
+  constructor(parts: ShortageParts) {
+    this.#parts = parts
+  }
+
+  start(): void {
+    this.#timer?.cancel()
+    this.#timer = this.#parts.clock.schedule(LOOK_EVERY_MS, () => this.start())
+    this.look()
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  /** Out of turn: something has failed that a shortage would explain. */
+  look(): void {
+    const { clock, gauges, disk } = this.#parts
+    if (this.#timer === undefined || clock.nowMs() < this.#lookedMs + LOOK_APART_MS) return
+    this.#lookedMs = clock.nowMs()
+    this.#note('descriptors', ofDescriptors(gauges.descriptors()), OVER_AFTER_MS)
+    if (disk === undefined || this.#asksDisk) return
+    this.#asksDisk = true
+    void gauges.disk(disk.path).then((reading) => {
+      this.#asksDisk = false
+      if (this.#timer !== undefined) this.#note('disk', this.#ofDisk(disk, reading), 2 * LOOK_EVERY_MS)
+    })
+  }
+
+  facts(): readonly Shortage[] {
+    const nowMs = this.#parts.clock.nowMs()
+    return [...this.#known].map(([resource, { found, seenMs, hasEased }]) => {
+      const eased = hasEased ? `better now, but ${durationText(nowMs - seenMs)} ago: ` : ''
+      return { resource, isExhausted: found.isExhausted, why: eased + found.why }
+    })
+  }
+
+  /** Told when it begins, when it gets worse, and when it is over. */
+  #note(resource: Resource, found: Found | undefined, overAfterMs: number): void {
+    const { clock, publish } = this.#parts
+    const before = this.#known.get(resource)
+    const nowMs = clock.nowMs()
+    if (
+      before !== undefined &&
+      gravity(found) < gravity(before.found) &&
+      nowMs < before.seenMs + overAfterMs
+    ) {
+      this.#known.set(resource, { ...before, hasEased: true })
+    } else if (found !== undefined) {
+      this.#known.set(resource, { found, seenMs: nowMs, hasEased: false })
+      if (gravity(found) > gravity(before?.found)) publish({ type: 'shortage', resource, ...found })
+    } else if (this.#known.delete(resource)) publish({ type: 'shortageOver', resource })
+  }
+
+  #ofDisk(
+    { path, freeBytesMin, fault: faultOf }: WatchedDisk,
+    reading: DiskReading | undefined,
+  ): Found | undefined {
+    const fault = faultOf()
+    const lost = 'sessions and the directory cannot write, and this node keeps no snapshots'
+    if (reading !== undefined && (!reading.hasInodes || reading.freeBytes < freeBytesMin)) {
+      this.#faultOfFull = fault
+      const disk = `the disk under ${path}`
+      if (!reading.hasInodes)
+        return { isExhausted: true, why: `${disk} has no inodes left: ${lost}. Delete files there (df -i)` }
+      const way = `Free at least ${freeBytesMin / MIB} MiB there`
+      if (fault !== undefined || reading.freeBytes < DISK_FULL_BYTES)
+        return { isExhausted: true, why: `${disk} is full: ${lost}. ${way}; writing goes on by itself then` }
+      const free = (reading.freeBytes / MIB).toFixed(1)
+      return { isExhausted: false, why: `${disk} is nearly full, ${free} MiB are left. ${way}` }
+    }
+    if (fault === undefined) this.#faultOfFull = undefined
+    if (fault === this.#faultOfFull || fault === undefined) return undefined
+    const way = 'Look at its file system, quota and permissions; the next write is tried all the same'
+    return { isExhausted: true, why: `the last write to ${path} has failed: ${fault}. ${way}` }
+  }
+}
+
+function gravity(found: Found | undefined): number {
+  return found === undefined ? 0 : found.isExhausted ? 2 : 1
+}
+
+function ofDescriptors({ noneLeftIn, open = 0, limit }: DescriptorReading): Found | undefined {
+  const lost = 'it can neither take nor make connections, nor open files; the connections that it has go on'
+  const way = 'Raise the limit (ulimit -n, LimitNOFILE of systemd), or find what keeps so many open'
+  if (noneLeftIn === 'machine')
+    return {
+      isExhausted: true,
+      why: `this machine has no file descriptors left for the node: ${lost}. Raise fs.file-max`,
+    }
+  if (noneLeftIn === 'process') {
+    const of = limit === undefined ? '' : ` of its ${limit}`
+    return { isExhausted: true, why: `this process has no file descriptors left${of}: ${lost}. ${way}` }
+  }
+  if (limit === undefined || open < DESCRIPTORS_SHARE_MAX * limit) return undefined
+  return { isExhausted: false, why: `this process uses ${open} of its ${limit} file descriptors. ${way}` }
+}

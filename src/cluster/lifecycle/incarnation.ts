@@ -1,0 +1,509 @@
+/**
+ * One incarnation of a node: a transport, a machine, and a driver between them. Its life is starting -> joining -> member -> ending ->
+ * closed; whatever ends it closes the transport exactly once. What users hold on to outlives it, and is in `member-node.ts`.
+ */
+import type { Address, UniqueAddress } from '../../core/model/address.js'
+import type { NextIncarnation } from '../../core/model/machine-io.js'
+import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../../core/model/model.js'
+import type { LastMember } from '../../core/model/settings.js'
+import { isThenable } from '../../messaging/bytes.js'
+import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import { LiveEndpoint } from '../../messaging/live-endpoint.js'
+import type { TopicTable } from '../../messaging/topics.js'
+import type { ShellClock } from '../../time/clock.js'
+import { Deferred } from '../../time/deferred.js'
+import { withLanes } from '../../transport/data/lane-status.js'
+import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
+import { DetectionKeeper } from '../detection/controller.js'
+import type { BeatRecord } from '../diagnostics/heartbeat-recorder.js'
+import type { Closed, ShellEvent } from '../events/events.js'
+import { withOwnTopic } from '../events/handler-failure.js'
+import type { EventHub } from '../events/hub.js'
+import { lastClusterOf, type Seeker } from '../founding/seeker.js'
+import { leaseOf } from '../lease/lease-majority.js'
+import { LeaseKeeper } from '../lease/lease-renewer.js'
+import { SHELL_LIMITS } from '../limits.js'
+import type { ResolvedOptions } from '../options/member-options.js'
+import {
+  type DrivenMachine,
+  Driver,
+  type MachineFacts,
+  type MachineMaker,
+  type MessageCodec,
+} from './driver.js'
+import { JoinWatch } from './join-deadline.js'
+import { LinkWishes } from './link-refs.js'
+import { finishAnswers } from './request-drain.js'
+
+export interface NodeIdentity {
+  readonly nodeId: string
+  readonly uid: string
+}
+
+export interface IncarnationParts {
+  readonly clock: ShellClock
+  readonly codec: MessageCodec
+  readonly transport: Transport
+  /** Runs a task when the turn's own code has run, its promises included. */
+  readonly defer: (run: () => void) => void
+  readonly random: () => number
+  readonly makeMachine: MachineMaker
+}
+
+/** How an incarnation ended. */
+export interface Ending extends Closed {
+  /** Why it never became a member; undefined for one that was. */
+  readonly error?: unknown
+  /** An invariant broke: nothing is to go on from here. */
+  readonly isFault?: boolean
+  readonly next?: NextIncarnation | undefined
+}
+
+/** The node whose incarnation it is: all that outlives this one. */
+export interface Holder {
+  readonly hub: EventHub
+  readonly topics: TopicTable
+  readonly beats: BeatRecord
+  /** As users see it. */
+  readonly state: ClusterState
+  /** It has never been a member: its user awaits the join. */
+  readonly isNew: boolean
+  /** Its user's word before the first join; undefined where there is none, or none any more. */
+  takeSetup(): (() => unknown) | undefined
+  factsOf(self: UniqueAddress): MachineFacts
+  /** Where an earlier process was to join a cluster. */
+  sentTo(): readonly Address[]
+  /** Undefined: the seeds of the options. */
+  findSeeds(self: UniqueAddress, seeker: Seeker): Promise<readonly Address[] | undefined> | undefined
+  /** Told before everybody else. */
+  noted(event: ClusterEvent): void
+  /** What is to be remembered has changed without an event. */
+  remember(): void
+  /** Before the exit. */
+  finishWork(done: () => void): void
+  /** Up or weakly up. */
+  entered(): void
+  /** Called once, by whatever ends it first; nothing goes in or out from then on. */
+  ended(ending: Ending): void
+}
+
+const HAS_LAST_WORDS: ReadonlySet<TerminationReason> = new Set(['left', 'downed', 'yielded'])
+
+/** What an incarnation has from the one before. */
+interface Predecessor {
+  readonly address?: Address
+  readonly firstSeeds?: readonly Address[]
+  readonly isClusterLater?: boolean
+}
+
+export class Incarnation {
+  readonly identity: NodeIdentity
+  readonly transport: Transport
+  readonly endpoint: MessagingEndpoint
+  readonly detection: DetectionKeeper
+  readonly #options: ResolvedOptions
+  readonly #parts: IncarnationParts
+  readonly #holder: Holder
+  /** Asked before all others. */
+  #firstSeeds: readonly Address[]
+  readonly #isClusterLater: boolean
+  readonly #wishes: LinkWishes
+  readonly #live: LiveEndpoint
+  readonly #lease: LeaseKeeper
+  readonly #joinWatch: JoinWatch
+  readonly #closed = new Deferred<void>()
+  /** Undefined until the listener is bound: only then is the own address known, and the machine must know it. */
+  #driver: Driver | undefined
+  #machine: DrivenMachine | undefined
+  #startedAtMs = 0
+  #joinMs = 0
+  #address: Address | undefined
+  /** Its seeds are known, and asked. */
+  #hasEntered = false
+  #onInside: (() => void) | undefined
+  /** True from the first time it was up or weakly up. */
+  #member = false
+  #ending: Ending | undefined
+  /** What counts, whatever the machine says to it. */
+  #retreat: Ending | undefined
+  #skipLinger: (() => void) | undefined
+  /** The transport is not asked for anything once it closes. */
+  #finalCounters: TransportCounters | undefined
+  /** Between binding and the machine's start, one turn of the promise queue, or for as long as a setup takes. */
+  #early: TransportEvent[] = []
+
+  /** `address`: where an earlier incarnation of this node was; its state can be read from the beginning then. */
+  constructor(
+    options: ResolvedOptions,
+    identity: NodeIdentity,
+    parts: IncarnationParts,
+    holder: Holder,
+    { address, firstSeeds = [], isClusterLater = false }: Predecessor = {},
+  ) {
+    this.identity = identity
+    this.transport = parts.transport
+    this.#options = options
+    this.#parts = parts
+    this.#holder = holder
+    this.#firstSeeds = firstSeeds
+    this.#isClusterLater = isClusterLater
+    this.#wishes = new LinkWishes(parts.transport)
+    const { clock, defer, random, transport } = parts
+    const dialler = {
+      ...this.#wishes.layer(),
+      openLane: (...lane: Parameters<Transport['openLane']>) => transport.openLane(...lane),
+    }
+    this.#live = new LiveEndpoint(
+      options.messaging,
+      { clock, defer, random },
+      dialler,
+      (event) => holder.hub.publish(withOwnTopic(event)),
+      holder.topics,
+    )
+    this.endpoint = this.#live.endpoint
+    this.#lease = new LeaseKeeper(leaseOf(options.downing), identity.uid, clock, (answer) =>
+      this.submit({ type: 'lease', answer }),
+    )
+    this.detection = new DetectionKeeper(options, {
+      clock,
+      transport,
+      others: () => Math.max(0, (this.#machine?.memberCount() ?? 0) - 1),
+      publish: (event) => holder.hub.publish(event),
+    })
+    this.#joinWatch = new JoinWatch(options, {
+      clock,
+      identity,
+      address: () => this.#address,
+      machine: () => this.#machine,
+      isInside: () => this.isInside,
+      isNew: () => holder.isNew,
+      publish: (event) => holder.hub.publish(event),
+      fail: (error) => this.fail(error),
+    })
+    if (address !== undefined) this.#machine = this.#makeMachine(address)
+  }
+
+  /** Resolves when the transport has closed, and the address is free. */
+  get closed(): Promise<void> {
+    return this.#closed.promise
+  }
+
+  get hasEnded(): boolean {
+    return this.#ending !== undefined
+  }
+
+  get address(): Address | undefined {
+    return this.#address
+  }
+
+  get machine(): DrivenMachine {
+    if (this.#machine === undefined) throw new Error('the state of a node is read only after it has started')
+    return this.#machine
+  }
+
+  /** True once it has been let in, or has founded a cluster: its first members may wait for more. */
+  get isInside(): boolean {
+    const { uid } = this.identity
+    return this.#machine?.state().members.some((member) => member.uid === uid) === true
+  }
+
+  get membersWhileOutside(): readonly LastMember[] | undefined {
+    return this.#machine?.membersWhileOutside?.()
+  }
+
+  submit(...inputs: Parameters<Driver['submit']>[0]): void {
+    this.#driver?.submit(inputs)
+  }
+
+  /** An operator's word. False where it does not look for a cluster. */
+  found(): boolean {
+    if (this.#driver === undefined || this.#address === undefined || this.hasEnded || this.isInside)
+      return false
+    // Whoever founds one need not know where others are.
+    this.#enter([this.#address])
+    this.submit({ type: 'found' })
+    return true
+  }
+
+  /** Binds, and joins. The holder is told how that ends. */
+  async start(): Promise<void> {
+    this.#startedAtMs = this.#parts.clock.nowMs()
+    try {
+      await this.#begin()
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  /** Ends a join that failed. */
+  fail(error: unknown): void {
+    this.retreat({ reason: 'closed', detail: '', error })
+  }
+
+  /** Ends before it is up. Whoever was let in already says that it is gone, so that nobody waits for it. */
+  retreat(ending: Ending): void {
+    this.#retreat = ending
+    if (this.isInside) this.submit({ type: 'down', uid: this.identity.uid })
+    this.end(ending, 0)
+  }
+
+  /** Idempotent: the first reason stands. */
+  end(ending: Ending, lingerMs: number): void {
+    if (this.#ending !== undefined) return
+    this.#ending = ending
+    this.#driver?.stop()
+    this.#lease.stop()
+    this.detection.stop()
+    this.#joinWatch.stop()
+    destroyLanes(this.#early)
+    this.#early = []
+    this.#holder.ended(ending)
+    void this.#finish(lingerMs)
+  }
+
+  /** Does not wait any longer for its last words to arrive. */
+  skipLinger(): void {
+    this.#skipLinger?.()
+  }
+
+  /** Monotonic. */
+  counters(): Record<string, number> {
+    const transport = this.#finalCounters ?? this.transport.counters()
+    // The messages of a transport are the membership's; under their own names they would be hidden by those of the application.
+    const { messagesIn: gossipIn = 0, messagesOut: gossipOut = 0 } = transport
+    return {
+      ...transport,
+      ...this.endpoint.allCounters(),
+      ...this.#driver?.counters(),
+      gossipIn,
+      gossipOut,
+    }
+  }
+
+  /** How long it took to become a member; 0 before that. */
+  get joinMs(): number {
+    return this.#joinMs
+  }
+
+  peers(): ReturnType<Transport['peers']> {
+    return this.#finalCounters === undefined ? withLanes(this.transport.peers(), this.endpoint.plane) : []
+  }
+
+  #makeMachine(address: Address): DrivenMachine {
+    const self = { address, ...this.identity }
+    return this.#parts.makeMachine(self, this.#seedsFrom([address]), {
+      ...this.#holder.factsOf(self),
+      clusterAt: this.#firstSeeds,
+      isClusterLater: this.#isClusterLater,
+    })
+  }
+
+  #seedsFrom(found: readonly Address[]): readonly Address[] {
+    return [...this.#firstSeeds, ...(this.#options.seeds ?? found)]
+  }
+
+  /** Binds, then makes the machine and lets it join. What peers said in between is handled in order. */
+  async #begin(): Promise<void> {
+    const { transport, clock, codec } = this.#parts
+    if (this.#firstSeeds.length === 0) this.#firstSeeds = this.#holder.sentTo()
+    const address = await transport.start((batch) => this.#receive(batch))
+    // Given up or closed while it was binding: whoever did that closes the transport.
+    if (this.#ending !== undefined) return
+    const self = { address, ...this.identity }
+    this.#live.introduce({ ...self, bind: address })
+    this.#address = address
+    const settingUp = this.#setUp(address)
+    if (settingUp !== undefined) await settingUp
+    if (this.hasEnded) return
+    this.#machine = this.#makeMachine(address)
+    this.#driver = new Driver(this.#machine, transport, this.#wishes.layer(), codec, clock, {
+      batch: (apply) => this.#batch(apply),
+      publish: (event) => this.#publish(event),
+      terminated: (reason, detail, next) => this.#terminated(reason, detail, next),
+      lease: (request, removed) => this.#lease[request](removed),
+      remember: () => this.#holder.remember(),
+      crashed: (error) => this.#crashed(error),
+      sendFault: (error, message) => this.#sendFault(error, message),
+      malformed: (from, detail) =>
+        this.#options.logger.warn({ ...self, from }, `malformed message: ${detail}`),
+    })
+    this.#holder.hub.publish({ type: 'listening', self, transport: transport.kind })
+    void this.#checkLease()
+    const seeds = this.#seedsFrom([address])
+    const finding = this.#holder.findSeeds(self, this.#asSeeker(self))
+    if (finding === undefined) this.#enter(seeds)
+    const early = this.#early
+    this.#early = []
+    this.#receive(early)
+    // Not awaited: an abort or a close must not wait for it.
+    finding?.then(
+      (found) =>
+        this.#ending === undefined &&
+        this.#enter(found === undefined ? seeds : [...this.#firstSeeds, ...found]),
+      (error) => this.fail(error),
+    )
+  }
+
+  #asSeeker(self: UniqueAddress): Seeker {
+    return {
+      lastCluster: lastClusterOf(self, this.#holder.factsOf(self).lastMembers),
+      takePart: ({ seeds, ...rest }) => {
+        if (!this.#hasEntered) this.submit({ type: 'join', seeds: [...this.#firstSeeds, ...seeds], ...rest })
+      },
+      onceInside: (listener) => {
+        if (this.isInside) listener()
+        else this.#onInside = listener
+      },
+    }
+  }
+
+  /** It reads the state of a machine that never runs: the one that does is made of what it has set. */
+  #setUp(address: Address): Promise<void> | undefined {
+    const setup = this.#holder.takeSetup()
+    if (setup === undefined) return undefined
+    this.#machine = this.#makeMachine(address)
+    const result = setup()
+    if (!isThenable(result)) return undefined
+    return this.hasEnded ? Promise.resolve(result).then(() => {}) : this.#joinWatch.limitSetup(result)
+  }
+
+  /** Once: the second one comes too late. */
+  #enter(seeds: readonly Address[]): void {
+    if (this.#hasEntered) return
+    this.#hasEntered = true
+    if (!this.#member) this.#joinWatch.start(this.machine, seeds)
+    this.submit({ type: 'join', seeds })
+  }
+
+  /** A lease that cannot be had is better known before the network is cut than when it decides. */
+  async #checkLease(): Promise<void> {
+    const fault = await this.#lease.fault()
+    if (fault === undefined || this.#ending !== undefined) return
+    const warning = `the lease cannot be reached, and without it this side of a cut goes down: ${fault}`
+    this.#holder.hub.publish({ type: 'downingWarning', strategy: this.#options.downing.name, warning })
+  }
+
+  /** The transport's sink. What only concerns operators is told before the machine draws its conclusions. */
+  #receive(batch: readonly TransportEvent[]): void {
+    if (this.#driver === undefined) {
+      if (this.#ending === undefined) this.#early.push(...batch)
+      else destroyLanes(batch)
+      return
+    }
+    for (const event of batch) {
+      // To the end: a lane socket that nobody takes stays open, and with it the process.
+      this.endpoint.plane.onTransportEvent(event)
+      if (this.#ending !== undefined) continue
+      this.#joinWatch.note(event)
+      this.#holder.beats.note(event)
+      const told = shellEventOf(event)
+      if (told !== undefined) this.#holder.hub.publish(told)
+    }
+    if (this.#ending === undefined) this.#driver.receive(batch)
+  }
+
+  /** Publishes one batch, then looks whether this node has become a member by it. */
+  #batch(apply: () => void): void {
+    this.#holder.hub.batch(apply, () => this.#holder.state)
+    if (this.#member || this.#ending !== undefined) return
+    if (this.#onInside !== undefined && this.isInside) {
+      this.#parts.defer(this.#onInside)
+      this.#onInside = undefined
+    }
+    if (this.machine.self().status === 'joining') return
+    this.#member = true
+    this.#joinMs = this.#parts.clock.nowMs() - this.#startedAtMs
+    this.#joinWatch.stop()
+    this.detection.start()
+    this.#holder.entered()
+  }
+
+  #publish(event: ClusterEvent): void {
+    this.#holder.noted(event)
+    this.detection.note(event)
+    if (event.type === 'selfFenced') this.endpoint.plane.hold(true)
+    else if (event.type === 'selfConfirmed') this.endpoint.plane.hold(false)
+    else if (event.type === 'foundingWaits') this.#joinWatch.waitsToFound()
+    else if (event.type === 'memberExited' && event.member.uid === this.identity.uid) this.#finishWork()
+    this.#holder.hub.publish(event)
+  }
+
+  /** Outside of the batch under way: the machine takes the answer as an input of its own. */
+  #finishWork(): void {
+    const { clock, defer } = this.#parts
+    const untilMs = clock.nowMs() + SHELL_LIMITS.exitTasksTimeoutMs
+    const exit = (owed: readonly string[]) => {
+      if (owed.length > 0 && this.#ending === undefined)
+        this.#options.logger.warn(
+          { ...this.identity, topics: [...new Set(owed)].slice(0, SHELL_LIMITS.owedTopicsTold) },
+          `${owed.length} requests and streams of others are not answered in time; the node exits, and they fail`,
+        )
+      this.submit({ type: 'exitReady' })
+    }
+    defer(() => this.#holder.finishWork(() => finishAnswers(this.endpoint, clock, untilMs, exit)))
+  }
+
+  /** The machine has spoken its last; what it sent before must still reach its neighbours. */
+  #terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void {
+    const lingerMs = HAS_LAST_WORDS.has(reason) ? SHELL_LIMITS.lingerMs : 0
+    const error = this.#member ? {} : { error: this.#joinWatch.failure(reason, detail) }
+    this.end(this.#retreat ?? { reason, detail, next, ...error }, lingerMs)
+  }
+
+  /** Fail-stop: a node that no longer knows its own state must be seen as unreachable, not as wrong. */
+  #crashed(error: unknown): void {
+    this.#options.logger.error({ ...this.identity, err: error }, 'an invariant of this node broke; it closes')
+    this.end({ reason: 'closed', detail: `internal fault: ${String(error)}`, error, isFault: true }, 0)
+    setImmediate(() => {
+      throw error
+    })
+  }
+
+  /** Bounds make this unreachable; the machine is told that the send failed and goes on. */
+  #sendFault(error: unknown, message: Message): void {
+    this.#options.logger.error(
+      { ...this.identity, err: error },
+      `a ${message.type} message could not be sent`,
+    )
+  }
+
+  async #finish(lingerMs: number): Promise<void> {
+    const { clock } = this.#parts
+    if (lingerMs > 0) {
+      await new Promise<void>((resolve) => {
+        const timer = clock.schedule(lingerMs, resolve)
+        this.#skipLinger = () => {
+          timer.cancel()
+          resolve()
+        }
+      })
+    }
+    await this.endpoint.close(
+      (delayMs, task) => clock.schedule(delayMs, task),
+      MESSAGING_LIMITS.closeTimeoutMs,
+    )
+    try {
+      this.#finalCounters = this.transport.counters()
+      await this.transport.close()
+    } catch (error) {
+      this.#options.logger.error({ ...this.identity, err: error }, 'the transport did not close cleanly')
+    }
+    this.#closed.resolve()
+  }
+}
+
+/** Of events that nobody is told of. */
+function destroyLanes(events: readonly TransportEvent[]): void {
+  for (const event of events) if (event.type === 'laneOpened') event.socket.destroy()
+}
+
+/** What operators are told of the transport itself; the rest is the machine's to judge. */
+function shellEventOf(event: TransportEvent): ShellEvent | undefined {
+  if (event.type === 'gated' || event.type === 'refused') return event
+  if (event.type !== 'badInput') return undefined
+  const { peer, secrets, ...rest } = event
+  if (peer === undefined || secrets === undefined) return { ...rest, type: 'connectionRejected' }
+  const { uid, nodeId, address } = peer
+  return { ...rest, type: 'connectionRejected', node: { uid, nodeId, address }, secrets }
+}

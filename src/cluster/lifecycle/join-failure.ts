@@ -1,0 +1,231 @@
+/** Why a node did not become a member, as an error that says what happened, what is left, and what to do. */
+import { type Address, formatAddress, sameAddress, type Uid } from '../../core/model/address.js'
+import type { Blocker, JoinRefusal, TerminationReason } from '../../core/model/model.js'
+import { SkeinError } from '../../errors.js'
+import type { TransportEvent } from '../../transport/transport.js'
+import type { EventOf } from '../events/events.js'
+import { certificateText } from '../text/certificates.js'
+import { blockersText, formingText, isJoinRefusal, joinRefusalText } from '../text/events.js'
+import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../text/secrets.js'
+
+/** The end of each message to whoever awaits the join. */
+const CLOSED = '. This node is closed'
+
+/** Why an attempt has failed that another one follows. */
+export function attemptText(error: unknown): string {
+  const message = error instanceof Error ? error.message : String(error)
+  return message.endsWith(CLOSED) ? message.slice(0, -CLOSED.length) : message
+}
+
+type SeedState = 'answers' | 'refuses' | 'hangsUp' | 'gone' | 'silent' | 'undialled'
+
+interface Word {
+  readonly state: SeedState
+  readonly text: string
+  /** For a secret or a certificate. */
+  readonly locksOut?: boolean
+}
+
+/** What became of the dials to each seed, for the message of a join that failed. */
+export class JoinDiary {
+  readonly #seeds: readonly Address[]
+  readonly #isSeed: boolean
+  readonly #last = new Map<string, Word>()
+
+  /** `own`: where this node is itself. */
+  constructor(seeds: readonly Address[], own?: Address) {
+    this.#seeds = seeds.filter((seed) => own === undefined || !sameAddress(seed, own))
+    this.#isSeed = this.#seeds.length < seeds.length
+  }
+
+  /** Remembers the newest word on each address. */
+  note(event: TransportEvent): void {
+    if (event.type === 'gated') {
+      const tries = event.attempts === 1 ? '1 attempt' : `${event.attempts} attempts`
+      // A refused handshake is told by its own reason; the gate that follows it adds nothing.
+      if (event.reason === 'handshake' && this.#stateOf(formatAddress(event.address)) === 'refuses') return
+      this.#note(event.address, STATES[event.reason] ?? 'silent', `${GATES[event.reason]} (${tries})`)
+    } else if (event.type === 'refused') {
+      const text = certificateText(event) ?? REFUSALS[event.reason] ?? event.reason
+      this.#note(event.address, 'refuses', text, event.reason === 'unauthenticated')
+    } else if (event.type === 'badInput' && event.reason === 'unauthenticated') {
+      const text =
+        event.secrets === undefined ? (certificateText(event) ?? NOT_TRUSTED) : secretsText(event.secrets)
+      // Strangers who dial this node have their own addresses, without number.
+      if (this.#seeds.some((seed) => formatAddress(seed) === event.remote))
+        this.#last.set(event.remote, { state: 'refuses', text, locksOut: true })
+    } else if (event.type === 'linkUp') {
+      this.#note(event.peer.address, 'answers', 'connected, and did not let this node in')
+    }
+  }
+
+  /** Every seed that has answered wants another secret: there is nothing to be looked for elsewhere. */
+  get isLockedOut(): boolean {
+    const words = this.#seeds.flatMap((seed) => this.#last.get(formatAddress(seed)) ?? [])
+    return words.length > 0 && words.every((word) => word.locksOut === true)
+  }
+
+  /** The last dial was answered, and with a no. */
+  isRefusing(seed: Address): boolean {
+    return this.#stateOf(formatAddress(seed)) === 'refuses'
+  }
+
+  /** What an operator can do, by what became of the seeds. */
+  get wayOut(): string {
+    const named = (state: SeedState) =>
+      this.#seeds.map(formatAddress).filter((seed) => this.#stateOf(seed) === state)
+    const [answering, gone, silent] = (['answers', 'gone', 'silent'] as const).map(named) as [
+      string[],
+      string[],
+      string[],
+    ]
+    const hangingUp = named('hangsUp')
+    return [
+      ...(answering.length === 0
+        ? []
+        : [`If ${answering.join(', ')} is in no cluster itself, \`skein found\` there founds one`]),
+      ...(gone.length === 0 ? [] : [`No process listens at ${gone.join(', ')}: start it`]),
+      ...(silent.length === 0
+        ? []
+        : [`Nothing is heard from ${silent.join(', ')}: check its host, and the way there`]),
+      ...(hangingUp.length === 0
+        ? []
+        : [`Check that a node listens at ${hangingUp.join(', ')}, and that all nodes have \`tls\`, or none`]),
+      ...(named('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
+      ...(this.#isSeed
+        ? []
+        : ['If no seed will come back, list this node among its own seeds, and it founds a cluster']),
+    ].join('. ')
+  }
+
+  #stateOf(seed: string): SeedState {
+    return this.#last.get(seed)?.state ?? 'silent'
+  }
+
+  #note(address: Address, state: SeedState, text: string, locksOut = false): void {
+    // A seed may be written otherwise than it is advertised.
+    const seed = this.#seeds.find((one) => sameAddress(one, address)) ?? address
+    this.#last.set(formatAddress(seed), { state, text, locksOut })
+  }
+
+  toString(): string {
+    return this.#seeds
+      .map(formatAddress)
+      .map((seed) => `${seed}: ${this.#last.get(seed)?.text ?? 'no answer'}`)
+      .join('; ')
+  }
+}
+
+type GatedReason = Extract<TransportEvent, { type: 'gated' }>['reason']
+
+const STATES: Partial<Record<GatedReason, SeedState>> = {
+  refused: 'gone',
+  handshake: 'hangsUp',
+  noDescriptors: 'undialled',
+}
+
+const GATES: Record<GatedReason, string> = {
+  refused: 'connection refused',
+  timeout: 'no answer in time',
+  unreachable: 'host unreachable',
+  handshake: 'handshake failed',
+  noDescriptors: 'not dialled, this process has no file descriptors left',
+}
+
+const REFUSALS: Partial<Record<Extract<TransportEvent, { type: 'refused' }>['reason'], string>> = {
+  clusterMismatch: 'it belongs to a cluster of another name',
+  versionUnsupported: 'it speaks no common protocol version',
+  quarantined: 'it has quarantined this incarnation',
+  sameUid: 'it is this node itself, under another name; list it as it is advertised',
+  unauthenticated: NOT_ADMITTED,
+}
+
+export interface JoinAttempt {
+  readonly cluster: string
+  readonly nodeId: string
+  readonly uid: Uid
+  readonly address: Address
+  readonly joinTimeoutMs: number
+  readonly diary: JoinDiary
+  /** Who keeps the cluster from admitting anybody, once this node has been let in. */
+  readonly blockers: readonly Blocker[]
+  /** The members that it waits for, if it does. */
+  readonly forming?: EventOf<'formingWaits'> | undefined
+  /** A member with its nodeId or address is not removed yet. */
+  readonly isPlaceHeld?: boolean | undefined
+}
+
+/** The error for a membership that ended before it began; the code follows from the reason. */
+export function joinFailure(attempt: JoinAttempt, reason: TerminationReason, detail: string): SkeinError {
+  const { cluster, nodeId } = attempt
+  if (reason === 'joinTimeout') return joinTimeout(attempt)
+  if (reason === 'joinRefused') return joinRefused(attempt, detail)
+  const text = `node ${nodeId} was ${reason} while it joined cluster ${cluster}${detail === '' ? '' : ` (${detail})`}`
+  return new SkeinError('ERR_SKEIN_JOIN_REFUSED', `${text}. It is closed; join again as a new incarnation`, {
+    retryable: true,
+  })
+}
+
+const PLACE_HELD =
+  'A member has answered: another node with this nodeId or address is not removed yet. If that one has ended, `skein explain` on a member says who keeps the others from removing it: bring it back or down it, and join again'
+
+/** Four different stories: nobody let this node in, its place is not free, the first members are too few, or somebody keeps the members from agreeing on it. */
+function joinTimeout(attempt: JoinAttempt): SkeinError {
+  const { cluster, nodeId, joinTimeoutMs, diary, blockers, forming } = attempt
+  const what = `node ${nodeId} did not become a member of cluster ${cluster} within ${joinTimeoutMs} ms`
+  if (forming !== undefined)
+    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}: ${formingText(forming)}${CLOSED}`, {
+      retryable: true,
+    })
+  if (attempt.isPlaceHeld === true)
+    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${PLACE_HELD}${CLOSED}`, { retryable: true })
+  const advice = diary.isLockedOut ? '' : `. ${diary.wayOut}`
+  const why =
+    blockers.length === 0
+      ? `Seeds: ${diary}${advice}`
+      : `It was let in and waited for the others to agree: ${blockersText(blockers)}. Bring them back or down them`
+  return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${why}${CLOSED}`, { retryable: true })
+}
+
+/** The detail of a membership that ended as `joinRefused` begins with the name of the refusal. */
+export function refusalOf(detail: string): JoinRefusal | undefined {
+  const name = /^[A-Za-z]+/.exec(detail)?.[0] ?? ''
+  return isJoinRefusal(name) ? name : undefined
+}
+
+function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
+  const { cluster, nodeId, uid, address } = attempt
+  const name = refusalOf(detail)
+  const way = name === undefined ? '' : `: ${joinRefusalText(name)}`
+  if (name === 'duplicateNodeId') {
+    return new SkeinError(
+      'ERR_SKEIN_DUPLICATE_NODE_ID',
+      `cluster ${cluster} refused node ${nodeId} at ${formatAddress(address)}: a living member has this nodeId. The ` +
+        'member is undisturbed; this node is closed. Give each node its own nodeId, or stop the member first',
+    )
+  }
+  return new SkeinError(
+    name === 'notTheOwner' ? 'ERR_SKEIN_IDENTITY' : 'ERR_SKEIN_JOIN_REFUSED',
+    `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${way}${CLOSED}`,
+    { retryable: name === 'clusterFull' },
+  )
+}
+
+export function setupTimeout(nodeId: string, joinTimeoutMs: number): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_JOIN_TIMEOUT',
+    `the setup of node ${nodeId} has not ended within ${joinTimeoutMs} ms. The node joins only after it: it must not wait for members or their answers${CLOSED}`,
+  )
+}
+
+/** `reason` is that of the signal; it becomes the cause. */
+export function joinAborted(nodeId: string, reason: unknown): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_ABORTED',
+    `joining was aborted by the caller's signal; node ${nodeId} is closed`,
+    {
+      cause: reason,
+      retryable: true,
+    },
+  )
+}

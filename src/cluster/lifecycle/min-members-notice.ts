@@ -1,0 +1,46 @@
+/** A node that was let in, and waits until the first members are enough, says so: nothing else would happen meanwhile. */
+import type { ClusterState } from '../../core/model/model.js'
+import type { ShellClock } from '../../time/clock.js'
+import type { EventOf } from '../events/events.js'
+import { SHELL_LIMITS } from '../limits.js'
+import type { ResolvedOptions } from '../options/member-options.js'
+
+export type FirstMembers = Pick<ResolvedOptions, 'minMembers' | 'minMembersByRole'>
+
+/** Undefined for a node that does not wait for more members. */
+export function formingWait(
+  { formed, members }: ClusterState,
+  { minMembers, minMembersByRole }: FirstMembers,
+): EventOf<'formingWaits'> | undefined {
+  if (formed || members.length === 0) return undefined
+  const here = members.filter((m) => m.status === 'joining' && m.reachability !== 'unreachable')
+  const missingByRole = Object.entries(minMembersByRole)
+    .map(([role, count]) => [role, count - here.filter((m) => m.roles.includes(role)).length] as const)
+    .filter(([, missing]) => missing > 0)
+  if (here.length >= minMembers && missingByRole.length === 0) return undefined
+  return {
+    type: 'formingWaits',
+    present: here.length,
+    minMembers,
+    missingByRole: Object.fromEntries(missingByRole),
+  }
+}
+
+/** Returns what ends it. */
+export function watchForming(
+  wanted: FirstMembers,
+  clock: ShellClock,
+  state: () => ClusterState,
+  publish: (event: EventOf<'formingWaits'>) => void,
+): () => void {
+  if (wanted.minMembers === 1 && Object.keys(wanted.minMembersByRole).length === 0) return () => {}
+  const { formingQuietMs, formingRepeatMs } = SHELL_LIMITS
+  const look = (): void => {
+    const wait = formingWait(state(), wanted)
+    // Set first: a listener may end the node.
+    timer = clock.schedule(wait === undefined ? formingQuietMs : formingRepeatMs, look)
+    if (wait !== undefined) publish(wait)
+  }
+  let timer = clock.schedule(formingQuietMs, look)
+  return () => timer.cancel()
+}

@@ -1,0 +1,334 @@
+/**
+ * The incarnations of one node, one at a time: each ends in its own way, and then either the next one begins or the node is closed.
+ * What outlives them is in `member-node.ts`.
+ */
+import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
+import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
+import type { LastMember } from '../../core/model/settings.js'
+import { SkeinError } from '../../errors.js'
+import { forgetAbort, whenAborted } from '../../options/signals.js'
+import { Deferred } from '../../time/deferred.js'
+import type { TlsOptions, Transport } from '../../transport/transport.js'
+import type { DeathWatches } from '../death-watches.js'
+import { CounterSums } from '../diagnostics/counter-sums.js'
+import type { Closed, ShellEvent } from '../events/events.js'
+import {
+  changesLastMembers,
+  type LastMembersKeeper,
+  lastMembersOf,
+  othersOf,
+  stayersOf,
+  withMissed,
+} from '../founding/last-members.js'
+import { MembersMemory } from '../founding/members-memory.js'
+import { RefereeAbsence } from '../founding/referee-absence.js'
+import type { Seeker } from '../founding/seeker.js'
+import type { Membership } from '../membership.js'
+import type { ResolvedOptions } from '../options/member-options.js'
+import {
+  type Ending,
+  type Holder,
+  Incarnation,
+  type IncarnationParts,
+  type NodeIdentity,
+} from './incarnation.js'
+import { attemptText, joinAborted } from './join-failure.js'
+import { type Comeback, Comebacks } from './rejoin-policy.js'
+
+/** What a node is made of; tests hand in their own clock, machine or codec. */
+export interface NodeParts extends IncarnationParts {
+  readonly findSeeds?: FindSeeds | undefined
+  /** Called once, between binding and joining. */
+  readonly setup?: ((node: Membership) => unknown) | undefined
+  /** Makes what the next incarnation stands on. Without it the first one is the only one. */
+  readonly again?: ((place: NextPlace) => { readonly uid: Uid; readonly transport: Transport }) | undefined
+  readonly lastMembers?: LastMembersKeeper | undefined
+}
+
+/** Where the next incarnation is to be, and as which one. */
+export interface NextPlace extends Pick<Comeback, 'above' | 'aheadMs'> {
+  /** That of the one before; undefined where that was never bound. */
+  readonly address: Address | undefined
+  /** As set last. */
+  readonly tls: TlsOptions | undefined
+}
+
+/**
+ * Called each time that the node listens; it joins through the seeds that this finds, by default through those of its options. What it
+ * rejects with ends the join. `lookFor`: where members of another cluster of this name may be, which this node does not know of.
+ */
+export type FindSeeds = (
+  node: Membership,
+  self: UniqueAddress,
+  publish: (event: ShellEvent) => void,
+  lookFor: (others: readonly Address[]) => void,
+  seeker: Seeker,
+) => Promise<readonly Address[] | undefined>
+
+/** What stays of a node while its incarnations come and go. */
+export interface StayingNode
+  extends Omit<Holder, 'state' | 'isNew' | 'sentTo' | 'remember' | 'entered' | 'ended'> {
+  readonly watches: DeathWatches
+  /** Tells to stop whatever it may do as a member only. */
+  stopWork(): void
+  /** From now on `next` stands for it. */
+  moveTo(next: Incarnation): void
+}
+
+export class Incarnations {
+  readonly #options: ResolvedOptions
+  readonly #nodeId: string
+  readonly #parts: NodeParts
+  readonly #staying: StayingNode
+  readonly #holder: Holder
+  readonly #memory: MembersMemory
+  readonly #absence: RefereeAbsence
+  readonly #comebacks: Comebacks
+  readonly #sums = new CounterSums()
+  /** Those that have ended and still count: they are not in the sums yet. */
+  readonly #closing = new Set<Incarnation>()
+  /** Settles once: up, refused, timed out, aborted or closed. */
+  readonly #admission = new Deferred<void>()
+  readonly #closed = new Deferred<Closed>()
+  #current: Incarnation
+  #isFirst = true
+  #hasJoined = false
+  #memberSinceMs: number | undefined
+  /** Those before, and what stood on them. Resolves when the address is free. */
+  #before: Promise<unknown> = Promise.resolve()
+  #startTimer: { cancel(): void } | undefined
+  /** Its user has ended it, or it leaves. */
+  #isToEnd = false
+  /** Set once. */
+  #ending: Closed | undefined
+  #address: Address | undefined
+  /** As set last. */
+  #tls: TlsOptions | undefined
+
+  constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts, staying: StayingNode) {
+    this.#options = options
+    this.#nodeId = identity.nodeId
+    this.#parts = parts
+    this.#staying = staying
+    this.#tls = options.tls
+    this.#memory = new MembersMemory(parts.lastMembers, parts.clock, options.logger, options.rejoin)
+    this.#absence = new RefereeAbsence(options.downing, parts.clock, parts.lastMembers?.signOfLife)
+    this.#comebacks = new Comebacks(options.rejoin, parts.random)
+    this.#holder = this.#makeHolder()
+    this.#current = new Incarnation(options, identity, parts, this.#holder)
+    // Whoever joins awaits it; a failure before that must not count as unhandled.
+    this.#admission.promise.catch(() => {})
+  }
+
+  /** The present one; the next one as soon as it has ended. */
+  get current(): Incarnation {
+    return this.#current
+  }
+
+  get state(): ClusterState {
+    return this.#current.machine.state()
+  }
+
+  /** Undefined until the last one has ended. */
+  get ending(): Closed | undefined {
+    return this.#ending
+  }
+
+  /** Up, weakly up, or on its way out. */
+  get isMember(): boolean {
+    return this.#memberSinceMs !== undefined
+  }
+
+  get closed(): Promise<Closed> {
+    return this.#closed.promise
+  }
+
+  /** Starts, and resolves once this node is up or weakly up. Rejects when that cannot be, and closes then. */
+  async join(fallbackReason?: string): Promise<void> {
+    const { signal, logger } = this.#options
+    const onAbort = () => this.#current.fail(joinAborted(this.#nodeId, signal?.reason))
+    whenAborted(signal, onAbort)
+    try {
+      if (fallbackReason !== undefined)
+        logger.warn({ ...this.#current.identity }, `native transport: ${fallbackReason}`)
+      if (signal?.aborted === true) onAbort()
+      if (this.#parts.lastMembers !== undefined)
+        await Promise.all([this.#memory.load(), this.#absence.load()])
+      if (!this.#current.hasEnded) void this.#current.start()
+      await this.#admission.promise
+    } finally {
+      forgetAbort(signal, onAbort)
+    }
+  }
+
+  /** By its user's wish, and abruptly. */
+  end(detail = ''): void {
+    this.#isToEnd = true
+    this.#current.end({ reason: 'closed', detail }, 0)
+    this.#current.skipLinger()
+  }
+
+  /** A node that has lost its cluster, and is not up in another one yet, has nobody to wait for. */
+  leave(): void {
+    this.#isToEnd = true
+    if (this.#hasJoined && this.#memberSinceMs === undefined)
+      this.#current.retreat({ reason: 'left', detail: 'while it joined again' })
+    else this.#current.submit({ type: 'leave', uid: this.#current.identity.uid })
+  }
+
+  /** Ends one that is not up: it has nobody to wait for, and nobody is to wait for it. */
+  retreat(): void {
+    this.#isToEnd = true
+    if (!this.#current.hasEnded) this.#current.retreat({ reason: 'left', detail: 'before it was up' })
+  }
+
+  setTls(tls: TlsOptions): void {
+    this.#current.transport.setTls?.(tls)
+    this.#tls = tls
+  }
+
+  /** Of all of them together. */
+  counters(): Readonly<Record<string, number>> {
+    const closing = new CounterSums()
+    for (const last of this.#closing) closing.add(last.counters())
+    return this.#sums.with(closing.with(this.#current.counters()))
+  }
+
+  refuseIfEnded(): void {
+    if (this.#ending !== undefined) throw this.#closedError()
+  }
+
+  #makeHolder(): Holder {
+    const staying = this.#staying
+    const state = () => this.state
+    const isNew = () => !this.#hasJoined
+    return {
+      hub: staying.hub,
+      topics: staying.topics,
+      beats: staying.beats,
+      get state() {
+        return state()
+      },
+      get isNew() {
+        return isNew()
+      },
+      takeSetup: () => staying.takeSetup(),
+      factsOf: (self) => ({
+        ...staying.factsOf(self),
+        lastMembers: this.#memory.members,
+        wasRefereeAway: this.#absence.wasAway(self.address),
+      }),
+      sentTo: () => this.#memory.sentTo,
+      findSeeds: (self, seeker) => {
+        // A listener may have closed it.
+        if (!this.#current.hasEnded) this.#absence.listens(self.address)
+        return staying.findSeeds(self, seeker)
+      },
+      noted: (event) => this.#note(event),
+      remember: () => this.#memory.changed(this.#membersNow),
+      finishWork: (done) => staying.finishWork(done),
+      entered: () => this.#entered(),
+      ended: (ending) => this.#ended(ending),
+    }
+  }
+
+  #note(event: ClusterEvent): void {
+    this.#staying.noted(event)
+    if (changesLastMembers(event)) this.#memory.changed(this.#membersNow)
+  }
+
+  readonly #membersNow = (): readonly LastMember[] | undefined =>
+    this.#current.isInside
+      ? lastMembersOf(this.state, this.#options.minMembers, this.#current.machine.recentlyRemoved())
+      : this.#current.membersWhileOutside
+
+  #membersWhenDown(): readonly LastMember[] | undefined {
+    if (!this.#current.isInside) return undefined
+    const { machine } = this.#current
+    return (
+      stayersOf(machine.fewThatStay?.() ?? []) ?? withMissed(this.#memory.members, machine.missedMembers?.())
+    )
+  }
+
+  #entered(): void {
+    this.#memberSinceMs = this.#parts.clock.nowMs()
+    this.#hasJoined = true
+    this.#absence.entered()
+    this.#admission.resolve()
+    if (this.#isFirst) return
+    this.#staying.hub.publish({ type: 'rejoined', self: this.state.self })
+    const { members } = this.state
+    for (const node of this.#staying.watches.goOnWith(members))
+      this.#staying.hub.publish({ type: 'terminated', node, cause: 'downed' })
+  }
+
+  #ended(ending: Ending): void {
+    this.#staying.stopWork()
+    this.#absence.ended()
+    this.#address = this.#current.address ?? this.#address
+    if (ending.reason === 'yielded') this.#memory.forget(ending.next?.seeds)
+    else if (ending.reason === 'left') this.#memory.settle(() => othersOf(this.state))
+    else this.#memory.settle(() => this.#membersWhenDown() ?? this.#membersNow())
+    const comeback = this.#comebackAfter(ending)
+    if (comeback === undefined) this.#finish(ending)
+    else this.#comeBack(ending, comeback)
+  }
+
+  #comebackAfter(ending: Ending): Comeback | undefined {
+    const since = this.#memberSinceMs
+    const memberForMs = since === undefined ? undefined : this.#parts.clock.nowMs() - since
+    this.#memberSinceMs = undefined
+    if (this.#isToEnd || this.#parts.again === undefined) return undefined
+    return this.#comebacks.after(ending, { memberForMs, hasJoined: this.#hasJoined })
+  }
+
+  /** The next incarnation stands in for the last one at once, and begins when that one has given its address back. */
+  #comeBack(ending: Ending, { delayMs, firstSeeds, isClusterLater = false, ...draw }: Comeback): void {
+    const last = this.#current
+    const place = { ...draw, address: this.#address, tls: this.#tls }
+    const { uid, transport } = this.#parts.again!(place)
+    const identity = { nodeId: this.#nodeId, uid }
+    const from = { firstSeeds, isClusterLater, ...(this.#address && { address: this.#address }) }
+    const next = new Incarnation(this.#options, identity, { ...this.#parts, transport }, this.#holder, from)
+    this.#closing.add(last)
+    this.#current = next
+    this.#isFirst = false
+    this.#staying.moveTo(next)
+    const { reason, detail: known, error } = ending
+    const detail = known === '' && error !== undefined ? attemptText(error) : known
+    this.#staying.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
+    this.#staying.hub.goOnAs(uid, this.state)
+    const ended = last.closed.then(() => {
+      this.#closing.delete(last)
+      this.#sums.add(last.counters())
+    })
+    this.#before = Promise.all([this.#before, ended])
+    void this.#before.then(() => {
+      if (next.hasEnded) return
+      this.#startTimer = this.#parts.clock.schedule(delayMs, () => void next.start())
+    })
+  }
+
+  #finish({ reason, detail: known, error }: Ending): void {
+    const detail = reason === 'downed' ? `${known}; restart it to join as a new incarnation` : known
+    this.#ending = { reason, detail }
+    this.#startTimer?.cancel()
+    // Only a join that is still under way hears of it.
+    this.#admission.reject(error ?? this.#closedError())
+    void this.#close(this.#ending)
+  }
+
+  async #close(closed: Closed): Promise<void> {
+    await Promise.all([this.#before, this.#current.closed, this.#memory.settled()])
+    this.#staying.hub.publish({ type: 'closed', ...closed })
+    this.#staying.hub.end()
+    this.#staying.watches.close()
+    this.#closed.resolve(closed)
+  }
+
+  #closedError(): SkeinError {
+    const { reason, detail } = this.#ending ?? { reason: 'closed', detail: '' }
+    const why = detail === '' ? reason : `${reason}, ${detail}`
+    return new SkeinError('ERR_SKEIN_CLOSED', `node ${this.#nodeId} is closed (${why}); nothing changed`)
+  }
+}

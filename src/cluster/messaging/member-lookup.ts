@@ -1,0 +1,51 @@
+/** Which member an operator means by a uid, a nodeId or an address. */
+import { type Address, formatAddress, parseAddress, sameAddress } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
+import { SkeinError } from '../../errors.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+
+/** Members that an error lists; of more, the number is told: whoever sends to a member that is gone gets one each time. */
+export const MEMBERS_LISTED_MAX = 12
+
+/** A member itself; or its uid, its nodeId, or its address, as `host:port` or as an object. */
+export type NodeReference = string | { readonly uid: string } | Address
+
+/** Throws `ERR_SKEIN_INVALID_OPTION` for what names no node. */
+export function nameOf(reference: NodeReference): string {
+  if (typeof reference === 'string') return reference
+  const { uid, host, port } = (reference ?? {}) as Partial<Address & { uid: string }>
+  if (typeof uid === 'string') return uid
+  if (typeof host === 'string' && typeof port === 'number') return formatAddress({ host, port })
+  throw new InvalidOptionError('node', reference, 'a member, a uid, a nodeId or an address')
+}
+
+/** The one member meant. Throws `ERR_SKEIN_NOT_MEMBER`, with the way out, for none or several. */
+export function findMember<M extends Member>(members: readonly M[], reference: NodeReference): M {
+  const name = nameOf(reference)
+  const isUid = typeof reference !== 'string' && 'uid' in reference
+  const address = parseAddress(name)
+  const isThere = (m: M) => address !== undefined && sameAddress(m.address, address)
+  const found = members.filter((m) => m.uid === name || (!isUid && (m.nodeId === name || isThere(m))))
+  if (found.length === 1) return found[0]!
+  if (members.length === 0) throw outside()
+  const quoted = JSON.stringify(name)
+  const fault =
+    found.length === 0
+      ? `no member is called ${quoted}. Nothing changed. ${list(members)}`
+      : `${found.length} members are called ${quoted}. Nothing changed: name the uid instead. ${list(found)}`
+  throw new SkeinError('ERR_SKEIN_NOT_MEMBER', fault)
+}
+
+/** A node that joins again is in no cluster for a while. */
+export function outside(): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_NOT_MEMBER',
+    'this node is in no cluster at the moment, and joins one. Nothing was done: try again when it is a member (event rejoined)',
+    { retryable: true },
+  )
+}
+
+function list(members: readonly Member[]): string {
+  if (members.length > MEMBERS_LISTED_MAX) return `There are ${members.length} members`
+  return `Members: ${members.map((m) => `${m.nodeId} at ${formatAddress(m.address)}, uid ${m.uid}`).join('; ')}`
+}

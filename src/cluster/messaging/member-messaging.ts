@@ -1,0 +1,200 @@
+/** Messaging among members: names are looked up in the cluster's state, and what is exchanged ends with a membership. */
+
+import type { RemovedMember } from '../../core/data-centers/model.js'
+import type { Uid } from '../../core/model/address.js'
+import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
+import { isSkeinError, type SkeinError } from '../../errors.js'
+import type { Payload } from '../../messaging/bytes.js'
+import { Detours } from '../../messaging/detours/detours.js'
+import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+import { AllMembers } from '../../messaging/everybody/all-members.js'
+import type { Answers, RequestAllOptions } from '../../messaging/everybody/answers.js'
+import { encodeHeaders } from '../../messaging/headers.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import type { DeadLetterReason, SendOptions } from '../../messaging/messaging.js'
+import type { AnyTopic } from '../../messaging/messenger.js'
+import type { PeerLink } from '../../messaging/peer-link.js'
+import type { Distance, Reach } from '../../messaging/reach.js'
+import { createRouter, type Router, type RouterPorts } from '../../messaging/routing/router.js'
+import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
+import { silent } from '../../options/network.js'
+import type { Logger } from '../../options/types.js'
+import { Deadline } from '../../time/deadlines.js'
+import type { SendToAllOptions } from '../membership.js'
+import { membersFor, stateIn } from './data-center-view.js'
+import { findMember, type NodeReference, nameOf } from './member-lookup.js'
+
+export class MemberMessaging implements Reach {
+  version = 0
+  #detours: Detours
+  #everybody: AllMembers
+  readonly #logger: Logger
+  #endpoint: MessagingEndpoint
+  #self: Uid
+  readonly #state: () => ClusterState
+  readonly #random: () => number
+  /** Peers by the names they were called; void as soon as the state changes. */
+  readonly #named = new Map<string, PeerLink>()
+  #namedIn: ClusterState | undefined
+
+  constructor(
+    endpoint: MessagingEndpoint,
+    self: Uid,
+    state: () => ClusterState,
+    random: () => number,
+    logger: Logger = silent,
+  ) {
+    this.#endpoint = endpoint
+    this.#self = self
+    this.#state = state
+    this.#random = random
+    this.#logger = logger
+    this.#detours = this.#makeDetours()
+    this.#everybody = new AllMembers({ endpoint, state }, true)
+  }
+
+  get isClear(): boolean {
+    return this.#detours.isClear
+  }
+
+  distanceOf(uid: Uid): Distance {
+    return this.#detours.distanceOf(uid)
+  }
+
+  /** From now on messages go out and come in as those of another incarnation. */
+  moveTo(endpoint: MessagingEndpoint, self: Uid): void {
+    this.#endpoint = endpoint
+    this.#self = self
+    this.#named.clear()
+    this.#detours.close()
+    this.#detours = this.#makeDetours()
+    this.#everybody.close()
+    this.#everybody = new AllMembers({ endpoint, state: this.#state }, true)
+    this.version += 1
+  }
+
+  /** This incarnation has ended. */
+  stop(): void {
+    this.#everybody.stop()
+  }
+
+  /** The peer meant. Throws `ERR_SKEIN_NOT_MEMBER`. */
+  linkTo(reference: NodeReference): PeerLink {
+    const name = nameOf(reference)
+    const state = this.#state()
+    if (state !== this.#namedIn) {
+      this.#namedIn = state
+      this.#named.clear()
+    }
+    const known = this.#named.get(name)
+    if (known !== undefined && known.association.ended === undefined) return known
+    const link = this.#linkToMember(findMember(membersFor(name, state), reference))
+    this.#named.set(name, link)
+    return link
+  }
+
+  /** Throws for what nobody could be sent; then nothing was. */
+  sendToAll(topic: string, payload: Payload, options: SendToAllOptions): number {
+    const bytes = this.#endpoint.checkMessage(topic, payload)
+    encodeHeaders(options.headers)
+    const sent = options.headers && { headers: options.headers }
+    let count = 0
+    for (const member of this.#state().members) {
+      const { role } = options
+      const meant = member.status === 'up' && member.reachability === 'reachable'
+      if (!meant || (role !== undefined && !member.roles.includes(role))) continue
+      if (member.uid === this.#self && options.includeSelf !== true) continue
+      count += this.#sendOne(member, topic, bytes, sent)
+    }
+    return count
+  }
+
+  requestAll(topic: AnyTopic, value: unknown, options: RequestAllOptions): Answers<unknown> {
+    return this.#everybody.ask(topic, value, options)
+  }
+
+  router(role: string, options: RouterOptions): Router {
+    const messaging: RouterPorts['messaging'] = {
+      send: (to, topic, bytes, options) => this.linkTo(to).send(topic, bytes, options),
+      request: (to, topic, bytes, options) => this.linkTo(to).request(topic, bytes, options),
+    }
+    const resolved = resolveRouterOptions(role, options, true)
+    return createRouter(resolved, {
+      state: resolved.dataCenter === undefined ? this.#state : stateIn(resolved.dataCenter, this.#state),
+      nowMs: () => this.#endpoint.plane.nowMs(),
+      random: this.#random,
+      messaging,
+      reach: this,
+      requestTimeoutMs: this.#endpoint.options.requestTimeoutMs,
+    })
+  }
+
+  /** A membership that ends takes with it what was exchanged with it. */
+  onClusterEvent(event: ClusterEvent): void {
+    if (event.type === 'unreachable') this.#everybody.onUnreachable(event.members)
+    else if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')
+    else if (event.type === 'dataCenterChanged') for (const one of event.removed) this.#endAbroad(one)
+    else if (event.type === 'memberRemoved')
+      this.#end(event.member.uid, event.cause === 'left' ? 'left' : 'quarantined')
+  }
+
+  /** One that is merely not named any more may be named again, by a member that knows better. */
+  #endAbroad({ member: { uid }, cause }: RemovedMember): void {
+    if (cause !== 'unknown') return this.#end(uid, cause === 'left' ? 'left' : 'quarantined')
+    const { plane } = this.#endpoint
+    const association = plane.get(uid)
+    if (association !== undefined) plane.end(association, 'left')
+  }
+
+  #makeDetours(): Detours {
+    return new Detours(this.#endpoint, {
+      members: () => this.#state().members,
+      random: this.#random,
+      logger: this.#logger,
+      changed: () => {
+        this.version += 1
+      },
+    })
+  }
+
+  #end(uid: Uid, reason: 'left' | 'quarantined'): void {
+    this.#detours.forget(uid)
+    this.#everybody.forget(uid)
+    const { plane } = this.#endpoint
+    // The last answers of one that has left, or its word that it takes no more, may be behind the word of its removal.
+    if (reason === 'left' && plane.get(uid)?.client.isWaiting === true)
+      plane.set(new Deadline(() => plane.endPeer(uid, reason)), plane.nowMs() + MESSAGING_LIMITS.farewellMs)
+    else plane.endPeer(uid, reason)
+  }
+
+  #linkToMember(member: Member): PeerLink {
+    return this.#endpoint.plane.ensure(member.uid, member.address, member.nodeId).client
+  }
+
+  /** Whatever stands in the way of one member, the others are sent theirs. */
+  #sendOne(member: Member, topic: string, bytes: Uint8Array, options?: SendOptions): number {
+    try {
+      this.#linkToMember(member).send(topic, bytes, options)
+      return 1
+    } catch (error) {
+      if (!isSkeinError(error)) throw error
+      const { uid, nodeId, address } = member
+      this.#endpoint.deadLetter({
+        type: 'deadLetter',
+        reason: reasonOf(error),
+        peer: { uid, nodeId, address },
+        topic,
+        bytes: bytes.length,
+        count: 1,
+        maybeDelivered: false,
+      })
+      return 0
+    }
+  }
+}
+
+/** Too many peers, topics, frames or bytes are all the same to whoever sends to all: there was no room. */
+function reasonOf({ code }: SkeinError): DeadLetterReason {
+  if (code === 'ERR_SKEIN_QUARANTINED') return 'quarantined'
+  return code === 'ERR_SKEIN_CLOSED' ? 'closed' : 'outboxFull'
+}

@@ -1,0 +1,29 @@
+/** What may be broadcast, and when not. */
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import { SkeinError } from '../../errors.js'
+import { text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+
+const broadcastName = text(CORE_LIMITS.broadcastNameBytesMax)
+
+/** Throws `InvalidOptionError`. */
+export function checkBroadcast(name: unknown, bytes: unknown): void {
+  broadcastName(name, 'name')
+  const { broadcastBytesMax } = CORE_LIMITS
+  if (!(bytes instanceof Uint8Array) || bytes.length > broadcastBytesMax) {
+    const given = bytes instanceof Uint8Array ? `${bytes.length} bytes` : bytes
+    throw new InvalidOptionError(
+      'bytes',
+      given,
+      `a Uint8Array or a string of at most ${broadcastBytesMax} bytes`,
+    )
+  }
+}
+
+export function broadcastsFull(roomInMs: number): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_BROADCASTS_FULL',
+    `${CORE_LIMITS.broadcastsMax} broadcasts of this node are still spreading; nothing was sent. There is room in ${Math.ceil(roomInMs)} ms`,
+    { retryable: true },
+  )
+}

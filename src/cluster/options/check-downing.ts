@@ -1,0 +1,102 @@
+/** What can be told of a downing strategy before it is needed. Of a user's own only the shape. */
+
+import { LEASE_ANSWER_MS } from '../../core/downing/strategies/lease-majority.js'
+import type { DowningStrategy } from '../../core/downing/strategy.js'
+import { formatAddress } from '../../core/model/address.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import { address, type Check, flag, integer } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import type { Lease } from '../lease/lease.js'
+import { type LeasedStrategy, leaseOf } from '../lease/lease-majority.js'
+import { TTL_MS } from '../lease/ttl.js'
+import { role } from './checks.js'
+
+const STABLE_AFTER_MS = { min: 1000, max: 600_000 } as const
+const LEASE_TTL_MS = { min: 300, max: 600_000 } as const
+
+const count = integer(1, CORE_LIMITS.membersMax)
+const textAddress: Check<string> = (value, path) => formatAddress(address(1)(value, path))
+
+/** By name of the strategy: its settings and times, by the names of its options. */
+const OWN_OPTIONS: Readonly<Record<string, Readonly<Record<string, Check<unknown>>>>> = {
+  staticQuorum: { quorumSize: count, role },
+  keepMajority: { role },
+  keepOldest: { downIfAlone: flag, role },
+  keepReferee: { address: textAddress, downAllIfLessThanNodes: count },
+  unsafeAutoDown: { afterMs: integer(STABLE_AFTER_MS.min, STABLE_AFTER_MS.max) },
+  leaseMajority: { role, acquireDelayMs: integer(0, 60_000), releaseAfterMs: integer(1000, 600_000) },
+}
+
+const REQUIRED: ReadonlySet<string> = new Set(['quorumSize', 'afterMs'])
+
+export const downingStrategy: Check<DowningStrategy> = (value, path) => {
+  const strategy = value as Partial<DowningStrategy> | null
+  if (
+    typeof strategy !== 'object' ||
+    strategy === null ||
+    typeof strategy.decide !== 'function' ||
+    typeof strategy.name !== 'string'
+  ) {
+    const expectation = 'a downing strategy: keepMajority(), manual(), another of skein, or one of your own'
+    throw new InvalidOptionError(path, value, expectation)
+  }
+  const given = { ...strategy, ...strategy.settings } as Readonly<Record<string, unknown>>
+  for (const [key, check] of Object.entries(OWN_OPTIONS[strategy.name] ?? {})) {
+    if (given[key] !== undefined || REQUIRED.has(key)) check(given[key], `${path}.${key}`)
+  }
+  checkTimes(strategy, path)
+  checkSettings(strategy.settings, `${path}.settings`)
+  const checked = value as DowningStrategy
+  if (leaseOf(checked) !== undefined || strategy.name === 'leaseMajority')
+    checkLease(checked as LeasedStrategy, path)
+  return checked
+}
+
+function checkTimes(strategy: Partial<DowningStrategy>, path: string): void {
+  const { stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs } = strategy
+  const { min, max } = STABLE_AFTER_MS
+  if (
+    !Number.isInteger(stableAfterMs) ||
+    (stableAfterMs !== 0 && (stableAfterMs! < min || stableAfterMs! > max))
+  ) {
+    const expectation = `an integer from ${min} to ${max} (0 for a strategy that never decides)`
+    throw new InvalidOptionError(`${path}.stableAfterMs`, stableAfterMs, expectation)
+  }
+  if (downAllWhenUnstableMs !== undefined)
+    integer(0, max)(downAllWhenUnstableMs, `${path}.downAllWhenUnstableMs`)
+  if (downRemovalMarginMs !== undefined) integer(0, max)(downRemovalMarginMs, `${path}.downRemovalMarginMs`)
+}
+
+/** They are compared between members, as texts. */
+function checkSettings(settings: unknown, path: string): void {
+  if (settings === undefined) return
+  const plain = typeof settings === 'object' && settings !== null && !Array.isArray(settings)
+  const values = plain ? Object.values(settings) : [undefined]
+  if (!values.every((v) => typeof v === 'string' || typeof v === 'boolean' || Number.isFinite(v)))
+    throw new InvalidOptionError(path, settings, 'an object of texts, finite numbers and booleans')
+}
+
+function checkLease(strategy: LeasedStrategy, path: string): void {
+  const { stableAfterMs, downAllWhenUnstableMs = 0, acquireDelayMs = 0 } = strategy
+  const lease = strategy.lease as Partial<Lease> | undefined
+  const functions = [lease?.acquire, lease?.renew, lease?.release]
+  if (functions.some((f) => typeof f !== 'function')) {
+    throw new InvalidOptionError(`${path}.lease`, lease, 'a lease: fileLease(path) or one of your own')
+  }
+  const { min, max } = LEASE_TTL_MS
+  const ttlMs = integer(min, max)(lease?.ttlMs, `${path}.lease.ttlMs`)
+  // The lease is made before the strategy, so its default cannot follow: the time that was chosen is the one to name.
+  if (ttlMs >= stableAfterMs && ttlMs === TTL_MS) {
+    const why = `more than the ttlMs of the lease (${ttlMs}), or a lease with a shorter one, as fileLease(path, { ttlMs: ${stableAfterMs >> 1} }): when a holder crashes, its side must get the lease again`
+    throw new InvalidOptionError(`${path}.stableAfterMs`, stableAfterMs, why)
+  }
+  if (ttlMs >= stableAfterMs) {
+    const why = `less than stableAfterMs (${stableAfterMs}): when a holder crashes, its side must get the lease again`
+    throw new InvalidOptionError(`${path}.lease.ttlMs`, ttlMs, why)
+  }
+  const askingMs = acquireDelayMs + LEASE_ANSWER_MS
+  if (downAllWhenUnstableMs !== 0 && downAllWhenUnstableMs <= askingMs) {
+    const why = `0, or more than ${askingMs}: it takes that long to ask for the lease, and others must not give up meanwhile`
+    throw new InvalidOptionError(`${path}.downAllWhenUnstableMs`, downAllWhenUnstableMs, why)
+  }
+}

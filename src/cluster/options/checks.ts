@@ -1,0 +1,56 @@
+/** The kinds of value that only a cluster's options have. */
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import type { Metadata } from '../../core/model/model.js'
+import { type Check, integer, text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+
+export const role: Check<string> = text(CORE_LIMITS.roleBytesMax)
+
+export const version = text(CORE_LIMITS.appVersionBytesMax)
+
+/** A promise is checked when it has come. */
+export const appVersion: Check<string | PromiseLike<string>> = (value, path) => {
+  const later = typeof (value as Partial<PromiseLike<string>> | null)?.then === 'function'
+  return later ? (value as PromiseLike<string>) : version(value, path)
+}
+
+/** An object whose keys and values are checked one by one; ordered by key. */
+function recordOf<T>(key: Check<string>, check: Check<T>): Check<readonly (readonly [string, T])[]> {
+  return (value, path) => {
+    if (typeof value !== 'object' || value === null || Array.isArray(value))
+      throw new InvalidOptionError(path, value, 'an object')
+    return Object.entries(value)
+      .map(([name, item]) => [key(name, path), check(item, `${path}.${name}`)] as const)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+  }
+}
+
+/** `''` is a value like others. */
+const metadataValue: Check<string> = (value, path) =>
+  value === '' ? value : text(CORE_LIMITS.metadataValueBytesMax)(value, path)
+
+const metadataPairs = recordOf(text(CORE_LIMITS.metadataKeyBytesMax), metadataValue)
+
+/** What a node may tell of itself. */
+export const metadata: Check<Metadata> = (value, path) => {
+  const pairs = metadataPairs(value, path)
+  const bytes = pairs.reduce((sum, [key, text]) => sum + Buffer.byteLength(key + text), 0)
+  const { metadataPairsMax, metadataBytesMax } = CORE_LIMITS
+  if (pairs.length > metadataPairsMax || bytes > metadataBytesMax) {
+    const expectation = `at most ${metadataPairsMax} pairs and ${metadataBytesMax} bytes of keys and values`
+    throw new InvalidOptionError(path, `${pairs.length} pairs, ${bytes} bytes`, expectation)
+  }
+  return pairs
+}
+
+const counts = recordOf(role, integer(1, CORE_LIMITS.membersMax))
+const lines = recordOf(
+  text(CORE_LIMITS.configurationLineBytesMax),
+  text(CORE_LIMITS.configurationLineBytesMax),
+)
+
+export const roleCounts: Check<Readonly<Record<string, number>>> = (value, path) =>
+  Object.fromEntries(counts(value, path))
+
+export const compatibility: Check<Readonly<Record<string, string>>> = (value, path) =>
+  Object.fromEntries(lines(value, path))

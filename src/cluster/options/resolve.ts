@@ -1,0 +1,293 @@
+/**
+ * Options in, every value with its origin out. Nothing is started here, so whatever is wrong is told before
+ * anything happens. Defaults that depend on other options follow them, so that no default breaks a rule.
+ */
+
+import { manual } from '../../core/downing/strategies/manual.js'
+import { type Address, addressKey } from '../../core/model/address.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
+import { readMessaging } from '../../messaging/check-options.js'
+import {
+  abortSignal,
+  address,
+  type Check,
+  flag,
+  integer,
+  listOf,
+  logger,
+  oneOf,
+  orNever,
+  text,
+} from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import {
+  oneSecret,
+  readAdmission,
+  readDial,
+  readHeartbeat,
+  readPlace,
+  readTransport,
+  silent,
+} from '../../options/network.js'
+import { namesOf, Reader } from '../../options/reader.js'
+import type { OptionOrigin } from '../../options/types.js'
+import { TRANSPORT_LIMITS } from '../../transport/limits.js'
+import { deriveHeartbeat, readTargets, resolveDetection } from '../detection/targets.js'
+import { downingStrategy } from './check-downing.js'
+import { appVersion, compatibility, metadata, role, roleCounts } from './checks.js'
+import type { AroundMember, MemberOptions, ResolvedOptions } from './member-options.js'
+import { checkRules } from './rules.js'
+import { configurationOf } from './shared-config.js'
+import { readSite } from './site.js'
+
+/** Whether `auto` would run on the native transport here. */
+export type NativeProbe = () => boolean
+
+export interface Resolution {
+  readonly options: ResolvedOptions
+  /** By dotted path, as in `heartbeat.intervalMs`. */
+  readonly origins: ReadonlyMap<string, OptionOrigin>
+}
+
+const HOUR_MS = 3_600_000
+
+/** In this order they are listed in the error about a name that is none of them. */
+const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
+  name: true,
+  listen: true,
+  advertise: true,
+  nodeId: true,
+  seeds: true,
+  roles: true,
+  zone: true,
+  host: true,
+  dataCenter: true,
+  dataCenterContacts: true,
+  appVersion: true,
+  metadata: true,
+  minMembers: true,
+  minMembersByRole: true,
+  compatibility: true,
+  compatibilityCheck: true,
+  downing: true,
+  transport: true,
+  unixSockets: true,
+  heartbeat: true,
+  detection: true,
+  dial: true,
+  secret: true,
+  nodeSecret: true,
+  tls: true,
+  messaging: true,
+  aggregation: true,
+  observersMax: true,
+  maxLoopStallMs: true,
+  seedNodeTimeoutMs: true,
+  joinTimeoutMs: true,
+  foundAloneAfterMs: true,
+  onOtherCluster: true,
+  rejoin: true,
+  onDispose: true,
+  weaklyUpAfterMs: true,
+  fenceAfterMs: true,
+  rollCallTimeoutMs: true,
+  signal: true,
+  logger: true,
+  management: true,
+  bootstrap: true,
+  dataDir: true,
+  snapshots: true,
+  acceptOlderSnapshots: true,
+  setup: true,
+})
+
+/** Validates and completes `options`. Throws `InvalidOptionError` for the first fault found. */
+export function resolveOptions(options: MemberOptions, nativeAvailable: NativeProbe): Resolution {
+  const origins = new Map<string, OptionOrigin>()
+  const reader = new Reader(options, '', KNOWN, origins)
+  const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
+  const place = readPlace(reader)
+  const seeds = reader.optional('seeds', seedList, undefined, 'derived')
+  const roles = reader.optional('roles', roleList, [])
+  const downing = readDowning(reader, seeds)
+  const { secrets, tls } = readAdmission(reader)
+  const transport = readTransport(reader)
+  const onLoop = transport === 'net' || (transport === 'auto' && !nativeAvailable())
+  const aggregation: ResolvedOptions['aggregation'] = reader.optional(
+    'aggregation',
+    oneOf(['quorum', 'any']),
+    MACHINE_DEFAULTS.aggregation,
+  )
+  const observersMax = reader.optional('observersMax', integer(1, 100), MACHINE_DEFAULTS.observersMax)
+  const beats = readBeats(reader, { onLoop, aggregation, observersMax }, origins)
+  const joinTimeoutMs = reader.optional(
+    'joinTimeoutMs',
+    integer(100, HOUR_MS),
+    MACHINE_DEFAULTS.joinTimeoutMs,
+  )
+  const dial = readDial(reader, seeds && joinTimeoutMs)
+  const resolved: ResolvedOptions = {
+    name,
+    ...place,
+    seeds,
+    roles,
+    ...readSite(reader, roles),
+    appVersion: reader.optional('appVersion', appVersion, MACHINE_DEFAULTS.appVersion),
+    metadata: reader.optional('metadata', metadata, MACHINE_DEFAULTS.metadata),
+    minMembers: reader.optional(
+      'minMembers',
+      integer(1, CORE_LIMITS.membersMax),
+      MACHINE_DEFAULTS.minMembers,
+    ),
+    minMembersByRole: reader.optional('minMembersByRole', roleCounts, MACHINE_DEFAULTS.minMembersByRole),
+    compatibility: reader.optional('compatibility', compatibility, {}),
+    compatibilityCheck: reader.optional('compatibilityCheck', oneOf(['enforce', 'warn']), 'enforce'),
+    downing,
+    transport,
+    unixSockets: reader.optional('unixSockets', flag, true),
+    ...beats,
+    dial,
+    secrets,
+    nodeSecret: readNodeSecret(reader),
+    tls,
+    messaging: readMessaging(reader),
+    aggregation,
+    joinTimeoutMs,
+    limitsForming: reader.given('joinTimeoutMs'),
+    isSilenceGiven: SILENCE_OPTIONS.some((key) => origins.get(`heartbeat.${key}`) === 'given'),
+    foundAloneAfterMs: reader.optional(
+      'foundAloneAfterMs',
+      orNever(integer(100, HOUR_MS)),
+      MACHINE_DEFAULTS.foundAloneAfterMs,
+    ),
+    ...readEnds(reader),
+    ...readTimes(reader, { downing, heartbeat: beats.heartbeat, joinTimeoutMs }),
+    signal: reader.optional('signal', abortSignal, undefined),
+    logger: reader.optional('logger', logger, silent),
+  }
+  checkRules(resolved)
+  configurationOf(resolved)
+  return { options: resolved, origins }
+}
+
+const SILENCE_OPTIONS = ['intervalMs', 'acceptablePauseMs', 'phiThreshold', 'minStdDeviationMs'] as const
+
+/** How a membership ends, and what follows. */
+function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rejoin' | 'onDispose'> {
+  return {
+    onOtherCluster: reader.optional('onOtherCluster', oneOf(['join', 'tell']), 'join'),
+    rejoin: reader.optional('rejoin', flag, false),
+    onDispose: reader.optional('onDispose', oneOf(['close', 'leave']), 'close'),
+  }
+}
+
+/** A key that goes with a name which changes at every start would bind nothing. */
+function readNodeSecret(reader: Reader): Uint8Array | undefined {
+  const secret = reader.optional('nodeSecret', oneSecret, undefined)
+  if (secret !== undefined && !reader.given('nodeId'))
+    throw new InvalidOptionError('nodeId', undefined, 'an explicit one with nodeSecret, which is bound to it')
+  return secret
+}
+
+/** Heartbeats and observers: as they are set, or as the targets of detection ask for. */
+function readBeats(
+  reader: Reader,
+  {
+    onLoop,
+    aggregation,
+    observersMax,
+  }: Pick<ResolvedOptions, 'aggregation' | 'observersMax'> & { onLoop: boolean },
+  origins: Map<string, OptionOrigin>,
+): Pick<ResolvedOptions, 'heartbeat' | 'detection' | 'observersMax'> {
+  const heartbeat = readHeartbeat(reader, onLoop)
+  const targets = readTargets(reader)
+  if (targets === undefined) return { heartbeat, detection: undefined, observersMax }
+  const detection = resolveDetection(targets, {
+    policy: aggregation,
+    observersMax: reader.given('observersMax') ? observersMax : undefined,
+    echoEvery: heartbeat.echoEvery,
+    onLoop,
+  })
+  const { setting } = detection
+  if (!reader.given('observersMax')) origins.set('observersMax', 'derived')
+  return {
+    heartbeat: deriveHeartbeat(heartbeat, setting, origins),
+    detection,
+    observersMax: setting.observers,
+  }
+}
+
+/** Times whose defaults follow other options. */
+function readTimes(
+  reader: Reader,
+  { downing, heartbeat, joinTimeoutMs }: Pick<ResolvedOptions, 'downing' | 'heartbeat' | 'joinTimeoutMs'>,
+): Pick<
+  ResolvedOptions,
+  'maxLoopStallMs' | 'seedNodeTimeoutMs' | 'weaklyUpAfterMs' | 'fenceAfterMs' | 'rollCallTimeoutMs'
+> {
+  return {
+    maxLoopStallMs: following(
+      reader,
+      'maxLoopStallMs',
+      integer(1000, HOUR_MS),
+      MACHINE_DEFAULTS.maxLoopStallMs,
+      (base) => Math.max(base, 2 * heartbeat.stalledAfterMs),
+    ),
+    seedNodeTimeoutMs: following(
+      reader,
+      'seedNodeTimeoutMs',
+      integer(10, HOUR_MS),
+      MACHINE_DEFAULTS.seedNodeTimeoutMs,
+      (base) => Math.min(base, Math.floor(joinTimeoutMs / 2)),
+    ),
+    weaklyUpAfterMs: reader.optional(
+      'weaklyUpAfterMs',
+      integer(0, HOUR_MS),
+      MACHINE_DEFAULTS.weaklyUpAfterMs,
+    ),
+    fenceAfterMs: following(
+      reader,
+      'fenceAfterMs',
+      integer(TRANSPORT_LIMITS.selfPauseMs, HOUR_MS),
+      MACHINE_DEFAULTS.fenceAfterMs,
+      (base) => (downing.stableAfterMs === 0 ? base : Math.min(base, downing.stableAfterMs)),
+    ),
+    rollCallTimeoutMs: following(
+      reader,
+      'rollCallTimeoutMs',
+      integer(10, 60_000),
+      MACHINE_DEFAULTS.rollCallTimeoutMs,
+      (base) => (downing.stableAfterMs === 0 ? base : Math.min(base, Math.floor(downing.stableAfterMs / 4))),
+    ),
+  }
+}
+
+/** A default that moves with other options is `derived` when they moved it. */
+function following(
+  reader: Reader,
+  key: string,
+  check: Check<number>,
+  base: number,
+  move: (base: number) => number,
+): number {
+  const moved = move(base)
+  return reader.optional(key, check, moved, moved === base ? 'default' : 'derived')
+}
+
+const seedList = listOf(address(1), 1, CORE_LIMITS.seedsMax, addressKey)
+const roleList = listOf(role, 0, CORE_LIMITS.rolesPerMemberMax, (name) => name)
+
+/** A cluster that others join by a list of seeds can be cut; what then happens must not be a surprise. */
+function readDowning(reader: Reader, seeds: readonly Address[] | undefined): ResolvedOptions['downing'] {
+  if (!reader.given('downing') && seeds !== undefined && seeds.length >= 2) {
+    throw new InvalidOptionError(
+      'downing',
+      undefined,
+      `an explicit choice, as ${seeds.length} seeds are listed: keepMajority() (of a cut cluster the larger side survives, ` +
+        'the smaller one downs itself), manual() (nobody is downed until a person says so; until then an ' +
+        'unreachable member stays a member, and others can neither join nor leave), or another of docs/downing.md',
+    )
+  }
+  return reader.optional('downing', downingStrategy, manual())
+}

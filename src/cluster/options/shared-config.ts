@@ -1,0 +1,35 @@
+/**
+ * What all members must be set up with alike: who watches whom, how words become a verdict, and who decides on downing are
+ * computed by each for itself, and must come out the same.
+ */
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import type { ResolvedOptions } from './member-options.js'
+
+/** `key=value`, ordered. Throws `InvalidOptionError` for a line that no peer would take. */
+export function configurationOf(
+  options: Pick<ResolvedOptions, 'aggregation' | 'observersMax' | 'downing' | 'compatibility'> &
+    Partial<Pick<ResolvedOptions, 'dataCenter'>>,
+): readonly string[] {
+  const lines = [
+    `aggregation=${options.aggregation}`,
+    `observersMax=${options.observersMax}`,
+    ...(options.dataCenter === undefined ? [] : [`dataCenter=${options.dataCenter}`]),
+    `downing=${options.downing.name}`,
+    ...Object.entries(options.downing.settings ?? {}).map(
+      ([key, value]) => `downing.${key}=${String(value)}`,
+    ),
+    ...Object.entries(options.compatibility).map(([key, value]) => `compatibility.${key}=${value}`),
+  ].sort()
+  const { configurationLinesMax, configurationLineBytesMax } = CORE_LIMITS
+  if (lines.length > configurationLinesMax)
+    throw new InvalidOptionError(
+      'compatibility',
+      lines.length,
+      `at most ${configurationLinesMax} lines in all`,
+    )
+  const long = lines.find((line) => Buffer.byteLength(line) > configurationLineBytesMax)
+  if (long !== undefined)
+    throw new InvalidOptionError('compatibility', long, `lines of at most ${configurationLineBytesMax} bytes`)
+  return lines
+}

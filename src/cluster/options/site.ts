@@ -1,0 +1,34 @@
+/** The options that say where a node runs. */
+import { addressKey } from '../../core/model/address.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import { siteOf } from '../../core/model/site.js'
+import { address, listOf, text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import type { Reader } from '../../options/reader.js'
+import type { ResolvedOptions } from './member-options.js'
+
+const siteName = text(CORE_LIMITS.siteNameBytesMax)
+const contactList = listOf(address(1), 0, CORE_LIMITS.seedsMax, addressKey)
+
+export function readSite(
+  reader: Reader,
+  roles: readonly string[],
+): Pick<ResolvedOptions, 'zone' | 'host' | 'dataCenter' | 'dataCenterContacts'> {
+  const site = {
+    zone: reader.optional('zone', siteName, undefined),
+    host: reader.optional('host', siteName, undefined),
+    dataCenter: reader.optional('dataCenter', siteName, undefined),
+  }
+  const dataCenterContacts = reader.optional('dataCenterContacts', contactList, [])
+  if (dataCenterContacts.length > 0 && site.dataCenter === undefined)
+    throw new InvalidOptionError(
+      'dataCenter',
+      undefined,
+      'the name of the own centre, as dataCenterContacts are given',
+    )
+  const names = Object.keys(siteOf(site) ?? {})
+  const rolesMax = CORE_LIMITS.rolesPerMemberMax - names.length
+  if (roles.length > rolesMax)
+    throw new InvalidOptionError('roles', roles.length, `at most ${rolesMax} beside ${names.join(' and ')}`)
+  return { ...site, dataCenterContacts }
+}

@@ -1,0 +1,66 @@
+/** Waits for members to be gone. A removal may wait for others for ever, so every wait for one has an end that says whom it waits for. */
+import type { ClusterState, Member } from '../core/model/model.js'
+import { SkeinError } from '../errors.js'
+import type { ShellClock } from '../time/clock.js'
+import { Deferred } from '../time/deferred.js'
+import type { EventOf } from './events/events.js'
+import type { EventHub } from './events/hub.js'
+import { blockersText, nodeText } from './text/events.js'
+
+export class Removals {
+  readonly #hub: EventHub
+  readonly #clock: ShellClock
+  readonly #state: () => ClusterState
+
+  constructor(hub: EventHub, clock: ShellClock, state: () => ClusterState) {
+    this.#hub = hub
+    this.#clock = clock
+    this.#state = state
+  }
+
+  /** Of another member; rejects when this node closes before. */
+  async of(subject: Member, timeoutMs: number): Promise<void> {
+    const removal = new Deferred<void>()
+    const onRemoved = (event: EventOf<'memberRemoved'>) => {
+      if (event.member.uid === subject.uid) removal.resolve()
+    }
+    const onClosed = (event: EventOf<'closed' | 'rejoining'>) =>
+      removal.reject(
+        new SkeinError(
+          'ERR_SKEIN_CLOSED',
+          `this node was out of the cluster (${event.reason}) before ${nodeText(subject)} left`,
+        ),
+      )
+    this.#hub.on('memberRemoved', onRemoved)
+    this.#hub.on('closed', onClosed)
+    this.#hub.on('rejoining', onClosed)
+    try {
+      await this.within(removal.promise, timeoutMs, nodeText(subject))
+    } finally {
+      this.#hub.off('memberRemoved', onRemoved)
+      this.#hub.off('closed', onClosed)
+      this.#hub.off('rejoining', onClosed)
+    }
+  }
+
+  /** Rejects with `ERR_SKEIN_LEAVE_TIMEOUT` when `promise` takes longer. */
+  async within<T>(promise: Promise<T>, timeoutMs: number, who: string): Promise<T> {
+    const late = new Deferred<never>()
+    const timer = this.#clock.schedule(timeoutMs, () => {
+      const { blockers } = this.#state()
+      const why = blockers.length === 0 ? '' : ` Convergence waits: ${blockersText(blockers)}.`
+      late.reject(
+        new SkeinError(
+          'ERR_SKEIN_LEAVE_TIMEOUT',
+          `${who} has not been removed within ${timeoutMs} ms and is still leaving.${why} Wait for it, or close()`,
+          { retryable: true },
+        ),
+      )
+    })
+    try {
+      return await Promise.race([promise, late.promise])
+    } finally {
+      timer.cancel()
+    }
+  }
+}

@@ -1,0 +1,38 @@
+/** What is said of other data centres: the same words in the log, in an explanation and on the dashboard. */
+import type { DataCenter, DataCenterEvent } from '../../core/data-centers/model.js'
+
+export interface DataCenterFacts extends Pick<DataCenter, 'name' | 'reachability'> {
+  /** How many members it has, or had when it was last heard. */
+  readonly members: number
+  readonly why: string
+}
+
+const NOTHING_WAITS = 'Nothing here waits for it, and none of its members is downed from here'
+
+export function isOfDataCenters(event: { readonly type: string }): event is DataCenterEvent {
+  return event.type.startsWith('dataCenter')
+}
+
+export function dataCenterEventText(event: DataCenterEvent): {
+  readonly level: 'debug' | 'info' | 'warn'
+  readonly text: string
+} {
+  const center = `data centre ${event.dataCenter}`
+  if (event.type === 'dataCenterChanged') {
+    const text = `${center}: ${event.changed.length} members new or changed, ${event.removed.length} removed`
+    return { level: 'debug', text }
+  }
+  return event.type === 'dataCenterReachable'
+    ? { level: 'info', text: `${center} can be reached` }
+    : { level: 'warn', text: `${center} cannot be reached: cut off, or out of order. ${NOTHING_WAITS}` }
+}
+
+export function dataCenterFacts({ name, reachability, members }: DataCenter): DataCenterFacts {
+  const all = `${members.length} member${members.length === 1 ? '' : 's'}`
+  const missed = members.filter((member) => member.reachability === 'unreachable').length
+  const why =
+    reachability === 'unreachable'
+      ? `cannot be reached from this node, and had ${all}. ${NOTHING_WAITS}`
+      : `reachable, with ${all}${missed === 0 ? '' : `, ${missed} of them unreachable there`}`
+  return { name, reachability, members: members.length, why }
+}
