@@ -176,13 +176,13 @@ export type {
   TopicMessagesOptions,
   TypedTopic,
 } from './services/topics/topic.js'
+export type { Unit, UnitRequestOptions, UnitSendOptions } from './services/units/delivery/unit-proxy.js'
 export { dispatch, type MessageCase, on } from './services/units/dispatch.js'
-export type { Entity, EntityContext, EntityFactory } from './services/units/entity.js'
-export type { EntityInfo, EntityList } from './services/units/entity-list.js'
 export type { HostedUnit, HostOptions, StandByOptions } from './services/units/host.js'
-export type { Unit, UnitRequestOptions, UnitSendOptions } from './services/units/messages.js'
 export type { Save, SaveReceipt } from './services/units/save.js'
-export type { EntityPeer, Sharded, ShardedOptions } from './services/units/sharded.js'
+export type { Entity, EntityContext, EntityFactory } from './services/units/sharding/entity.js'
+export type { EntityInfo, EntityList } from './services/units/sharding/entity-list.js'
+export type { EntityPeer, Sharded, ShardedOptions } from './services/units/sharding/sharded.js'
 export type {
   Singleton,
   SingletonDefinition,

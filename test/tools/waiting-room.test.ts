@@ -2,13 +2,13 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TOOLS_LIMITS } from '../../src/services/topics/limits.js'
-import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import {
   type Place,
   type RoomInput,
   type UnitMessage,
   WaitingRoom,
-} from '../../src/services/units/waiting-room.js'
+} from '../../src/services/units/delivery/message-buffer.js'
+import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 
 const at = (uid: string, mark = 1): Place => ({ isOpen: true, uid, mark })

@@ -3,7 +3,7 @@
 import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
-import { Assurance } from '../../src/services/units/assurance.js'
+import { Assurance } from '../../src/services/units/lifecycle/output-gate.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import { failure, gate, outcome, ScriptedNode, settled, uidOf } from './scripted-node.js'
 

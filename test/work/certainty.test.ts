@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import type { ServiceRuntime } from '../../src/cluster/service-runtime.js'
 import { SkeinError } from '../../src/errors.js'
-import { Assurance } from '../../src/services/units/assurance.js'
+import { Assurance } from '../../src/services/units/lifecycle/output-gate.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import type { ShellClock } from '../../src/time/clock.js'
 

@@ -2,8 +2,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { makeUid } from '../../src/core/model/address.js'
-import { decodeWork, encodeWork } from '../../src/services/units/work-codec.js'
-import type { WorkMessage } from '../../src/services/units/work-io.js'
+import type { WorkMessage } from '../../src/services/units/allocation/machine-io.js'
+import { decodeWork, encodeWork } from '../../src/services/units/io/codec.js'
 
 const uid = fc.integer({ min: 1, max: 2 ** 41 }).map((startedAtMs) => makeUid(startedAtMs, 7))
 const term = fc.record({ number: fc.integer({ min: 1, max: 2 ** 32 }), keeper: uid })

@@ -1,9 +1,9 @@
 /** Members that run units by their own machines. Messages arrive at once, and units start and stop at once. */
 import { makeUid } from '../../src/core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
-import { WorkMachine } from '../../src/services/units/machine.js'
-import type { Offer } from '../../src/services/units/offer.js'
-import type { WorkEffect, WorkInput } from '../../src/services/units/work-io.js'
+import { WorkMachine } from '../../src/services/units/allocation/machine.js'
+import type { WorkEffect, WorkInput } from '../../src/services/units/allocation/machine-io.js'
+import type { Offer } from '../../src/services/units/allocation/offer.js'
 
 const DATE_MS = Date.UTC(2026, 0, 1)
 const STEP_MS = 100

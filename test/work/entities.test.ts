@@ -1,8 +1,8 @@
 /** The entities of one shard: what is wrong with one is no harm to the others, and those that are done with are gone. */
 import { describe, expect, test } from 'vitest'
 import { GivenUp, NotTaken } from '../../src/messaging/failures.js'
-import type { Entity, EntityContext, EntityFactory } from '../../src/services/units/entity.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
+import type { Entity, EntityContext, EntityFactory } from '../../src/services/units/sharding/entity.js'
 import { counter, counterOnly, settled, shard } from './shard.js'
 
 describe('the state of a shard', () => {

@@ -1,7 +1,7 @@
 /** What is kept of entities that are slow, that end, or whose shard goes, just while their state is asked for. */
 import { describe, expect, test, vi } from 'vitest'
-import type { Entity, EntityContext } from '../../src/services/units/entity.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
+import type { Entity, EntityContext } from '../../src/services/units/sharding/entity.js'
 import { counter, counterOnly, INTERVAL_MS, settled, shard } from './shard.js'
 
 /** What the next owner would find. */

@@ -1,8 +1,8 @@
 /** How soon others have what a lost member ran: at once where its process is known to have ended, else when it must have found out. */
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
+import type { Offer } from '../../src/services/units/allocation/offer.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
-import type { Offer } from '../../src/services/units/offer.js'
 import { Crew } from './crew.js'
 
 const MARGIN_MS = 20_000

@@ -3,8 +3,15 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { makeUid } from '../../src/core/model/address.js'
 import type { ClusterState } from '../../src/core/model/model.js'
-import { fenceAgain, fenceOf, firstFence, lastFence, termAt, termOf } from '../../src/services/units/fence.js'
-import { WorkMachine } from '../../src/services/units/machine.js'
+import {
+  fenceAgain,
+  fenceOf,
+  firstFence,
+  lastFence,
+  termAt,
+  termOf,
+} from '../../src/services/units/allocation/fencing-token.js'
+import { WorkMachine } from '../../src/services/units/allocation/machine.js'
 
 const term = fc.integer({ min: 1, max: 2 ** 32 - 2 })
 const gift = fc.integer({ min: 0, max: 254 })

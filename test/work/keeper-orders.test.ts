@@ -1,10 +1,10 @@
 /** Whom a keeper asks, what it orders, and when. */
 import { describe, expect, test } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
-import { Keeper, type Mourning } from '../../src/services/units/keeper.js'
+import { Keeper, type Mourning } from '../../src/services/units/allocation/coordinator.js'
+import type { WorkEffect, WorkMessage } from '../../src/services/units/allocation/machine-io.js'
+import { type Offer, unitsOf } from '../../src/services/units/allocation/offer.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
-import { type Offer, unitsOf } from '../../src/services/units/offer.js'
-import type { WorkEffect, WorkMessage } from '../../src/services/units/work-io.js'
 import { member, ScriptedNode, uidOf } from './scripted-node.js'
 
 type Message<T> = Extract<WorkMessage, { type: T }>

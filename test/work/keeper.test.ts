@@ -1,12 +1,12 @@
 /** The keeper of a crew over a long time: terms that are used up, members that stood still, others that know more. */
 import { expect, test } from 'vitest'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
-import { lastFence } from '../../src/services/units/fence.js'
+import { lastFence } from '../../src/services/units/allocation/fencing-token.js'
+import { WorkMachine } from '../../src/services/units/allocation/machine.js'
+import type { Term, WorkEffect } from '../../src/services/units/allocation/machine-io.js'
+import type { Offer } from '../../src/services/units/allocation/offer.js'
+import { Runner } from '../../src/services/units/allocation/runner.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
-import { WorkMachine } from '../../src/services/units/machine.js'
-import type { Offer } from '../../src/services/units/offer.js'
-import { Runner } from '../../src/services/units/runner.js'
-import type { Term, WorkEffect } from '../../src/services/units/work-io.js'
 import { Crew } from './crew.js'
 
 const ONE: Offer = { group: 'one', placement: 'oldest', shards: 0, standBy: undefined }

@@ -1,7 +1,7 @@
 /** Members that leave hand over what they run: nobody waits for somebody who has gone. */
 import { afterEach, test } from 'vitest'
 import { type Cluster, joinCluster, manual } from '../../src/index.js'
-import type { Sharded } from '../../src/services/units/sharded.js'
+import type { Sharded } from '../../src/services/units/sharding/sharded.js'
 import { waitFor } from '../cluster/support.js'
 
 /** A tenth of what a member is waited for that was removed while it still ran something. */

@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest'
 import { makeUid } from '../../src/core/model/address.js'
 import type { Member } from '../../src/core/model/model.js'
-import { fenceOf } from '../../src/services/units/fence.js'
+import { fenceOf } from '../../src/services/units/allocation/fencing-token.js'
+import { WorkMachine } from '../../src/services/units/allocation/machine.js'
+import type { Mourned, WorkInput, WorkMessage } from '../../src/services/units/allocation/machine-io.js'
+import type { Offer } from '../../src/services/units/allocation/offer.js'
+import { decodeWork } from '../../src/services/units/io/codec.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
-import { WorkMachine } from '../../src/services/units/machine.js'
-import type { Offer } from '../../src/services/units/offer.js'
-import { decodeWork } from '../../src/services/units/work-codec.js'
-import type { Mourned, WorkInput, WorkMessage } from '../../src/services/units/work-io.js'
 import { lower, member, ScriptedNode, uidOf } from './scripted-node.js'
 
 type Message<T> = Extract<WorkMessage, { type: T }>

@@ -8,10 +8,14 @@ import { UnsentError } from '../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../src/options/invalid-option.js'
 import type { JsonValue } from '../../src/services/directory/directory.js'
 import { TOOLS_LIMITS } from '../../src/services/topics/limits.js'
-import { fullOf } from '../../src/services/units/held-load.js'
+import { fullOf } from '../../src/services/units/delivery/buffer-limits.js'
+import {
+  type Place,
+  type UnitMessage,
+  WaitingRoom,
+} from '../../src/services/units/delivery/message-buffer.js'
+import { UnitMessages } from '../../src/services/units/delivery/unit-proxy.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
-import { UnitMessages } from '../../src/services/units/messages.js'
-import { type Place, type UnitMessage, WaitingRoom } from '../../src/services/units/waiting-room.js'
 import { failure, lower, member, outcome, ScriptedNode, settled, uidOf } from './scripted-node.js'
 
 const BYTES = Uint8Array.of(1, 2, 3)

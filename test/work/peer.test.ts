@@ -1,9 +1,9 @@
 /** What the keeper believes of a member: never that it has let go of something that it may yet be told to run. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KnownMember } from '../../src/services/units/known-member.js'
-import { Runner } from '../../src/services/units/runner.js'
-import type { Term, WorkEffect, WorkMessage } from '../../src/services/units/work-io.js'
+import type { Term, WorkEffect, WorkMessage } from '../../src/services/units/allocation/machine-io.js'
+import { KnownMember } from '../../src/services/units/allocation/member-record.js'
+import { Runner } from '../../src/services/units/allocation/runner.js'
 
 const TERM: Term = { number: 1, keeper: '00000000000000aa' }
 const UNITS = ['a', 'b', 'c']

@@ -1,9 +1,9 @@
 /** The entities of one shard, with a clock that the test moves and a store that takes everything. */
 import { framed } from '../../src/services/topics/framed.js'
-import { Entities } from '../../src/services/units/entities.js'
-import type { Entity, EntityFactory } from '../../src/services/units/entity.js'
-import { entityHead, shardQuery } from '../../src/services/units/message-words.js'
-import { StateWriter } from '../../src/services/units/state-writer.js'
+import { entityHead, shardQuery } from '../../src/services/units/delivery/protocol.js'
+import { StateWriter } from '../../src/services/units/lifecycle/state-writer.js'
+import type { Entity, EntityFactory } from '../../src/services/units/sharding/entity.js'
+import { Entities } from '../../src/services/units/sharding/shard.js'
 import type { UnitContext } from '../../src/services/units/unit.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 

@@ -1,7 +1,7 @@
 /** How many shards are taken and given within one look at a group. */
 import { expect, test } from 'vitest'
-import { unitsOf } from '../../src/services/units/offer.js'
-import { Shares } from '../../src/services/units/shares.js'
+import { unitsOf } from '../../src/services/units/allocation/offer.js'
+import { Shares } from '../../src/services/units/allocation/shard-allocation.js'
 
 const offer = { group: 'job', placement: 'spread', shards: 12, standBy: undefined } as const
 

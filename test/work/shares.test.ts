@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
-import type { Offer } from '../../src/services/units/offer.js'
+import type { Offer } from '../../src/services/units/allocation/offer.js'
 import { Crew } from './crew.js'
 
 const SHARDS = 64

@@ -1,7 +1,7 @@
 /** What is written, and when, where several ask for it at once. */
 import { expect, test } from 'vitest'
 import type { SnapshotClaim } from '../../src/services/snapshots/snapshot-store.js'
-import { StateWriter } from '../../src/services/units/state-writer.js'
+import { StateWriter } from '../../src/services/units/lifecycle/state-writer.js'
 
 /** A store that writes when the test says so. */
 function storeOf() {

@@ -2,12 +2,12 @@
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import type { ClusterState } from '../../src/core/model/model.js'
+import { WorkMachine } from '../../src/services/units/allocation/machine.js'
+import type { WorkInput } from '../../src/services/units/allocation/machine-io.js'
+import { unitsOf } from '../../src/services/units/allocation/offer.js'
+import { decodeWork, encodeWork } from '../../src/services/units/io/codec.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
-import { LiveWork, type WorkRuntime } from '../../src/services/units/live-work.js'
-import { WorkMachine } from '../../src/services/units/machine.js'
-import { unitsOf } from '../../src/services/units/offer.js'
-import { decodeWork, encodeWork } from '../../src/services/units/work-codec.js'
-import type { WorkInput } from '../../src/services/units/work-io.js'
+import { LiveWork, type WorkRuntime } from '../../src/services/units/unit-service.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 
 const MARGIN_MS = 2000

@@ -1,9 +1,9 @@
 /** How a unit pauses, stops and fails, and what is left of it then. */
 import { describe, expect, test, vi } from 'vitest'
 import { NotTaken } from '../../src/messaging/failures.js'
+import { UnitLife, type UnitPorts } from '../../src/services/units/lifecycle/supervisor.js'
 import { WORK_LIMITS } from '../../src/services/units/limits.js'
 import type { RunningUnit, UnitContext, UnitProgram } from '../../src/services/units/unit.js'
-import { UnitLife, type UnitPorts } from '../../src/services/units/unit-life.js'
 import { failure, gate, outcome, ScriptedNode, settled } from './scripted-node.js'
 
 const boom = new Error('boom')

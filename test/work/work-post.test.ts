@@ -1,7 +1,7 @@
 /** What keeper and runners repeat, on its way to a member that is slow. */
 import { expect, test } from 'vitest'
-import type { WorkMessage } from '../../src/services/units/work-io.js'
-import { WorkPost } from '../../src/services/units/work-post.js'
+import type { WorkMessage } from '../../src/services/units/allocation/machine-io.js'
+import { WorkPost } from '../../src/services/units/io/channel.js'
 import { failure, ScriptedNode, settled, uidOf } from './scripted-node.js'
 
 const term = { number: 1, keeper: uidOf('a') }

@@ -1,7 +1,7 @@
 /** The units of one node, over a store that takes everything. */
 import type { SnapshotStore } from '../../src/services/snapshots/snapshot-store.js'
-import { LiveWork, type WorkRuntime } from '../../src/services/units/live-work.js'
-import { unitHead } from '../../src/services/units/message-words.js'
+import { unitHead } from '../../src/services/units/delivery/protocol.js'
+import { LiveWork, type WorkRuntime } from '../../src/services/units/unit-service.js'
 import { ScriptedNode, uidOf } from './scripted-node.js'
 
 export function working(nodeIds = 'a', self = 'a', given: Partial<WorkRuntime> = {}) {

@@ -1,7 +1,7 @@
 /** A lock in the hands of its holder. Its signal is made when it is asked for: most are released without. */
 import { SkeinError } from '../../errors.js'
 import { sharedController } from '../../options/signals.js'
-import type { Tenancy } from '../units/tenancy.js'
+import type { Tenancy } from '../units/exclusive-task.js'
 import type { Lock } from './lock.js'
 
 export class HeldLock implements Lock {

@@ -12,7 +12,7 @@ import {
 import { UNIT_TOPIC } from '../../messaging/topics.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { readTyped } from './message-words.js'
+import { readTyped } from './delivery/protocol.js'
 import type { UnitAnswer, UnitContext } from './unit.js'
 
 /** A message type with its handler, for `dispatch`. `Given`: what the handler gets after the value. */

@@ -3,11 +3,11 @@
 import { callable, flag, integer } from '../../options/checks.js'
 import { refuseUnknownKeys } from '../../options/invalid-option.js'
 import { namesOf, Reader } from '../../options/reader.js'
+import type { StandBy } from './allocation/offer.js'
 import { WORK_LIMITS } from './limits.js'
-import type { LiveWork } from './live-work.js'
-import type { StandBy } from './offer.js'
 import { type Save, withReceipt } from './save.js'
 import type { UnitAnswer, UnitContext, UnitProgram } from './unit.js'
+import type { LiveWork } from './unit-service.js'
 
 export interface StandByOptions {
   /** How long the unit must have been without an owner, from when the last one is removed and its removal margin is over. Default 10_000. */

@@ -4,8 +4,8 @@ import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-opt
 import { namesOf } from '../../options/reader.js'
 import { type HostedUnit, handleOf } from './host.js'
 import { WORK_LIMITS } from './limits.js'
-import type { LiveWork } from './live-work.js'
 import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.js'
+import type { LiveWork } from './unit-service.js'
 
 /** What a factory may return; `snapshot` is for units that are kept. */
 export type Singleton = Omit<RunningUnit, 'snapshot'>

@@ -1,6 +1,6 @@
 /** Units and entities as people read them: in errors, and in events. */
 import { UNIT_TOPIC } from '../../messaging/topics.js'
-import { SHARD_SIGN } from './offer.js'
+import { SHARD_SIGN } from './allocation/offer.js'
 
 /** Whom a message is for. */
 export interface Addressee {

@@ -1,8 +1,8 @@
 /** A unit as the node sees it that runs it. `host`, `singleton` and `sharded` make theirs of what users write. */
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
+import type { UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
-import type { UnitState } from './state-writer.js'
 
 /** What a unit knows of where it runs. */
 export interface UnitContext {

@@ -187,7 +187,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'units are given away before everybody has said what it holds',
-    file: 'services/units/keeper.ts',
+    file: 'services/units/allocation/coordinator.ts',
     find: 'if (hasHeardAll) this.#give',
     replace: 'this.#give',
     rule: 'oneOwner',
@@ -196,7 +196,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'what a downed member held is given away at once',
-    file: 'services/units/machine.ts',
+    file: 'services/units/allocation/machine.ts',
     find: 'untilMs: nowMs + marginMs,',
     replace: 'untilMs: nowMs,',
     rule: 'oneOwner',
@@ -205,7 +205,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     title: 'owners are told apart by the term alone in which they were given a unit',
-    file: 'services/units/fence.ts',
+    file: 'services/units/allocation/fencing-token.ts',
     find: 'Math.min(gift, GIFTS_MAX)',
     replace: '0',
     rule: 'fencesRise',

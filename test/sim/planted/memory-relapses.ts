@@ -71,7 +71,7 @@ export const MEMORY_RELAPSES: readonly Bug[] = [
     'holder-is-kept-from-coming-up',
     'keptStateGoesOn',
     1,
-    'services/units/latecomers.ts',
+    'services/units/lifecycle/late-snapshots.ts',
     '!met.has(member.uid)',
     'false',
   ),

@@ -1,7 +1,8 @@
 /** Of each unit there is one, and never two; all know where it is, and each owner has a higher fence than those before. */
+
+import { unitsOf } from '../../../services/units/allocation/offer.js'
+import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js'
 import { WORK_LIMITS } from '../../../services/units/limits.js'
-import { unitsOf } from '../../../services/units/offer.js'
-import { ownerOf, UNIT_PREFIX } from '../../../services/units/whereabouts.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { Plan } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'

@@ -1,0 +1,374 @@
+/**
+ * The oldest member that is up allocates the units. It gives away only what nobody can hold: before it gives away the first one, every member has said what it
+ * holds, and has promised to take no orders of an earlier keeper any more. A member that cannot be reached keeps what it holds; one that was downed does so
+ * until the removal margin is over, for it may not know yet.
+ */
+
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
+import { type Site, siteOf } from '../../../core/model/site.js'
+import { WORK_LIMITS } from '../limits.js'
+import { GIFTS_MAX, type TermStart } from './fencing-token.js'
+import { isSameTerm, type Term, type WorkEffect, type WorkMessage } from './machine-io.js'
+import { KnownMember } from './member-record.js'
+import { type Offer, unitsOf } from './offer.js'
+import { type Candidate, placeOf, type Sited, successorOf } from './placement.js'
+import { Shares } from './shard-allocation.js'
+
+/** Whoever has been up may hold something. */
+const HOLDS: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
+
+/** Somebody who was downed, and what it may still run. */
+export interface Mourning {
+  readonly nodeId: string
+  /** Its host; undefined where a member of an older release has told of it. */
+  readonly host: string | undefined
+  /** Undefined also where another member has told of it. */
+  readonly site?: Site | undefined
+  readonly untilMs: number
+  /** Undefined: that is not known. */
+  readonly units: ReadonlySet<string> | undefined
+}
+
+export class Keeper {
+  readonly #self: Uid
+  readonly #emit: (effect: WorkEffect) => void
+  readonly #mourning: ReadonlyMap<Uid, Mourning>
+  #term: Term | undefined
+  #peers = new Map<Uid, KnownMember>()
+  /** When those were asked last that have not answered. Each has its own time: else every newcomer would have all of them asked again. */
+  readonly #askedMs = new WeakMap<KnownMember, number>()
+  /** When somebody has come or gone last. */
+  #changedMs = Number.NEGATIVE_INFINITY
+  /** Since when each unit has been free. */
+  readonly #freeSince = new Map<string, number>()
+  /** Where each unit with a home was seen last in this term. */
+  readonly #lastSeen = new Map<string, Sited>()
+  /** How often each unit was given to somebody in this term. */
+  readonly #gifts = new Map<string, number>()
+  /** Who was asked last to let go of a shard for the sake of even shares, and until when others wait for it. */
+  #giving: { readonly peer: KnownMember; readonly untilMs: number } | undefined
+  #giftsBefore = 0
+  #isSpent = false
+  #deadlineMs = Number.POSITIVE_INFINITY
+
+  constructor(self: Uid, emit: (effect: WorkEffect) => void, mourning: ReadonlyMap<Uid, Mourning>) {
+    this.#self = self
+    this.#emit = emit
+    this.#mourning = mourning
+  }
+
+  get term(): Term | undefined {
+    return this.#term
+  }
+
+  /** There is a unit that can be given away only in a later term. */
+  get isSpent(): boolean {
+    return this.#isSpent
+  }
+
+  /** What a member may hold; undefined where it has not said. */
+  unitsOf(uid: Uid): ReadonlySet<string> | undefined {
+    const peer = this.#peers.get(uid)
+    return peer?.hasAnswered === true ? new Set(peer.claims) : undefined
+  }
+
+  /** Of those that were removed; undefined until all members have said whom they mourn. */
+  mayRunOn(nowMs: number): readonly Uid[] | undefined {
+    if (this.#term === undefined || [...this.#peers.values()].some(({ hasAnswered }) => !hasAnswered))
+      return undefined
+    return [...this.#mourning]
+      .filter(([uid, mourning]) => Math.min(mourning.untilMs, this.#endedMs(uid, mourning)) > nowMs)
+      .map(([uid]) => uid)
+  }
+
+  /** `latest`: the last term that anybody has told of. */
+  begin(latest: number, today: TermStart): void {
+    const isFirst = today.number > latest
+    this.#term = { number: isFirst ? today.number : latest + 1, keeper: this.#self }
+    this.#giftsBefore = isFirst ? today.gifts : 0
+    this.#peers = new Map()
+    this.#freeSince.clear()
+    this.#lastSeen.clear()
+    this.#gifts.clear()
+    this.#isSpent = false
+  }
+
+  end(): void {
+    this.#term = undefined
+    this.#peers = new Map()
+    this.#deadlineMs = Number.POSITIVE_INFINITY
+  }
+
+  hear(from: Uid, report: Extract<WorkMessage, { readonly type: 'report' }>, nowMs: number): void {
+    const term = this.#term
+    const peer = this.#peers.get(from)
+    if (term === undefined || peer === undefined) return
+    if (isSameTerm(report.term, term)) peer.hear(report, nowMs)
+    // It was asked before it knew that it is up, and has not listened.
+    else if (!peer.hasAnswered && report.term.number < term.number) this.#askedMs.delete(peer)
+  }
+
+  settle({ members }: ClusterState, nowMs: number): void {
+    const term = this.#term
+    if (term === undefined) return
+    this.#deadlineMs = Number.POSITIVE_INFINITY
+    const living = new Map(members.filter(({ status }) => HOLDS.has(status)).map((m) => [m.uid, m]))
+    this.#meet(living, nowMs)
+    const silent = [...this.#peers.values()].filter(({ hasAnswered }) => !hasAnswered)
+    this.#ask(term, silent, nowMs)
+    // Its own offers are the standard for all, and its disk may be slower than those of others.
+    if (!silent.some(({ uid }) => uid === this.#self)) this.#allocate(living, silent.length === 0, nowMs)
+    for (const peer of this.#peers.values()) {
+      const message = peer.orders(term, nowMs, WORK_LIMITS.repeatMs)
+      if (message !== undefined) this.#emit({ type: 'send', to: peer.uid, message })
+      this.#wakeAt(peer.dueMs(WORK_LIMITS.repeatMs))
+    }
+  }
+
+  nextDeadline(): number {
+    return this.#deadlineMs
+  }
+
+  #wakeAt(atMs: number): void {
+    this.#deadlineMs = Math.min(this.#deadlineMs, atMs)
+  }
+
+  #meet(living: ReadonlyMap<Uid, Member>, nowMs: number): void {
+    const gone = [...this.#peers.keys()].filter((uid) => !living.has(uid))
+    for (const uid of gone) this.#peers.delete(uid)
+    if (gone.length > 0) this.#changedMs = nowMs
+    for (const { uid, nodeId, address } of living.values()) {
+      if (this.#peers.has(uid)) continue
+      this.#peers.set(uid, new KnownMember(uid, nodeId, address.host))
+      this.#changedMs = nowMs
+    }
+  }
+
+  #ask(term: Term, silent: readonly KnownMember[], nowMs: number): void {
+    for (const peer of silent) {
+      let dueMs = (this.#askedMs.get(peer) ?? Number.NEGATIVE_INFINITY) + WORK_LIMITS.repeatMs
+      if (nowMs >= dueMs) {
+        this.#askedMs.set(peer, nowMs)
+        this.#emit({ type: 'send', to: peer.uid, message: { type: 'ask', term } })
+        dueMs = nowMs + WORK_LIMITS.repeatMs
+      }
+      this.#wakeAt(dueMs)
+    }
+  }
+
+  #allocate(living: ReadonlyMap<Uid, Member>, hasHeardAll: boolean, nowMs: number): void {
+    const holders = this.#holders()
+    for (const candidates of this.#candidates(living).values()) {
+      const { offer } = candidates[0] as Candidate
+      const units = unitsOf(offer)
+      const steady = this.#steady(candidates, nowMs)
+      const staying = new Set(candidates.map(({ uid }) => uid))
+      const letsGo = (uid: Uid) => !staying.has(uid) && living.get(uid)?.reachability === 'reachable'
+      const shares = offer.placement === 'spread' ? sharesOf(units, holders, steady, letsGo) : undefined
+      let moving = units.filter((unit) => isMoving(unit, holders.get(unit))).length
+      const movingMax = Math.max(1, Math.ceil(units.length / WORK_LIMITS.movingShare))
+      for (const unit of units) {
+        const held = holders.get(unit)
+        if (held === undefined) {
+          if (hasHeardAll) this.#give(unit, steady, shares, nowMs)
+          continue
+        }
+        this.#freeSince.delete(unit)
+        if (offer.placement === 'home') this.#see(unit, living.get((held[0] as KnownMember).uid) as Member)
+        if (moving < movingMax && this.#move(unit, held, candidates, steady, living)) moving += 1
+      }
+      if (shares !== undefined) this.#evenOut(units, shares, movingMax - moving, nowMs)
+    }
+  }
+
+  #see(unit: string, holder: Member): void {
+    this.#lastSeen.set(unit, { host: holder.address.host, site: siteOf(holder) })
+  }
+
+  /** A keeper that was lost with the unit has not told its successor where that was: it may have been with any of those that were downed. */
+  #lostWith(unit: string): readonly Sited[] {
+    const seen = this.#lastSeen.get(unit)
+    if (seen !== undefined) return [seen]
+    const downed = [...this.#mourning.values()].filter(({ units }) => units?.has(unit) !== false)
+    return downed.map(({ host = '', site }) => ({ host, site }))
+  }
+
+  /** While members are replaced by those of another version, shards go with their nodes alone: so they move once. */
+  #evenOut(units: readonly string[], shares: Shares, movesMax: number, nowMs: number): void {
+    const calmMs = this.#changedMs + WORK_LIMITS.rolloutMs
+    if (shares.isRollout && nowMs < calmMs) return this.#wakeAt(calmMs)
+    const shardsOf = (uid: Uid) => units.filter((unit) => this.#peers.get(uid)?.ordered.has(unit))
+    for (let moves = 0; moves < movesMax; moves++) {
+      const [from, shard] = shares.take(shardsOf, this.#giver(nowMs)) ?? []
+      const peer = from === undefined ? undefined : this.#peers.get(from)
+      if (peer === undefined || shard === undefined) return
+      peer.take(shard)
+      this.#giving = { peer, untilMs: nowMs + WORK_LIMITS.turnMs }
+    }
+  }
+
+  /**
+   * One member at a time gives shards away. Entities may wait for each other while they are handed over, which a member can resolve among its own
+   * (`drain.ts`), and two cannot. One that hangs holds up the others for a while only.
+   */
+  #giver(nowMs: number): Uid | undefined {
+    if (this.#giving === undefined || nowMs >= this.#giving.untilMs) return undefined
+    const { peer, untilMs } = this.#giving
+    if (this.#peers.get(peer.uid) !== peer || !peer.isLettingGo) return undefined
+    this.#wakeAt(untilMs)
+    return peer.uid
+  }
+
+  #holders(): ReadonlyMap<string, readonly KnownMember[]> {
+    const holders = new Map<string, KnownMember[]>()
+    for (const peer of this.#peers.values())
+      for (const unit of peer.claims) {
+        const held = holders.get(unit)
+        if (held === undefined) holders.set(unit, [peer])
+        else held.push(peer)
+      }
+    return holders
+  }
+
+  /** Of each group those who can be given a unit now, as the oldest of them offers it. */
+  #candidates(living: ReadonlyMap<Uid, Member>): ReadonlyMap<string, readonly Candidate[]> {
+    const groups = new Map<string, Candidate[]>()
+    const able = [...living.values()]
+      .filter(({ status, reachability }) => status === 'up' && reachability === 'reachable')
+      .sort((a, b) => a.upNumber - b.upNumber)
+    for (const member of able) {
+      const { uid, nodeId, address, appVersion, upNumber } = member
+      const site = siteOf(member)
+      const refused: string[] = []
+      for (const [group, offer] of this.#peers.get(uid)?.offers ?? []) {
+        const candidate = { uid, nodeId, host: address.host, site, appVersion, upNumber, offer }
+        const known = groups.get(group)
+        if (known === undefined) groups.set(group, [candidate])
+        else if (isAlike((known[0] as Candidate).offer, offer)) known.push(candidate)
+        else refused.push(group)
+      }
+      this.#peers.get(uid)?.refuse(refused)
+    }
+    return groups
+  }
+
+  #give(unit: string, candidates: readonly Candidate[], shares: Shares | undefined, nowMs: number): void {
+    const sinceMs = this.#freeSince.get(unit) ?? nowMs
+    this.#freeSince.set(unit, sinceMs)
+    const free = candidates.filter(
+      (candidate) => this.#hasRoom(candidate) && !this.#isMourned(unit, candidate, nowMs),
+    )
+    const place =
+      shares === undefined ? placeOf(free, nowMs - sinceMs, this.#lostWith(unit)) : shares.give(unit, free)
+    if (place !== undefined) this.#giveTo(place.uid, unit)
+    else for (const { offer } of free) this.#wakeAt(sinceMs + (offer.standBy?.afterMs ?? 0))
+  }
+
+  #giveTo(uid: Uid, unit: string): void {
+    const gift = (this.#gifts.get(unit) ?? this.#giftsBefore) + 1
+    this.#isSpent ||= gift > GIFTS_MAX
+    if (gift > GIFTS_MAX) return
+    this.#gifts.set(unit, gift)
+    this.#peers.get(uid)?.give(unit, gift)
+  }
+
+  #hasRoom({ uid }: Candidate): boolean {
+    return (this.#peers.get(uid)?.ordered.size ?? 0) < WORK_LIMITS.unitsMax
+  }
+
+  /**
+   * Without those that crash again and again: they would take what they are given down with them. Where there is nobody else they have it all the
+   * same.
+   */
+  #steady(candidates: readonly Candidate[], nowMs: number): readonly Candidate[] {
+    const ends = new Map<string, number>()
+    for (const { nodeId, untilMs } of this.#mourning.values())
+      if (untilMs > nowMs) ends.set(nodeId, (ends.get(nodeId) ?? 0) + 1)
+    const steady = candidates.filter(({ nodeId }) => (ends.get(nodeId) ?? 0) < WORK_LIMITS.crashesMax)
+    if (steady.length === 0 || steady.length === candidates.length) return candidates
+    for (const { untilMs } of this.#mourning.values()) if (untilMs > nowMs) this.#wakeAt(untilMs)
+    return steady
+  }
+
+  /**
+   * Somebody who was downed may still run it. Who comes back under its own nodeId on its own host has its place at once: nothing cuts off the one
+   * process there and not the other. On another host it may be a copy.
+   */
+  #isMourned(unit: string, { nodeId, host, offer }: Candidate, nowMs: number): boolean {
+    let untilMs = nowMs
+    for (const [uid, mourning] of this.#mourning) {
+      if (mourning.untilMs <= untilMs || mourning.units?.has(unit) === false) continue
+      const isBack = mourning.nodeId === nodeId && (mourning.host === undefined || mourning.host === host)
+      if (offer.placement === 'home' && isBack) continue
+      untilMs = Math.max(untilMs, Math.min(mourning.untilMs, this.#endedMs(uid, mourning)))
+    }
+    if (untilMs > nowMs) this.#wakeAt(untilMs)
+    return untilMs > nowMs
+  }
+
+  /**
+   * From when on nothing of that process can run: it was started again on its host, and the new one has said what it holds; or connections to it are
+   * refused.
+   */
+  #endedMs(uid: Uid, { nodeId, host }: Mourning): number {
+    let endedMs = Number.POSITIVE_INFINITY
+    for (const peer of this.#peers.values()) {
+      const isNext = peer.nodeId === nodeId && peer.host === host && peer.uid > uid
+      if (isNext && peer.hasAnswered) return Number.NEGATIVE_INFINITY
+      const refusedMs = peer.refusals.get(uid)
+      if (refusedMs !== undefined) endedMs = Math.min(endedMs, refusedMs + WORK_LIMITS.refusedMs)
+    }
+    return endedMs
+  }
+
+  /** Asks whoever holds a unit to let go of it, where somebody else should have it. True when it did. */
+  #move(
+    unit: string,
+    holders: readonly KnownMember[],
+    candidates: readonly Candidate[],
+    steady: readonly Candidate[],
+    living: ReadonlyMap<Uid, Member>,
+  ): boolean {
+    const ordered = holders.filter((peer) => peer.ordered.has(unit))
+    const first = ordered[0]
+    if (first === undefined) return false
+    // Two owners: only where two clusters were one before.
+    for (const other of ordered.slice(1)) other.take(unit)
+    const member = living.get(first.uid)
+    // Whoever cannot be reached keeps what it has: it would let go of it when it comes back, for nothing.
+    if (member?.reachability !== 'reachable') return false
+    const holder = candidates.find(({ uid }) => uid === first.uid)
+    const successor =
+      holder === undefined ? placeOf(steady, Number.POSITIVE_INFINITY) : successorOf(holder, steady)
+    if (successor === undefined) return false
+    first.take(unit)
+    return true
+  }
+}
+
+/** As they are ordered, without those whose holder cannot be reached: it keeps them. Those of one that `letsGo` count as free already. */
+function sharesOf(
+  units: readonly string[],
+  holders: ReadonlyMap<string, readonly KnownMember[]>,
+  candidates: readonly Candidate[],
+  letsGo: (uid: Uid) => boolean,
+): Shares {
+  const loads = new Map<Uid, number>()
+  let free = 0
+  for (const unit of units) {
+    const held = holders.get(unit)?.find(({ ordered }) => ordered.has(unit))
+    if (held === undefined || letsGo(held.uid)) free += 1
+    else loads.set(held.uid, (loads.get(held.uid) ?? 0) + 1)
+  }
+  return new Shares(candidates, loads, free)
+}
+
+/** Its holder has been asked to let go of it, and has not said yet that it did. */
+function isMoving(unit: string, holders: readonly KnownMember[] | undefined): boolean {
+  return holders !== undefined && !holders.some((peer) => peer.ordered.has(unit))
+}
+
+function isAlike(a: Offer, b: Offer): boolean {
+  return a.placement === b.placement && a.shards === b.shards
+}

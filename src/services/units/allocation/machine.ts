@@ -1,0 +1,303 @@
+/**
+ * Who runs what. Of each unit there is at most one at any time, as long as the downing strategy keeps its promise: the two sides of a cut do not both go on, and
+ * whoever is downed ends within the removal margin. Pure, as the machine of membership is: inputs in, effects out, one deadline.
+ */
+
+import type { Uid } from '../../../core/model/address.js'
+import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
+import { siteOf } from '../../../core/model/site.js'
+import { WORK_LIMITS } from '../limits.js'
+import { Keeper, type Mourning } from './coordinator.js'
+import { RefusedMembers } from './dead-processes.js'
+import { termAt } from './fencing-token.js'
+import { LatestDate } from './latest-date.js'
+import type { Mourned, Term, WorkEffect, WorkInput, WorkMessage } from './machine-io.js'
+import { type Obituary, Runner } from './runner.js'
+
+/** Messages to oneself in one step; more would be a loop between the two parts. */
+const ROUNDS_MAX = 16
+
+/** Between two looks at the clock while it is waited for others. */
+const TICK_MS = 1000
+
+export class WorkMachine {
+  readonly #self: Uid
+  readonly #runner: Runner
+  readonly #keeper: Keeper
+  readonly #mourning = new Map<Uid, Mourning>()
+  readonly #date: LatestDate
+  readonly #refusals = new RefusedMembers()
+  #state: ClusterState | undefined
+  /** The oldest member that is up. */
+  #keeperUid: Uid | undefined
+  /** The number of the latest term that anybody has told of, and of the latest one of another keeper or of an earlier life of the cluster. */
+  #latest = 0
+  #latestOther = 0
+  /** Of the latest one in which a unit has run, by what is kept of it. */
+  #latestKept = 0
+  /** Members of the last cluster that are on their way into the one founded here: their disks and clocks say above what fences have to go on. */
+  #returning: { readonly nodeIds: readonly string[]; readonly untilMs: number } | undefined
+  #begunMs = Number.NEGATIVE_INFINITY
+  /** When this process last looked at the clock. */
+  #livedMs = Number.NEGATIVE_INFINITY
+  #upSinceMs = Number.POSITIVE_INFINITY
+  #isWanted = false
+  #effects: WorkEffect[] = []
+  /** Messages to this member itself. */
+  #own: WorkMessage[] = []
+
+  /** `sinceMs`: when this incarnation was started, by the clock that `handle` is told. */
+  constructor(self: Uid, sinceMs: number, hasDisk = false) {
+    this.#self = self
+    this.#date = new LatestDate(self, sinceMs)
+    const emit = (effect: WorkEffect): void => {
+      if (effect.type === 'send' && effect.to === self) this.#own.push(effect.message)
+      else this.#effects.push(effect)
+    }
+    this.#runner = new Runner(emit, hasDisk)
+    this.#keeper = new Keeper(self, emit, this.#mourning)
+  }
+
+  /** The latest that this node has agreed to follow. */
+  get term(): Term {
+    return this.#runner.term
+  }
+
+  /** What may be running here. */
+  get holds(): readonly string[] {
+    return this.#runner.holds
+  }
+
+  /** Nothing runs here, and whoever allocates knows it, if there is anybody. */
+  get isReleased(): boolean {
+    return this.#keeperUid === undefined ? this.#runner.holds.length === 0 : this.#runner.isReleased
+  }
+
+  /** Members, and those that were removed and may run on. Undefined on all but the keeper, and until it has heard all. */
+  mayRun(nowMs: number): readonly Uid[] | undefined {
+    this.#live(nowMs)
+    return this.#withMembers(this.#keeper.mayRunOn(nowMs))
+  }
+
+  /** The same by what this member has seen itself. Undefined before it has been up for `upForMs`: it knows of no earlier removal. */
+  mayRunAsSeen(nowMs: number, upForMs: number): readonly Uid[] | undefined {
+    this.#live(nowMs)
+    if (nowMs < this.#upSinceMs + upForMs) return undefined
+    return this.#withMembers(this.#obituary(nowMs).mourned.map(({ uid }) => uid))
+  }
+
+  #withMembers(removed: readonly Uid[] | undefined): readonly Uid[] | undefined {
+    return removed && [...(this.#state?.members ?? []).map(({ uid }) => uid), ...removed]
+  }
+
+  handle(inputs: readonly WorkInput[], nowMs: number): readonly WorkEffect[] {
+    this.#live(nowMs)
+    for (const input of inputs) this.#take(input, nowMs)
+    this.#settle(nowMs)
+    for (let round = 0; this.#own.length > 0 && round < ROUNDS_MAX; round++) {
+      for (const message of this.#own.splice(0)) this.#hear(this.#self, message, nowMs)
+      this.#settle(nowMs)
+    }
+    const effects = this.#effects
+    this.#effects = []
+    return effects
+  }
+
+  /** Infinite: nothing is due. */
+  nextDeadline(): number {
+    const runnerMs = this.#keeperUid === undefined ? Number.POSITIVE_INFINITY : this.#runner.nextDeadline()
+    const termMs = this.#isOver ? this.#begunMs + WORK_LIMITS.repeatMs : Number.POSITIVE_INFINITY
+    const returningMs = this.#returning?.untilMs ?? Number.POSITIVE_INFINITY
+    return Math.min(runnerMs, this.#keeper.nextDeadline(), termMs, returningMs, this.#nextTickMs())
+  }
+
+  #nextTickMs(): number {
+    for (const { untilMs } of this.#mourning.values())
+      if (untilMs > this.#livedMs) return this.#livedMs + TICK_MS
+    return Number.POSITIVE_INFINITY
+  }
+
+  #take(input: WorkInput, nowMs: number): void {
+    switch (input.type) {
+      case 'state':
+        if (input.told !== undefined) this.#date.see(input.told.date, input.told.atMs)
+        return this.#see(input.state, nowMs)
+      case 'event':
+        return this.#note(input.event, nowMs)
+      case 'offer':
+        return this.#runner.offer(input.offer)
+      case 'withdraw':
+        return this.#runner.withdraw(input.group)
+      case 'held':
+        return this.#runner.held(input.unit)
+      case 'stopped':
+        return this.#runner.stopped(input.unit)
+      case 'message':
+        return this.#hear(input.from, input.message, nowMs)
+      case 'dialFailed':
+        if (this.#refusals.note(input.address, input.isRefused, this.#state, nowMs)) this.#runner.changed()
+        return
+      case 'termSeen':
+        this.#latestKept = Math.max(this.#latestKept, input.number)
+        // Units run in the present one, too.
+        if (input.number > this.#latest) this.#latestOther = this.#latest = input.number
+        return
+      case 'termRestored':
+        this.#latest = Math.max(this.#latest, input.term.number)
+        return this.#runner.restore(input.term)
+      case 'termStored':
+        return this.#runner.stored(input.term)
+      case 'deadline':
+        return
+    }
+  }
+
+  #see(state: ClusterState, nowMs: number): void {
+    this.#state = state
+    if (state.self.status === 'up') this.#upSinceMs = Math.min(this.#upSinceMs, nowMs)
+    for (const { uid } of state.members) this.#date.see(uid, nowMs)
+    if (this.#refusals.see(state, this.#mourning)) this.#runner.changed()
+    const keeper = state.members
+      .filter(({ status }) => status === 'up')
+      .reduce<ClusterState['self'] | undefined>(
+        (oldest, member) => (oldest === undefined || member.upNumber < oldest.upNumber ? member : oldest),
+        undefined,
+      )
+    if (keeper?.uid === this.#keeperUid) return
+    this.#keeperUid = keeper?.uid
+    if (this.#runner.offersAnything || this.#runner.holds.length > 0) this.#runner.changed()
+  }
+
+  #note(event: ClusterEvent, nowMs: number): void {
+    if (event.type === 'clusterFounded' && event.returning !== undefined)
+      this.#returning = { nodeIds: event.returning, untilMs: nowMs + WORK_LIMITS.returningMs }
+    // Its clock counts, whether or not it gets in: another process may take its name first.
+    if (event.type === 'clusterFounded' && event.newestUid !== undefined)
+      this.#date.see(event.newestUid, nowMs)
+    if (event.type !== 'memberRemoved') return
+    const { uid, nodeId, address } = event.member
+    const marginMs = (event.downRemovalMarginMs ?? 0) + WORK_LIMITS.laterMs
+    // Others may mourn a little longer, and are not to remind this one.
+    for (const [gone, { untilMs }] of this.#mourning)
+      if (nowMs > untilMs + marginMs) this.#mourning.delete(gone)
+    const units = this.#keeper.unitsOf(uid)
+    const mayRunOn = event.cause === 'downed' || event.downRemovalMarginMs !== undefined
+    // Whoever leaves, and says that it is done, has let go of everything; unless that took too long.
+    if (!mayRunOn && (units === undefined || units.size === 0)) return
+    this.#mourning.set(uid, {
+      nodeId,
+      host: address.host,
+      site: siteOf(event.member),
+      untilMs: nowMs + marginMs,
+      units,
+    })
+  }
+
+  #hear(from: Uid, message: WorkMessage, nowMs: number): void {
+    const { number, keeper } = message.term
+    this.#latest = Math.max(this.#latest, number)
+    if (keeper !== this.#self) this.#latestOther = Math.max(this.#latestOther, number)
+    // Of whom it knows nothing it takes no orders, and is asked again: another cluster may have let it in as well, or the keeper may not live to tell
+    // a newcomer that it is up, and so would nobody when that is over.
+    if ((message.type === 'ask' || message.type === 'orders') && !this.#isIn(from)) return
+    switch (message.type) {
+      case 'ask':
+        if (number < this.#latestKept || !this.#runner.asked(message.term, nowMs))
+          this.#outbid(from, message.term)
+        return
+      case 'stale':
+        return
+      case 'report':
+        this.#isWanted = true
+        this.#mournWith(message.mourned, nowMs)
+        return this.#keeper.hear(from, message, nowMs)
+      case 'orders':
+        return this.#runner.ordered(message)
+    }
+  }
+
+  /** This member is up, and the other one is in the same cluster. */
+  #isIn(other: Uid): boolean {
+    const { self, members = [] } = this.#state ?? {}
+    const isUp = self?.status === 'up' || self?.status === 'leaving' || self?.status === 'exiting'
+    return isUp && members.some(({ uid }) => uid === other)
+  }
+
+  /** Of a term with the same number the next one is named, which every keeper takes for a later one. */
+  #outbid(keeper: Uid, { number }: Term): void {
+    const { term } = this.#runner
+    const least = Math.max(number + 1, this.#latestKept)
+    // A term needs a keeper to be read, and one that is not the asker to outbid it.
+    const later = term.number >= least ? term : { number: least, keeper: this.#self }
+    const message = { type: 'stale', term: later } as const
+    if (keeper === this.#self) this.#latestOther = this.#latest = Math.max(this.#latest, later.number)
+    else this.#effects.push({ type: 'send', to: keeper, message })
+  }
+
+  /** Whoever has come late has not seen who was removed before. */
+  #mournWith(mourned: readonly Mourned[], nowMs: number): void {
+    for (const { uid, nodeId, host, forMs } of mourned) {
+      if (this.#mourning.has(uid) || this.#state?.members.some((member) => member.uid === uid)) continue
+      this.#mourning.set(uid, { nodeId, host, untilMs: nowMs + forMs, units: undefined })
+    }
+  }
+
+  /**
+   * Time that this process has not lived through is not time that others had to end: it stood still, or its clock has jumped. So while it waits it
+   * looks at the clock each second.
+   */
+  #live(nowMs: number): void {
+    const beforeMs = this.#livedMs
+    this.#livedMs = nowMs
+    const missedMs = nowMs - beforeMs - TICK_MS
+    if (missedMs <= TICK_MS) return
+    for (const [uid, mourning] of this.#mourning)
+      if (mourning.untilMs > beforeMs)
+        this.#mourning.set(uid, { ...mourning, untilMs: mourning.untilMs + missedMs })
+  }
+
+  #settle(nowMs: number): void {
+    const state = this.#state
+    this.#noteReturns(nowMs)
+    if (state === undefined) return
+    const isKeeper = this.#keeperUid === this.#self && !state.fenced && this.#returning === undefined
+    if (!isKeeper) this.#keeper.end()
+    else if (this.#mustBegin(nowMs)) {
+      this.#keeper.begin(this.#latest, termAt(this.#date.at(nowMs)))
+      this.#begunMs = nowMs
+    }
+    this.#keeper.settle(state, nowMs)
+    this.#runner.settle(this.#keeperUid, () => this.#obituary(nowMs), nowMs)
+  }
+
+  #noteReturns(nowMs: number): void {
+    if (this.#returning === undefined) return
+    const { nodeIds, untilMs } = this.#returning
+    const up = new Set(this.#state?.members.flatMap(({ nodeId, status }) => (status === 'up' ? nodeId : [])))
+    if (nowMs >= untilMs || nodeIds.every((nodeId) => up.has(nodeId))) this.#returning = undefined
+  }
+
+  /** Two may take themselves for the keeper until their views agree; they do not outbid each other all the time. */
+  #mustBegin(nowMs: number): boolean {
+    if (this.#keeper.term === undefined) return this.#isWanted || this.#runner.offersAnything
+    return this.#isOver && nowMs >= this.#begunMs + WORK_LIMITS.repeatMs
+  }
+
+  /** The keeper's term is to be followed by another one of its own. */
+  get #isOver(): boolean {
+    const { term, isSpent } = this.#keeper
+    return term !== undefined && (isSpent || this.#latestOther >= term.number)
+  }
+
+  #obituary(nowMs: number): Obituary {
+    const mourned = [...this.#mourning]
+      .filter(([, { untilMs }]) => untilMs > nowMs)
+      .map(([uid, { nodeId, host, untilMs }]) => ({
+        uid,
+        nodeId,
+        host,
+        forMs: Math.ceil(untilMs - nowMs),
+      }))
+    return { mourned, refusals: this.#refusals.list(nowMs) }
+  }
+}

@@ -1,0 +1,63 @@
+/** Who should have a unit that is no shard, by what the members offer. */
+
+import type { Uid } from '../../../core/model/address.js'
+import type { Site } from '../../../core/model/site.js'
+import type { Offer } from './offer.js'
+
+export interface Candidate {
+  readonly uid: Uid
+  readonly nodeId: string
+  readonly host: string
+  /** Undefined where it has named neither machine nor zone. */
+  readonly site?: Site | undefined
+  readonly appVersion: string
+  /** Order of becoming up: the lowest is the oldest. */
+  readonly upNumber: number
+  readonly offer: Offer
+}
+
+/** Where a member is, or was. */
+export type Sited = Pick<Candidate, 'host' | 'site'>
+
+/** Who has the unit if it is free. `lost`: where it may have run last. */
+export function placeOf(
+  candidates: readonly Candidate[],
+  freeForMs: number,
+  lost: readonly Sited[] = [],
+): Candidate | undefined {
+  const ready = candidates.filter(
+    ({ offer: { standBy } }) => standBy === undefined || freeForMs >= standBy.afterMs,
+  )
+  const owners = ready.filter(({ offer }) => offer.standBy === undefined)
+  return oldest(owners.length > 0 ? owners : farthest(ready, lost))
+}
+
+/** What has ended one process may end its neighbours next: stand-bys on other machines come first, and of those the ones in other zones. */
+function farthest(standBys: readonly Candidate[], lost: readonly Sited[]): readonly Candidate[] {
+  const named = lost.filter(({ site }) => site !== undefined)
+  const nearness = ({ host, site }: Sited): number =>
+    2 * Number(named.some((one) => (one.site?.host ?? one.host) === (site?.host ?? host))) +
+    Number(site?.zone !== undefined && named.some((one) => one.site?.zone === site.zone))
+  const least = Math.min(...standBys.map(nearness))
+  return standBys.filter((one) => nearness(one) === least)
+}
+
+/** Whom the unit is to go to from a holder that could keep it; undefined when nobody has a better right. */
+export function successorOf(holder: Candidate, candidates: readonly Candidate[]): Candidate | undefined {
+  const { placement, standBy } = holder.offer
+  if (placement === 'spread' || (placement === 'home' && standBy?.handsBack !== true)) return undefined
+  const others = candidates.filter(({ offer }) => offer.standBy === undefined)
+  const place = placeOf(placement === 'home' ? others : candidates, 0)
+  return place?.uid === holder.uid ? undefined : place
+}
+
+function oldest([first, ...others]: readonly Candidate[]): Candidate | undefined {
+  return others.reduce((a, b) => (a === undefined || b.upNumber < a.upNumber ? b : a), first)
+}
+
+/** FNV-1a over UTF-16 units. */
+export function hashOf(text: string): number {
+  let hash = 0x811c9dc5
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
+  return hash >>> 0
+}

@@ -1,0 +1,136 @@
+/** What becomes of a message to a unit that nobody answers, as errors. */
+import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.js'
+import { CutOffError, UnsentError } from '../../../messaging/failures.js'
+import { InvalidMessageError } from '../../../messaging/invalid-message.js'
+import { UNIT_TOPIC } from '../../../messaging/topics.js'
+import { TOOLS_LIMITS } from '../../topics/limits.js'
+import { STARTING } from '../lifecycle/errors.js'
+import { type Addressee, textOfAddressee } from '../unit-names.js'
+import type { Obstacle } from './message-buffer.js'
+
+/** What a message has waited for. `owner`: the nodeId that the directory names. `why`: what that one has said last, if it refuses them. */
+export interface Hindrance {
+  readonly what: Obstacle
+  readonly owner: string
+  readonly why: string
+}
+
+export function expired(to: Addressee, hindrance: Hindrance, maybeHandled: boolean): SkeinError {
+  const [code, rest]: [SkeinErrorCode, string] = maybeHandled
+    ? ['ERR_SKEIN_TIMEOUT', 'An earlier attempt may have been handled; try again later']
+    : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']
+  return new SkeinError(
+    code,
+    `${textOfAddressee(to)} was waited for until the deadline: ${WHY[hindrance.what](hindrance)}. ${rest}`,
+    { retryable: true },
+  )
+}
+
+const UNCLAIMED = 'if a node cannot get its state, a unitFailed event there says why'
+
+const WHY: Readonly<Record<Obstacle, (hindrance: Hindrance) => string>> = {
+  start: () => `no node has started it yet; ${UNCLAIMED}`,
+  starting: ({ owner }) => `on its owner ${owner} ${STARTING}`,
+  unreachable: ({ owner }) => `its owner ${owner} is unreachable, and owns it until it is down`,
+  stalled: ({ owner }) =>
+    `its owner ${owner} is stalled: the process answers, its JavaScript loop does not turn`,
+  successor: ({ owner }) =>
+    `its owner ${owner} is gone, and neither came back nor was replaced; ${UNCLAIMED}`,
+  refused: ({ owner, why }) =>
+    `its owner ${owner} does not take its messages now: ${why || 'it starts or stops there; if it cannot start, a unitFailed event there says why'}`,
+}
+
+const TOPIC = JSON.stringify(UNIT_TOPIC)
+
+/** What whoever refused a message has said of it; mostly nothing. */
+export function refusalOf(error: unknown): string {
+  if (error instanceof UnsentError)
+    return 'this node gets no connection to it; check the network between the two'
+  if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return ''
+  const said = error.message.slice(error.message.indexOf(TOPIC) + TOPIC.length)
+  return /^: (.*); the request was not handled$/s.exec(said)?.[1] ?? ''
+}
+
+/** An error of messaging, which knows only the topic that all units share. */
+export function named(to: Addressee, error: unknown): unknown {
+  if (!isSkeinError(error)) return error
+  if (error instanceof InvalidMessageError)
+    return new InvalidMessageError(
+      `${aMessage(to)} is invalid`,
+      error.issues,
+      'It was not handled; correct the value',
+    )
+  const { code, message, cause, retryable } = error
+  return new SkeinError(code, textFor(to, message), { cause, retryable })
+}
+
+function textFor(to: Addressee, message: string): string {
+  const at = message.indexOf(TOPIC)
+  if (at < 0) return message
+  const before = message.slice(0, at).replace(/request $/, '')
+  const rest = message.slice(at + TOPIC.length).replace(`what was to be sent to ${TOPIC}`, 'its answer')
+  return `${before}${aMessage(to)}${rest}`
+}
+
+/** `error`: what broke the way. Its code is kept. */
+export function broken(to: Addressee, error: unknown): unknown {
+  if (!isSkeinError(error)) return error
+  return new SkeinError(
+    error.code,
+    `${aMessage(to)} may have been handled, and is not sent again: with idempotent: true it would be. ${textFor(to, error.message)}`,
+    { cause: error, retryable: error.retryable },
+  )
+}
+
+export function noRoom(to: Addressee, of: 'unit' | 'all'): SkeinError {
+  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = TOOLS_LIMITS
+  const bounds = (messages: number, bytes: number) =>
+    `may have ${messages} messages or ${bytes} bytes without an answer`
+  const why =
+    of === 'unit'
+      ? `${textOfAddressee(to)} ${bounds(unitMessagesMax, unitBytesMax)}`
+      : to.entity === undefined
+        ? `all units together ${bounds(heldMessagesMax, heldBytesMax)}`
+        : 'so many wait for entities that each has less room than usual, and this one has filled its own'
+  return new SkeinError(
+    'ERR_SKEIN_OUTBOX_FULL',
+    `${aMessage(to)} was not taken: ${why}. Send when some are answered`,
+    { retryable: true },
+  )
+}
+
+export function aborted(to: Addressee, maybeHandled: boolean): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_ABORTED',
+    `${aMessage(to)} was given up by its signal; ${fate(maybeHandled)}`,
+  )
+}
+
+export function closed(to: Addressee, maybeHandled: boolean): SkeinError {
+  return new SkeinError('ERR_SKEIN_CLOSED', `${aMessage(to)}: this node is closed; ${fate(maybeHandled)}`)
+}
+
+function aMessage(to: Addressee): string {
+  return `a message to ${textOfAddressee(to)}`
+}
+
+function fate(maybeHandled: boolean): string {
+  return maybeHandled ? 'it may have been handled' : 'it was not sent'
+}
+
+/** What a failed attempt says: it was certainly not handled, it may have been, or this is its answer. */
+export function verdictOf(error: unknown): 'refused' | 'broken' | 'answered' {
+  // An owner that others reach keeps the unit: nothing would come of waiting.
+  if (!isSkeinError(error) || error instanceof CutOffError) return 'answered'
+  if (error instanceof UnsentError) return 'refused'
+  switch (error.code) {
+    case 'ERR_SKEIN_NOT_MEMBER':
+    case 'ERR_SKEIN_NO_HANDLER':
+      return 'refused'
+    case 'ERR_SKEIN_UNREACHABLE':
+    case 'ERR_SKEIN_QUARANTINED':
+      return 'broken'
+    default:
+      return 'answered'
+  }
+}

@@ -1,0 +1,48 @@
+/** Where a unit is, by what the directory says of its owner and the cluster of its members. */
+import { isUid, type Uid } from '../../../core/model/address.js'
+import type { ClusterState } from '../../../core/model/model.js'
+import type { DirectoryRecord } from '../../directory/directory.js'
+import type { Place } from './message-buffer.js'
+
+/** The record of a unit: `unit/<name>`, written by whoever runs it, and kept when it stops. */
+export const UNIT_PREFIX = 'unit/'
+
+export interface UnitOwner {
+  readonly nodeId: string
+  readonly uid: Uid
+}
+
+/** Undefined for what is no such record. */
+export function ownerOf(record: DirectoryRecord | undefined): UnitOwner | undefined {
+  const value = record?.value
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
+  const { nodeId, uid } = value as { nodeId?: unknown; uid?: unknown }
+  return typeof nodeId === 'string' && isUid(uid) ? { nodeId, uid } : undefined
+}
+
+/** An unreachable owner still owns: only the directory says that another one does. */
+export function placeOf(record: DirectoryRecord | undefined, state: ClusterState): Place {
+  const mark = record?.version ?? 0
+  const owner = ownerOf(record)
+  if (owner === undefined) return { isOpen: false, obstacle: 'start', uid: undefined, mark }
+  const { uid } = owner
+  const member = state.members.find((candidate) => candidate.uid === uid)
+  if (member === undefined || member.status === 'down')
+    return { isOpen: false, obstacle: 'successor', uid, mark }
+  if (member.reachability !== 'reachable') return { isOpen: false, obstacle: member.reachability, uid, mark }
+  const { isStarting } = (record?.value ?? {}) as { isStarting?: unknown }
+  return isStarting === true
+    ? { isOpen: false, obstacle: 'starting', uid, mark }
+    : { isOpen: true, uid, mark }
+}
+
+export function fenceIn(record: DirectoryRecord | undefined): number {
+  const { fence } = (record?.value ?? {}) as { fence?: unknown }
+  return Number.isSafeInteger(fence) ? Math.max(0, fence as number) : 0
+}
+
+/** Whether a member may have shards that are handed over together with those of this node: it is this node, or it leaves. */
+export function stopsToo(uid: Uid, { self, members }: ClusterState): boolean {
+  const status = members.find((member) => member.uid === uid)?.status
+  return uid === self.uid || status === 'leaving' || status === 'exiting'
+}

@@ -1,0 +1,363 @@
+/** Messages to a unit, wherever it runs: the waiting room decides, this carries them. */
+import { AsyncResource } from 'node:async_hooks'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { Uid } from '../../../core/model/address.js'
+import { isSkeinError } from '../../../errors.js'
+import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
+import { about } from '../../../messaging/failures.js'
+import { checkHeaders, encodeHeaders, type MessageHeaders } from '../../../messaging/headers.js'
+import {
+  type AnyMessageType,
+  askTyped,
+  type Fixed,
+  type Sendable,
+  typeOf,
+} from '../../../messaging/message-type.js'
+import type { Sender } from '../../../messaging/messaging.js'
+import { retryRule } from '../../../messaging/routing/retry-rules.js'
+import { timeoutCheck } from '../../../messaging/routing/router-options.js'
+import { abortSignal, flag, text } from '../../../options/checks.js'
+import { namesOf, Reader } from '../../../options/reader.js'
+import { forgetAbort, whenAborted } from '../../../options/signals.js'
+import { OneTimer } from '../../../time/clock.js'
+import type { Directory } from '../../directory/directory.js'
+import { framed } from '../../topics/framed.js'
+import { TOOLS_LIMITS } from '../../topics/limits.js'
+import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
+import { aborted, broken, closed, expired, named, noRoom, refusalOf, verdictOf } from './errors.js'
+import { ownerOf, placeOf, UNIT_PREFIX } from './locate.js'
+import { type RoomEffect, type RoomInput, WaitingRoom } from './message-buffer.js'
+import { entityHead, typeHead, UNIT_TOPIC, undelivered, unitHead } from './protocol.js'
+
+export interface UnitSendOptions {
+  /** From now until it is answered, waiting included. Default 60_000. */
+  readonly timeoutMs?: number | undefined
+  /** Handling it twice does the same as once: it is sent again after a failure that leaves open whether it was handled. Default false. */
+  readonly idempotent?: boolean | undefined
+  /** Texts that go along, for `context.headers` and for interceptors; at most 8 KiB. */
+  readonly headers?: MessageHeaders | undefined
+}
+
+export interface UnitRequestOptions extends UnitSendOptions {
+  /** Gives the request up, with `ERR_SKEIN_ABORTED`. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A unit under its name, whoever runs it. Messages wait here while it cannot be reached, and go on to whoever has it then. */
+export interface Unit {
+  readonly name: string
+  /** Asks a unit whose `handle` is made by `dispatch`, and resolves with the answer as a value. Rejects as for bytes, and with `ERR_SKEIN_INVALID_MESSAGE`. */
+  request<Given, Out>(
+    type: Sendable<Given, Out>,
+    value: Fixed<Given>,
+    options?: UnitRequestOptions,
+  ): Promise<Out>
+  /**
+   * Resolves with its answer. Rejects at once with `ERR_SKEIN_OUTBOX_FULL` where too many wait; at the deadline with `_UNREACHABLE` if it was not
+   * handled, with `_TIMEOUT` if it may have been; before that with `_UNREACHABLE` or `_QUARANTINED` where the way broke, it may have been
+   * handled and it is not idempotent; and with `_REMOTE_ERROR`, `_BUSY`, `_FRAME_TOO_LARGE`, `_ABORTED`, `_CLOSED`.
+   * `error.maybeHandled` says whether it may have been handled.
+   */
+  request(bytes: Payload, options?: UnitRequestOptions): Promise<Uint8Array>
+  /** Sends a value of a `message()` type, and throws as for bytes. One that the unit finds invalid is a dead letter. */
+  send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: UnitSendOptions): void
+  /**
+   * The same without an answer: of what is not delivered a `deadLetter` event tells. Throws `ERR_SKEIN_OUTBOX_FULL`, `_CLOSED`; then nothing
+   * was taken.
+   */
+  send(bytes: Payload, options?: UnitSendOptions): void
+}
+
+type Outcome = { readonly answer: Uint8Array } | { readonly error: unknown; readonly maybeHandled: boolean }
+
+/** Whom messages are for, and what precedes each of them. */
+interface Recipient extends Addressee {
+  readonly head: Uint8Array
+  /** Of a `message()` type; the head ends with it. */
+  readonly topic?: string
+}
+
+/** One message until it is settled. */
+interface Letter {
+  readonly to: Recipient
+  readonly frame: Uint8Array
+  readonly headers: MessageHeaders | undefined
+  readonly signal: AbortSignal | undefined
+  readonly giveUp: () => void
+  readonly settle: (outcome: Outcome) => void
+  /** Whom the last attempt went to. */
+  sentTo: Uid | undefined
+  /** The asynchronous context of its caller, once it has to wait: what ends the wait is in another one, and interceptors would take that for its trace. */
+  scope: AsyncResource | undefined
+  /** What the last attempt came to. */
+  fault: unknown
+  /** True from when it is sent, unless a node has said that it was not handled there. */
+  maybeHandled: boolean
+}
+
+const unitName = text(TOOLS_LIMITS.nameBytesMax)
+
+const KNOWN = namesOf<UnitRequestOptions>({ timeoutMs: true, idempotent: true, signal: true, headers: true })
+
+const NO_OPTIONS: UnitRequestOptions = {}
+const DEFAULTS = {
+  timeoutMs: TOOLS_LIMITS.unitTimeoutMs,
+  idempotent: false,
+  signal: undefined,
+  headers: undefined,
+}
+
+function readOptions(options: UnitRequestOptions) {
+  if (options === NO_OPTIONS) return DEFAULTS
+  const reader = new Reader(options, '', KNOWN, new Map())
+  return {
+    timeoutMs: reader.optional('timeoutMs', timeoutCheck, TOOLS_LIMITS.unitTimeoutMs),
+    idempotent: reader.optional('idempotent', flag, false),
+    signal: reader.optional('signal', abortSignal, undefined),
+    // A copy: they may be sent later, or again.
+    headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
+  }
+}
+
+/** By the first argument; what is neither a type nor a payload is refused as a payload. */
+function isType(first: unknown): first is AnyMessageType {
+  return typeof first === 'object' && first !== null && 'topic' in first
+}
+
+function typed(to: Recipient, topic: string): Recipient {
+  return { ...to, topic, head: framed(to.head, typeHead(topic)) }
+}
+
+const SCOPE = 'skein.unit'
+
+/** Each can change whether a unit's owner can be sent to. */
+const MOVES = [
+  'memberJoined',
+  'memberDowned',
+  'memberRemoved',
+  'unreachable',
+  'reachable',
+  'stalled',
+  'recovered',
+  'rejoining',
+  'rejoined',
+] as const
+
+export class UnitMessages {
+  readonly #runtime: ServiceRuntime
+  readonly #directory: Directory
+  readonly #room = new WaitingRoom()
+  readonly #timer: OneTimer
+  readonly #letters = new Map<number, Letter>()
+  #lastId = 0
+  #isOver = false
+
+  constructor(runtime: ServiceRuntime, directory: Directory) {
+    this.#runtime = runtime
+    this.#directory = directory
+    this.#timer = new OneTimer(runtime.clock, () => this.#run([]))
+    directory.onChange(({ key }) => {
+      if (this.#room.size > 0 && key.startsWith(UNIT_PREFIX)) this.#move([key.slice(UNIT_PREFIX.length)])
+    })
+    const moveAll = () => {
+      if (this.#room.size > 0) this.#move([...this.#room.units()])
+    }
+    for (const type of MOVES) runtime.cluster.on(type, moveAll)
+    // `closed` resolves only when units have ended, and they may wait for an answer.
+    runtime.cluster.on('closed', () => this.#end())
+  }
+
+  unit(name: string): Unit {
+    unitName(name, 'name')
+    return this.#peer(name, { unit: name, head: unitHead(name) })
+  }
+
+  /** One of a shard, under its own name. */
+  entity(shard: string, id: string): Unit {
+    const head = framed(unitHead(shard), entityHead(id))
+    return this.#peer(id, { unit: shard, entity: id, head })
+  }
+
+  #peer(name: string, to: Recipient): Unit {
+    const request = (first: unknown, second?: unknown, options?: UnitRequestOptions) =>
+      isType(first)
+        ? askTyped(first, second, (topic, bytes) => this.#request(typed(to, topic), bytes, options))
+        : this.#request(to, first, second as UnitRequestOptions | undefined)
+    const send = (first: unknown, second?: unknown, options?: UnitSendOptions) => {
+      if (!isType(first)) return this.#send(to, first, second as UnitSendOptions | undefined)
+      const { topic, input } = typeOf(first)
+      this.#send(typed(to, topic), input.encode(second), options)
+    }
+    return { name, request: request as Unit['request'], send }
+  }
+
+  async #request(to: Recipient, payload: unknown, options = NO_OPTIONS): Promise<Uint8Array> {
+    const outcome = await new Promise<Outcome>((settle) => this.#take(to, payload, options, settle))
+    if ('answer' in outcome) return outcome.answer
+    throw outcome.error
+  }
+
+  /** What is known by the time this returns is thrown; what comes later is told. */
+  #send(to: Recipient, payload: unknown, options: UnitSendOptions = NO_OPTIONS): void {
+    let isTaken = false
+    let refusal: Outcome | undefined
+    const bytes = this.#take(to, payload, options, (outcome) => {
+      if (!isTaken) refusal = outcome
+      else if ('error' in outcome) this.#tellLoss(to, bytes, outcome.error, outcome.maybeHandled)
+    })
+    isTaken = true
+    if (refusal !== undefined && 'error' in refusal) throw refusal.error
+  }
+
+  /** Returns the length of the payload. */
+  #take(to: Recipient, payload: unknown, options: UnitRequestOptions, settle: Letter['settle']): number {
+    try {
+      const bytes = isBytes(payload)
+        ? payload
+        : bytesOfText(payload, `what was to be sent to ${textOfAddressee(to)}`)
+      this.#handOver(to, bytes, options, settle)
+      return bytes.length
+    } catch (error) {
+      throw about(error, undefined, to.topic ?? topicOf(to), false)
+    }
+  }
+
+  #handOver(to: Recipient, bytes: Uint8Array, options: UnitRequestOptions, settle: Letter['settle']): void {
+    const { unit, entity, head } = to
+    const { timeoutMs, idempotent, signal, headers } = readOptions(options)
+    const headersBytes = encodeHeaders(headers)?.length ?? 0
+    if (this.#isOver) throw closed(to, false)
+    if (signal?.aborted === true) throw aborted(to, false)
+    this.#lastId += 1
+    const id = this.#lastId
+    const giveUp = () => {
+      this.#fail(id, (to, { maybeHandled }) => aborted(to, maybeHandled))
+      this.#run([{ type: 'givenUp', id }])
+    }
+    whenAborted(signal, giveUp)
+    const frame = framed(head, bytes)
+    const letter: Letter = {
+      to,
+      frame,
+      headers,
+      signal,
+      giveUp,
+      settle,
+      sentTo: undefined,
+      scope: undefined,
+      fault: undefined,
+      maybeHandled: false,
+    }
+    this.#letters.set(id, letter)
+    const deadlineMs = this.#runtime.clock.nowMs() + timeoutMs
+    const message = { id, unit, entity, bytes: frame.length + headersBytes, deadlineMs, idempotent }
+    this.#run([{ type: 'handedOver', message, place: this.#placeOf(unit) }])
+    if (letter.sentTo === undefined) letter.scope = new AsyncResource(SCOPE)
+  }
+
+  #placeOf(unit: string) {
+    return placeOf(this.#directory.get(UNIT_PREFIX + unit), this.#runtime.cluster.state)
+  }
+
+  #ownerOf(unit: string) {
+    return ownerOf(this.#directory.get(UNIT_PREFIX + unit))
+  }
+
+  #move(units: readonly string[]): void {
+    this.#run(units.map((unit) => ({ type: 'moved', unit, place: this.#placeOf(unit) })))
+  }
+
+  #run(inputs: readonly RoomInput[]): void {
+    if (this.#isOver) return
+    for (const effect of this.#room.handle(inputs, this.#runtime.clock.nowMs())) this.#apply(effect)
+    this.#timer.arm(this.#room.nextDeadline())
+  }
+
+  #apply(effect: RoomEffect): void {
+    const { id } = effect
+    switch (effect.type) {
+      case 'send': {
+        const scope = this.#letters.get(id)?.scope
+        if (scope === undefined) void this.#carry(id, effect.uid, effect.timeoutMs)
+        else void scope.runInAsyncScope(this.#carry, this, id, effect.uid, effect.timeoutMs)
+        return
+      }
+      case 'full':
+        return this.#fail(id, (to) => noRoom(to, effect.of))
+      case 'broken':
+        return this.#fail(id, (to, { fault }) => broken(to, fault))
+      case 'expired':
+        return this.#fail(id, (to, { fault, maybeHandled }) => {
+          const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
+          return expired(to, { what: effect.obstacle, owner, why: refusalOf(fault) }, maybeHandled)
+        })
+    }
+  }
+
+  async #carry(id: number, uid: Uid, timeoutMs: number): Promise<void> {
+    const letter = this.#letters.get(id)
+    if (letter === undefined) return
+    const { frame, headers, signal, maybeHandled } = letter
+    letter.sentTo = uid
+    letter.maybeHandled = true
+    try {
+      const options = { timeoutMs, signal, headers }
+      const answer = await this.#runtime.cluster.request({ uid }, UNIT_TOPIC, frame, options)
+      this.#settle(id, { answer })
+      this.#run([{ type: 'answered', id }])
+    } catch (error) {
+      letter.fault = error
+      const type = verdictOf(error)
+      if (type === 'refused') letter.maybeHandled = maybeHandled
+      if (type === 'answered') {
+        const said = isSkeinError(error) ? error.maybeHandled : undefined
+        letter.maybeHandled = maybeHandled || (said ?? retryRule(error)?.maybeHandled ?? true)
+        this.#fail(id, (to) => named(to, error))
+      } else letter.scope ??= new AsyncResource(SCOPE)
+      this.#run([{ type, id }])
+    }
+  }
+
+  #fail(id: number, errorOf: (to: Addressee, letter: Letter) => unknown): void {
+    const letter = this.#letters.get(id)
+    if (letter === undefined) return
+    const { to, maybeHandled } = letter
+    const error = about(errorOf(to, letter), this.#peerOf(letter), to.topic ?? topicOf(to), maybeHandled)
+    this.#settle(id, { error, maybeHandled })
+  }
+
+  /** Who was asked last, or else the owner that was waited for. */
+  #peerOf({ to, sentTo, fault }: Letter): Sender | undefined {
+    const uid = sentTo ?? this.#ownerOf(to.unit)?.uid
+    const member = this.#runtime.cluster.state.members.find((one) => one.uid === uid)
+    if (member === undefined) return isSkeinError(fault) ? fault.peer : undefined
+    return { uid: member.uid, nodeId: member.nodeId, address: member.address }
+  }
+
+  /** Once for each message; later words on it find nobody. */
+  #settle(id: number, outcome: Outcome): void {
+    const letter = this.#letters.get(id)
+    if (letter === undefined) return
+    this.#letters.delete(id)
+    forgetAbort(letter.signal, letter.giveUp)
+    letter.settle(outcome)
+  }
+
+  #tellLoss(to: Addressee, bytes: number, error: unknown, maybeDelivered: boolean): void {
+    const owner = this.#ownerOf(to.unit)
+    const member = this.#runtime.cluster.state.members.find(({ uid }) => uid === owner?.uid)
+    const letter = undelivered(to, bytes, error, maybeDelivered, member ?? owner)
+    if (letter === undefined) return
+    if (this.#isOver)
+      this.#runtime.logger.warn({ unit: pathOf(to), err: error }, 'a message to a unit was not delivered')
+    else this.#runtime.publish(letter)
+  }
+
+  /** Those under way are ended by messaging, with the same word. */
+  #end(): void {
+    this.#isOver = true
+    this.#timer.arm(undefined)
+    for (const id of [...this.#letters.keys()])
+      this.#fail(id, (to, { maybeHandled }) => closed(to, maybeHandled))
+  }
+}

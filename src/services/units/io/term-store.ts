@@ -1,0 +1,92 @@
+/**
+ * The last term that this node has agreed to follow, on its disk. A keeper may give units away long after all have agreed, and tell nobody who lives to
+ * remember it: the next cluster has to go on above that term all the same.
+ */
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { Term } from '../allocation/machine-io.js'
+import { readTerm } from './codec.js'
+
+const KEY = 'term'
+const RETRY_MS = 5000
+const RISK = 'units go on, but if the whole cluster restarts now, its fences may have to go by the clocks'
+
+/** A part of the node's storage. */
+export interface TermDisk {
+  get(key: string): Promise<Uint8Array | undefined>
+  write(changes: readonly { readonly key: string; readonly value: Uint8Array }[]): Promise<void>
+}
+
+export class TermStore {
+  private waiting: Term | undefined
+  private refused: Term | undefined
+  private writing: Promise<void> | undefined
+  private retry: { cancel(): void } | undefined
+  private isClosing = false
+
+  constructor(
+    private readonly disk: TermDisk,
+    private readonly runtime: Pick<ServiceRuntime, 'clock' | 'logger'>,
+    /** That term has been written, or refused. */
+    private readonly onStored: (term: Term) => void,
+  ) {}
+
+  /** Rejects with `ERR_SKEIN_STORAGE`. */
+  async load(): Promise<Term | undefined> {
+    const bytes = await this.disk.get(KEY)
+    if (bytes === undefined) return undefined
+    const term = termIn(bytes)
+    if (term === undefined)
+      this.runtime.logger.warn({}, `the term of the units on disk could not be read; ${RISK}`)
+    return term
+  }
+
+  /** Of those that come during a write only the last is written. */
+  store(term: Term): void {
+    this.retry?.cancel()
+    this.waiting = term
+    this.writing ??= this.writeAll()
+  }
+
+  /** What waits is written, or the disk refuses it again. */
+  async close(): Promise<void> {
+    this.isClosing = true
+    if (this.waiting !== undefined) this.store(this.waiting)
+    await this.writing
+  }
+
+  private async writeAll(): Promise<void> {
+    while (this.waiting !== undefined) {
+      const term = this.waiting
+      const isWritten = await this.write(term)
+      this.onStored(term)
+      if (this.waiting !== term) continue
+      if (isWritten) this.waiting = undefined
+      else if (!this.isClosing) this.retry = this.runtime.clock.schedule(RETRY_MS, () => this.store(term))
+      break
+    }
+    this.writing = undefined
+  }
+
+  private async write(term: Term): Promise<boolean> {
+    try {
+      await this.disk.write([{ key: KEY, value: Buffer.from(JSON.stringify(term)) }])
+      return true
+    } catch (err) {
+      if (this.refused !== term)
+        this.runtime.logger.warn(
+          { err },
+          `the disk refuses the term of the units, and is tried again; ${RISK}`,
+        )
+      this.refused = term
+      return false
+    }
+  }
+}
+
+function termIn(bytes: Uint8Array): Term | undefined {
+  try {
+    return readTerm(JSON.parse(Buffer.from(bytes).toString()))
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,25 @@
+/** What a unit hears, and whoever has asked it, when it is not ready, or another node may have it. */
+import { isSkeinError, SkeinError } from '../../../errors.js'
+import { textOf } from '../../../messaging/failures.js'
+
+export const STARTING =
+  'its factory has not returned; a loop that is to answer as well is written as { run, handle }'
+
+export function notKept(unit: string, cause: unknown): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_FENCED',
+    `${unit} has ended here (${textOf(cause)}): nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
+    { cause },
+  )
+}
+
+export function notAnswered(unit: string): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_FENCED',
+    `another node may have ${unit} by now: the message was handled here, but what it did may not be kept, and its answer is withheld`,
+  )
+}
+
+export function isCode(error: unknown, code: SkeinError['code']): boolean {
+  return isSkeinError(error) && error.code === code
+}

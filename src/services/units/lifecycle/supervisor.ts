@@ -1,0 +1,439 @@
+/**
+ * One unit from the moment when this node may run it until it has stopped here: claimed, started from its last snapshot, kept, stopped. What throws is
+ * started again from its last snapshot.
+ */
+import type { UnitStopReason } from '../../../cluster/events/events.js'
+import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import type { Member } from '../../../core/model/model.js'
+import { SkeinError } from '../../../errors.js'
+import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
+import { NotTaken, textOf } from '../../../messaging/failures.js'
+import { NO_HEADERS } from '../../../messaging/headers.js'
+import { sharedController } from '../../../options/signals.js'
+import { inTime } from '../../../time/with-timeout.js'
+import type { Snapshot, SnapshotClaim } from '../../snapshots/snapshot-store.js'
+import { fenceAgain } from '../allocation/fencing-token.js'
+import { withHeaders } from '../delivery/current-message.js'
+import { Mailbox } from '../delivery/mailbox.js'
+import { WORK_LIMITS } from '../limits.js'
+import { withReceipt } from '../save.js'
+import { Drain } from '../sharding/handoff-drain.js'
+import type { KeepState, RefuseLate, RunningUnit, UnitContext, UnitProgram } from '../unit.js'
+import { topicOf } from '../unit-names.js'
+import { isCode, notAnswered, notKept, STARTING } from './errors.js'
+import { Latecomers } from './late-snapshots.js'
+import { StateWriter, turnEnds, type UnitState } from './state-writer.js'
+
+export interface UnitPorts {
+  readonly runtime: ServiceRuntime
+  /** Undefined for a unit of which nothing is kept. */
+  claim(fence: number): Promise<SnapshotClaim | undefined>
+  /** Other members that have its last snapshot. */
+  copies?(): readonly string[] | undefined
+  /** Whether that member has a state of it on its disk, or one `after` this. */
+  isKeptAt?(member: Member, after?: Snapshot): Promise<boolean>
+  /** Of its first incarnation here. */
+  readonly fence: number
+  /** It runs here now. `isStarting`: its messages are to wait with their senders, until this is said again. */
+  started(fence: number, isStarting?: boolean): void
+  /** It does not run here any more. */
+  stopped(reason: UnitStopReason): void
+  ready(signal: AbortSignal): Promise<void>
+}
+
+/** So much of how long a snapshot took is remembered at the next one. */
+const SLOW_FADES = 0.9
+
+type TakeSnapshot = () => Promise<void>
+
+interface Incarnation {
+  unit: RunningUnit
+  /** `start` has not returned: `unit` stands in for what it will. */
+  isStarting: boolean
+  readonly context: UnitContext
+  readonly writer: StateWriter | undefined
+  /** The last snapshot that has gone to the writer. */
+  newest?: { readonly asked: number; readonly written: Promise<number | undefined> }
+}
+
+export class UnitLife {
+  readonly name: string
+  /** Resolves when it does not run here any more. */
+  readonly ended: Promise<void>
+  readonly #program: UnitProgram
+  readonly #ports: UnitPorts
+  #control = sharedController()
+  #running: Incarnation | undefined
+  /** Messages and snapshots have their turn with the unit. */
+  readonly #mailbox = new Mailbox()
+  readonly #drain: Drain
+  /** Why it does not run now; empty while it does. */
+  #trouble = ''
+  /** Of its last incarnation here. */
+  #fence: number | undefined
+  #failures = 0
+  /** Its last start has got as far as its state. */
+  #isClaimed = false
+  #latecomers: Latecomers | undefined
+  #endPause: (() => void) | undefined
+  #startedMs = Number.NEGATIVE_INFINITY
+  #timer: { cancel(): void } | undefined
+  #reason: UnitStopReason | undefined
+  /** Also where it was stopping for another reason by then. */
+  #isFenced = false
+  #hasEnded = false
+  /** Counts snapshots as they are asked for. */
+  #asked = 0
+
+  constructor(name: string, program: UnitProgram, ports: UnitPorts) {
+    this.name = name
+    this.#program = program
+    this.#ports = ports
+    this.#drain = new Drain(ports.runtime.clock)
+    this.ended = this.#live()
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== undefined && this.#reason === undefined && this.#latecomers?.haveState !== true
+  }
+
+  /** It is to be handed over, and goes on for those that its own handlers may wait for. */
+  get isDraining(): boolean {
+    return this.#drain.isOn
+  }
+
+  /** Answers with what the unit does, when those before it have been handled. */
+  async handle(
+    bytes: Uint8Array,
+    refuseLate: RefuseLate = () => {},
+    headers = NO_HEADERS,
+  ): Promise<Payload | undefined> {
+    const incarnation = this.#running
+    if (incarnation === undefined || incarnation.isStarting || !this.isRunning)
+      throw new NotTaken(this.#trouble)
+    const { unit } = incarnation
+    const answer = () => {
+      // Stopped or started anew since.
+      if (incarnation !== this.#running || !this.isRunning) throw new NotTaken(this.#trouble)
+      if (unit.handle === undefined) throw new Error(`${this.name} takes no messages`)
+      if (unit.isConcurrent === true) return unit.handle(bytes, refuseLate, headers)
+      return withHeaders(incarnation.context, headers, () => unit.handle?.(bytes, refuseLate))
+    }
+    this.#drain.enter()
+    try {
+      const given =
+        unit.isConcurrent === true ? answer() : this.#mailbox.message(bytes.length, refuseLate, answer)
+      const answered = await given
+      // Not `NotTaken`: it was handled, and must not be sent again unasked.
+      if (this.#isFenced) throw notAnswered(this.name)
+      return answered ?? undefined
+    } catch (error) {
+      if (error instanceof NotTaken || error instanceof HandlerFailure) throw error
+      throw new HandlerFailure(topicOf({ unit: this.name }), error)
+    } finally {
+      this.#drain.leave()
+    }
+  }
+
+  /**
+   * Keeps its state, after the messages that wait. Resolves with the version; undefined where nothing is kept, or nothing has changed. Rejects with
+   * `ERR_SKEIN_TIMEOUT` if one message takes over `turnMs`: it may be the one that waits for this.
+   */
+  save(): Promise<number | undefined> {
+    return this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot)))
+  }
+
+  async #saveAs(
+    take: (snapshot: TakeSnapshot) => Promise<void>,
+    incarnation = this.#running,
+  ): Promise<number | undefined> {
+    if (incarnation === undefined) return undefined
+    const { unit, writer } = incarnation
+    if (unit.save !== undefined) return unit.save()
+    const { snapshot } = unit
+    if (writer === undefined || snapshot === undefined) return undefined
+    let written: Promise<number | undefined> | undefined
+    let isAwaited = true
+    try {
+      await take(async () => {
+        const asked = ++this.#asked
+        const bytes = await snapshot()
+        if (!isAwaited) return
+        if (!isBytes(bytes)) throw notBytes(bytes, `the snapshot of ${this.name}`)
+        // Within its turn: the next message may change these bytes, or save later ones.
+        // One that took long must not replace a later one.
+        if (incarnation.newest === undefined || asked > incarnation.newest.asked)
+          incarnation.newest = { asked, written: this.#written(writer.writeBytes(bytes)) }
+        written = incarnation.newest.written
+      })
+    } finally {
+      isAwaited = false
+    }
+    return written
+  }
+
+  /** Whoever hears that another node has the unit now must not go on until the next snapshot. */
+  async #written(write: Promise<number | undefined>): Promise<number | undefined> {
+    try {
+      return await write
+    } catch (error) {
+      if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
+      throw error
+    }
+  }
+
+  /** `closed`: at once, and nothing is kept, for another node may have it already. */
+  stop(reason: UnitStopReason): void {
+    const isOrderly = reason !== 'closed' && reason !== 'fenced'
+    if (isOrderly && this.isRunning && this.#running?.unit.isConcurrent === true)
+      this.#drain.begin(() => this.#stopNow(reason))
+    else this.#stopNow(reason)
+  }
+
+  #stopNow(reason: UnitStopReason): void {
+    this.#drain.end()
+    if (reason === 'fenced') this.#isFenced = true
+    if (this.#reason !== undefined) return
+    this.#reason = reason
+    const order = new SkeinError('ERR_SKEIN_ABORTED', `${this.name} is to stop here: ${reason}`)
+    this.#control.abort(order)
+    this.#endPause?.()
+    const { turnMs } = WORK_LIMITS
+    const what = `still runs ${turnMs} ms after context.signal told it to stop; nobody else can have it`
+    const timer = this.#ports.runtime.clock.schedule(turnMs, () => this.#tell(order, what))
+    void this.ended.then(() => timer.cancel())
+  }
+
+  copies(): readonly string[] | undefined {
+    return this.#ports.copies?.()
+  }
+
+  /** Somebody has come who may have the state that it waits for, or somebody is waited for no more. */
+  claimAgain(): void {
+    if (this.#isClaimed) return
+    this.#failures = 0
+    this.#endPause?.()
+  }
+
+  /** That member has come, and may have a state of which the claim knew nothing. */
+  meet(member: Member): void {
+    this.#latecomers?.came(member)
+  }
+
+  async #live(): Promise<void> {
+    while (this.#reason === undefined) {
+      try {
+        await this.#start()
+        await this.#work()
+      } catch (error) {
+        this.#failed(error)
+      }
+      await this.#end()
+      if (this.#reason === undefined) await this.#pause()
+    }
+    this.#hasEnded = true
+    this.#ports.runtime.publish({ type: 'unitStopped', unit: this.name, reason: this.#reason })
+    this.#ports.stopped(this.#reason)
+  }
+
+  async #start(): Promise<void> {
+    const next = this.#fence === undefined ? this.#ports.fence : fenceAgain(this.#fence)
+    this.#isClaimed = false
+    const claim = await this.#claim(next)
+    this.#isClaimed = true
+    if (this.#reason !== undefined) return
+    const fence = claim?.fence ?? next
+    this.#fence = fence
+    const { signal } = this.#control
+    const { loop } = this.#ports.runtime.clock
+    const latecomers = this.#latecomers
+    const ready = () => this.#ready(signal, latecomers)
+    // Whoever hands it over keeps its state once more. After any other end what it still does is lost.
+    const refuseIfLost = () => {
+      const isLost = signal !== this.#control.signal || this.#reason === 'closed' || this.#reason === 'fenced'
+      if ((isLost || this.#hasEnded) && claim !== undefined) throw notKept(this.name, signal.reason)
+    }
+    let incarnation: Incarnation | undefined
+    // From within: the message that is being handled waits for it.
+    const save = async () => {
+      // Its own work may ask before it has returned.
+      if (incarnation === undefined) await turnEnds(loop)
+      refuseIfLost()
+      return this.#saveAs((snapshot) => snapshot(), incarnation)
+    }
+    const context: UnitContext = {
+      name: this.name,
+      fence,
+      signal,
+      headers: NO_HEADERS,
+      ready,
+      save: withReceipt(save, () => this.copies()),
+    }
+    const writer = claim && new StateWriter(claim, loop)
+    const keep =
+      writer &&
+      (async (state: UnitState) => {
+        refuseIfLost()
+        return this.#written(writer.write(state))
+      })
+    const begun = this.#begin(context, claim?.snapshot, keep)
+    const unit = await (this.#program.mayRunInStart === true ? Promise.race([begun, turnEnds(loop)]) : begun)
+    incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer }
+    if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
+    // Looked at later; it may fail before.
+    incarnation.unit.work?.catch(() => {})
+    this.#running = incarnation
+    this.#trouble = incarnation.isStarting ? STARTING : ''
+    this.#startedMs = this.#ports.runtime.clock.nowMs()
+    this.#ports.started(fence, incarnation.isStarting)
+    this.#ports.runtime.publish({ type: 'unitStarted', unit: this.name, fence })
+  }
+
+  async #ready(signal: AbortSignal, latecomers: Latecomers | undefined): Promise<void> {
+    await this.#ports.ready(signal)
+    while (latecomers?.areAsked) {
+      await latecomers.answers()
+      await this.#ports.ready(signal)
+    }
+  }
+
+  /** Nothing tells a loop from a start that takes long: both run from their first turn on, and have their fence recorded. */
+  async #finishStart(incarnation: Incarnation, begun: Promise<RunningUnit>): Promise<void> {
+    incarnation.unit = await begun
+    incarnation.isStarting = false
+    this.#trouble = ''
+    if (this.#reason === undefined) this.#ports.started(incarnation.context.fence)
+    await incarnation.unit.work
+  }
+
+  /** Where it fails the directory is not told: a fence that no store has granted would stop an owner that has the state. */
+  async #claim(fence: number): Promise<SnapshotClaim | undefined> {
+    const control = this.#control
+    const latecomers = new Latecomers(this.name, {
+      isKeptAt: async (member, after) => (await this.#ports.isKeptAt?.(member, after)) ?? false,
+      abort: (error) => control.abort(error),
+    })
+    this.#latecomers = latecomers
+    try {
+      return latecomers.guard(await this.#ports.claim(fence))
+    } catch (error) {
+      this.#trouble = `its state could not be claimed: ${textOf(error)}`
+      throw error
+    }
+  }
+
+  /** Where it fails, messages come here all the same, and hear why they wait. */
+  async #begin(
+    context: UnitContext,
+    snapshot: Snapshot | undefined,
+    keep: KeepState | undefined,
+  ): Promise<RunningUnit> {
+    try {
+      return await this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), keep)
+    } catch (error) {
+      const what = snapshot === undefined ? 'started' : `restored from its snapshot ${snapshot.version}`
+      this.#trouble = `it could not be ${what}: ${textOf(error)}`
+      if (this.#reason === undefined) this.#ports.started(context.fence)
+      throw error
+    }
+  }
+
+  /** Until it is to stop, or fails. */
+  async #work(): Promise<void> {
+    const incarnation = this.#running
+    if (incarnation === undefined) return
+    const { signal } = this.#control
+    const stopped = new Promise<void>((resolve) => {
+      if (signal.aborted) resolve()
+      else signal.addEventListener('abort', () => resolve(), { once: true })
+    })
+    const broken = new Promise<void>((_resolve, reject) =>
+      this.#keep(reject, this.#ports.runtime.clock.nowMs()),
+    )
+    const { work } = incarnation.unit
+    // Its own work may end long before it: it still answers.
+    const failed = work === undefined ? stopped : work.then(() => stopped)
+    await Promise.race([stopped, broken, failed])
+    await work?.catch((error) => {
+      if (!signal.aborted) throw error
+    })
+    this.#latecomers?.throwIfFound()
+    if (this.#reason !== 'closed' && this.#reason !== 'fenced')
+      await this.#saveAs((snapshot) => this.#mailbox.turn(snapshot))
+  }
+
+  /** Snapshots at their interval, before the messages that wait, as long as this incarnation may write them. */
+  #keep(reject: (error: unknown) => void, sinceMs: number, takesMs = 0): void {
+    const { clock } = this.#ports.runtime
+    const { intervalMs } = this.#program
+    // No more than the interval is to be lost: the next one is kept by its end, also if it takes twice as long as those before.
+    const dueMs = sinceMs + Math.max(intervalMs / 2, intervalMs - 2 * takesMs)
+    this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
+      const startedMs = clock.nowMs()
+      try {
+        await this.#saveAs((snapshot) => this.#inTime(this.#mailbox.turn(snapshot, true)))
+      } catch (error) {
+        if (isCode(error, 'ERR_SKEIN_STORAGE') || isCode(error, 'ERR_SKEIN_TIMEOUT'))
+          this.#tell(error, 'its state could not be kept; the last one still is')
+        else return reject(error)
+      }
+      if (this.isRunning) this.#keep(reject, startedMs, Math.max(SLOW_FADES * takesMs, clock.nowMs() - dueMs))
+    })
+  }
+
+  async #end(): Promise<void> {
+    const incarnation = this.#running
+    this.#running = undefined
+    this.#timer?.cancel()
+    if (incarnation === undefined) return
+    // Messages that wait are refused in their turn, and go to the next owner. Nothing of it runs on beside the next incarnation.
+    await Promise.allSettled([
+      this.#mailbox.turn(() => {}),
+      incarnation.unit.work,
+      incarnation.writer?.settled,
+    ])
+    try {
+      await incarnation.unit.stop?.()
+    } catch (error) {
+      this.#tell(error, 'failed while it stopped')
+    }
+  }
+
+  #failed(error: unknown): void {
+    if (isCode(error, 'ERR_SKEIN_FENCED')) this.stop('fenced')
+    else if (this.#reason !== undefined) this.#tell(error, 'failed while it stopped')
+    else {
+      // What has run well for long is not failing again and again.
+      const { retryMaxMs } = WORK_LIMITS
+      if (this.#running !== undefined && this.#ports.runtime.clock.nowMs() > this.#startedMs + retryMaxMs)
+        this.#failures = 0
+      this.#failures += 1
+      this.#control.abort(error)
+      this.#control = sharedController()
+      this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error })
+    }
+  }
+
+  #pause(): Promise<void> {
+    const { retryMs, retryMaxMs } = WORK_LIMITS
+    const delayMs = Math.min(retryMaxMs, retryMs * 2 ** Math.min(this.#failures - 1, 16))
+    return new Promise((resolve) => {
+      const timer = this.#ports.runtime.clock.schedule(delayMs, resolve)
+      this.#endPause = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+  }
+
+  #inTime<T>(turn: Promise<T>): Promise<T> {
+    const { turnMs } = WORK_LIMITS
+    const why = `${this.name} has handled one message for ${turnMs} ms, and its state is not kept; within handle and run use context.save()`
+    return inTime(turn, this.#ports.runtime.clock, turnMs, () => new SkeinError('ERR_SKEIN_TIMEOUT', why))
+  }
+
+  #tell(error: unknown, what: string): void {
+    this.#ports.runtime.logger.warn({ unit: this.name, err: error }, `${this.name}: ${what}`)
+  }
+}

@@ -1,0 +1,90 @@
+/** Which entities there are. Each shard tells of its own, in parts of bounded size, and none is made for it. */
+import { isSkeinError, SkeinError } from '../../../errors.js'
+import { hashOf } from '../allocation/placement.js'
+import { shardQuery } from '../delivery/protocol.js'
+import type { Unit } from '../delivery/unit-proxy.js'
+import { WORK_LIMITS } from '../limits.js'
+
+export interface EntityInfo {
+  readonly id: string
+  /** It is in memory now. Else its state is kept until its next message. */
+  readonly isRunning: boolean
+}
+
+/** Read with `for await`: each entity once, however many come and go meanwhile. Both reject like `request` where a shard does not answer. */
+export interface EntityList extends AsyncIterable<EntityInfo> {
+  count(): Promise<number>
+}
+
+/** The part of the entities whose names fall into it; without `parts` only their number is asked for. */
+interface Query {
+  readonly part?: number
+  readonly parts?: number
+}
+
+interface Answer {
+  readonly count: number
+  readonly running: readonly string[]
+  readonly resting: readonly string[]
+}
+
+export function entityList(shards: readonly string[], unitOf: (name: string) => Unit): EntityList {
+  const ask = async (shard: string, query: Query): Promise<Answer> => {
+    try {
+      const answer = await unitOf(shard).request(shardQuery(JSON.stringify(query)), { idempotent: true })
+      return readAnswer(shard, answer)
+    } catch (error) {
+      throw isSkeinError(error) && error.message.includes(UNNAMED) ? tooOld(shard, error) : error
+    }
+  }
+  return {
+    count: async () => {
+      const answers = await Promise.all(shards.map((shard) => ask(shard, {})))
+      return answers.reduce((sum, { count }) => sum + count, 0)
+    },
+    async *[Symbol.asyncIterator]() {
+      for (const shard of shards) {
+        const { count } = await ask(shard, {})
+        const parts = Math.ceil(count / WORK_LIMITS.entitiesListed)
+        for (let part = 0; part < parts; part += 1) {
+          const { running, resting } = await ask(shard, { part, parts })
+          for (const id of running) yield { id, isRunning: true }
+          for (const id of resting) yield { id, isRunning: false }
+        }
+      }
+    },
+  }
+}
+
+export function answerQuery(query: Uint8Array, all: Iterable<EntityInfo>, count: number): Uint8Array {
+  const { part, parts } = JSON.parse(Buffer.from(query).toString()) as Query
+  const running: string[] = []
+  const resting: string[] = []
+  if (part !== undefined && parts !== undefined)
+    for (const { id, isRunning } of all)
+      if (partOf(id, parts) === part) (isRunning ? running : resting).push(id)
+  return Buffer.from(JSON.stringify({ count, running, resting } satisfies Answer))
+}
+
+/** The low bits of the hash are much the same in one shard: it was chosen by them. */
+function partOf(id: string, parts: number): number {
+  return (hashOf(id) >>> 12) % parts
+}
+
+/** Members of 9bb8f11 and older take a query for a message without a name. */
+const UNNAMED = 'this message names no entity'
+
+function tooOld(shard: string, cause: SkeinError): SkeinError {
+  const what = `${shard} runs on a node of an earlier release, which cannot tell its entities`
+  return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${what}; ask again when all nodes are upgraded`, { cause })
+}
+
+function readAnswer(shard: string, bytes: Uint8Array): Answer {
+  const answer = JSON.parse(Buffer.from(bytes).toString()) as Partial<Answer> | null
+  const { count, running, resting } = answer ?? {}
+  if (Number.isSafeInteger(count) && Array.isArray(running) && Array.isArray(resting)) return answer as Answer
+  throw new SkeinError(
+    'ERR_SKEIN_REMOTE_ERROR',
+    `${shard} has told its entities in a way that is not known here`,
+  )
+}

@@ -1,0 +1,359 @@
+/**
+ * The entities of one shard: made when the first message comes for them, and, where they are remembered, wherever the shard goes. They end when they
+ * want to, when they have been idle for long, or when nothing is left of them.
+ */
+import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import { SkeinError } from '../../../errors.js'
+import { isBytes, isThenable, notBytes, type Payload } from '../../../messaging/bytes.js'
+import { NotTaken } from '../../../messaging/failures.js'
+import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
+import { InvalidOptionError } from '../../../options/invalid-option.js'
+import type { ShellClock } from '../../../time/clock.js'
+import { inTime } from '../../../time/with-timeout.js'
+import { type InHand, withHeaders } from '../delivery/current-message.js'
+import { Mailbox } from '../delivery/mailbox.js'
+import { readEntityMessage } from '../delivery/protocol.js'
+import { WORK_LIMITS } from '../limits.js'
+import { withReceipt } from '../save.js'
+import type { KeepState, RefuseLate, UnitContext } from '../unit.js'
+import { topicOf } from '../unit-names.js'
+import type { Entity, EntityContext, EntityFactory } from './entity.js'
+import { answerQuery, type EntityInfo } from './entity-list.js'
+import { EntityStates } from './entity-states.js'
+import { IdleOnes } from './passivation.js'
+
+/** An entity that runs, or is being made, or is about to end. */
+interface Resident {
+  readonly id: string
+  readonly mailbox: Mailbox
+  entity: Entity | undefined
+  /** What that was made with. */
+  context: InHand | undefined
+  /** How often it was asked for its state, and which answer stands: they may overtake each other. */
+  asked: number
+  noted: number
+  /** A snapshot of the shard has asked for its state, and has no answer yet. */
+  isAwaited: boolean
+}
+
+export interface EntityPorts {
+  readonly clock: ShellClock
+  /** Undefined: nothing of them is remembered. */
+  readonly keep: KeepState | undefined
+  /** Other members that have what is remembered. */
+  readonly copies: () => readonly string[] | undefined
+  /** How often that is kept. */
+  readonly intervalMs: number
+  /** Undefined: they stay. */
+  readonly passivateAfterMs: number | undefined
+  /** False: only those that were made or had a message since are asked for their state again. */
+  readonly snapshotIdle: boolean
+  /** Whether it is one of this shard. */
+  isHere(id: string): boolean
+  /** Something is wrong with this one; its neighbours go on. */
+  failed(id: string, error: unknown): void
+}
+
+export class Entities {
+  readonly #residents = new Map<string, Resident>()
+  readonly #states: EntityStates
+  readonly #factory: EntityFactory
+  readonly #context: UnitContext
+  readonly #ports: EntityPorts
+  readonly #idle: IdleOnes<Resident>
+  /** Those that may have a state which they have not told. Undefined: all may. */
+  readonly #touched: Set<Resident> | undefined
+  /** What is done from now on is not kept any more. */
+  #isOver = false
+  #hasStopped = false
+
+  /** `kept`: of all of them, as it was kept last. */
+  constructor(
+    factory: EntityFactory,
+    context: UnitContext,
+    kept: Uint8Array | undefined,
+    ports: EntityPorts,
+  ) {
+    this.#factory = factory
+    this.#context = context
+    this.#ports = ports
+    this.#touched = ports.snapshotIdle ? undefined : new Set()
+    this.#states = new EntityStates(kept)
+    this.#idle = new IdleOnes(ports.clock, ports.passivateAfterMs, (resident) => this.#retire(resident))
+  }
+
+  /** Resolves when those that ran before run again. One that cannot be made is tried again with its next message. */
+  async ready(): Promise<void> {
+    const made = [...this.#states.running].map((id) => {
+      const resident = this.#residentOf(id)
+      return resident.mailbox
+        .turn(() => this.#entityOf(resident))
+        .catch((error) => this.#ports.failed(id, error))
+    })
+    await Promise.all(made)
+  }
+
+  async handle(
+    bytes: Uint8Array,
+    refuseLate: RefuseLate = () => {},
+    headers = NO_HEADERS,
+  ): Promise<Payload | undefined> {
+    const { id, message } = readEntityMessage(bytes)
+    if (id === undefined) return answerQuery(message, this.#all(), this.#count)
+    if (!this.#ports.isHere(id))
+      throw new Error(
+        `${id} is in another shard here; offer this name with the same number of shards on all members`,
+      )
+    const resident = this.#residentOf(id)
+    const answer = () => this.#answer(resident, message, refuseLate, headers)
+    try {
+      return await resident.mailbox.message(message.length, refuseLate, answer)
+    } catch (error) {
+      if (error instanceof NotTaken) throw error
+      throw new HandlerFailure(topicOf({ unit: this.#context.name, entity: id }), error)
+    }
+  }
+
+  /** Asks all that may have changed for their state, and keeps it: see `UnitContext.save`. */
+  async save(): Promise<number | undefined> {
+    const { keep } = this.#ports
+    if (keep === undefined) return undefined
+    // The last time that they are kept here.
+    const isLast = this.#context.signal.aborted
+    const turnMs = isLast ? WORK_LIMITS.turnMs : WORK_LIMITS.entityTurnMs
+    const slow: Promise<void>[] = []
+    const asked = isLast || this.#touched === undefined ? this.#residents.values() : [...this.#touched]
+    for (const resident of asked) {
+      const learnt = resident.isAwaited && !isLast ? undefined : this.#learnState(resident, turnMs)
+      if (learnt !== undefined) slow.push(learnt)
+    }
+    const hasAll = slow.length === 0 || (await this.#comeSoon(slow))
+    // This node may end before the slowest has: each is kept as it comes. What fails here is in the write below.
+    if (isLast && !hasAll)
+      await Promise.allSettled([keep(this.#states), ...slow.map((one) => one.then(() => keep(this.#states)))])
+    if (isLast) this.#isOver = true
+    return keep(this.#states)
+  }
+
+  /** States that take longer are in a later write. */
+  #comeSoon(states: readonly Promise<void>[]): Promise<boolean> {
+    const { clock, intervalMs } = this.#ports
+    const soonMs = Math.min(WORK_LIMITS.entityTurnMs, intervalMs / WORK_LIMITS.entityWaitShare)
+    return new Promise((resolve) => {
+      const timer = clock.schedule(soonMs, () => resolve(false))
+      void Promise.allSettled(states).then(() => {
+        timer.cancel()
+        resolve(true)
+      })
+    })
+  }
+
+  async stop(): Promise<void> {
+    this.#isOver = true
+    this.#idle.end()
+    const stops = [...this.#residents.values()].map((resident) =>
+      resident.mailbox.turn(() => stopOne(resident)),
+    )
+    await Promise.allSettled(stops)
+    this.#hasStopped = true
+  }
+
+  async #answer(
+    resident: Resident,
+    message: Uint8Array,
+    refuseLate: RefuseLate,
+    headers: MessageHeaders,
+  ): Promise<Payload | undefined> {
+    // It goes to whoever has the shard next.
+    if (this.#context.signal.aborted) throw new NotTaken()
+    const entity = resident.entity ?? (await this.#entityOf(resident))
+    refuseLate()
+    this.#touched?.add(resident)
+    const answer = await withHeaders(resident.context!, headers, () => entity.handle(message))
+    if (!this.#isOver || this.#ports.keep === undefined) return answer ?? undefined
+    throw new Error(
+      `${resident.id} has moved to another node meanwhile, and what this message did is not kept`,
+    )
+  }
+
+  #residentOf(id: string): Resident {
+    const known = this.#residents.get(id)
+    if (known !== undefined) {
+      this.#idle.delete(known)
+      return known
+    }
+    const mailbox = new Mailbox(() => {
+      if (resident.entity !== undefined) return this.#idle.add(resident)
+      this.#residents.delete(id)
+      this.#touched?.delete(resident)
+    })
+    const resident: Resident = {
+      id,
+      mailbox,
+      entity: undefined,
+      context: undefined,
+      asked: 0,
+      noted: 0,
+      isAwaited: false,
+    }
+    this.#residents.set(id, resident)
+    return resident
+  }
+
+  /** In its turn. One that cannot be made is tried again with the next message. */
+  async #entityOf(resident: Resident): Promise<Entity> {
+    const { id } = resident
+    const context = this.#contextOf(resident)
+    const made = await this.#factory(id, context, copyOf(this.#states.of(id)))
+    if (typeof made?.handle !== 'function')
+      throw new InvalidOptionError('factory', made, `to return an entity for ${id}, with a method handle`)
+    resident.entity = made
+    resident.context = context
+    this.#touched?.add(resident)
+    if (this.#ports.keep !== undefined) this.#states.wake(id)
+    return made
+  }
+
+  #contextOf(resident: Resident): EntityContext {
+    const { name, fence, signal, ready } = this.#context
+    return {
+      name,
+      fence,
+      signal,
+      headers: NO_HEADERS,
+      ready,
+      save: withReceipt(() => this.#saveOne(resident), this.#ports.copies),
+      passivate: () => void this.#end(resident),
+    }
+  }
+
+  /** From within its turn: whoever is being handled waits for it. */
+  async #saveOne(resident: Resident): Promise<number | undefined> {
+    const { keep } = this.#ports
+    if (keep === undefined) return undefined
+    const isAsked = resident.entity !== undefined
+    await this.#ask(resident)
+    if (this.#hasStopped) throw notHere(resident.id)
+    const version = await keep(this.#states)
+    return isAsked ? version : undefined
+  }
+
+  /**
+   * One that does not tell its state keeps the one before: it must not cost its neighbours theirs. Of many that are idle most have nothing new to say: they
+   * cost no promise and no timer.
+   */
+  #learnState(resident: Resident, turnMs: number): Promise<void> | undefined {
+    this.#touched?.delete(resident)
+    if (!resident.mailbox.isIdle) return this.#learnInTurn(resident, turnMs)
+    try {
+      const told = this.#ask(resident)
+      if (told !== undefined) return this.#learnInTurn(resident, turnMs, told)
+    } catch (error) {
+      this.#touched?.add(resident)
+      this.#ports.failed(resident.id, error)
+    }
+    return undefined
+  }
+
+  /** Before the messages that wait. `told`: what it has begun to tell. */
+  async #learnInTurn(resident: Resident, turnMs: number, told?: Promise<void>): Promise<void> {
+    const { id, mailbox } = resident
+    resident.isAwaited = true
+    try {
+      const late = () =>
+        new SkeinError(
+          'ERR_SKEIN_TIMEOUT',
+          `${id} has handled one message for ${turnMs} ms; its state is not kept`,
+        )
+      const turn = mailbox.turn(() => told ?? this.#ask(resident), true)
+      await inTime(turn, this.#ports.clock, turnMs, late)
+    } catch (error) {
+      this.#touched?.add(resident)
+      this.#ports.failed(id, error)
+    } finally {
+      resident.isAwaited = false
+    }
+  }
+
+  /** Notes its state. Undefined where that is done at once. */
+  #ask(resident: Resident): Promise<void> | undefined {
+    if (resident.entity === undefined) return undefined
+    const asked = ++resident.asked
+    const told = resident.entity.snapshot?.()
+    if (isThenable(told)) return Promise.resolve(told).then((state) => this.#note(resident, asked, state))
+    this.#note(resident, asked, told)
+    return undefined
+  }
+
+  #note(resident: Resident, asked: number, told: unknown): void {
+    const { id } = resident
+    if (asked < resident.noted) return
+    if (told === null) {
+      this.#states.rest(id, undefined)
+      void this.#end(resident)
+    } else this.#states.tell(id, stateOf(id, told))
+    resident.noted = asked
+  }
+
+  /** It has been idle for long. */
+  #retire(resident: Resident): void {
+    if (resident.mailbox.isIdle) void this.#end(resident)
+  }
+
+  /** After the message that it handles now. Those that wait are for the one that is made next, from its state. */
+  async #end(resident: Resident, isNext = true): Promise<void> {
+    const { id, mailbox, entity } = resident
+    const end = async () => {
+      if (resident.entity === undefined || (entity !== undefined && resident.entity !== entity)) return
+      if (this.#ports.keep !== undefined) {
+        const asked = ++resident.asked
+        const told = await resident.entity.snapshot?.()
+        // It has saved a later state meanwhile: it ends with that, when those that wait have had their turn.
+        if (asked < resident.asked) return void this.#end(resident, false)
+        this.#states.rest(id, told === null ? undefined : stateOf(id, told))
+        resident.noted = asked
+      }
+      await stopOne(resident)
+    }
+    await mailbox.turn(end, isNext).catch((error) => this.#ports.failed(id, error))
+  }
+
+  get #count(): number {
+    const running = [...this.#residents.values()].filter(({ entity }) => entity !== undefined).length
+    return running + this.#unmade.length + this.#states.restingCount
+  }
+
+  /** They ran before, and could not be made again. */
+  get #unmade(): readonly string[] {
+    return [...this.#states.running].filter((id) => this.#residents.get(id)?.entity === undefined)
+  }
+
+  *#all(): Generator<EntityInfo> {
+    for (const { id, entity } of this.#residents.values())
+      if (entity !== undefined) yield { id, isRunning: true }
+    for (const id of this.#unmade) yield { id, isRunning: false }
+    for (const id of this.#states.resting) yield { id, isRunning: false }
+  }
+}
+
+async function stopOne(resident: Resident): Promise<void> {
+  const { entity } = resident
+  resident.entity = undefined
+  await entity?.stop?.()
+}
+
+function notHere(id: string): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_FENCED',
+    `the shard of ${id} has ended here: nothing more of it is kept. It goes on from its last snapshot, wherever the cluster has it`,
+  )
+}
+
+function stateOf(id: string, told: unknown): Uint8Array | undefined {
+  if (told === undefined || isBytes(told)) return told
+  throw notBytes(told, `the snapshot of ${id}`)
+}
+
+function copyOf(state: Uint8Array | undefined): Uint8Array | undefined {
+  return state && new Uint8Array(state)
+}

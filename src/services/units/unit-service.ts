@@ -1,0 +1,460 @@
+/** The units of a live node: the machine with a clock, messages to other members, and what it starts and stops. */
+import type { ShellEventType, UnitStopReason } from '../../cluster/events/events.js'
+import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Uid } from '../../core/model/address.js'
+import type { Member } from '../../core/model/model.js'
+import { SkeinError } from '../../errors.js'
+import type { Payload } from '../../messaging/bytes.js'
+import { GivenUp, isGivenUp, NotTaken } from '../../messaging/failures.js'
+import type { MessageContext } from '../../messaging/messaging.js'
+import { text } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import { OneTimer, type ShellClock } from '../../time/clock.js'
+import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
+import type { Snapshot, SnapshotStore } from '../snapshots/snapshot-store.js'
+import { fenceAgain, firstFence, lastFence, termOf } from './allocation/fencing-token.js'
+import { WorkMachine } from './allocation/machine.js'
+import type { WorkEffect, WorkInput } from './allocation/machine-io.js'
+import { groupOf, type Offer, SHARD_SIGN } from './allocation/offer.js'
+import { fenceIn, ownerOf, stopsToo, UNIT_PREFIX } from './delivery/locate.js'
+import { Tenancy } from './exclusive-task.js'
+import { WORK_TOPIC, WorkPost } from './io/channel.js'
+import { decodeWork } from './io/codec.js'
+import { type TermDisk, TermStore } from './io/term-store.js'
+import { onLatecomer } from './lifecycle/late-snapshots.js'
+import { Assurance } from './lifecycle/output-gate.js'
+import { UnitLife } from './lifecycle/supervisor.js'
+import { WORK_LIMITS } from './limits.js'
+import type { UnitProgram } from './unit.js'
+
+/** Reserved for it. */
+const UNIT_TOPIC = 'skein:unit'
+
+/** Each can change who is to run what. */
+const MOVES = [
+  'memberUp',
+  'memberLeft',
+  'memberExited',
+  'memberDowned',
+  'unreachable',
+  'reachable',
+  'stalled',
+  'recovered',
+  'selfFenced',
+  'selfConfirmed',
+] as const satisfies readonly ShellEventType[]
+
+const groupName = text(WORK_LIMITS.nameBytesMax)
+
+interface Group {
+  readonly offer: Offer
+  readonly program: UnitProgram
+  /** Called when it has been withdrawn and nothing of it runs any more. */
+  readonly gone: (() => void)[]
+}
+
+export interface WorkRuntime {
+  readonly runtime: ServiceRuntime
+  readonly directory: RankedDirectory
+  /** Of the `dataDir`. */
+  readonly disk?: TermDisk | undefined
+  /** Undefined: there is nowhere to keep the state of units. */
+  readonly snapshots: SnapshotStore | undefined
+  /** Where members keep them on their disks: whether that one has a state of the unit, or one `after` this. */
+  readonly isKeptAt?: ((unit: string, member: Member, after?: Snapshot) => Promise<boolean>) | undefined
+  /** What is kept on this node gets copies elsewhere, before it leaves. */
+  readonly handOver?: (() => Promise<void>) | undefined
+  /** How long others wait with the units of a member that was removed. */
+  readonly removalMarginMs?: number | undefined
+}
+
+export class LiveWork {
+  readonly tenancy: Tenancy
+  readonly #given: WorkRuntime
+  /** The present incarnation of this node. */
+  #self: NodeIdentity
+  #machine: WorkMachine
+  readonly #timer: OneTimer
+  readonly #post: WorkPost
+  readonly #terms: TermStore | undefined
+  readonly #assurance: Assurance
+  readonly #groups = new Map<string, Group>()
+  readonly #lives = new Map<string, UnitLife>()
+  /** The last one of each unit that this node has run. */
+  readonly #fences = new Map<string, number>()
+  /** What this node has told the directory of those that run here. */
+  readonly #records = new Map<string, JsonValue>()
+  /** Not told to the machine yet. */
+  readonly #news: WorkInput[] = []
+  /** Called when the keeper knows that nothing runs here any more. */
+  readonly #released: (() => void)[] = []
+  #termSeen = 0
+  /** All had to stop, and the time that this node has lost is still counted. */
+  #hasLostAll = false
+  #isAwake = false
+  /** This node is no member: nothing is begun here. */
+  #isIdle = false
+  #isOver = false
+
+  constructor(given: WorkRuntime, self: NodeIdentity) {
+    const { cluster, clock } = given.runtime
+    this.#given = given
+    this.#self = self
+    const { disk } = given
+    this.#terms =
+      disk && new TermStore(disk, given.runtime, (term) => this.#submit([{ type: 'termStored', term }]))
+    this.#machine = new WorkMachine(self.uid, clock.nowMs(), this.#terms !== undefined)
+    this.#timer = new OneTimer(clock, () => this.#submit([{ type: 'deadline' }]))
+    this.#post = new WorkPost(cluster, (from, message) => this.#submit([{ type: 'message', from, message }]))
+    this.#assurance = new Assurance(given.runtime, given.removalMarginMs ?? 0, () => this.#stopAll('fenced'))
+    this.tenancy = new Tenancy({
+      runtime: given.runtime,
+      assurance: this.#assurance,
+      marginMs: given.removalMarginMs ?? 0,
+      byKeeper: () => this.#machine.mayRun(clock.nowMs()),
+      byItself: (upForMs) => this.#machine.mayRunAsSeen(clock.nowMs(), upForMs),
+    })
+    cluster.on('rejoining', ({ uid }) => this.#goOnAs(uid))
+    cluster.on('closed', () => this.#end())
+    cluster.beforeExit(() => this.#release())
+    // Whoever has never run anything still answers, and knows who was removed, should it become the oldest.
+    for (const type of ['memberRemoved', 'clusterFounded'] as const)
+      cluster.on(type, (event) => this.#learn({ type: 'event', event }))
+    cluster.handle(WORK_TOPIC, (bytes, { from }) => {
+      const message = decodeWork(bytes)
+      const isMember = cluster.state.members.some(({ uid }) => uid === from.uid)
+      if (message === undefined || !isMember) return
+      this.#wake()
+      this.#submit([{ type: 'message', from: from.uid, message }])
+    })
+  }
+
+  get clock(): ShellClock {
+    return this.#given.runtime.clock
+  }
+
+  /** Before the node joins. Rejects with `ERR_SKEIN_STORAGE`. */
+  async load(): Promise<void> {
+    const term = await this.#terms?.load()
+    if (term !== undefined) this.#submit([{ type: 'termRestored', term }])
+  }
+
+  /** Offers to run the units of a group. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_CLOSED`. */
+  offer(offer: Offer, program: UnitProgram): void {
+    const { group } = offer
+    groupName(group, 'name')
+    if (this.#isOver)
+      throw new SkeinError('ERR_SKEIN_CLOSED', `this node is closed; it does not run ${group}`)
+    if (group.includes(SHARD_SIGN))
+      throw new InvalidOptionError('name', group, `a name without ${SHARD_SIGN}`)
+    if (this.#groups.size >= WORK_LIMITS.offersMax)
+      throw new InvalidOptionError('name', group, `no more than ${WORK_LIMITS.offersMax} names on one node`)
+    if (this.#groups.has(group))
+      throw new InvalidOptionError('name', group, 'one that this node does not offer already')
+    if (program.isKept && this.#given.snapshots === undefined)
+      throw new InvalidOptionError(
+        'snapshot',
+        group,
+        'somewhere to keep it: give joinCluster a dataDir, or snapshots',
+      )
+    this.#groups.set(group, { offer, program, gone: [] })
+    this.#wake()
+    this.#submit([{ type: 'offer', offer }])
+  }
+
+  /** Resolves when nothing of the group runs here any more; another node may have it by then. */
+  async withdraw(group: string): Promise<void> {
+    const known = this.#groups.get(group)
+    if (known === undefined || this.#isOver) return
+    const gone = new Promise<void>((resolve) => void known.gone.push(resolve))
+    this.#submit([{ type: 'withdraw', group }])
+    this.#settleGone()
+    await gone
+  }
+
+  /** The unit, where it runs here. */
+  life(unit: string): UnitLife | undefined {
+    return this.#lives.get(unit)
+  }
+
+  /** Units of a group that run here. */
+  countOf(group: string): number {
+    const lives = [...this.#lives.values()]
+    return lives.filter(({ name, isRunning }) => isRunning && groupOf(name, this.#groups) === group).length
+  }
+
+  /** Of what does not end the whole unit. */
+  tellFailure(unit: string, error: unknown): void {
+    this.#given.runtime.publish({ type: 'unitFailed', unit, error })
+  }
+
+  /**
+   * Everything stops here at once: this node is no member any more. Resolves when all that ran here has stopped; whatever does not in time is
+   * left to itself, and to the end of the process.
+   */
+  async stop(): Promise<void> {
+    this.#isIdle = true
+    this.#timer.arm(undefined)
+    this.#stopAll('closed')
+    const lives = [...this.#lives.values()]
+    if (lives.length === 0) return
+    await new Promise<void>((resolve) => {
+      const timer = this.#given.runtime.clock.schedule(WORK_LIMITS.turnMs, resolve)
+      void Promise.all(lives.map(({ ended }) => ended)).then(() => {
+        timer.cancel()
+        resolve()
+      })
+    })
+  }
+
+  /** After the node has closed, and before its storage does. */
+  async close(): Promise<void> {
+    await this.stop()
+    await this.#terms?.close()
+  }
+
+  #stopAll(reason: UnitStopReason): void {
+    for (const life of this.#lives.values()) life.stop(reason)
+    this.tenancy.lose(reason !== 'closed')
+    this.#hasLostAll = true
+    this.#settleWatch()
+  }
+
+  /** Lost time is counted while anything depends on it, and anew once all has stopped for it. */
+  #settleWatch(): void {
+    if (this.#lives.size > 0) return
+    const isNeeded = this.tenancy.isBegun && !this.#isIdle
+    if (this.#hasLostAll || !isNeeded) this.#assurance.watch(false)
+    this.#hasLostAll = false
+    if (isNeeded) this.#assurance.watch(true)
+  }
+
+  /** Removed before the keeper knows that all has stopped, this node would be taken to run it still. */
+  async #release(): Promise<void> {
+    await Promise.all([...this.#groups.keys()].map((group) => this.withdraw(group)))
+    const isKnown = new Promise<void>((resolve) => {
+      if (this.#isIdle || this.#machine.isReleased) resolve()
+      else this.#released.push(resolve)
+    })
+    await Promise.all([isKnown, this.#given.handOver?.()])
+  }
+
+  #end(): void {
+    this.#isIdle = true
+    this.#isOver = true
+    for (const { gone } of this.#groups.values()) for (const resolve of gone) resolve()
+    for (const resolve of this.#released.splice(0)) resolve()
+  }
+
+  /** As in a process that has just started, and offers the same. */
+  #goOnAs(uid: Uid): void {
+    this.#self = { ...this.#self, uid }
+    const restored = { type: 'termRestored', term: this.#machine.term } as const
+    this.#machine = new WorkMachine(uid, this.clock.nowMs(), this.#terms !== undefined)
+    this.#news.length = 0
+    this.#isIdle = false
+    this.#settleWatch()
+    const machine = this.#machine
+    const held = [...this.#lives.values()].map(({ name: unit, ended }) => {
+      void ended.then(() => machine === this.#machine && this.#submit([{ type: 'stopped', unit }]))
+      return { type: 'held', unit } as const
+    })
+    const offered = [...this.#groups.values()].filter(({ gone }) => gone.length === 0)
+    const offers = offered.map(({ offer }) => ({ type: 'offer', offer }) as const)
+    const seen = { type: 'termSeen', number: this.#termSeen } as const
+    this.#submit([seen, restored, ...held, ...this.#state(), ...offers])
+  }
+
+  #wake(): void {
+    if (this.#isAwake) return
+    this.#isAwake = true
+    const { cluster } = this.#given.runtime
+    for (const type of MOVES) cluster.on(type, () => this.#learn())
+    for (const type of ['memberUp', 'reachable', 'recovered', 'memberDowned', 'memberRemoved'] as const)
+      cluster.on(type, () => {
+        for (const life of this.#lives.values()) life.claimAgain()
+      })
+    onLatecomer(cluster, (member) => {
+      for (const life of this.#lives.values()) life.meet(member)
+    })
+    cluster.on('gated', ({ address, reason }) => {
+      if (reason !== 'handshake')
+        this.#submit([{ type: 'dialFailed', address, isRefused: reason === 'refused' }])
+    })
+    cluster.on('memberDowned', ({ member }) => {
+      if (member.uid === this.#self.uid) void this.stop()
+    })
+    this.tenancy.serve()
+    cluster.handle(UNIT_TOPIC, (bytes, context) => this.#handle(bytes, context))
+    this.#given.directory.onChange((record) => {
+      if (!record.key.startsWith(UNIT_PREFIX)) return
+      this.#noteTerms([record])
+      this.#giveWay(record)
+    })
+    this.#noteTerms(this.#given.directory.list(UNIT_PREFIX))
+    this.#submit(this.#state())
+  }
+
+  /** Two clusters have become one, and the other one had the higher fence: messages would go to its owner. The unit is given anew, above that. */
+  #giveWay(record: DirectoryRecord): void {
+    const unit = record.key.slice(UNIT_PREFIX.length)
+    const life = this.#lives.get(unit)
+    if (life?.isRunning !== true || ownerOf(record)?.uid === this.#self.uid) return
+    if (fenceIn(record) > (this.#fences.get(unit) ?? 0)) life.stop('fenced')
+    // A record is ranked above the one that it replaces, so that of another cluster may stand in spite of its lower fence.
+    else if (this.#isOfStranger(record)) this.#record(unit)
+  }
+
+  #isOfStranger(record: DirectoryRecord): boolean {
+    const owner = ownerOf(record)
+    return (
+      owner !== undefined && !this.#given.runtime.cluster.state.members.some(({ uid }) => uid === owner.uid)
+    )
+  }
+
+  #record(unit: string): void {
+    const value = this.#records.get(unit)
+    try {
+      if (value !== undefined) this.#given.directory.put(UNIT_PREFIX + unit, value, this.#fences.get(unit))
+    } catch (error) {
+      this.#given.runtime.logger.warn({ unit, err: error }, `the directory does not take who runs ${unit}`)
+    }
+  }
+
+  /** Fences outlive the cluster that has given them, on disks; its next life goes on above them. */
+  #noteTerms(records: readonly DirectoryRecord[]): void {
+    const number = records.reduce((latest, record) => Math.max(latest, termOf(fenceIn(record))), 0)
+    if (number <= this.#termSeen) return
+    this.#termSeen = number
+    this.#submit([{ type: 'termSeen', number }])
+  }
+
+  /**
+   * Of one step of the membership all events are told before the state that they lead to: whoever was removed in it must be mourned before
+   * what it held is given away.
+   */
+  #learn(...events: readonly WorkInput[]): void {
+    if (this.#news.length === 0)
+      queueMicrotask(() => this.#submit([...this.#news.splice(0), ...this.#state()]))
+    this.#news.push(...events, { type: 'deadline' })
+  }
+
+  #state(): WorkInput[] {
+    const { runtime } = this.#given
+    return this.#isAwake ? [{ type: 'state', state: runtime.cluster.state, told: runtime.toldDate?.() }] : []
+  }
+
+  #submit(inputs: readonly WorkInput[]): void {
+    if (this.#isIdle) return
+    for (const effect of this.#machine.handle(inputs, this.#given.runtime.clock.nowMs())) this.#apply(effect)
+    if (this.#machine.isReleased) for (const resolve of this.#released.splice(0)) resolve()
+    const deadlineMs = this.#machine.nextDeadline()
+    this.#timer.arm(deadlineMs === Number.POSITIVE_INFINITY ? undefined : deadlineMs)
+  }
+
+  #apply(effect: WorkEffect): void {
+    if (effect.type === 'send') return this.#post.send(effect.to, effect.message)
+    if (effect.type === 'storeTerm') return this.#terms?.store(effect.term)
+    if (effect.type === 'differs') return this.#tellOfDifference(effect.group)
+    const { unit } = effect
+    if (effect.type === 'stop') return this.#lives.get(unit)?.stop(effect.reason)
+    const { program } = this.#groups.get(effect.group) as Group
+    this.#lives.set(unit, this.#lifeOf(unit, program, effect.fence))
+    this.#assurance.watch(true)
+  }
+
+  /** Nothing of it runs here. */
+  #tellOfDifference(group: string): void {
+    const expected = `the same kind of unit with the same number of shards as on members that have offered ${group} for longer`
+    const error = new InvalidOptionError('name', group, expected)
+    this.tellFailure(group, error)
+  }
+
+  /** What all have heard of, or this node by itself, is behind whoever begins now. */
+  #firstFence(unit: string, given: number): number {
+    const last = this.#fences.get(unit) ?? 0
+    if (lastFence(last) === lastFence(given)) return fenceAgain(last)
+    return firstFence(given, Math.max(last, fenceIn(this.#given.directory.get(UNIT_PREFIX + unit))))
+  }
+
+  #lifeOf(unit: string, program: UnitProgram, given: number): UnitLife {
+    const { runtime, directory, snapshots } = this.#given
+    const { nodeId, uid } = this.#self
+    const machine = this.#machine
+    const key = UNIT_PREFIX + unit
+    const isOver = () => this.#isIdle || machine !== this.#machine
+    return new UnitLife(unit, program, {
+      runtime,
+      claim: async (fence) => {
+        if (!program.isKept || snapshots === undefined) return undefined
+        await this.#assurance.await(unit, isOver)
+        return this.#assurance.guard(unit, await snapshots.claim(unit, { nodeId, uid }, fence), isOver)
+      },
+      isKeptAt: async (member, after) => (await this.#given.isKeptAt?.(unit, member, after)) ?? false,
+      copies: () =>
+        snapshots
+          ?.holders?.(unit)
+          ?.filter(
+            (holder) =>
+              holder !== nodeId && runtime.cluster.state.members.some((one) => one.nodeId === holder),
+          ),
+      fence: this.#firstFence(unit, given),
+      started: (fence, isStarting) => {
+        this.#fences.set(unit, fence)
+        // Members of earlier releases count on from here: above all that this owner can come to behind a cut.
+        this.#records.set(unit, { nodeId, uid, fence: lastFence(fence), ...(isStarting && { isStarting }) })
+        this.#record(unit)
+        // A higher one may have come while the unit started.
+        const standing = directory.get(key)
+        if (standing !== undefined) this.#giveWay(standing)
+      },
+      stopped: (reason) => {
+        this.#lives.delete(unit)
+        this.#records.delete(unit)
+        this.#settleWatch()
+        const tell = () => {
+          if (machine === this.#machine) this.#submit([{ type: 'stopped', unit }])
+        }
+        // Given to this node again at once it would only be refused again.
+        if (reason === 'fenced') runtime.clock.schedule(WORK_LIMITS.fencedMs, tell)
+        else tell()
+        this.#settleGone()
+      },
+      ready: (signal) => this.#assurance.ready(signal),
+    })
+  }
+
+  /** Of the groups that were withdrawn. */
+  #settleGone(): void {
+    for (const [group, { gone }] of this.#groups) {
+      const runs = [...this.#lives.keys()].some((unit) => groupOf(unit, this.#groups) === group)
+      if (gone.length === 0 || runs) continue
+      this.#groups.delete(group)
+      for (const resolve of gone) resolve()
+    }
+  }
+
+  async #handle(bytes: Uint8Array, context: MessageContext): Promise<Payload | undefined> {
+    const length = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8)
+    const name = Buffer.from(bytes.subarray(2, 2 + length)).toString()
+    const life = this.#lives.get(name)
+    if (life === undefined) throw new NotTaken()
+    const message = bytes.slice(2 + length)
+    const machine = this.#machine
+    // It goes to the next owner.
+    const refuseIfDraining = () => {
+      if (life.isDraining && !stopsToo(context.from.uid, this.#given.runtime.cluster.state))
+        throw new NotTaken()
+    }
+    refuseIfDraining()
+    const refuseLate = () => {
+      refuseIfDraining()
+      if (isGivenUp(context, this.clock.nowMs())) throw new GivenUp(`${UNIT_TOPIC}/${name}`, message.length)
+    }
+    const answer = await life.handle(message, refuseLate, context.headers)
+    if (!this.#assurance.isSure)
+      await this.#assurance.await(name, () => this.#isIdle || machine !== this.#machine)
+    return answer
+  }
+}

@@ -1,0 +1,15 @@
+import type { ShellClock } from './clock.js'
+
+/** Rejects with `error` when `task` takes longer; it goes on all the same. */
+export async function inTime<T>(
+  task: Promise<T>,
+  clock: ShellClock,
+  ms: number,
+  error: () => Error,
+): Promise<T> {
+  let timer: { cancel(): void } | undefined
+  const late = new Promise<never>((_resolve, reject) => {
+    timer = clock.schedule(ms, () => reject(error()))
+  })
+  return Promise.race([task, late]).finally(() => timer?.cancel())
+}
