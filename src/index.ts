@@ -2,7 +2,7 @@
  * The public surface of skein.
  * @module skein
  */
-import './node-version.js'
+import './platform/node-version.js'
 
 export type { BootstrapOptions } from './bootstrap/options.js'
 export type { ClientEvent, ClusterClient, ConnectOptions } from './client/client.js'
@@ -80,10 +80,8 @@ export type {
 } from './core/model/model.js'
 export type { AggregationPolicy } from './core/model/settings.js'
 export { type Zone, zonesOf } from './core/model/zones.js'
-export { describeOptions } from './describe-join-options.js'
 export type { DetectionSetting, DetectionTargets } from './detectors/quality/configurator.js'
 export { isSkeinError, SkeinError, type SkeinErrorCode } from './errors.js'
-export { type JoinOptions, joinCluster } from './join-cluster.js'
 export { json, type Payload, text } from './messaging/bytes.js'
 export { type Codec, CodecError } from './messaging/codec.js'
 export { type FlatbuffersCodecOptions, flatbuffersCodec } from './messaging/codec-flatbuffers.js'
@@ -153,7 +151,9 @@ export {
   type MessageTransportOptions,
   type PeerAddress,
 } from './messaging/standalone.js'
-export type * from './moved-types.js'
+export { describeOptions } from './node/describe-join-options.js'
+export { type JoinOptions, joinCluster } from './node/join-cluster.js'
+export type { Cluster } from './node/skein-node.js'
 export { type ControlOptions, type ControlSocket, serveControl } from './operate/control-socket/server.js'
 export type { ManagementOptions } from './operate/management/options.js'
 export { InvalidOptionError } from './options/invalid-option.js'
@@ -191,7 +191,7 @@ export type {
   SingletonOptions,
 } from './services/units/singleton.js'
 export type { UnitAnswer, UnitContext } from './services/units/unit.js'
-export type { Cluster } from './skein-node.js'
+export type * from './subpaths/deprecated-types.js'
 export type {
   CertificateOptions,
   DataLane,

@@ -1,6 +1,6 @@
 /** The certificates of an agent, from before it starts until it ends. */
-import type { JoinOptions } from '../join-cluster.js'
-import type { Cluster } from '../skein-node.js'
+import type { JoinOptions } from '../node/join-cluster.js'
+import type { Cluster } from '../node/skein-node.js'
 import { checkServerTls, checkTls } from '../transport/tls-options.js'
 import type { TlsOptions } from '../transport/transport.js'
 import type { Line } from './agent-lines.js'

@@ -1,6 +1,6 @@
 /** `skein agent`: the words of the command line, turned into the options of one node. */
 import { Command, InvalidArgumentError, Option } from 'commander'
-import type { JoinOptions } from '../join-cluster.js'
+import type { JoinOptions } from '../node/join-cluster.js'
 import type { AgentSources } from './agent-certificates.js'
 import { addDowningFlags, type DowningFlags, downingOf, misplacedFlag } from './downing-flags.js'
 import { exitHelp } from './exit.js'

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** The `skein` command. */
-await import('../node-version.js').catch(({ message }: Error) => {
+await import('../platform/node-version.js').catch(({ message }: Error) => {
   console.error(message)
   process.exit(1)
 })

@@ -2,7 +2,7 @@
  * `skein/discovery`: where other nodes may be.
  * @module skein/discovery
  */
-import '../node-version.js'
+import '../platform/node-version.js'
 
 export type { Endpoint } from '../options/checks.js'
 export { type AggregateDiscoveryOptions, aggregateDiscovery } from './aggregate.js'

@@ -1,7 +1,8 @@
 /** The option by which an adapter is given its node. */
+
+import type { Cluster } from '../node/skein-node.js'
 import type { Check } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
-import type { Cluster } from '../skein-node.js'
 
 /** A node, or what `joinCluster` returns: CommonJS cannot await that where modules are declared. */
 export type ClusterSource = Cluster | PromiseLike<Cluster>

@@ -4,7 +4,7 @@
  */
 import type { Uid } from '../core/model/address.js'
 import type { Sender } from '../messaging/messaging.js'
-import type { Cluster } from '../skein-node.js'
+import type { Cluster } from '../node/skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
 
 /** Marks and bodies begin with one of these, and the number that they share. */

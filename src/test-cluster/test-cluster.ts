@@ -1,6 +1,6 @@
 /** What `testCluster` takes, and what it resolves with. */
-import type { JoinOptions } from '../join-cluster.js'
-import type { Cluster } from '../skein-node.js'
+import type { JoinOptions } from '../node/join-cluster.js'
+import type { Cluster } from '../node/skein-node.js'
 import type { LatencyRange, WayOptions } from '../transport/memory/ways.js'
 import type { TestNetwork } from './test-network.js'
 

@@ -2,11 +2,11 @@
 
 import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
-import { type JoinOptions, joinRemembering } from '../join-cluster.js'
+import { type JoinOptions, joinRemembering } from '../node/join-cluster.js'
+import type { Cluster } from '../node/skein-node.js'
 import { callable, text } from '../options/checks.js'
 import { objectSnapshots } from '../services/snapshots/object-snapshots.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
-import type { Cluster } from '../skein-node.js'
 import { Deferred } from '../time/deferred.js'
 import type { BucketInMemory, DiskInMemory } from './kept-in-memory.js'
 import { ProcessClock } from './process-clock.js'

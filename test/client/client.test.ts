@@ -13,7 +13,7 @@ import {
   text,
 } from '../../src/index.js'
 import { pack } from '../../src/messaging/everybody/words.js'
-import { memoryNetwork } from '../../src/testing.js'
+import { memoryNetwork } from '../../src/subpaths/testing.js'
 import { Authority } from '../transport/tls-certificates.js'
 
 const SOON = { timeout: 60_000, interval: 20 }

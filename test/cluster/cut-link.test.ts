@@ -1,7 +1,7 @@
 /** One link is cut while all others stand, so that the common view calls everybody reachable. Whole nodes, in virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { type Cluster, type Router, text } from '../../src/index.js'
-import { testCluster } from '../../src/testing.js'
+import { testCluster } from '../../src/subpaths/testing.js'
 import { pattern } from '../messaging/endpoint-world.js'
 
 type Test = Awaited<ReturnType<typeof testCluster>>

@@ -14,7 +14,7 @@ import {
   message,
   text,
 } from '../../src/index.js'
-import { memoryNetwork, testCluster } from '../../src/testing.js'
+import { memoryNetwork, testCluster } from '../../src/subpaths/testing.js'
 
 const alone = () => ({ name: 'daily', listen: '10.0.0.1:1', transport: memoryNetwork().transport })
 const codeOf = (promise: Promise<unknown>) =>

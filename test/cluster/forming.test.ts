@@ -1,7 +1,7 @@
 /** Options that decide who comes up, and when. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
-import { testCluster } from '../../src/testing.js'
+import { testCluster } from '../../src/subpaths/testing.js'
 import { DetectionWorld } from './detection/world.js'
 import { eventTypes, Nodes, nodeIds, recordingLogger, statuses, waitFor } from './support.js'
 

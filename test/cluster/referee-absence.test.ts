@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { RefereeAbsence } from '../../src/cluster/founding/referee-absence.js'
 import { type Cluster, joinCluster, keepReferee } from '../../src/index.js'
-import { machineClock } from '../../src/machine-clock.js'
+import { machineClock } from '../../src/platform/host-clock.js'
 import { SignFile } from '../../src/services/storage/sign-file.js'
+import { testCluster } from '../../src/subpaths/testing.js'
 import { DiskInMemory } from '../../src/test-cluster/kept-in-memory.js'
-import { testCluster } from '../../src/testing.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 
 describe.each([[[0]], [[4]], [[0, 1]], [[4, 1]]])('as the first of the nodes %j of five', (side) => {

@@ -7,7 +7,7 @@ import { collectCluster } from '../../src/operate/metrics/index.js'
 import { meterCluster, traceClusters } from '../../src/operate/otel/index.js'
 import { meantBy } from '../../src/options/nearest.js'
 import { diskSnapshots, objectSnapshots, redisSnapshots } from '../../src/services/snapshots/index.js'
-import { memoryNetwork, type TestCluster, testCluster } from '../../src/testing.js'
+import { memoryNetwork, type TestCluster, testCluster } from '../../src/subpaths/testing.js'
 
 let cluster: TestCluster<2>
 let a: skein.Cluster

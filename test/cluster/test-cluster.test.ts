@@ -2,8 +2,8 @@
 import { setTimeout as realSleep } from 'node:timers/promises'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { type Cluster, manual, text } from '../../src/index.js'
+import { type TestCluster, testCluster } from '../../src/subpaths/testing.js'
 import { ProcessClock } from '../../src/test-cluster/process-clock.js'
-import { type TestCluster, testCluster } from '../../src/testing.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 
 const idsOf = (node: Cluster) => node.state.members.map(({ nodeId, status }) => `${nodeId} ${status}`).sort()

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { receiveInOrder, sendInOrder } from '../../src/frameworks/in-order.js'
 import { FRAMEWORK_LIMITS } from '../../src/frameworks/limits.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import type { TestClusterOptions } from '../../src/testing.js'
+import type { TestClusterOptions } from '../../src/subpaths/testing.js'
 import { nodesOf } from './support.js'
 
 async function pair(options?: TestClusterOptions) {

@@ -5,7 +5,7 @@ import moleculer, { type BrokerOptions, type Context, type Middleware, ServiceBr
 import { expect, onTestFinished, test } from 'vitest'
 import { SkeinDiscoverer, SkeinTransporter } from '../../src/frameworks/moleculer/index.js'
 import { type Cluster, type JoinOptions, manual } from '../../src/index.js'
-import type { TestClusterOptions } from '../../src/testing.js'
+import type { TestClusterOptions } from '../../src/subpaths/testing.js'
 import { nodesOf, SOON } from './support.js'
 
 function brokerOf(node: Cluster | JoinOptions, nodeID: string, options: BrokerOptions = {}) {

@@ -41,7 +41,7 @@ import {
   SkeinServer,
 } from '../../src/frameworks/nestjs/index.js'
 import { type Cluster, manual } from '../../src/index.js'
-import type { TestClusterOptions } from '../../src/testing.js'
+import type { TestClusterOptions } from '../../src/subpaths/testing.js'
 import { nodesOf, SOON } from './support.js'
 
 async function serve(cluster: Cluster, options: Partial<NestServerOptions> = {}) {

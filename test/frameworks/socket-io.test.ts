@@ -7,7 +7,7 @@ import { io as connect, type Socket } from 'socket.io-client'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createAdapter, type SocketIoAdapterOptions } from '../../src/frameworks/socket-io/index.js'
 import { type Cluster, manual } from '../../src/index.js'
-import type { TestClusterOptions } from '../../src/testing.js'
+import type { TestClusterOptions } from '../../src/subpaths/testing.js'
 import { nodesOf, SOON } from './support.js'
 
 /** Longer than a test: what ends by itself has not ended by this. */

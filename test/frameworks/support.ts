@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest'
-import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/testing.js'
+import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/subpaths/testing.js'
 
 /** For what comes about by itself, a moment later. */
 export const SOON = { timeout: 30_000, interval: 5 }

@@ -3,7 +3,7 @@ import cron from 'node-cron'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { manual } from '../../src/index.js'
 import { cronCoordinator } from '../../src/services/locks/index.js'
-import { testCluster } from '../../src/testing.js'
+import { testCluster } from '../../src/subpaths/testing.js'
 import { type Service, servicesOf, sourceOf } from '../examples/services.js'
 
 it('runs each time of a task on one node, which knows its fence', async () => {

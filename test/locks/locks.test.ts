@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, type Lock, manual, type Tenure } from '../../src/index.js'
 import type { TopicTable } from '../../src/messaging/topics.js'
-import { type TestCluster, testCluster } from '../../src/testing.js'
+import { type TestCluster, testCluster } from '../../src/subpaths/testing.js'
 import { createRandom } from '../../src/time/random.js'
 
 const downing = keepMajority({ stableAfterMs: 4000 })

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { type Answers, type Cluster, type MessageContext, manual, message, text } from '../../src/index.js'
 import { pack, packReplies, unpack, unpackReplies } from '../../src/messaging/everybody/words.js'
 import { ASK_TOPIC, type TopicTable } from '../../src/messaging/topics.js'
-import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/testing.js'
+import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/subpaths/testing.js'
 
 const COUNT = 10
 const ALL = Array.from({ length: COUNT }, (_, index) => `node-${index}`)

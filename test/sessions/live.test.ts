@@ -5,7 +5,7 @@ import { join as joinPath } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { type Cluster, type JoinOptions, joinCluster, manual } from '../../src/index.js'
 import type { DeadLetter } from '../../src/messaging/messaging.js'
-import { memoryNetwork } from '../../src/testing.js'
+import { memoryNetwork } from '../../src/subpaths/testing.js'
 import { NATIVE_MISSING, QUICK, waitFor } from '../cluster/support.js'
 import { numbered, numberOf, upTo } from './world.js'
 

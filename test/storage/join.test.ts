@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { joinCluster } from '../../src/join-cluster.js'
+import { joinCluster } from '../../src/node/join-cluster.js'
 import { openStorage } from '../../src/services/storage/open-storage.js'
 import { makeFolder } from './folder.js'
 

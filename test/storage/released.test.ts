@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
 import { formatAddress } from '../../src/core/model/address.js'
-import { joinCluster } from '../../src/join-cluster.js'
+import { joinCluster } from '../../src/node/join-cluster.js'
 import { makeFolder } from './folder.js'
 
 const RELEASED = fileURLToPath(new URL('./released/data-dir.tar.gz', import.meta.url))

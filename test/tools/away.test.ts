@@ -1,6 +1,6 @@
 /** A member that nobody reaches for a moment: it is still a member, and has missed nothing. */
 import { afterAll, expect, it } from 'vitest'
-import type { Cluster } from '../../src/skein-node.js'
+import type { Cluster } from '../../src/node/skein-node.js'
 import { waitFor } from '../cluster/support.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 

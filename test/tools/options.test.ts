@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { Cluster } from '../../src/skein-node.js'
+import type { Cluster } from '../../src/node/skein-node.js'
 import { bytesOf, ToolNodes } from './support.js'
 
 const nodes = new ToolNodes()

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { Cluster } from '../../src/node/skein-node.js'
 import type { Offer } from '../../src/services/topics/registry.js'
-import type { Cluster } from '../../src/skein-node.js'
 import { waitFor } from '../cluster/support.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 

@@ -1,6 +1,6 @@
 /** Members in one process, with all that stands on them. */
-import { joinCluster } from '../../src/join-cluster.js'
-import type { Cluster } from '../../src/skein-node.js'
+import { joinCluster } from '../../src/node/join-cluster.js'
+import type { Cluster } from '../../src/node/skein-node.js'
 import { Nodes, statuses, waitFor } from '../cluster/support.js'
 
 export const bytesOf = (text: string) => new TextEncoder().encode(text)

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { ShellEvent } from '../../src/cluster/events/events.js'
 import type { BorrowedBytes } from '../../src/messaging/messaging.js'
+import type { Cluster } from '../../src/node/skein-node.js'
 import { framed } from '../../src/services/topics/framed.js'
 import { TOOLS_LIMITS } from '../../src/services/topics/limits.js'
 import { readTopicFrame, type TopicAudience, topicHead } from '../../src/services/topics/topic-frame.js'
-import type { Cluster } from '../../src/skein-node.js'
 import { waitFor } from '../cluster/support.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 

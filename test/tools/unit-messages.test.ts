@@ -3,7 +3,7 @@ import type { EventOf } from '../../src/cluster/events/events.js'
 import { isSkeinError } from '../../src/errors.js'
 import { NotTaken } from '../../src/messaging/failures.js'
 import type { Handler } from '../../src/messaging/messaging.js'
-import type { Cluster } from '../../src/skein-node.js'
+import type { Cluster } from '../../src/node/skein-node.js'
 import { waitFor } from '../cluster/support.js'
 import { bytesOf, ToolNodes, textOf } from './support.js'
 

@@ -1,7 +1,7 @@
 /** Whoever closes a node of `memoryNetwork` that has crashed is not left waiting. */
 import { describe, expect, it } from 'vitest'
 import { type Cluster, joinCluster, manual } from '../../src/index.js'
-import { memoryNetwork, type TestNetwork } from '../../src/testing.js'
+import { memoryNetwork, type TestNetwork } from '../../src/subpaths/testing.js'
 
 async function pair(): Promise<readonly [TestNetwork, Cluster, Cluster]> {
   const network = memoryNetwork()

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, manual, text } from '../../src/index.js'
-import { type TestCluster, type TestNodeOptions, testCluster } from '../../src/testing.js'
+import { type TestCluster, type TestNodeOptions, testCluster } from '../../src/subpaths/testing.js'
 import { record } from './support.js'
 
 const downing = keepMajority({ stableAfterMs: 3000 })

@@ -4,7 +4,7 @@ import { type Cluster, keepMajority, manual, text } from '../../src/index.js'
 import { copiesMissing, inOrder } from '../../src/services/snapshots/copy-order.js'
 import type { Candidate } from '../../src/services/units/allocation/placement.js'
 import { Shares } from '../../src/services/units/allocation/shard-allocation.js'
-import { type TestCluster, testCluster } from '../../src/testing.js'
+import { type TestCluster, testCluster } from '../../src/subpaths/testing.js'
 import { inZone } from './support.js'
 
 describe('copies of a snapshot', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { testCluster } from '../../src/testing.js'
+import { testCluster } from '../../src/subpaths/testing.js'
 
 describe('the site of a member', () => {
   it('is known to all, apart from its roles, and absent where none was given', async () => {

@@ -1,5 +1,5 @@
 import type { Cluster } from '../../src/index.js'
-import type { TestCluster } from '../../src/testing.js'
+import type { TestCluster } from '../../src/subpaths/testing.js'
 
 export const ZONES = ['a', 'b', 'c']
 

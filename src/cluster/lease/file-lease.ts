@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { type MachineClock, machineClock } from '../../machine-clock.js'
 import { spellingOf } from '../../options/spelling.js'
+import { type MachineClock, machineClock } from '../../platform/host-clock.js'
 import type { Lease } from './lease.js'
 import { LeaseLog } from './lease-log.js'
 import { TTL_MS } from './ttl.js'

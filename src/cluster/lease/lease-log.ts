@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open, rename, unlink } from 'node:fs/promises'
 import { SkeinError } from '../../errors.js'
-import type { MachineClock, Moment } from '../../machine-clock.js'
+import type { MachineClock, Moment } from '../../platform/host-clock.js'
 import { crc32c } from '../../wire/crc32c.js'
 import { type Grant, LeaseState } from './lease-state.js'
 

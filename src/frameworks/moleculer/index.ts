@@ -3,7 +3,7 @@
  * `moleculer`.
  * @module skein/moleculer
  */
-import '../../node-version.js'
+import '../../platform/node-version.js'
 
 export { SkeinDiscoverer } from './discoverer.js'
 export { SkeinTransporter } from './transporter.js'

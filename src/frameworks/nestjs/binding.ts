@@ -1,7 +1,7 @@
 /** What a server or a client has registered at its node, from when it opens until it closes; it may open again. */
 import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
-import type { Cluster } from '../../skein-node.js'
+import type { Cluster } from '../../node/skein-node.js'
 import type { ClusterSource } from '../cluster-option.js'
 
 /** `reconnecting`: the node was downed, and joins again. */

@@ -1,6 +1,6 @@
 /** The client's end of a call, and the one handler by which the values of all calls reach a node. */
 import { SkeinError } from '../../errors.js'
-import type { Cluster } from '../../skein-node.js'
+import type { Cluster } from '../../node/skein-node.js'
 import { receiveInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { decodeFrame, type EndFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'

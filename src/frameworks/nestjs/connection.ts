@@ -2,7 +2,7 @@
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Router } from '../../messaging/routing/router.js'
-import type { Cluster } from '../../skein-node.js'
+import type { Cluster } from '../../node/skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { canAnswer } from '../presence.js'
 import { type OpenCall, receiveValues } from './calls.js'

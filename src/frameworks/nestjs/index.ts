@@ -3,7 +3,7 @@
  * packages `@nestjs/microservices` and `@nestjs/common`.
  * @module skein/nestjs
  */
-import '../../node-version.js'
+import '../../platform/node-version.js'
 
 export { SkeinClient } from './client.js'
 export { SkeinContext } from './context.js'

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { extname, join } from 'node:path'
-import { NOT_FOUND, ownFolder } from '../../own-files.js'
+import { NOT_FOUND, ownFolder } from '../../platform/package-files.js'
 import { type Reply, type Request, refusal, reply } from './exchange.js'
 
 /** Not there in a bundle without its package: then nothing is served from files. */

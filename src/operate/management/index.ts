@@ -2,7 +2,7 @@
  * `skein/management`: a node told about, and operated, over HTTP and WebSocket.
  * @module skein/management
  */
-import '../../node-version.js'
+import '../../platform/node-version.js'
 
 export type { ManagementExtras } from './answers.js'
 export type { MetricsRegistry } from './metrics.js'

@@ -1,6 +1,6 @@
 /** `/metrics`: there where the package prom-client is installed, loaded when it is asked for the first time. */
 import type { Membership } from '../../cluster/membership.js'
-import { importPackage } from '../../own-files.js'
+import { importPackage } from '../../platform/package-files.js'
 import type { Collected, PromClient } from '../metrics/collecting.js'
 import { type Reply, refusal, reply } from './exchange.js'
 

@@ -2,7 +2,7 @@
  * `skein/locks`: what stands on `cluster.lock` and `cluster.election`.
  * @module skein/locks
  */
-import '../../node-version.js'
+import '../../platform/node-version.js'
 
 export { type CronCoordinator, cronCoordinator } from './cron.js'
 export type { Election, Lock, LockOptions, Tenure } from './lock.js'

@@ -2,7 +2,7 @@
  * `skein/snapshots`: where units keep their state.
  * @module skein/snapshots
  */
-import '../../node-version.js'
+import '../../platform/node-version.js'
 
 export type { StorageFault } from '../storage/faults.js'
 export { type DiskSnapshotsOptions, diskSnapshots, type SnapshotStoreOptions } from './disk-snapshots.js'

@@ -7,7 +7,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { SkeinError } from '../../errors.js'
-import { importPackage } from '../../own-files.js'
+import { importPackage } from '../../platform/package-files.js'
 import { storageError } from './faults.js'
 
 export interface FolderLock {

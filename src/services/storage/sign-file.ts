@@ -1,7 +1,7 @@
 /** When a process was last alive, for the next one. It is not synced: a sign that is lost only makes that one wait longer. */
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { machineClock } from '../../machine-clock.js'
+import { machineClock } from '../../platform/host-clock.js'
 import { makeFolder } from './durable-file.js'
 import { type OnFault, WriteWatch } from './faults.js'
 

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { SkeinError } from '../../errors.js'
-import { NOT_FOUND, ownFolder, requireHere } from '../../own-files.js'
+import { NOT_FOUND, ownFolder, requireHere } from '../../platform/package-files.js'
 import { ADDON_LAYOUT, type Addon } from './addon.js'
 
 let loaded: Addon | undefined

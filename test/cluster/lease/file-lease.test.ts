@@ -12,7 +12,7 @@ import {
   LEASE_LOG_BYTES_LONG,
   LEASE_LOG_BYTES_MAX,
 } from '../../../src/cluster/lease/lease-log.js'
-import { type MachineClock, machineClock } from '../../../src/machine-clock.js'
+import { type MachineClock, machineClock } from '../../../src/platform/host-clock.js'
 
 let folder: string
 let path: string

@@ -10,7 +10,7 @@ import { leaseMajority } from '../../../src/cluster/lease/lease-majority.js'
 import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
 import { downingStrategy } from '../../../src/cluster/options/check-downing.js'
-import { type MachineClock, machineClock } from '../../../src/machine-clock.js'
+import { type MachineClock, machineClock } from '../../../src/platform/host-clock.js'
 
 const ignore = () => {}
 

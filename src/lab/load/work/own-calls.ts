@@ -1,7 +1,7 @@
 /** Both ends of the flows that the test brings along, on one node. Each call carries when it was due, its number and its sender. */
 import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { MessageContext } from '../../../messaging/messaging.js'
-import type { Cluster } from '../../../skein-node.js'
+import type { Cluster } from '../../../node/skein-node.js'
 import { type Flow, isOneWay } from './flows.js'
 import type { Journal } from './journal.js'
 import { testClockMs } from './test-clock.js'

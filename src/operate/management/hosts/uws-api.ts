@@ -2,7 +2,7 @@
  * What this project uses of uWebSockets.js, in our own words: the package is the user's to install, and its types are no part of ours.
  * A request can be read only until its handler returns; a response or WebSocket must not be touched after it was closed.
  */
-import { importPackage } from '../../../own-files.js'
+import { importPackage } from '../../../platform/package-files.js'
 
 export interface UwsRequest {
   /** In lower case. */

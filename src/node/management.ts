@@ -1,32 +1,32 @@
 /** The management server of a node, opened between listening and joining, and the bootstrap that finds its seeds there. */
-import { Bootstrap, type BootstrapExplanation } from './bootstrap/bootstrap.js'
-import { type ContactAnswer, contactJson, memberContact } from './bootstrap/contact.js'
-import { Credentials } from './bootstrap/credentials.js'
-import { BOOTSTRAP_LIMITS } from './bootstrap/limits.js'
-import { Lookout } from './bootstrap/lookout.js'
-import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from './bootstrap/options.js'
-import { waitingText } from './bootstrap/waiting.js'
-import type { Seeker } from './cluster/founding/seeker.js'
-import type { FindSeeds } from './cluster/lifecycle/supervisor.js'
-import type { Membership } from './cluster/membership.js'
-import { type Address, formatAddress, parseAddress, type UniqueAddress } from './core/model/address.js'
-import type { JoinOptions } from './join-options.js'
-import type { Controlled } from './operate/control-socket/commands.js'
-import { Outsider } from './operate/control-socket/outsider.js'
+import { Bootstrap, type BootstrapExplanation } from '../bootstrap/bootstrap.js'
+import { type ContactAnswer, contactJson, memberContact } from '../bootstrap/contact.js'
+import { Credentials } from '../bootstrap/credentials.js'
+import { BOOTSTRAP_LIMITS } from '../bootstrap/limits.js'
+import { Lookout } from '../bootstrap/lookout.js'
+import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from '../bootstrap/options.js'
+import { waitingText } from '../bootstrap/waiting.js'
+import type { Seeker } from '../cluster/founding/seeker.js'
+import type { FindSeeds } from '../cluster/lifecycle/supervisor.js'
+import type { Membership } from '../cluster/membership.js'
+import { type Address, formatAddress, parseAddress, type UniqueAddress } from '../core/model/address.js'
+import type { Controlled } from '../operate/control-socket/commands.js'
+import { Outsider } from '../operate/control-socket/outsider.js'
 import {
   type ManagementOptions,
   type ResolvedManagementOptions,
   resolveManagementOptions,
   serverTls,
   withoutTls,
-} from './operate/management/options.js'
-import { type ManagementServer, openManagement } from './operate/management/server.js'
-import { isLoopback } from './options/checks.js'
-import { InvalidOptionError } from './options/invalid-option.js'
-import { plainTls, tlsOption } from './options/network.js'
-import { systemClock } from './time/clock.js'
-import { secureContextOptions } from './transport/tls-options.js'
-import type { CertificateOptions, TlsOptions } from './transport/transport.js'
+} from '../operate/management/options.js'
+import { type ManagementServer, openManagement } from '../operate/management/server.js'
+import { isLoopback } from '../options/checks.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
+import { plainTls, tlsOption } from '../options/network.js'
+import { systemClock } from '../time/clock.js'
+import { secureContextOptions } from '../transport/tls-options.js'
+import type { CertificateOptions, TlsOptions } from '../transport/transport.js'
+import type { JoinOptions } from './join-options.js'
 
 type Discovery = ResolvedBootstrapOptions['discovery']
 type Publish = Parameters<FindSeeds>[2]

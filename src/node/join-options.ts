@@ -1,11 +1,11 @@
 /** What `joinCluster` takes beside the options of a member. */
-import type { BootstrapOptions } from './bootstrap/options.js'
-import type { MemberOptions } from './cluster/options/member-options.js'
-import type { ManagementOptions } from './operate/management/options.js'
-import { type Check, callable, flag, text } from './options/checks.js'
-import { InvalidOptionError } from './options/invalid-option.js'
-import type { SnapshotStore } from './services/snapshots/snapshot-store.js'
-import { STORAGE_LIMITS } from './services/storage/limits.js'
+import type { BootstrapOptions } from '../bootstrap/options.js'
+import type { MemberOptions } from '../cluster/options/member-options.js'
+import type { ManagementOptions } from '../operate/management/options.js'
+import { type Check, callable, flag, text } from '../options/checks.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
+import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
+import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import type { Cluster } from './skein-node.js'
 
 /** Times are in milliseconds. What is left out, or undefined, takes its default. */

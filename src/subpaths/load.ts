@@ -2,8 +2,8 @@
  * `skein/load`: the types of a program of your own, for `skein load --program ./service.mjs`. It has no values.
  * @module skein/load
  */
-import './node-version.js'
-import type { Cluster, JoinOptions } from './index.js'
+import '../platform/node-version.js'
+import type { Cluster, JoinOptions } from '../index.js'
 
 /** What `options` of a program, and settings, may depend on. */
 export interface ProgramNode<Given = unknown> {

@@ -2,7 +2,7 @@
  * `skein/detectors`: what a failure detector of your own is, for `skein accuracy --detectors ./mine.mjs`.
  * @module skein/detectors
  */
-import './node-version.js'
+import '../platform/node-version.js'
 
 export {
   type Detector,
@@ -10,4 +10,4 @@ export {
   defineDetector,
   type OwnSettings,
   type SweptSettings,
-} from './detectors/definition.js'
+} from '../detectors/definition.js'

@@ -1,9 +1,9 @@
 /** The options of `joinCluster` as a table: those of the member, and of what stands around it. */
-import { resolveBootstrapOptions } from './bootstrap/options.js'
-import { describeOptions as describeMember, type OptionDescription } from './cluster/options/describe.js'
-import { formatAddress } from './core/model/address.js'
+import { resolveBootstrapOptions } from '../bootstrap/options.js'
+import { describeOptions as describeMember, type OptionDescription } from '../cluster/options/describe.js'
+import { formatAddress } from '../core/model/address.js'
+import { resolveManagementOptions } from '../operate/management/options.js'
 import { checkAround, type JoinOptions } from './join-options.js'
-import { resolveManagementOptions } from './operate/management/options.js'
 
 /**
  * Every option by its dotted path (`heartbeat.intervalMs`), with its value and origin; of `management`, `bootstrap`, `dataDir`, `snapshots` and `setup` only

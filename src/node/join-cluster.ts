@@ -3,20 +3,20 @@
  * has closed; the bootstrap finds the seeds where none are known.
  */
 
-import { systemGauges } from './cluster/diagnostics/os-resources.js'
-import type { LastMembersKeeper } from './cluster/founding/last-members.js'
-import { type JoinEnvironment, startMember } from './cluster/join-as-member.js'
-import type { MemberNode } from './cluster/member-node.js'
-import type { Membership } from './cluster/membership.js'
-import { describeOptions } from './cluster/options/describe.js'
-import type { Known } from './cluster/options/member-options.js'
+import { systemGauges } from '../cluster/diagnostics/os-resources.js'
+import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
+import { type JoinEnvironment, startMember } from '../cluster/join-as-member.js'
+import type { MemberNode } from '../cluster/member-node.js'
+import type { Membership } from '../cluster/membership.js'
+import { describeOptions } from '../cluster/options/describe.js'
+import type { Known } from '../cluster/options/member-options.js'
+import { FaultFeed } from '../services/storage/faults.js'
+import { membersFileIn } from '../services/storage/members-file.js'
+import { openStorage } from '../services/storage/open-storage.js'
+import type { Storage } from '../services/storage/storage.js'
+import type { ShellClock } from '../time/clock.js'
 import { checkAround, type JoinOptions } from './join-options.js'
-import { FaultFeed } from './services/storage/faults.js'
-import { membersFileIn } from './services/storage/members-file.js'
-import { openStorage } from './services/storage/open-storage.js'
-import type { Storage } from './services/storage/storage.js'
 import { type Cluster, type Keeping, SkeinNode } from './skein-node.js'
-import type { ShellClock } from './time/clock.js'
 
 export type { JoinOptions }
 
@@ -80,7 +80,7 @@ async function joinWith(
   const server =
     management === undefined
       ? undefined
-      : new (await import('./node-management.js')).NodeManagement(options, management)
+      : new (await import('./management.js')).NodeManagement(options, management)
   const makeNode = (...parts: ConstructorParameters<typeof MemberNode>) => {
     const node = new SkeinNode({ ...keeping, server, gauges: clock ? undefined : systemGauges() }, ...parts)
     made?.(node)

@@ -3,9 +3,9 @@
  * `createTransport`, for messages without a cluster, is in `skein`.
  * @module skein/transport
  */
-import './node-version.js'
+import '../platform/node-version.js'
 
-export type { TransportFactory } from './options/types.js'
+export type { TransportFactory } from '../options/types.js'
 export type {
   BadInputReason,
   CertificateFault,
@@ -25,4 +25,4 @@ export type {
   TransportKind,
   TransportOptions,
   WhyNotUnix,
-} from './transport/transport.js'
+} from '../transport/transport.js'

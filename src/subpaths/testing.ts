@@ -10,10 +10,10 @@
  * ```
  * @module skein/testing
  */
-import { spellingOf } from './options/spelling.js'
-import './node-version.js'
-import { integer } from './options/checks.js'
-import { readPlan, TEST_LIMITS } from './test-cluster/options.js'
+import { spellingOf } from '../options/spelling.js'
+import '../platform/node-version.js'
+import { integer } from '../options/checks.js'
+import { readPlan, TEST_LIMITS } from '../test-cluster/options.js'
 import type {
   AdvanceOptions,
   TestCluster,
@@ -21,11 +21,11 @@ import type {
   TestNodeOptions,
   TestNodes,
   TestSide,
-} from './test-cluster/test-cluster.js'
-import { networkSpelling, type TestNetwork, testNetwork } from './test-cluster/test-network.js'
-import { VirtualCluster } from './test-cluster/virtual-cluster.js'
-import { RealClock } from './time/virtual-clock.js'
-import type { End, LatencyRange, WayOptions } from './transport/memory/ways.js'
+} from '../test-cluster/test-cluster.js'
+import { networkSpelling, type TestNetwork, testNetwork } from '../test-cluster/test-network.js'
+import { VirtualCluster } from '../test-cluster/virtual-cluster.js'
+import { RealClock } from '../time/virtual-clock.js'
+import type { End, LatencyRange, WayOptions } from '../transport/memory/ways.js'
 
 export type {
   AdvanceOptions,

@@ -1,0 +1,30 @@
+/**
+ * `skein/operator`: the types of what those ask of a node who run it, or measure it: `cluster.operator`, the parts of `cluster.explain()`,
+ * and the report on detection. It has no values.
+ * @module skein/operator
+ */
+import '../platform/node-version.js'
+
+export type {
+  AccuracySeen,
+  DetectionReport,
+  PeerQuality,
+  ShadowQuality,
+} from '../cluster/detection/report.js'
+export type { Shortage, SnapshotFacts } from '../cluster/diagnostics/explanation.js'
+export type { BeatEvent, BeatListener } from '../cluster/diagnostics/heartbeat-recorder.js'
+export type { Operator } from '../cluster/operator.js'
+export type { WhatIf } from '../core/downing/decide-all.js'
+export type {
+  Accusation,
+  AdmissionFacts,
+  Awaited,
+  BadLinkFacts,
+  ConvergenceFacts,
+  DowningFacts,
+  LeaderFacts,
+  MemberFacts,
+  PhaseFacts,
+  QuarantineFacts,
+} from '../core/view/explain.js'
+export type { Troubles } from '../core/view/troubles.js'
