@@ -9,7 +9,7 @@ const ROOT = dirname(fileURLToPath(import.meta.url))
 
 /** Package managers, bundlers and type checkers: they compute, and CI runs them beside the real nodes that leave a core idle. */
 const INSTALLS = ['git-without-compiler', 'managers', 'bundlers', 'types'].map(
-  (name) => `test/pack/${name}.test.ts`,
+  (name) => `test/package/install/${name}.test.ts`,
 )
 
 /**
@@ -25,7 +25,7 @@ const THOROUGH = [
   .concat(INSTALLS)
 
 /** Looks for a `binding.gyp`, which lies there while a test of `pack` rebuilds a stale addon: it must not run beside those. */
-const MANIFEST = ['test/tidy/package.test.ts']
+const MANIFEST = ['test/repo/source/package.test.ts']
 
 /** Computes: without clocks, sockets and state of its own outside a test. */
 const PURE = ['core', 'detectors', 'sim', 'wire'].map((folder) => `test/${folder}/**/*.test.ts`)
@@ -85,10 +85,10 @@ const IDLE = [
 ].map((path) => (path.includes('/') ? `test/${path}.test.ts` : `test/${path}/**/*.test.ts`))
 
 /** An installation has a time limit that users were promised: no other test takes the processor from its compiler. */
-const COMPILES = ['test/pack/git.test.ts']
+const COMPILES = ['test/package/install/git.test.ts']
 
 /** Needs a process of its own: a variable of its environment decides how a package loads, once for each process. */
-const ALONE = ['test/management/options.test.ts']
+const ALONE = ['test/operate/management/options.test.ts']
 
 /** Small files that take long. In a fresh checkout vitest goes by size: they would begin last, and end alone. */
 const LONG = [
@@ -115,7 +115,7 @@ class LongOnesFirst extends BaseSequencer {
 const WAITING_WORKERS = Math.ceil(availableParallelism() * 1.5)
 
 // Node.js 20 reads these certificates at each start, which takes it several times as long as all else, and the tests start processes all the time.
-// Only package managers need them (`test/pack/support.ts`).
+// Only package managers need them (`test/package/install/support.ts`).
 if (process.env['NODE_EXTRA_CA_CERTS'] !== undefined) {
   process.env['SKEIN_DOWNLOAD_CA_CERTS'] = process.env['NODE_EXTRA_CA_CERTS']
   delete process.env['NODE_EXTRA_CA_CERTS']

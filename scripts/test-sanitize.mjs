@@ -30,15 +30,15 @@ const COPIED = [
   ...['package.json', 'tsconfig.json', 'vitest.config.ts'],
 ]
 const ALL_SUITES = [
-  'test/contract/native.test.ts',
-  'test/contract/native-tls.test.ts',
-  'test/contract/interop.test.ts',
-  'test/contract/interop-tls.test.ts',
-  'test/contract/memory.test.ts',
-  'test/native',
+  'test/transport/contract/native.test.ts',
+  'test/transport/contract/native-tls.test.ts',
+  'test/transport/contract/interop.test.ts',
+  'test/transport/contract/interop-tls.test.ts',
+  'test/transport/contract/memory.test.ts',
+  'test/transport/native',
 ]
 const isFuzzing = process.env.SKEIN_FUZZ_INPUTS !== undefined
-const SUITES = isFuzzing ? ['test/native/fuzz-seeded.test.ts'] : ALL_SUITES
+const SUITES = isFuzzing ? ['test/transport/native/fuzz-seeded.test.ts'] : ALL_SUITES
 const BOUND_MS = (isFuzzing ? 240 : 20) * 60 * 1000
 
 const KINDS = {

@@ -10,7 +10,7 @@ import { buildShim, systemsOf } from './systems.mjs'
 import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
 
 /** A minute of processor time in qemu; with TLS and on Unix sockets the suite takes more than five. */
-const CONTRACT = ['test/contract/native.test.ts']
+const CONTRACT = ['test/transport/contract/native.test.ts']
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true })
 const counts = { passed: 0, failed: 0 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { InOrder } from '../../src/cli/accuracy/in-order.js'
 import { resultLines } from '../../src/cli/accuracy/results-table.js'
-import { RESULTS, result } from '../accuracy/fixed-results.js'
+import { RESULTS, result } from '../lab/accuracy/fixed-results.js'
 import { SkeinProcess } from './process.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-accuracy-'))

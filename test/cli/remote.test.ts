@@ -8,7 +8,7 @@ import type { Membership } from '../../src/cluster/membership.js'
 import { serveControl } from '../../src/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
 import { Nodes, waitFor } from '../cluster/support.js'
-import { temporaryFolder } from '../control-socket/support.js'
+import { temporaryFolder } from '../operate/control-socket/support.js'
 
 const TOKEN = 'a-token-of-this-test'
 

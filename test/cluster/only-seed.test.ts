@@ -1,4 +1,4 @@
-/** Which live nodes listen before they found a cluster. What comes of that is in `../core/only-seed.test.ts`. */
+/** Which live nodes listen before they found a cluster. What comes of that is in `../core/founding/only-seed.test.ts`. */
 import { expect, it } from 'vitest'
 import { joinCluster } from '../../src/index.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'

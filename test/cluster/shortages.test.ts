@@ -8,7 +8,7 @@ import type { DescriptorReading, DiskReading } from '../../src/cluster/diagnosti
 import { ShortageWatch } from '../../src/cluster/diagnostics/resource-monitor.js'
 import { eventText } from '../../src/cluster/text/events.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
-import { makeFolder } from '../storage/folder.js'
+import { makeFolder } from '../services/storage/folder.js'
 
 const MIB = 2 ** 20
 

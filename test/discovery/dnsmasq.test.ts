@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { dnsDiscovery } from '../../src/discovery/index.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
-import { areInstalled, Programs } from '../operating/programs.js'
+import { areInstalled, Programs } from '../e2e/kubernetes/programs.js'
 
 const SERVICE = '_management._tcp.orders.test'
 /** More than a datagram holds. */

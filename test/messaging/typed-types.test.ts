@@ -12,7 +12,7 @@ import { message } from '../../src/messaging/message-type.js'
 import type { ByteHandler, ByteMessaging, BytePeer } from '../../src/messaging/messaging.js'
 import type { Router } from '../../src/messaging/routing/router.js'
 import type { MessageTransport, PeerAddress } from '../../src/messaging/standalone.js'
-import { ROOT } from '../tidy/tree.js'
+import { ROOT } from '../repo/source/tree.js'
 
 interface Order {
   id: string

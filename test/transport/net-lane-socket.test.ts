@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import type { LaneSocketHandler } from '../../src/transport/lane-socket.js'
 import { NET_LIMITS } from '../../src/transport/limits.js'
 import { NetLaneSocket } from '../../src/transport/net/net-lane-socket.js'
-import { isSame, LaneProbe, pattern } from '../contract/lane-probe.js'
+import { isSame, LaneProbe, pattern } from './contract/lane-probe.js'
 
 /** A socket whose kernel is the test: `writes` holds what each system call was given. */
 class FakeSocket extends Duplex {

@@ -11,9 +11,9 @@ import {
   type NodeOptions,
   startNode,
   transportOptions,
-} from '../contract/harness.js'
-import { isSame, LaneProbe, pattern } from '../contract/lane-probe.js'
-import { realHarness } from '../contract/real-harness.js'
+} from './contract/harness.js'
+import { isSame, LaneProbe, pattern } from './contract/lane-probe.js'
+import { realHarness } from './contract/real-harness.js'
 
 const harness = realHarness(createNetTransport, false)
 const open: Node[] = []

@@ -6,15 +6,8 @@ import { nativeAvailable } from '../../src/transport/native/load.js'
 import { createNativeTransport } from '../../src/transport/native/native-transport.js'
 import { createNetTransport } from '../../src/transport/net/net-transport.js'
 import type { TlsOptions, TransportOptions } from '../../src/transport/transport.js'
-import {
-  closeNodes,
-  eventsOf,
-  isLinked,
-  type Node,
-  type NodeOptions,
-  startNode,
-} from '../contract/harness.js'
-import { realHarness } from '../contract/real-harness.js'
+import { closeNodes, eventsOf, isLinked, type Node, type NodeOptions, startNode } from './contract/harness.js'
+import { realHarness } from './contract/real-harness.js'
 import { Authority } from './tls-certificates.js'
 
 export const LOCAL = '127.0.0.1'

@@ -15,7 +15,7 @@ import {
   isLinked,
   startNode,
   transportOptions,
-} from '../contract/harness.js'
+} from './contract/harness.js'
 import {
   badInputs,
   good,

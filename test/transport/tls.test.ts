@@ -1,7 +1,7 @@
 import { connect as connectPlain, createServer } from 'node:net'
 import { describe, expect, it } from 'vitest'
-import { counter, eventsOf, expectUndisturbed, isLinked, type Node, startNode } from '../contract/harness.js'
-import { isSame, openLane, pattern } from '../contract/lane-probe.js'
+import { counter, eventsOf, expectUndisturbed, isLinked, type Node, startNode } from './contract/harness.js'
+import { isSame, openLane, pattern } from './contract/lane-probe.js'
 import { hasOpenssl, revocationsBy } from './openssl.js'
 import {
   badInputs,

@@ -13,8 +13,8 @@ import { pathOf } from '../../src/transport/unix/meeting-point.js'
 import { comesFromHere, endsDigest, hostTag } from '../../src/transport/unix/same-host.js'
 import { Lane } from '../../src/wire/frame.js'
 import { decodeMove, encodeMove, type MoveOffer } from '../../src/wire/lane-move.js'
-import { concat } from '../contract/fake-admission.js'
-import { FakePeer } from '../contract/fake-peer.js'
+import { concat } from './contract/fake-admission.js'
+import { FakePeer } from './contract/fake-peer.js'
 import {
   closeNodes,
   counter,
@@ -23,9 +23,9 @@ import {
   isLinked,
   type Node,
   startNode,
-} from '../contract/harness.js'
-import { isSame, LaneProbe, laneAt, openLane, pattern } from '../contract/lane-probe.js'
-import { realHarness } from '../contract/real-harness.js'
+} from './contract/harness.js'
+import { isSame, LaneProbe, laneAt, openLane, pattern } from './contract/lane-probe.js'
+import { realHarness } from './contract/real-harness.js'
 import { Authority } from './tls-certificates.js'
 
 const FACTORIES = { net: createNetTransport, native: createNativeTransport } as const

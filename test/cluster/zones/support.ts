@@ -1,0 +1,24 @@
+import type { Cluster } from '../../../src/index.js'
+import type { TestCluster } from '../../../src/subpaths/testing.js'
+
+export const ZONES = ['a', 'b', 'c']
+
+export function inZone(test: Pick<TestCluster, 'running'>, zone: string): readonly Cluster[] {
+  return test.running.filter(({ self }) => self.zone === zone)
+}
+
+/** One way, between all nodes of different zones. */
+export function setDistance(test: Pick<TestCluster, 'nodes' | 'network'>, ms: number): void {
+  for (const { self: a } of test.nodes)
+    for (const { self: b } of test.nodes)
+      if (a.zone !== b.zone) test.network.setLatency(a.address, b.address, { minMs: ms, maxMs: ms })
+}
+
+/** What a node tells from now on, of the types that match. */
+export function record(node: Cluster, types: RegExp): { readonly type: string }[] {
+  const told: { readonly type: string }[] = []
+  void (async () => {
+    for await (const event of node.events()) if (types.test(event.type)) told.push(event)
+  })()
+  return told
+}

@@ -1,0 +1,205 @@
+import { expect, it } from 'vitest'
+import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { Epochs } from '../../../src/core/convergence/epochs.js'
+import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
+
+function setUp(count = 3, setup: Setup = {}) {
+  const s = new Scene(count, setup)
+  const reports = new Reports(s.env, () => [])
+  const epochs = new Epochs(s.env, reports)
+  const step = s.stepper(() => epochs.cutIfNeeded())
+  return { s, epochs, reports, cut: (ms?: number) => step(ms).state.ownPresence.cut }
+}
+
+it('gives the lead by standing, then to the founder, then by address and age', () => {
+  const { s, epochs } = setUp(0, { self: peer(5) })
+  s.add(1, { status: 'exiting' })
+  s.admit(2, { status: 'leaving' })
+  s.admit(5)
+  s.admit(6, { status: 'weaklyUp' })
+  s.add(7, { status: 'leaving' })
+  s.add(8)
+  s.add(9, { address: at(8) })
+  for (const n of [7, 8, 9, 6, 5, 2, 1]) {
+    expect(epochs.leader()?.uid).toBe(uid(n))
+    s.move(n, 'down')
+  }
+  expect(epochs.leader()).toBeUndefined()
+})
+
+it('cuts anew when the last cut is done and stale, at its pace', () => {
+  const { s, epochs, cut } = setUp()
+  cut()
+  s.admit(4)
+  expect(cut(50)).toBe(1)
+  expect(s.env.living().map((m) => epochs.covers(m))).toEqual([true, true, true, false])
+  s.report(2, 3)
+  expect(cut()).toBe(2)
+  s.report(2, 3)
+  cut()
+  s.move(4, 'up', { upNumber: 4 })
+  expect([cut(51), epochs.nextDeadline()]).toEqual([2, 52])
+  s.misses([], [1])
+  cut()
+  expect(epochs.nextDeadline()).toBeUndefined()
+  s.misses([])
+  expect(cut(52)).toBe(3)
+})
+
+it('takes no report in a view that it never had, and cuts anew when its own has changed', () => {
+  const { s, epochs, cut } = setUp(4)
+  cut()
+  s.report(2, 3, 4)
+  s.says(2, { view: { high: 1, low: 1 } })
+  s.move(4, 'down')
+  expect(epochs.hasConverged).toBe(false)
+  expect([102, 103].map(cut)).toEqual([1, 2])
+})
+
+it('asks again for a report in another view, though its own has not changed, and not for one that is missing', () => {
+  const { s, epochs, cut } = setUp()
+  cut()
+  s.report(2)
+  expect(cut(5000)).toBe(1)
+  s.report(3)
+  s.says(3, { view: { high: 1, low: 1 } })
+  expect(cut()).toBe(2)
+  s.report(2, 3)
+  s.says(3, { view: { high: 1, low: 1 } })
+  expect([cut(6001), epochs.nextDeadline(), cut(6002)]).toEqual([2, 6002, 3])
+  s.report(2, 3)
+  expect([epochs.hasConverged, cut(9000)]).toEqual([true, 3])
+})
+
+it('asks the oldest member again as well, but nobody while one is missing', () => {
+  const { s, epochs, cut } = setUp(0, { self: peer(2) })
+  s.add(1, { address: at(9) })
+  s.add(2)
+  s.add(3)
+  for (const number of [1, 2]) {
+    expect(cut()).toBe(number)
+    s.report(1, 3)
+    s.says(1, { view: { high: 1, low: 1 } })
+    if (number === 2) s.misses([3])
+    cut()
+    epochs.isClear(epochs.highest())
+    expect(cut(number * 5000)).toBe(2)
+  }
+})
+
+it.each([
+  [31, true],
+  [32, false],
+])('after %i changes of its view takes a report in the last: %s', (changes, expected) => {
+  const { s, epochs, cut } = setUp(2)
+  cut()
+  for (const n of range(3, changes + 2)) {
+    s.admit(n, { status: 'down' })
+    cut()
+  }
+  s.report(2)
+  expect(epochs.hasConverged).toBe(expected)
+})
+
+it.each([
+  ['any', 2],
+  ['quorum', 1],
+] as const)('under %s has cut %i after an accusation', (aggregation, expected) => {
+  const { s, cut } = setUp(3, { aggregation })
+  cut()
+  s.report(2, 3)
+  s.accuses(2, [3])
+  expect(cut(50)).toBe(expected)
+})
+
+it('outbids what was cut or reported, ten times a second', () => {
+  const { s, epochs, cut } = setUp()
+  cut()
+  s.says(2, { reportNumber: 5, reportLeader: uid(9) })
+  expect(cut()).toBe(6)
+  s.says(2, { cut: 6 })
+  s.report(3)
+  epochs.report()
+  expect([epochs.hasConverged, cut(99), epochs.nextDeadline(), cut(100)]).toEqual([false, 6, 100, 7])
+})
+
+it('says who stands in the way, and why', () => {
+  const { s, epochs, cut } = setUp(9)
+  s.move(6, 'down')
+  s.move(7, 'exiting')
+  s.move(8, 'exiting')
+  s.says(8, { exitConfirmed: true })
+  s.admit(10)
+  cut()
+  s.report(9)
+  s.says(5, { reportNumber: 1, reportLeader: uid(9) })
+  s.misses([2, 7], [4], [3])
+  expect(epochs.blockers(epochs.highest()).map((b) => `${b.nodeId} ${b.reason}`)).toEqual([
+    'n2 unreachable',
+    'n3 unconfirmed',
+    'n4 stalled',
+    'n5 unseen',
+  ])
+})
+
+it('has converged only while all are there, and enough', () => {
+  const { s, epochs, reports, cut } = setUp()
+  cut()
+  epochs.heed()
+  expect(epochs.hasConverged).toBe(false)
+  reports.receive(uid(2), { type: 'report', ...epochs.highest(), members: [uid(2), uid(3)] })
+  epochs.heed()
+  expect([epochs.hasConverged, epochs.isKnownToAll()]).toEqual([true, true])
+  s.misses([2])
+  expect(epochs.hasConverged).toBe(false)
+  s.move(2, 'down')
+  s.move(3, 'down')
+  expect(epochs.hasConverged).toBe(false)
+})
+
+it('settles, once, those that its cut covers and that are not down', () => {
+  const { s, epochs, cut } = setUp()
+  s.add(4)
+  s.add(5, { status: 'down' })
+  cut()
+  s.add(6)
+  epochs.conclude()
+  const { version } = s.state
+  epochs.conclude()
+  expect([4, 5, 6].filter((n) => s.state.settled.has(uid(n)))).toEqual([4])
+  expect(s.state.version).toBe(version)
+  s.misses([5], [3], [2])
+  expect(epochs.isClear(epochs.highest())).toBe(true)
+  s.says(3, { rollCall: 1 })
+  expect(epochs.isClear(epochs.highest())).toBe(false)
+})
+
+it('knows who was heard since a moment by one cut after it', () => {
+  const { s, epochs, cut } = setUp()
+  cut()
+  s.report(2, 3)
+  s.time(10)
+  expect([...epochs.seenSince(10)]).toEqual([uid(1)])
+  epochs.cutAfter(10)
+  s.report(2)
+  epochs.cutAfter(10)
+  expect([...epochs.seenSince(10)]).toEqual([uid(1), uid(2)])
+  s.misses([], [1])
+  epochs.cutAfter(20)
+  expect(s.state.ownPresence.cut).toBe(2)
+})
+
+it.each([
+  [31, 'quorum', '', 0],
+  [32, 'any', '', 0],
+  [32, 'quorum', '', 1160],
+  [32, 'quorum', 'concluded', undefined],
+  [32, 'quorum', 'missing', undefined],
+] as const)('among %i under %s %s reports by gossip at %s', (count, aggregation, how, expected) => {
+  const { s, epochs } = setUp(count, { aggregation })
+  const step = s.stepper(() => epochs.report())
+  s.says(2, { cut: 1 })
+  if (how === 'concluded') s.report(2)
+  if (how === 'missing') s.misses([3])
+  expect([0, 1159, 1160].find((ms) => step(ms).state.ownPresence.reportNumber === 1)).toBe(expected)
+})

@@ -1,0 +1,278 @@
+import { expect, it } from 'vitest'
+import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { Epochs } from '../../../src/core/convergence/epochs.js'
+import { Leadership } from '../../../src/core/convergence/leader-actions.js'
+import { Pruning } from '../../../src/core/convergence/tombstone-pruning.js'
+import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { Formation } from '../../../src/core/join/initial-members.js'
+import { prepareShutdown } from '../../../src/core/leave/cluster-shutdown.js'
+import { NO_UID } from '../../../src/core/model/address.js'
+import { begunAnew } from '../../../src/core/state/lineage.js'
+import { numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
+
+function setUp(count = 3, setup: Setup = {}) {
+  const s = new Scene(count, setup)
+  const epochs = new Epochs(s.env, new Reports(s.env, () => []))
+  const leader = new Leadership(s.env, epochs, () => new Set())
+  const formation = new Formation(s.env, epochs)
+  const pruning = new Pruning(s.env, epochs)
+  const agree = (...members: number[]) => {
+    epochs.cutAfter(Number.POSITIVE_INFINITY)
+    s.report(...members)
+  }
+  return {
+    s,
+    leader,
+    formation,
+    pruning,
+    agree,
+    act: s.stepper(() => leader.act()),
+    form: s.stepper(() => formation.settle()),
+    prune: s.stepper(() => pruning.settle()),
+  }
+}
+
+it('brings up by address whom the cut covers and who can be reached, and no copy', () => {
+  const { s, agree, act } = setUp()
+  s.move(3, 'down')
+  for (const who of [peer(4, 4, 50), peer(5), peer(6, 2, 6), peer(7, 4, 7), peer(8, 5, 8), peer(9, 3, 9)])
+    s.admit(numberOf(who.uid), who)
+  s.misses([5])
+  agree(2)
+  s.admit(10)
+  expect(
+    act()
+      .env.living()
+      .slice(3)
+      .map((m) => `${m.status} ${m.upNumber} ${m.downReason}`),
+  ).toEqual([
+    'up 6 none',
+    'joining 0 none',
+    'down 0 replaced',
+    'down 0 replaced',
+    'up 4 none',
+    'up 5 none',
+    'joining 0 none',
+  ])
+})
+
+it.each([3, 40])(
+  'of %i members brings up nobody by the epoch of a removal, however often it acts',
+  (count) => {
+    const { s, agree, act } = setUp(count, { downing: keepMajority() })
+    const others = range(2, count - 1)
+    const newcomer = count + 1
+    s.env.agreement.noteConverged()
+    s.admit(newcomer)
+    s.move(count, 'down', { downReason: 'strategy' })
+    s.misses([count])
+    agree(...others, newcomer)
+    expect([act().status(count), s.env.isLarge]).toEqual(['removed', count === 40])
+    expect([act().status(newcomer), act().status(newcomer)]).toEqual(['joining', 'joining'])
+    agree(...others, newcomer)
+    expect(act().status(newcomer)).toBe('up')
+  },
+)
+
+it('brings up weakly those that are well, when it has been stuck for long, each time', () => {
+  const { s, leader, agree, act } = setUp()
+  act()
+  for (const n of range(4, 6)) s.admit(n)
+  s.misses([], [1])
+  act(50)
+  s.misses([3], [5], [6])
+  act(100)
+  expect([act(7099).status(4), leader.nextDeadline()]).toEqual(['joining', 7100])
+  act(7100)
+  expect([4, 5, 6].map((n) => s.status(n))).toEqual(['weaklyUp', 'joining', 'joining'])
+  expect(leader.nextDeadline()).toBeUndefined()
+  s.misses([])
+  agree(2, 3)
+  act()
+  s.admit(7)
+  act(8000)
+  expect(leader.nextDeadline()).toBe(15_000)
+  prepareShutdown(s.env)
+  act(15_000)
+  agree(...range(2, 6))
+  expect(act().status(7)).toBe('joining')
+})
+
+it('brings up nobody weakly where that is switched off, or nobody is up', () => {
+  for (const { s, act } of [setUp(3, { weaklyUpAfterMs: 0 }), setUp(0, { self: peer(4) })]) {
+    s.admit(4)
+    act()
+    expect(act(9000).status(4)).toBe('joining')
+  }
+})
+
+it('removes who has ended or cannot be reached, and who is down after ten seconds', () => {
+  const { s, leader, agree, act } = setUp(9)
+  const causes = () => range(4, 9).map((n) => s.state.members.get(uid(n))?.cause)
+  for (const n of range(4, 9)) s.move(n, n < 7 ? 'down' : 'exiting')
+  for (const n of [4, 7]) s.says(n, { exitConfirmed: true })
+  s.misses([5, 8])
+  agree(2, 3, 9)
+  act(100)
+  act(10_099)
+  expect(causes()).toEqual(['downed', 'downed', 'none', 'left', 'left', 'none'])
+  // Of those that have left, the one that has not said so may work on.
+  expect([7, 8].map((n) => s.state.members.get(uid(n))?.downReason)).toEqual(['none', 'strategy'])
+  expect([leader.nextDeadline(), act(10_100).status(6)]).toEqual([10_100, 'removed'])
+})
+
+it.each([
+  [manual(), false, 2],
+  [manual(), true, 1],
+  [keepMajority(), false, 1],
+])('begins a new lineage only where the removed one may go on: %#', (downing, exitConfirmed, generation) => {
+  const { s, leader, agree, act } = setUp(3, { downing })
+  s.state.lineage = begunAnew(undefined, uid(1), 2)
+  s.move(3, 'down')
+  s.says(3, { exitConfirmed })
+  s.misses([3])
+  agree(2)
+  act()
+  expect(act().state.lineage).toEqual({ generation, founder: uid(1), peak: 2 })
+  expect(leader.nextDeadline()).toBeUndefined()
+})
+
+it('counts the first members by their reports, and waits while the silent could found a cluster', () => {
+  const { s, agree, act } = setUp(0, { minMembers: 3 })
+  for (const n of range(1, 5)) s.admit(n)
+  agree(2)
+  expect(act().status(1)).toBe('joining')
+  s.report(3)
+  s.misses([4, 5])
+  expect(act().status(1)).toBe('joining')
+  s.misses([4])
+  expect(act().status(1)).toBe('up')
+})
+
+it('removes an early newcomer that has been silent for the whole quiet time', () => {
+  const { s, formation, agree, form } = setUp(0)
+  for (const n of range(1, 3)) s.admit(n)
+  s.misses([2])
+  form()
+  s.misses([], [2])
+  form()
+  s.misses([2])
+  form(100)
+  form(1000)
+  formation.excuse(200)
+  expect(formation.nextDeadline()).toBe(5300)
+  formation.excuse(9000)
+  expect(formation.nextDeadline()).toBe(6000)
+  expect([form(6000).status(2), formation.nextDeadline()]).toEqual(['joining', undefined])
+  agree()
+  expect(form().events()).toMatchObject([
+    { strategy: 'keepMajority', decision: 'downUnreachable', down: [peer(2)] },
+  ])
+  expect(s.state.members.get(uid(2))?.cause).toBe('downed')
+  s.misses([3])
+  form()
+  s.add(4)
+  form()
+  expect(formation.nextDeadline()).toBeUndefined()
+})
+
+it.each(['silent', 'down'])(
+  'starts over without a founder that is %s, and removes nobody under manual downing',
+  (how) => {
+    const { s, agree, form } = setUp(0, { downing: manual() })
+    s.admit(1)
+    s.admit(2)
+    s.admit(3)
+    agree()
+    s.misses([3])
+    form()
+    expect(form(30_000).did()).toEqual([])
+    s.state.settle([uid(2)])
+    if (how === 'down') s.move(2, 'down')
+    else s.misses([2])
+    form()
+    expect([form(59_999).did(), form(60_000).did()]).toEqual([[], ['terminate joinTimeout']])
+  },
+)
+
+it.each([
+  [3, 3, 2, true],
+  [2, 3, 2, false],
+  [4, 4, 2, false],
+  [5, 4, 3, false],
+])('waiting for %i, with %i of which %i are silent, starts over: %s', (minMembers, count, silent, ends) => {
+  const { s, form } = setUp(0, { minMembers })
+  for (const n of range(1, count)) s.admit(n)
+  s.misses(range(2, silent + 1))
+  form()
+  expect(form(5000).env.ended).toBe(ends)
+})
+
+it('raises the floor up to the first tombstone that has to stay, when all know', () => {
+  const { s, pruning, agree, prune } = setUp(6, { self: peer(6), tombstoneKeepMs: 8000 })
+  s.move(5, 'down')
+  s.add(7)
+  s.remove(1)
+  s.remove(3)
+  prune()
+  expect(pruning.nextDeadline()).toBe(1000)
+  s.remove(2)
+  s.misses([4])
+  agree(7)
+  prune(2000)
+  expect(prune(8000).state.floor).toBe(NO_UID)
+  s.report(4)
+  expect(prune(8999).state.floor).toBe(NO_UID)
+  expect([prune(9000).state.presences.get(uid(6))?.floor, s.status(1)]).toEqual([uid(1), undefined])
+  expect(prune(10_000).state.floor).toBe(uid(3))
+  prune()
+  expect(pruning.nextDeadline()).toBeUndefined()
+  s.remove(4)
+  prune()
+  expect(prune(20_000).state.floor).toBe(uid(3))
+  agree(7)
+  s.misses([], [6])
+  expect(prune(21_000).state.floor).toBe(uid(3))
+})
+
+it('forgets nobody who was removed by a strategy, and still counts in a quorum', () => {
+  const { s, agree, prune } = setUp(3, { self: peer(2), tombstoneKeepMs: 8000 })
+  s.env.agreement.noteConverged()
+  s.move(1, 'removed', { cause: 'downed', downReason: 'strategy' })
+  prune()
+  agree(3)
+  expect(prune(20_000).state.floor).toBe(NO_UID)
+  s.env.agreement.noteConverged()
+  expect(prune(21_000).state.floor).toBe(uid(1))
+})
+
+it('forgets below the floor of another what is half as old, and what lies at it', () => {
+  const { s, prune } = setUp(5, { tombstoneKeepMs: 8000 })
+  s.remove(2)
+  s.remove(5)
+  prune()
+  s.remove(3)
+  s.remove(4)
+  prune(1)
+  s.state.raiseFloor(uid(4))
+  prune(4000)
+  prune(5000)
+  expect([...s.state.members.keys()].map(numberOf)).toEqual([1, 3, 5])
+})
+
+it.each([
+  [30, 7100],
+  [31, 9100],
+])(
+  'of %i members and a newcomer, a leader that was late by 2 s brings it up weakly at %i ms',
+  (count, atMs) => {
+    const { s, leader, act } = setUp(count)
+    s.admit(40)
+    s.misses([3])
+    act(100)
+    s.time(3000)
+    leader.excuse(2000)
+    expect(leader.nextDeadline()).toBe(atMs)
+  },
+)

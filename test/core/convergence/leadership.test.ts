@@ -1,0 +1,48 @@
+/** What two leaders do to each other, and one for whoever is down and stays. */
+import { expect, it } from 'vitest'
+import { Env } from '../../../src/core/context/context.js'
+import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { Epochs } from '../../../src/core/convergence/epochs.js'
+import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { act, answer, play, putPresence, UIDS, uid } from '../histories.js'
+import { settingsOf, TestMachines, type TestNode } from '../machines.js'
+
+it('two that take themselves for the leader outbid each other a few times a second', () => {
+  const env = new Env(settingsOf({ uid: uid(0), nodeId: 'n0', address: { host: 'h', port: 1 } }))
+  const epochs = new Epochs(env, new Reports(env, () => []))
+  const [, other] = play([])
+  for (const subject of [0, 1]) {
+    act([env.state], 0, { do: 'add', subject })
+    act([env.state], 0, { do: 'move', subject, status: 'up', upNumber: subject + 1 })
+  }
+  other!.merge(answer(env.state, other!), env.self)
+  env.verdicts = { ...env.verdicts, confirmed: new Set(UIDS) }
+  let cuts = 0
+  for (env.nowMs = 1000; env.nowMs < 3000; env.nowMs += 2) {
+    const before = env.state.ownPresence.cut
+    epochs.cutIfNeeded()
+    const { cut } = env.state.ownPresence
+    if (cut === before) continue
+    cuts += 1
+    // The other one answers at the speed of the network.
+    putPresence(other!, 0, cut + 1)
+    env.state.merge(answer(other!, env.state), other!.self)
+  }
+  expect(cuts).toBeGreaterThan(10)
+  expect(cuts).toBeLessThanOrEqual(21)
+})
+
+it('who is down, can be reached and does not end is removed all the same, and so is the next one', () => {
+  const net = new TestMachines({ downing: keepMajority({ stableAfterMs: 20_000 }) })
+  const [leader, ...others] = net.form(5) as [TestNode, ...TestNode[]]
+  for (const stuck of others.slice(2)) {
+    // It answers beats, and nothing else.
+    stuck.machine.handle = () => []
+    stuck.machine.nextDeadline = () => undefined
+    net.input(leader, { type: 'down', uid: stuck.self.uid })
+    net.run(9000)
+    expect(net.member(leader, stuck)).toMatchObject({ status: 'down', reachability: 'reachable' })
+    net.run(3000)
+    expect(net.member(leader, stuck)).toBeUndefined()
+  }
+})

@@ -1,0 +1,55 @@
+import { expect, it } from 'vitest'
+import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { LeftBehind } from '../../../src/core/fencing/isolated-leaver.js'
+import { peer, Scene, type Setup } from '../scene.js'
+
+/** The third of three has begun to leave; the first leads. */
+function leaving(setup: Setup = {}) {
+  const s = new Scene(3, { self: peer(3), ...setup })
+  const leftBehind = new LeftBehind(s.env)
+  const at = (nowMs: number) => {
+    s.time(nowMs)
+    return leftBehind.overdueMs()
+  }
+  s.says(1, { cut: 1 })
+  at(0)
+  s.move(3, 'leaving')
+  at(0)
+  return { s, leftBehind, at }
+}
+
+it.each<Setup>([{}, { downing: manual() }])(
+  'holds work 2 s after all that stay are missed, each time: %#',
+  (setup) => {
+    const { s, leftBehind, at } = leaving(setup)
+    s.says(1, { cut: 2 })
+    for (const ms of [0, 10_000]) {
+      s.misses([1, 2])
+      expect([at(ms), leftBehind.nextDeadline(), at(ms + 1999)]).toEqual([undefined, ms + 2000, undefined])
+      expect([at(ms + 2000), leftBehind.nextDeadline()]).toEqual([2000, undefined])
+      s.misses([1])
+      expect(at(ms + 3000)).toBeUndefined()
+    }
+  },
+)
+
+it('holds none where no other leader can have had its report', () => {
+  const { s, at } = leaving()
+  s.misses([1, 2])
+  s.state.putPresence({ ...s.state.ownPresence, cut: 2 })
+  expect([at(0), at(5000)]).toEqual([undefined, undefined])
+})
+
+it.each<[string, Setup, number, 'leaving' | 'exiting', number[]]>([
+  ['its own side is enough', {}, 2, 'leaving', [1]],
+  ['a lease decides', { downing: leaseMajorityRule() }, 3, 'leaving', [1, 2]],
+  ['it knows that it exits', {}, 3, 'exiting', [1, 2]],
+])('holds none where %s', (_, setup, member, status, missed) => {
+  const { s, at } = leaving(setup)
+  s.says(1, { cut: 2 })
+  at(0)
+  s.move(member, status)
+  s.misses(missed)
+  expect([at(0), at(5000)]).toEqual([undefined, undefined])
+})

@@ -1,0 +1,249 @@
+import { expect, it } from 'vitest'
+import { downAll } from '../../../src/core/downing/strategies/down-all.js'
+import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
+import { Fence } from '../../../src/core/fencing/self-fence.js'
+import { Links } from '../../../src/core/gossip/gossip-links.js'
+import { NO_UID } from '../../../src/core/model/address.js'
+import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
+
+function setUp(count = 3, setup: Setup = {}) {
+  const s = new Scene(count, { downing: keepMajority({ downRemovalMarginMs: 10_000 }), ...setup })
+  const links = new Links(s.env, () => {})
+  const calls = { putOffMs: undefined as number | undefined, owing: [] as number[], heardMs: 0 }
+  const fence = new Fence(s.env, links, {
+    putOffMs: () => calls.putOffMs,
+    owed: () => calls.owing.map((n) => ({ uid: uid(n), heardMs: calls.heardMs, sinceMs: calls.heardMs })),
+  })
+  links.up(peer(2), 1)
+  const answer = (n: number, answers: number) =>
+    fence.hear(uid(n), { type: 'digest', high: 0, low: 0, answers })
+  const questions = () => {
+    links.flush()
+    return s.sent().flatMap((m) => (m.type === 'digest' ? (m.asks ?? []) : []))
+  }
+  return { s, fence, calls, answer, questions, step: s.stepper(() => fence.settle()) }
+}
+
+it('goes up, asks and comes down, each time alike', () => {
+  const { s, fence, answer, questions, step } = setUp()
+  s.move(2, 'leaving')
+  for (const n of [1, 2]) {
+    fence.paused(4999)
+    expect(fence.isUp).toBe(false)
+    fence.paused(5000)
+    expect(fence.isUrgent).toBe(true)
+    expect(step().events()).toEqual([{ type: 'selfFenced', gapMs: 5000, cause: 'stoodStill' }])
+    expect(fence.isUrgent).toBe(false)
+    expect(questions()).toEqual([n])
+    answer(2, n)
+    answer(3, 0)
+    expect(fence.isUrgent).toBe(true)
+    expect(step(n * 1000).did()).toEqual(['selfConfirmed'])
+    answer(2, n)
+    expect([fence.isUrgent, fence.holdsWork, questions()]).toEqual([false, false, []])
+  }
+})
+
+it('takes no answer of before the last pause, nor of who is not up; and asks again when members change', () => {
+  const { s, fence, answer, questions, step } = setUp()
+  s.admit(4)
+  s.move(3, 'down')
+  fence.paused(5000)
+  answer(2, 1)
+  fence.paused(5000)
+  answer(2, 1)
+  for (const n of [3, 4, 9]) answer(n, 2)
+  expect(step().did()).toEqual(['selfFenced'])
+  expect(questions()).toEqual([2])
+  fence.late(9999)
+  step()
+  expect(questions()).toEqual([])
+  s.move(4, 'up')
+  step()
+  expect(questions()).toEqual([2])
+  fence.late(10_000)
+  expect(questions()).toEqual([3])
+})
+
+it('needs enough answers to a new roll call after each long pause, and not after the next short one', () => {
+  const { s, fence, answer, questions, step } = setUp()
+  for (const n of [1, 2]) {
+    fence.paused(10_000)
+    answer(2, n)
+    step()
+    step()
+    expect([fence.isUp, fence.isUrgent, s.state.newest.rollCall, questions()]).toEqual([true, false, n, []])
+  }
+  s.says(2, { rollCall: 2 })
+  expect(step().did()).toEqual(['selfConfirmed'])
+  fence.paused(5000)
+  step()
+  answer(2, 3)
+  expect(fence.isUrgent).toBe(true)
+})
+
+it.each([true, false])(
+  'waits for its turn to call the roll, and takes the call of another: %s',
+  (isOthers) => {
+    const { s, fence, calls, answer, step } = setUp()
+    calls.putOffMs = 2000
+    fence.paused(10_000)
+    answer(2, 1)
+    expect([step().did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([['selfFenced'], 0, 2000])
+    if (isOthers) s.says(3, { rollCall: 1 })
+    else calls.putOffMs = undefined
+    expect([step(2000).did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([[], 1, undefined])
+    s.says(2, { rollCall: 1 })
+    expect(step().did()).toEqual(['selfConfirmed'])
+  },
+)
+
+it('needs no roll call under a strategy that does not say who is enough', () => {
+  const { fence, answer, step } = setUp(3, { downing: downAll() })
+  fence.paused(99_000)
+  answer(2, 1)
+  expect(step().state.newest.rollCall).toBe(0)
+})
+
+it('takes the word of a newcomer before anybody is up', () => {
+  const { s, fence, answer, step } = setUp(0)
+  s.admit(2)
+  s.admit(3, { status: 'down' })
+  fence.paused(50_000)
+  expect(fence.isUp).toBe(false)
+  s.admit(1)
+  fence.paused(50_000)
+  answer(3, 1)
+  expect(step().did()).toEqual(['selfFenced'])
+  answer(2, 1)
+  expect(step().did()).toEqual(['selfConfirmed'])
+  expect(s.state.newest.rollCall).toBe(0)
+})
+
+it('asks an older release by one new stamp for each pause', () => {
+  const { s, fence, step } = setUp()
+  const hear = (seq: number) =>
+    fence.hear(uid(2), { type: 'vector', vector: [[uid(1), seq]], floor: NO_UID, reply: false })
+  const own = s.state.vector.get(uid(1)) ?? 0
+  fence.paused(5000)
+  hear(own)
+  s.says(2, { reportNumber: 1 })
+  step()
+  fence.paused(5000)
+  hear(own + 1)
+  s.admit(4)
+  expect(step().did()).toEqual(['selfFenced'])
+  hear(own + 2)
+  expect(step().did()).toEqual(['selfConfirmed'])
+})
+
+it.each<Setup>([{ seeds: [at(2)] }, { lastMembers: [peer(2)] }])(
+  'alone looks for others for two seconds after the last pause: %#',
+  (setup) => {
+    const { fence, step } = setUp(1, setup)
+    fence.paused(5000)
+    step()
+    fence.paused(5000)
+    step(1000).did()
+    expect(step(2999).did()).toEqual([])
+    expect(fence.nextDeadline()).toBe(3000)
+    expect(step(3000).did()).toEqual(['selfConfirmed'])
+  },
+)
+
+it.each([
+  ['down', true],
+  ['down', false],
+  ['exiting', true],
+  ['exiting', false],
+] as const)('beside a member that is %s goes up unless that has ended: %s', (status, exitConfirmed) => {
+  const { s, fence } = setUp(2, { lastMembers: [peer(1)] })
+  s.move(2, status)
+  s.says(2, { exitConfirmed })
+  fence.paused(5000)
+  expect(fence.isUp).toBe(!exitConfirmed)
+})
+
+it('confirms no node that is down', () => {
+  const { s, fence, answer, step } = setUp()
+  fence.paused(5000)
+  answer(2, 1)
+  s.move(1, 'down')
+  expect(step().did()).toEqual(['selfFenced'])
+})
+
+it('holds work while too few are in reach, each time for itself', () => {
+  const { s, fence, answer, step } = setUp()
+  s.misses([2, 3])
+  step()
+  s.misses([2, 3])
+  expect(step(29_999).did()).toEqual([])
+  expect(fence.nextDeadline()).toBe(30_000)
+  step(30_000)
+  fence.paused(5000)
+  answer(2, 1)
+  expect(step().events()).toEqual([{ type: 'selfFenced', gapMs: 30_000, cause: 'tooFew' }])
+  s.misses([2])
+  step()
+  answer(3, 2)
+  expect(step().did()).toEqual([])
+  s.says(3, { rollCall: s.state.newest.rollCall })
+  expect(step().did()).toEqual(['selfConfirmed'])
+  s.move(3, 'down')
+  step()
+  expect(fence.nextDeadline()).toBe(60_000)
+})
+
+it.each([
+  [4000, 2, 1000, 23_000],
+  [4000, 9, 0, 15_000],
+  [4000, 1, 9000, 30_000],
+  [5000, 1, 0, 30_000],
+])('late by %i for %i turns until %i ago, holds its work after %i', (lateMs, turns, agoMs, ms) => {
+  const { s, fence, step } = setUp()
+  for (const n of range(1, turns)) {
+    s.time(n * lateMs)
+    fence.late(lateMs)
+  }
+  s.misses([2, 3])
+  step(turns * lateMs + agoMs)
+  expect(fence.nextDeadline()).toBe(s.env.nowMs + ms)
+})
+
+it.each([
+  [[2, 3], 2, 22_000, true],
+  [[2, 3], 9, 15_000, true],
+  [[3], 9, 15_000, false],
+  [[2, 3], 0, 30_000, false],
+])('not answered by %j after %i late turns, holds its work after %i: %s', (owing, turns, ms, holds) => {
+  const { s, fence, calls, answer, step } = setUp()
+  for (const round of [1, 2]) {
+    for (const _ of range(1, turns)) {
+      s.time(s.env.nowMs + 4000)
+      fence.late(4000)
+    }
+    Object.assign(calls, { owing, heardMs: s.env.nowMs })
+    step()
+    expect(fence.nextDeadline()).toBe(turns > 0 ? calls.heardMs + ms : undefined)
+    expect(step(calls.heardMs + ms - 1).did()).toEqual([])
+    expect(step(calls.heardMs + ms).did()).toEqual(holds ? ['selfFenced'] : [])
+    calls.owing = []
+    step()
+    answer(2, round)
+    step()
+    s.says(2, { rollCall: s.state.newest.rollCall })
+    expect(step().did()).toEqual(holds ? ['selfConfirmed'] : [])
+  }
+})
+
+it.each([
+  [keepMajority({ downRemovalMarginMs: 0 }), 23_000],
+  [leaseMajorityRule({ downRemovalMarginMs: 0 }), 25_000],
+  [keepMajority({ stableAfterMs: 0 }), undefined],
+])('leaves a decision its time: %#', (downing, ms) => {
+  const { s, fence, step } = setUp(3, { downing })
+  s.misses([2, 3])
+  step()
+  expect(fence.nextDeadline()).toBe(ms)
+})

@@ -1,0 +1,194 @@
+import { describe, expect, it } from 'vitest'
+import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { NO_UID } from '../../../src/core/model/address.js'
+import type { Message } from '../../../src/core/model/model.js'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { TestMachines, type TestNode } from '../machines.js'
+
+const FENCE_MS = 5000
+/** No standstill of these tests is long enough for a removal: one neighbour's word will do. */
+const PATIENT = { downing: keepMajority({ stableAfterMs: 120_000 }) }
+const told = (node: SimNode) =>
+  node.events
+    .map(({ event }) => event.type)
+    .filter((type) => type === 'selfFenced' || type === 'selfConfirmed')
+
+describe('a node that stood still', () => {
+  it('for long holds its work until others have confirmed that it is still a member', () => {
+    const sim = new Simulation({ seed: 1, downing: manual() })
+    const [, sleeper] = sim.form(3) as [SimNode, SimNode]
+    sim.pause(sleeper)
+    sim.runFor(60_000)
+    sim.resume(sleeper)
+    expect(sleeper.state.fenced).toBe(true)
+    expect(told(sleeper)).toEqual(['selfFenced'])
+    sim.runUntil(() => !sleeper.state.fenced, 3000, 'it is confirmed')
+    expect(told(sleeper)).toEqual(['selfFenced', 'selfConfirmed'])
+    sim.runUntil(() => sim.agree(3), 3000, 'all is well')
+  })
+
+  it('learns nothing from what was said before it went on', () => {
+    const net = new TestMachines(PATIENT)
+    const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
+    // They say only what is put in their mouths.
+    for (const node of [peer, other]) node.alive = false
+    const session = sleeper.linked.get(peer.self.uid) ?? 0
+    const say = (answers: number) => {
+      const message = { type: 'digest', high: 1, low: 1, answers } as const
+      net.input(sleeper, { type: 'message', from: peer.self.uid, session, message })
+      net.run(20)
+    }
+    net.input(sleeper, { type: 'paused', gapMs: 60_000 })
+    say(1)
+    expect(sleeper.machine.state().fenced).toBe(false)
+    net.input(sleeper, { type: 'paused', gapMs: 60_000 })
+    say(1)
+    expect(sleeper.machine.state().fenced).toBe(true)
+    say(2)
+    expect(sleeper.machine.state().fenced).toBe(false)
+  })
+
+  it('asks two others by a few bytes, and tells nobody else', () => {
+    const net = new TestMachines()
+    const [sleeper] = net.form(9) as [TestNode]
+    net.run(1000)
+    const effects = [
+      ...sleeper.machine.handle([{ type: 'paused', gapMs: 60_000 }], net.nowMs),
+      ...sleeper.machine.handle([{ type: 'deadline' }], net.nowMs + 50),
+    ]
+    const said = effects.flatMap((effect) => (effect.type === 'send' ? [effect.message] : []))
+    expect(said).toMatchObject([
+      { type: 'digest', asks: 1 },
+      { type: 'digest', asks: 1 },
+    ])
+  })
+
+  it('beside a node of 9bb8f11 asks by a stamp that is new', () => {
+    const net = new TestMachines(PATIENT)
+    const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
+    for (const node of [peer, other]) node.alive = false
+    const session = sleeper.linked.get(peer.self.uid) ?? 0
+    const hear = (message: Message) => {
+      net.input(sleeper, { type: 'message', from: peer.self.uid, session, message })
+      net.run(20)
+    }
+    const nothing = { members: [], rows: [], metadata: [], broadcasts: [], vector: [] }
+    const said = { rollCall: 0, cut: 0, exitConfirmed: false, shuttingDown: false }
+    const report = { reportNumber: 1, reportLeader: sleeper.self.uid, view: undefined }
+    const presence = { uid: peer.self.uid, seq: 1000, floor: NO_UID, ...said, ...report }
+    hear({ type: 'gossip', delta: { ...nothing, presences: [presence] } })
+    net.input(sleeper, { type: 'paused', gapMs: 60_000 })
+    for (const [seq, fenced] of [
+      [1, true],
+      [1000, false],
+    ] as const) {
+      const vector = [[sleeper.self.uid, seq] as const, [peer.self.uid, 1] as const]
+      hear({ type: 'vector', vector, floor: NO_UID, reply: false })
+      expect(sleeper.machine.state().fenced).toBe(fenced)
+    }
+    net.input(sleeper, { type: 'paused', gapMs: 60_000 })
+    const stamp = sleeper.machine['env'].state.ownPresence
+    // Whoever comes or goes meanwhile makes no new stamp necessary.
+    net.input(sleeper, { type: 'down', uid: other.self.uid })
+    net.run(20)
+    expect(sleeper.machine['env'].state.ownPresence).toBe(stamp)
+  })
+
+  it('for longer than the quiet time is not confirmed by another that was removed with it', () => {
+    const sim = new Simulation({ seed: 1 })
+    const nodes = sim.form(5)
+    const sleepers = nodes.slice(3)
+    for (const node of sleepers) sim.pause(node)
+    sim.partition(nodes.slice(0, 3), sleepers)
+    sim.runFor(60_000)
+    for (const node of sleepers) sim.resume(node)
+    sim.runUntil(() => sleepers.every(({ ended }) => ended === 'downed'), 30_000, 'both end')
+    expect(sleepers.map(told)).toEqual([['selfFenced'], ['selfFenced']])
+  })
+
+  it('together with all others goes on with them, each time', () => {
+    const sim = new Simulation({ seed: 1 })
+    const nodes = sim.form(5)
+    for (const times of [1, 2]) {
+      for (const node of nodes) sim.pause(node)
+      sim.runFor(60_000)
+      for (const node of nodes) sim.resume(node)
+      sim.runFor(1000)
+      expect(nodes.map((node) => told(node).length)).toEqual(nodes.map(() => 2 * times))
+    }
+  })
+
+  it('for a moment does not', () => {
+    const sim = new Simulation({ seed: 2 })
+    const [, sleeper] = sim.form(3) as [SimNode, SimNode]
+    sim.pause(sleeper)
+    sim.runFor(FENCE_MS - 1500)
+    sim.resume(sleeper)
+    sim.runFor(3000)
+    expect(sleeper.eventsOf('selfPaused').length).toBeGreaterThan(0)
+    expect(told(sleeper)).toEqual([])
+  })
+
+  it('and was removed meanwhile never goes on', () => {
+    const sim = new Simulation({ seed: 3, downing: keepMajority({ stableAfterMs: 5000 }) })
+    const [n1, sleeper] = sim.form(3) as [SimNode, SimNode]
+    sim.pause(sleeper)
+    sim.runUntil(() => n1.state.members.length === 2, 15_000, 'it is removed')
+    sim.runFor(60_000)
+    sim.resume(sleeper)
+    sim.runUntil(() => sleeper.ended !== undefined, 5000, 'it is told')
+    expect(told(sleeper)).toEqual(['selfFenced'])
+  })
+
+  it('waits for as long as nobody can be reached', () => {
+    const sim = new Simulation({ seed: 4, downing: manual() })
+    const [n1, sleeper, n3] = sim.form(3) as [SimNode, SimNode, SimNode]
+    sim.pause(sleeper)
+    sim.runFor(10_000)
+    sim.partition([sleeper], [n1, n3])
+    sim.resume(sleeper)
+    sim.runFor(60_000)
+    expect(sleeper.state.fenced).toBe(true)
+    sim.network.heal(sleeper.address, n3.address)
+    sim.runUntil(() => !sleeper.state.fenced, 10_000, 'one of them suffices')
+  })
+
+  it('alone looks whether others have founded a cluster meanwhile, and goes on', () => {
+    const sim = new Simulation({ seed: 5 })
+    const node = sim.start()
+    sim.runUntil(() => sim.agree(1), 10_000, 'it is up')
+    sim.pause(node)
+    sim.runFor(60_000)
+    sim.resume(node)
+    expect(node.state.fenced).toBe(true)
+    sim.runFor(2001)
+    expect(node.state.fenced).toBe(false)
+    expect(told(node)).toEqual(['selfFenced', 'selfConfirmed'])
+  })
+})
+
+describe('the smaller side of a cut', () => {
+  it('holds its work where it is never quiet enough to decide', () => {
+    const downing = keepMajority({ stableAfterMs: 10_000, downAllWhenUnstableMs: false })
+    const sim = new Simulation({ seed: 1, downing })
+    const nodes = sim.form(5)
+    const [one, other] = nodes.slice(3) as [SimNode, SimNode]
+    sim.partition(nodes.slice(0, 3), [one, other])
+    sim.flap(one, other, { downMs: 7000, upMs: 3000 })
+    sim.runFor(28_000)
+    expect([one.ended, one.state.fenced]).toEqual([undefined, true])
+    expect(one.events.map(({ event }) => event)).toContainEqual(
+      expect.objectContaining({ type: 'selfFenced', cause: 'tooFew' }),
+    )
+    expect(nodes.slice(0, 3).flatMap(told)).toEqual([])
+  })
+
+  it('calls nobody reachable again as it ends', () => {
+    const sim = new Simulation({ seed: 1 })
+    const [lone, ...others] = sim.form(3) as [SimNode, SimNode, SimNode]
+    sim.partition([lone], others)
+    sim.runUntil(() => lone.ended === 'downed', 30_000, 'it ends')
+    expect(lone.events.filter(({ event }) => event.type === 'reachable')).toEqual([])
+  })
+})

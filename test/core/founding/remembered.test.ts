@@ -1,0 +1,251 @@
+/** What a node remembers of others counts for as long as it holds: after that the next time is like the first. */
+import { describe, expect, it } from 'vitest'
+import { Env } from '../../../src/core/context/context.js'
+import { Calls } from '../../../src/core/context/dial-targets.js'
+import { Inquiry } from '../../../src/core/fencing/membership-check.js'
+import { Outsiders } from '../../../src/core/founding/outsiders.js'
+import { Refusals } from '../../../src/core/founding/refusals.js'
+import { DeathWatch } from '../../../src/core/leave/death-watch.js'
+import { Quarantine } from '../../../src/core/leave/quarantine.js'
+import { Restarts } from '../../../src/core/leave/restart-detection.js'
+import { SystemMessages } from '../../../src/core/leave/system-messages.js'
+import { Machine } from '../../../src/core/machine.js'
+import { makeUid } from '../../../src/core/model/address.js'
+import { digestOf } from '../../../src/core/model/config-check.js'
+import type { Notice } from '../../../src/core/model/model.js'
+import { FlapDamping } from '../../../src/core/reachability/flap-damping.js'
+import { settingsOf } from '../machines.js'
+
+const at = (port: number) => ({ host: '10.0.0.1', port })
+const nodeOf = (number: number, start = 1000) => ({
+  uid: makeUid(start, number),
+  nodeId: `n${number}`,
+  address: at(number),
+})
+const peer = nodeOf(2)
+
+/** Of node 1, which has node 2 for a member. */
+function withPeer(): Env {
+  const env = new Env(settingsOf(nodeOf(1)))
+  for (const [index, node] of [nodeOf(1), peer].entries())
+    env.state.addMember({
+      ...{ ...node, roles: [], appVersion: '', status: 'up', upNumber: index + 1 },
+      ...{ cause: 'none', downReason: 'none' },
+    })
+  return env
+}
+
+function isUnreachable(env: Env, is: boolean): void {
+  env.verdicts = { ...env.verdicts, status: new Map(is ? [[peer.uid, 'unreachable']] : []) }
+}
+
+it('a link that comes and goes is held back, and forgiven after some quiet minutes', () => {
+  const damping = new FlapDamping()
+  let nowMs = 0
+  const holds = () =>
+    [1, 2, 3].map(() => {
+      damping.fall(nowMs)
+      return damping.holdMs(nowMs)
+    })
+  const first = holds()
+  expect(first).toEqual([0, 5000, 15_000])
+  nowMs += 3_600_000
+  expect(holds()).toEqual(first)
+})
+
+it('an address that was answered at has to refuse for the whole time again', () => {
+  const env = withPeer()
+  const refusals = new Refusals(env, () => 5000)
+  for (const _ of [1, 2]) {
+    refusals.dialFailed(peer.address, true)
+    expect(refusals.goneAtMs(peer.address)).toBe(env.nowMs + 5000)
+    env.nowMs += 4000
+    refusals.linkUp(peer.address)
+    expect([refusals.has(peer.address), refusals.nextDeadline()]).toEqual([false, undefined])
+    refusals.dialFailed(peer.address, true)
+    env.nowMs += 4000
+    refusals.dialFailed(peer.address, true)
+    expect(refusals.isGone(peer.address)).toBe(false)
+    refusals.excuse(2000)
+    env.nowMs += 2000
+    refusals.dialFailed(peer.address, true)
+    expect(refusals.isGone(peer.address), 'this node stood still for a part of it').toBe(false)
+    env.nowMs += 1000
+    refusals.dialFailed(peer.address, true)
+    expect(refusals.isGone(peer.address)).toBe(true)
+    refusals.dialFailed(peer.address, false)
+    expect(refusals.has(peer.address), 'silence is no refusal').toBe(false)
+    // A shorter silence is a lost dial.
+    env.nowMs += 10_001
+  }
+})
+
+it('a member that was silent once, and is heard again, counts as heard until it is silent again', () => {
+  const env = withPeer()
+  const restarts = new Restarts(
+    env,
+    () => true,
+    () => [],
+  )
+  for (const _ of [1, 2]) {
+    restarts.suspicion(peer.uid, true)
+    env.nowMs += 60_000
+    restarts.suspicion(peer.uid, false)
+    env.nowMs += 60_000
+  }
+  restarts.suspicion(peer.uid, true)
+  env.nowMs += 100
+  // Its process has been replaced: it can say no last word.
+  restarts.answered(peer.uid, { ...peer, uid: makeUid(2000, 2) })
+  env.state.changeMember(peer.uid, { status: 'down', downReason: 'replaced' })
+  restarts.settle()
+  expect(env.agreement.hasEnded(env.state.members.get(peer.uid)!)).toBe(true)
+})
+
+describe('a watch', () => {
+  it('counts each time that its node is unreachable for itself', () => {
+    const env = withPeer()
+    const failed: string[] = []
+    const watch = new DeathWatch(env, { tell: () => {}, failed: ({ nodeId }) => failed.push(nodeId) })
+    watch.watch(peer.uid, 5000)
+    for (const _ of [1, 2, 3]) {
+      isUnreachable(env, true)
+      watch.time()
+      expect(watch.nextDeadline()).toBe(env.nowMs + 5000)
+      env.nowMs += 4000
+      watch.time()
+      isUnreachable(env, false)
+      watch.time()
+      expect([watch.nextDeadline(), failed]).toEqual([undefined, []])
+      env.nowMs += 4000
+    }
+    isUnreachable(env, true)
+    watch.time()
+    env.nowMs += 5000
+    watch.time()
+    expect(failed).toEqual(['n2'])
+  })
+
+  it('is told and taken back as often as it is wished for, and nobody says goodbye to who has gone', () => {
+    const env = withPeer()
+    const told: Notice[] = []
+    const watch = new DeathWatch(env, { tell: (_, notice) => told.push(notice), failed: () => {} })
+    for (const _ of [1, 2]) {
+      watch.watch(peer.uid, undefined)
+      watch.watch(peer.uid, 1000)
+      watch.unwatch(peer.uid)
+      watch.unwatch(peer.uid)
+      watch.hear(peer.uid, 'watch')
+      watch.hear(peer.uid, 'unwatch')
+    }
+    watch.sayGoodbye()
+    expect(told).toEqual(['watch', 'unwatch', 'watch', 'unwatch'])
+    watch.hear(peer.uid, 'watch')
+    watch.sayGoodbye()
+    watch.sayGoodbye()
+    expect(told.slice(4)).toEqual(['ended'])
+  })
+})
+
+it('notices are sent, sent again, acknowledged and called for in each round as in the first', () => {
+  const env = withPeer()
+  let isLinked = false
+  const messages = new SystemMessages(env, new Quarantine(env), {
+    isLinked: () => isLinked,
+    deliver: () => {},
+  })
+  const effects = () =>
+    env
+      .takeEffects()
+      .map((effect) =>
+        effect.type === 'send' && effect.message.type === 'system' ? effect.message.number : effect.type,
+      )
+  const { systemResendMs } = env.settings
+  for (let number = 1; number < 9; number += 2) {
+    isLinked = false
+    messages.send(peer, 'watch')
+    expect(effects()).toEqual(['connect'])
+    isLinked = true
+    messages.linkUp(peer.uid)
+    messages.send(peer, 'unwatch')
+    expect(effects()).toEqual([number, number + 1])
+    messages.acknowledge(peer.uid, number)
+    expect([effects(), messages.nextDeadline()]).toEqual([[], env.nowMs + systemResendMs])
+    env.nowMs += systemResendMs
+    messages.settle()
+    expect(effects()).toEqual([number + 1])
+    messages.acknowledge(peer.uid, number + 1)
+    expect([effects(), messages.nextDeadline()]).toEqual([['disconnect'], undefined])
+    env.nowMs += 60_000
+  }
+})
+
+it('an address is called for as long as anybody wants it, and a link that nobody wants is let go', () => {
+  const calls: string[] = []
+  const address = at(7)
+  const wishes = new Calls((effect) => calls.push(effect.type))
+  for (const _ of [1, 2, 3]) {
+    wishes.connect('joining', address)
+    wishes.connect('messages', address)
+    wishes.letGo(address)
+    wishes.disconnect('joining', address)
+    wishes.disconnect('joining', address)
+    expect(calls.splice(0)).toEqual(['connect'])
+    wishes.disconnect('messages', address)
+    expect(calls.splice(0)).toEqual(['disconnect'])
+    wishes.letGo(address)
+    expect(calls.splice(0)).toEqual(['disconnect'])
+  }
+  for (const ports of [[1, 2], [2, 3], []]) {
+    wishes.only('search', ports.map(at))
+    expect([1, 2, 3].filter((port) => wishes.isCalled('search', at(port)))).toEqual(ports)
+  }
+  expect(calls).toEqual(['connect', 'connect', 'disconnect', 'connect', 'disconnect', 'disconnect'])
+})
+
+it('another cluster is told of for as long as one of its members is linked', () => {
+  const self = nodeOf(1)
+  const node = new Machine(settingsOf(self, { seeds: [self.address], yieldsToOthers: false }))
+  node.handle([{ type: 'join' }], 0)
+  const stranger = nodeOf(9)
+  const lineage = { generation: 0, founder: stranger.uid, peak: 3 }
+  const configuration = digestOf(settingsOf(self).configuration)
+  for (const session of [1, 2]) {
+    const message = { type: 'initJoinAck', lineage, configuration } as const
+    node.handle(
+      [
+        { type: 'linkUp', peer: stranger, session },
+        { type: 'message', from: stranger.uid, session, message },
+      ],
+      session * 10_000,
+    )
+    expect(node.state().otherClusters).toMatchObject([{ nodeId: 'n9', outcome: 'stays' }])
+    node.handle([{ type: 'linkDown', uid: stranger.uid, session }], session * 10_000 + 500)
+    node.handle([{ type: 'deadline' }], node.nextDeadline()!)
+    expect(node.state().otherClusters).toEqual([])
+  }
+})
+
+it('a quarantine is told once, a voter that is forgotten is not heard, and who did not answer is asked again', () => {
+  const env = withPeer()
+  const quarantine = new Quarantine(env)
+  const outsiders = new Outsiders()
+  const inquiry = new Inquiry(env)
+  inquiry.begin({ number: 1, byVector: false })
+  const voter = { address: peer.address, nodeId: undefined }
+  for (const number of [3, 4]) {
+    quarantine.add(nodeOf(number), 'operator')
+    for (const _ of [1, 2]) quarantine.tell()
+    expect(env.takeEffects().map(({ type }) => type)).toEqual(['quarantine', 'publish'])
+
+    outsiders.asked(peer)
+    outsiders.answered(peer.uid, { type: 'initJoinNack', reason: 'notJoined' }, 0)
+    expect(outsiders.heard(voter)?.peer).toBe(peer)
+    outsiders.forget(peer.uid)
+    expect(outsiders.heard(voter)).toBeUndefined()
+
+    expect([inquiry.mayAsk(peer.uid), inquiry.mayAsk(peer.uid)]).toEqual([true, false])
+    env.nowMs = inquiry.nextDeadline()!
+    inquiry.tick()
+  }
+})

@@ -1,0 +1,51 @@
+/** Node 1 has let in 2, and then 3, and is lost before 2 has heard of 3. */
+import { expect, it } from 'vitest'
+import { Joining } from '../../../src/core/join/joining.js'
+import type { MemberStatus } from '../../../src/core/model/model.js'
+import { delta, entry, peer, Scene, uid } from '../scene.js'
+
+const lineage = { generation: 0, founder: uid(1), peak: 1 }
+const members = [entry(1), entry(2), entry(3)]
+
+function hearsOfThird(missed: readonly number[], status: MemberStatus = 'joining') {
+  const s = new Scene(1, { self: peer(2) })
+  s.admit(2, { status })
+  s.state.lineage = lineage
+  const joining = new Joining(s.env)
+  joining.enter()
+  s.misses(missed)
+  joining.stranding.knownTo(uid(3))
+  return { s, joining }
+}
+
+it('leaves it to gossip while a member that is up can be reached', () => {
+  expect(hearsOfThird([]).s.did()).toEqual([])
+})
+
+it.each(['joining', 'weaklyUp', 'leaving'] as const)(
+  'asks for the state while %s, and takes it once',
+  (status) => {
+    const { s, joining } = hearsOfThird([1], status)
+    joining.ack(uid(3), uid(1))
+    expect(s.did()).toEqual(['initJoin 3', 'join 3'])
+    expect(joining.expectsWelcome(uid(3), delta({ members, lineage }))).toBe(true)
+    expect(joining.expectsWelcome(uid(3), delta({ members, lineage }))).toBe(false)
+  },
+)
+
+it('takes nothing from another cluster, nor from one that has begun anew', () => {
+  const { s, joining } = hearsOfThird([1])
+  joining.ack(uid(3), uid(3))
+  joining.ack(uid(3), undefined)
+  expect(s.did()).toEqual(['initJoin 3'])
+  joining.ack(uid(3), uid(1))
+  const later = delta({ members, lineage: { ...lineage, generation: 1 } })
+  expect(joining.expectsWelcome(uid(3), later)).toBe(false)
+})
+
+it('forgets its question with the link', () => {
+  const { s, joining } = hearsOfThird([1])
+  joining.linkDown(uid(3))
+  joining.ack(uid(3), uid(1))
+  expect(s.did()).toEqual(['initJoin 3'])
+})

@@ -1,0 +1,115 @@
+/** Long lists of settled members are told in a few bytes; where that is not understood, nothing is lost. */
+import { describe, expect, it } from 'vitest'
+import { Shorthand } from '../../../src/core/gossip/committed-summary.js'
+import { makeUid, type Uid } from '../../../src/core/model/address.js'
+import type { Delta, Message } from '../../../src/core/model/model.js'
+import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
+import { TestMachines, type TestNode } from '../machines.js'
+
+const uid = (number: number): Uid => makeUid(1_700_000_000_000 + number, number)
+
+/** The leader of a cluster of `size`, and what it tells once all are settled. */
+function settledCluster(size: number): { readonly leader: ReplicatedState; readonly word: Delta } {
+  const leader = new ReplicatedState(uid(1))
+  for (let number = 1; number <= size; number++) addUp(leader, number, number)
+  const before = leader.log.end
+  leader.settle(Array.from({ length: size - 1 }, (_, i) => uid(i + 2)))
+  leader.putPresence({ ...leader.ownPresence, cut: 1 })
+  return { leader, word: leader.deltaSince(before, uid(2)) as Delta }
+}
+
+function addUp(state: ReplicatedState, number: number, upNumber: number): void {
+  state.addMember({
+    uid: uid(number),
+    nodeId: `n${number}`,
+    address: { host: '10.0.0.1', port: 1000 + number },
+    roles: [],
+    appVersion: '',
+    status: 'up',
+    upNumber,
+    cause: 'none',
+    downReason: 'none',
+  })
+}
+
+describe('the shorthand for settled members', () => {
+  it('says the same as the list to whoever knows the same members', () => {
+    const { leader, word } = settledCluster(9)
+    const short = new Shorthand(leader).shorten(word)
+    expect(short.settled).toBeUndefined()
+    expect(short.settledTo?.upNumber).toBe(9)
+    const other = new ReplicatedState(uid(2))
+    other.merge({ ...leader.whole(), settled: [] }, uid(1))
+    expect(new Shorthand(other).expand(uid(1), short)?.settled?.toSorted()).toEqual(
+      [uid(1), ...(word.settled ?? [])].toSorted(),
+    )
+  })
+
+  it('counts the members that come with it', () => {
+    const { leader } = settledCluster(9)
+    const all = leader.whole()
+    const { settled: _, ...rest } = all
+    const short = { ...rest, settledTo: new Shorthand(leader).shorten(all).settledTo }
+    expect(new Shorthand(new ReplicatedState(uid(2))).expand(uid(1), short)?.settled?.toSorted()).toEqual(
+      all.settled?.toSorted(),
+    )
+  })
+
+  it('is not understood by whoever knows one more, or one less', () => {
+    const { leader, word } = settledCluster(9)
+    const short = new Shorthand(leader).shorten(word)
+    const more = new ReplicatedState(uid(2))
+    more.merge(leader.whole(), uid(1))
+    addUp(more, 20, 4)
+    expect(new Shorthand(more).expand(uid(1), short)).toBeUndefined()
+    const less = new ReplicatedState(uid(3))
+    less.merge(leader.whole(), uid(1))
+    less.changeMember(uid(5), { status: 'removed', cause: 'left' })
+    expect(new Shorthand(less).expand(uid(1), short)).toBeUndefined()
+  })
+
+  it('is not used while some of them are not settled, nor for a few', () => {
+    const { leader, word } = settledCluster(9)
+    addUp(leader, 10, 5)
+    expect(new Shorthand(leader).shorten(word)).toBe(word)
+    const { leader: small, word: few } = settledCluster(3)
+    expect(new Shorthand(small).shorten(few)).toBe(few)
+  })
+})
+
+describe('a member that does not understand it', () => {
+  const sentTo = (node: TestNode, from: TestNode, net: TestMachines, message: Message): Message[] => {
+    const session = node.linked.get(from.self.uid) as number
+    const input = { type: 'message', from: from.self.uid, session, message } as const
+    return node.machine
+      .handle([input], net.nowMs)
+      .flatMap((effect) => (effect.type === 'send' && effect.to === from.self.uid ? [effect.message] : []))
+  }
+
+  it('takes nothing more before the answer to its vector, which comes though there is nothing to tell', () => {
+    const net = new TestMachines()
+    net.form(3)
+    net.run(5000)
+    const [n1, n2] = net.nodes as [TestNode, TestNode]
+    const empty = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
+    const rename = (seq: number): Delta => ({
+      ...empty,
+      metadata: [{ uid: n1.self.uid, seq, metadata: [['colour', `${seq}`]] }],
+    })
+    const colour = (): string | undefined => net.member(n2, n1)?.metadata['colour']
+    const strange = { upNumber: 3, digest: { high: 1, low: 2 } }
+    for (const round of [1, 2]) {
+      net.nowMs += 1000
+      const seq = 1000 * round
+      const said = sentTo(n2, n1, net, { type: 'gossip', delta: { ...rename(seq), settledTo: strange } })
+      const asked = said.find((message) => message.type === 'vector')
+      expect(asked).toMatchObject({ insists: true })
+      sentTo(n2, n1, net, { type: 'gossip', delta: rename(seq + 1) })
+      expect(colour()).toBe(round === 1 ? undefined : '1002')
+      const answers = sentTo(n1, n2, net, asked as Message)
+      expect(answers).toContainEqual(expect.objectContaining({ type: 'gossip', answers: true }))
+      sentTo(n2, n1, net, { type: 'gossip', delta: rename(seq + 2), answers: true })
+      expect(colour()).toBe(`${seq + 2}`)
+    }
+  })
+})

@@ -1,0 +1,304 @@
+import { expect, it } from 'vitest'
+import { Inquiry } from '../../../src/core/fencing/membership-check.js'
+import { Links } from '../../../src/core/gossip/gossip-links.js'
+import { neighboursOf } from '../../../src/core/gossip/gossip-peers.js'
+import { NO_UID, type Uid } from '../../../src/core/model/address.js'
+import type { Message } from '../../../src/core/model/model.js'
+import { begunAnew } from '../../../src/core/state/lineage.js'
+import { delta, numberOf, peer, range, Scene, uid } from '../scene.js'
+
+/** Linked to node 2, which knows all. Digests are compared at each full second. */
+function setUp(count = 3) {
+  const s = new Scene(count, { random: () => 0.5 })
+  const greeted: Uid[] = []
+  const links = new Links(s.env, (to) => greeted.push(to))
+  const step = s.stepper(() => links.flush())
+  const vector = (n: number, more: Partial<Extract<Message, { type: 'vector' }>> = {}) => {
+    links.receiveVector(uid(n), {
+      type: 'vector',
+      vector: [...s.state.vector],
+      floor: NO_UID,
+      reply: false,
+      ...more,
+    })
+    return s
+  }
+  const digest = (n: number, more = {}) => {
+    links.receiveDigest(uid(n), { type: 'digest', ...s.state.digest, ...more })
+    return s
+  }
+  links.up(peer(2), 1)
+  step()
+  vector(2)
+  step().did()
+  return { s, links, greeted, step, vector, digest, news: () => s.state.putMetadata([]) }
+}
+
+it('closes a link by its own session, or when its peer is removed as down', () => {
+  const { s, links, step } = setUp()
+  links.up(peer(3), 2)
+  links.up(peer(9), 3)
+  links.down(uid(3), 1)
+  expect(links.neighbours()).toEqual([uid(2), uid(3)])
+  const { version } = links
+  s.remove(2)
+  s.remove(3, 'left')
+  step()
+  expect(links.peers()).toEqual([peer(3), peer(9)])
+  expect(links.version).toBeGreaterThan(version)
+})
+
+it('pushes news at its pace, answers later, and the lineage once', () => {
+  const { s, links, step, news } = setUp(50)
+  const lineage = begunAnew(undefined, uid(1), 3)
+  s.state.lineage = lineage
+  s.says(3, {})
+  expect(links.nextDeadline()).toBe(10)
+  news()
+  expect(step(5).sent()).toEqual([])
+  expect(step(6).sent()).toMatchObject([{ delta: { lineage } }])
+  news()
+  expect(links.nextDeadline()).toBe(12)
+  expect(step(12).sent()).toEqual([
+    { type: 'gossip', delta: delta({ metadata: [...s.state.metadata.values()] }) },
+  ])
+  expect(links.nextDeadline()).toBe(1000)
+})
+
+it('pushes nothing after a failed send until vectors are exchanged, which it asks for with patience', () => {
+  const { links, step, news } = setUp(150)
+  links.sendFailed(uid(2))
+  news()
+  expect([10, 1000, 2000, 3000, 4000].map((ms) => step(ms).did().join())).toEqual([
+    '',
+    '',
+    'vector 2',
+    '',
+    'vector 2',
+  ])
+})
+
+it('begins the exchange anew whenever a link carries gossip again', () => {
+  const { s, links, step, vector, digest } = setUp()
+  s.accuses(1, [2])
+  step(50).did()
+  expect(links.nextDeadline()).toBe(100)
+  expect(step(100).did()).toEqual(['unfollow 2'])
+  for (const _ of [1, 2]) {
+    links.receiveFollow(uid(2), true)
+    expect(step().did()).toEqual(['vector 2'])
+    links.receiveFollow(uid(2), false)
+  }
+  vector(2)
+  expect(digest(2, { asks: 1 }).did()).toEqual(['vector 2'])
+  links.receiveFollow(uid(2), true)
+  expect(vector(2).sent()).toMatchObject([{ type: 'vector', reply: false }])
+})
+
+it('follows another at once when it has nobody, and an unreachable one only for want of better', () => {
+  const { s, links, step } = setUp(4)
+  s.move(4, 'down')
+  s.misses([3])
+  links.up(peer(3), 2)
+  links.up(peer(4), 3)
+  expect(step(100).did()).toEqual(['gossip 2'])
+  links.down(uid(2), 1)
+  expect(step().did()).toEqual(['follow 3', 'vector 3'])
+  links.up(peer(2), 4)
+  expect(step(199).did()).toEqual([])
+  expect(step(200).did()).toContain('unfollow 3')
+  s.misses([])
+  expect(step(300).did()).toContain('follow 3')
+})
+
+it('answers a vector by what is asked for', () => {
+  const { s, vector } = setUp()
+  expect(vector(2).did()).toEqual([])
+  expect(vector(2, { reply: true }).did()).toEqual(['vector 2'])
+  expect(vector(2, { insists: true }).sent()).toMatchObject([{ answers: true }])
+  expect(vector(2, { vector: [] }).events()).toEqual([
+    { type: 'messageDropped', from: uid(2), reason: 'malformed' },
+  ])
+  expect(vector(2, { vector: [...s.state.vector].slice(0, 2), floor: uid(3) }).status(3)).toBe('removed')
+  s.did()
+  s.remove(2, 'left')
+  expect(vector(2, { reply: true }).did()).toEqual(['vector 2'])
+})
+
+it('insists until it has understood', () => {
+  const { links, step } = setUp()
+  links.understand(uid(2), {
+    type: 'gossip',
+    delta: delta({ settledTo: { upNumber: 9, digest: { high: 1, low: 1 } } }),
+  })
+  expect(step(1000).sent()).toMatchObject([
+    { insists: true, reply: false },
+    { insists: true, reply: true },
+  ])
+  links.understand(uid(2), { type: 'gossip', delta: delta(), answers: true })
+  expect(step(2000).did()).not.toContain('vector 2')
+})
+
+it('greets a stranger two seconds after its first vector, and asks for another when it is a member', () => {
+  const { s, links, greeted, step, vector } = setUp()
+  links.up(peer(8), 2)
+  links.up(peer(9), 3)
+  for (const ms of [1000, 2000]) {
+    step(ms)
+    vector(9)
+  }
+  expect(greeted).toEqual([])
+  step(3000).did()
+  s.admit(9)
+  expect(
+    step(4000)
+      .sent()
+      .filter((m) => m.type === 'vector'),
+  ).toMatchObject([{ reply: true }])
+  expect(greeted).toEqual([uid(9)])
+  s.accuses(1, [9])
+  step(4100).did()
+  links.receiveFollow(uid(9), true)
+  expect(step().sent()).toMatchObject([{ reply: false }])
+})
+
+it('exchanges vectors where a member has another digest, with a pause', () => {
+  const { s, links, digest } = setUp()
+  links.up(peer(9), 2)
+  digest(9, { high: 0 })
+  expect(digest(2).did()).toEqual([])
+  expect(digest(2, { high: 0 }).sent()).toMatchObject([{ reply: true }])
+  s.time(29)
+  expect(digest(2, { low: 0 }).did()).toEqual([])
+  s.time(30)
+  expect(digest(2, { low: 0 }).did()).toEqual(['vector 2'])
+})
+
+it('says yes to a question after all news, and not to who is down', () => {
+  const { s, digest, news } = setUp()
+  news()
+  expect(digest(2, { asks: 7 }).sent()).toMatchObject([{ type: 'gossip' }, { answers: 7 }])
+  s.move(2, 'down')
+  expect(digest(2, { asks: 8 }).did()).toEqual(['gossip 2'])
+})
+
+it('compares digests when all is quiet, and else every eleventh time', () => {
+  const { step, news } = setUp()
+  expect(
+    range(1, 25).filter((n) => {
+      if (n < 25) news()
+      return step(n * 1000)
+        .did()
+        .includes('digest 2')
+    }),
+  ).toEqual([11, 22, 25])
+})
+
+it('says its last news at once, or everything to three', () => {
+  const { s, links, news } = setUp(6)
+  for (const n of [9, 3, 4, 5, 6]) links.up(peer(n), n)
+  news()
+  links.flushNow()
+  expect(s.did()).toEqual(['gossip 2'])
+  links.down(uid(2), 1)
+  links.flushNow()
+  expect(s.did()).toEqual(['gossip 3', 'gossip 4', 'gossip 5'])
+})
+
+it('writes out who is settled in its last news', () => {
+  const { s, links } = setUp()
+  for (const n of [4, 5, 6]) s.add(n)
+  s.state.settle([4, 5, 6].map(uid))
+  links.flushNow()
+  expect(s.sent()).toMatchObject([{ delta: { settled: [4, 5, 6].map(uid) } }])
+})
+
+it('asks by vector only whom it has told everything, and asks again', () => {
+  const { links, step, news } = setUp()
+  news()
+  links.inquire({ number: 1, byVector: true })
+  expect(step().did()).toEqual([])
+  expect(step(10).did()).toEqual(['gossip 2', 'vector 2'])
+  expect(links.nextDeadline()).toBe(100)
+  expect(step(100).did()).toEqual(['vector 2'])
+})
+
+it('asks two at a time, and waits longer after each round, up to ten seconds', () => {
+  const s = new Scene(3)
+  const inquiry = new Inquiry(s.env)
+  const step = s.stepper(() => inquiry.tick())
+  const asked = (ms?: number) => {
+    step(ms)
+    return [2, 3, 4].filter((n) => inquiry.mayAsk(uid(n)))
+  }
+  inquiry.begin({ number: 1, byVector: false })
+  expect([0, 99, 100, 200].map(asked)).toEqual([[2, 3], [], [4], [2, 3]])
+  expect(inquiry.nextDeadline()).toBe(400)
+  for (const _ of range(1, 20)) asked(inquiry.nextDeadline())
+  expect(inquiry.nextDeadline()).toBe(s.env.nowMs + 10_000)
+  for (const n of range(4, 60)) s.add(n)
+  inquiry.begin({ number: 2, byVector: false })
+  expect([asked(), inquiry.nextDeadline()]).toEqual([[2, 3], s.env.nowMs + 120])
+})
+
+it('lets go the order of news when all is quiet, and its view and all links have been told', () => {
+  const { step, news } = setUp()
+  for (const _ of range(1, 300)) news()
+  step(1000)
+  expect(new Set(step(2000).state.changedSince(0)).size).toBe(3)
+  expect(step(3000).state.changedSince(0)).toEqual([])
+})
+
+it('follows the nearest on both sides of each ring', () => {
+  const peers = [
+    [50, 50, 50],
+    [11, 60, 60],
+    [9, 61, 61],
+    [60, 11, 62],
+    [61, 62, 9],
+    [62, 9, 11],
+  ].map((places, n) => ({ uid: uid(n), places }))
+  expect([...neighboursOf([10, 10, 10], peers)].map(numberOf)).toEqual([1, 2, 3, 5, 4])
+})
+
+it('among many sends words against members as one message, to the neighbours that lack any', () => {
+  const { s, links, step, vector } = setUp(50)
+  links.up(peer(3), 2)
+  links.receiveFollow(uid(3), true)
+  step()
+  vector(3)
+  step().did()
+  for (const n of [2, 3]) s.accuses(n, [20])
+  const [one, other] = step(200)
+    .sent()
+    .filter(({ type }) => type === 'gossip')
+  expect(one).toEqual({ type: 'gossip', delta: delta({ rows: [...s.state.rows.values()] }) })
+  expect(other).toBe(one)
+  s.accuses(2, [20, 21])
+  expect(step(300).did()).toEqual(['gossip 3'])
+})
+
+it.each<[string, number, (s: Scene) => void]>([
+  ['a further word against it', 200, (s) => s.accuses(9, [20])],
+  ['a word against another', 110, (s) => s.accuses(9, [20, 21])],
+  ['a word that is taken back', 110, (s) => s.accuses(3, [])],
+  ['a stall', 110, (s) => s.accuses(9, [20], 'stalled')],
+  ['other news', 110, (s) => s.state.putMetadata([])],
+])('after it has told of a convicted member at 100 pushes %s at %i', (_, expected, change) => {
+  const { s, step } = setUp(50)
+  for (const n of range(3, 8)) s.accuses(n, [20])
+  s.misses([20])
+  expect(step(100).did()).toEqual(['gossip 2'])
+  change(s)
+  expect([110, 199, 200].filter((ms) => step(ms).did().includes('gossip 2'))).toEqual([expected])
+})
+
+it('keeps the order of words that wait to be pushed, though all neighbours have asked for them', () => {
+  const { s, step, vector } = setUp(1200)
+  for (const n of range(3, 8)) s.accuses(n, [20])
+  s.misses([20])
+  step(100).accuses(9, [20])
+  s.state.changedSince(0)
+  vector(2)
+  expect(() => [200, 1000, 2000, 2500].map(step)).not.toThrow()
+})

@@ -1,0 +1,93 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { neighboursOf, placesOf } from '../../../src/core/gossip/gossip-peers.js'
+import { makeUid, type Uid } from '../../../src/core/model/address.js'
+import type { MemberStatus } from '../../../src/core/model/model.js'
+import { Overlay } from '../../../src/core/overlay/overlay.js'
+import { TestMachines, type TestNode } from '../machines.js'
+
+const FOLLOWED_MAX = 6
+
+/** Each node's peers by the overlay's links, and among them those that it follows. */
+function followed(members: readonly Uid[], observersMax: number): Map<Uid, ReadonlySet<Uid>> {
+  const overlay = new Overlay(observersMax)
+  overlay.update(members)
+  return new Map(
+    members.map((uid) => {
+      const links = new Set([...overlay.subjectsOf(uid), ...overlay.observersOf(uid)])
+      const peers = [...links].map((peer) => ({ uid: peer, places: placesOf(peer) }))
+      return [uid, neighboursOf(placesOf(uid), peers)]
+    }),
+  )
+}
+
+function reachedFrom(start: Uid, edges: ReadonlyMap<Uid, ReadonlySet<Uid>>): Set<Uid> {
+  const reached = new Set([start])
+  for (const uid of reached) for (const next of edges.get(uid) ?? []) reached.add(next)
+  return reached
+}
+
+/** How often `status` of `subject` is sent from node to node while `run` lasts. */
+function countCopies(net: TestMachines, subject: TestNode, status: MemberStatus, run: () => void): number {
+  let copies = 0
+  for (const { machine } of net.nodes) {
+    const handle = machine.handle.bind(machine)
+    machine.handle = (batch, nowMs) => {
+      const effects = handle(batch, nowMs)
+      for (const effect of effects) {
+        if (effect.type !== 'send' || effect.message.type !== 'gossip') continue
+        const { members } = effect.message.delta
+        copies += members.filter((m) => m.uid === subject.self.uid && m.status === status).length
+      }
+      return effects
+    }
+  }
+  run()
+  return copies
+}
+
+describe('following', () => {
+  it('joins all members by few links, whatever the size of the cluster', () => {
+    fc.assert(
+      fc.property(fc.integer({ min: 2, max: 80 }), fc.constantFrom(4, 10), fc.nat(), (count, k, seed) => {
+        const members = Array.from({ length: count }, (_, i) =>
+          makeUid(1_700_000_000_000 + i, (seed + i * 97) | 0),
+        )
+        const edges = followed(members, k)
+        for (const peers of edges.values()) expect(peers.size).toBeLessThanOrEqual(FOLLOWED_MAX)
+        expect(reachedFrom(members[0] as Uid, edges).size).toBe(count)
+      }),
+    )
+  })
+
+  it('tells everybody of a change without telling each of them over every link', () => {
+    const net = new TestMachines()
+    const nodes = net.form(30)
+    net.run(5000)
+    const [first, other] = nodes as [TestNode, TestNode]
+    const copies = countCopies(net, other, 'leaving', () => {
+      net.input(first, { type: 'leave', uid: other.self.uid })
+      net.runUntil(() => nodes.every((n) => net.member(n, other)?.status !== 'up'), 50)
+      net.run(1000)
+    })
+    expect(copies).toBeGreaterThanOrEqual(29)
+    const links = nodes.reduce((sum, n) => sum + n.linked.size, 0) / 2
+    expect(copies).toBeLessThan(links)
+  })
+
+  it('goes on telling when all whom a node follows stop at once', () => {
+    const net = new TestMachines({ observersMax: 8 })
+    const nodes = net.form(30)
+    net.run(2000)
+    const places = placesOf((nodes[0] as TestNode).self.uid)
+    const linked = nodes
+      .filter((n) => n.linked.has((nodes[0] as TestNode).self.uid))
+      .map((n) => ({ uid: n.self.uid, places: placesOf(n.self.uid) }))
+    const lost = neighboursOf(places, linked)
+    expect(lost.size).toBeGreaterThan(2)
+    for (const node of nodes) if (lost.has(node.self.uid)) net.kill(node)
+    const rest = nodes.filter((n) => n.alive)
+    net.runUntil(() => rest.every((n) => n.machine.state().unreachable.length === lost.size), 3000)
+    net.runUntil(() => rest.every((n) => n.machine.state().members.length === rest.length), 10_000)
+  })
+})

@@ -1,0 +1,70 @@
+/** A nodeId that is bound to a key: who has not the key is refused before anything is done about its owner. */
+import { expect, it } from 'vitest'
+import type { IdentityProof } from '../../../src/core/model/model.js'
+import type { IdentityRules, IdentityVerdict } from '../../../src/core/model/settings.js'
+import { TestMachines, type TestNode } from '../machines.js'
+
+const proof: IdentityProof = { publicKey: new Uint8Array(32), signature: new Uint8Array(64) }
+
+/** Members that bind n3 to whoever shows a proof, once they know. */
+function bound(known: () => boolean = () => true): IdentityRules {
+  const identify = ({ nodeId }: { nodeId: string }, shown: IdentityProof | undefined): IdentityVerdict => {
+    if (!known()) return 'unknown'
+    return nodeId !== 'n3' || shown !== undefined ? 'owner' : 'impostor'
+  }
+  return { identify }
+}
+
+function reasons(node: TestNode): string[] {
+  return node.events.flatMap((event) => (event.type === 'joinRejected' ? event.reason : []))
+}
+
+it('refuses an impostor without asking after the owner, and lets the owner take its own place', () => {
+  const machines = new TestMachines(bound())
+  machines.start(1)
+  machines.start(2)
+  const owner = machines.start(3, { proof })
+  machines.runUntil(() => machines.allUp(3), 10_000)
+  const [first] = machines.nodes as [TestNode]
+  const impostor = machines.start(4, { nodeId: 'n3' })
+  machines.run(5000)
+  expect(impostor.terminated).toBe('joinRefused')
+  expect(reasons(first)).toEqual(['notTheOwner'])
+  expect(machines.nodes.flatMap(({ probed }) => probed)).toEqual([])
+  expect(machines.member(first, owner)).toMatchObject({ status: 'up', reachability: 'reachable' })
+
+  machines.kill(owner)
+  machines.run(1000)
+  const second = machines.start(5, { nodeId: 'n3' })
+  machines.run(1000)
+  expect(second.terminated).toBe('joinRefused')
+  expect(machines.member(first, owner)?.status).toBe('up')
+  const back = machines.start(6, { nodeId: 'n3', proof })
+  machines.runUntil(() => machines.member(first, back)?.status === 'up', 5000)
+  expect(machines.member(first, owner)).toBeUndefined()
+})
+
+it('does nothing for a newcomer until it is known whose the nodeId is', () => {
+  let isKnown = true
+  const machines = new TestMachines(bound(() => isKnown))
+  const [first, , owner] = machines.form(2).concat(machines.start(3, { proof })) as [
+    TestNode,
+    TestNode,
+    TestNode,
+  ]
+  machines.runUntil(() => machines.allUp(3), 10_000)
+  isKnown = false
+  const back = machines.start(4, { nodeId: 'n3', proof })
+  const impostor = machines.start(5, { nodeId: 'n3' })
+  machines.run(3000)
+  expect(first.probed).toEqual([])
+  expect(reasons(first)).toEqual([])
+  machines.kill(owner)
+  machines.run(1000)
+  expect(machines.member(first, owner)?.status).toBe('up')
+  isKnown = true
+  machines.runUntil(() => machines.member(first, back)?.status === 'up', 5000)
+  expect(impostor.terminated).toBe('joinRefused')
+  // It asks again until it is answered, and may have done so at that moment.
+  expect(new Set(reasons(first))).toEqual(new Set(['notTheOwner']))
+})

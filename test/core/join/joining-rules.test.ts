@@ -1,0 +1,337 @@
+import { expect, it } from 'vitest'
+import { Joining } from '../../../src/core/join/joining.js'
+import { NO_UID } from '../../../src/core/model/address.js'
+import type { MemberStatus } from '../../../src/core/model/model.js'
+import { at, delta, entry, peer, range, Scene, type Setup, uid } from '../scene.js'
+
+const WELCOME = delta({ members: [entry(1)] })
+
+/** Linked to its seeds 2 and 3. */
+function setUp(setup: Setup = {}) {
+  const s = new Scene(0, { seeds: [at(2), at(3)], ...setup })
+  const joining = new Joining(s.env)
+  joining.start()
+  joining.linkUp(peer(2))
+  joining.linkUp(peer(3))
+  s.did()
+  const ack = (n: number, founder = 2) => {
+    joining.ack(uid(n), uid(founder))
+    return s
+  }
+  const nack = (n: number, reason: 'closing' | 'notJoined' = 'notJoined') =>
+    joining.nack(uid(n), { type: 'initJoinNack', reason, named: NO_UID })
+  return { s, joining, ack, nack, step: s.stepper(() => joining.tick()) }
+}
+
+function admitted(status: MemberStatus = 'joining') {
+  const all = setUp()
+  all.s.admit(1, { status })
+  all.s.add(2)
+  all.joining.enter()
+  return all
+}
+
+it('does nothing before it is started, and starts once', () => {
+  const s = new Scene(0, { seeds: [at(2)] })
+  const joining = new Joining(s.env)
+  joining.linkUp(peer(2))
+  joining.order()
+  joining.removed()
+  s.time(50_000)
+  joining.tick()
+  expect([s.did(), joining.nextDeadline()]).toEqual([[], undefined])
+  joining.start()
+  joining.start()
+  joining.tick()
+  joining.letGo()
+  expect(s.did()).toEqual(['connect 2', 'initJoin 2', 'disconnect 2'])
+  expect(joining.nextDeadline()).toBe(50_500)
+})
+
+it('asks one member again and again, and gives it up when it is silent', () => {
+  const { s, joining, ack, step } = setUp()
+  s.time(7000)
+  ack(9)
+  ack(2)
+  expect(ack(3).did()).toEqual(['join 2'])
+  expect(step().did()).toEqual(['join 2'])
+  expect(step(7499).did()).toEqual([])
+  joining.linkUp(peer(2))
+  joining.linkUp(peer(3))
+  expect(s.did()).toEqual(['probe 3', 'join 2'])
+  s.time(8000)
+  joining.pending(uid(2))
+  expect(step(13_500).did()).toEqual(['join 2'])
+  joining.pending(uid(3))
+  expect(step(14_000).did()).toEqual(['initJoin 2', 'initJoin 3'])
+  expect(joining.expectsWelcome(uid(2), WELCOME)).toBe(true)
+  joining.linkDown(uid(2))
+  expect(joining.expectsWelcome(uid(2), WELCOME)).toBe(false)
+  expect(step(14_500).did()).toEqual(['initJoin 3'])
+})
+
+it('waits for an answer once more where making room has cost the link, and not again', () => {
+  const { s, joining, ack, step } = setUp()
+  const dueMs = [3000, 29_900, 30_300].map((ms) => {
+    s.time(ms)
+    joining.linkUp(peer(2))
+    ack(2)
+    joining.pending(uid(2))
+    expect(joining.isPlaceHeld).toBe(true)
+    joining.linkDown(uid(2))
+    expect(joining.isPlaceHeld).toBe(false)
+    return joining.answerDueMs
+  })
+  expect(dueMs).toEqual([3500, 30_400, 30_400])
+  s.did()
+  expect(step(30_399).did()).toEqual(['initJoin 3', 'probe 2'])
+  expect(step(30_400).did()).toEqual([expect.stringContaining('joinTimeout')])
+})
+
+it('takes a welcome or a refusal only from whom it has asked', () => {
+  const { s, joining, ack } = setUp()
+  ack(2).did()
+  expect(joining.expectsWelcome(uid(3), WELCOME)).toBe(false)
+  expect(
+    joining.expectsWelcome(uid(2), delta({ members: [entry(2), entry(1, { status: 'removed' })] })),
+  ).toBe(false)
+  for (const n of [3, 2]) joining.refused(uid(n), 'olderIncarnation', [], uid(7))
+  expect(s.env.takeEffects()).toEqual([
+    {
+      type: 'terminate',
+      reason: 'joinRefused',
+      detail: 'olderIncarnation',
+      next: { above: uid(7), seeds: [at(2)] },
+    },
+  ])
+})
+
+it('calls back a member whose link has gone, and the last that was one, and no other outsider', () => {
+  const { s, joining, ack, nack } = setUp()
+  for (const n of [6, 7, 8, 9]) joining.linkUp(peer(n))
+  for (const n of [7, 6, 8]) ack(n)
+  for (const n of [6, 8]) nack(n)
+  joining.pending(uid(9))
+  s.did()
+  for (const n of [6, 7, 8, 9]) joining.linkDown(uid(n))
+  expect(ack(2).did()).toEqual(['connect 7', 'connect 8', 'connect 9', 'join 2'])
+})
+
+it.each([
+  [3, uid(9), 0, true],
+  [3, uid(2), 20_000, false],
+  [2, uid(9), 0, false],
+  [3, undefined, 9999, false],
+  [3, undefined, 10_000, true],
+])('asks no second cluster as the same incarnation: %#', (by, founder, ms, ends) => {
+  const { s, joining, ack } = setUp()
+  ack(2)
+  joining.linkDown(uid(2))
+  joining.linkUp(peer(2))
+  s.time(ms)
+  joining.ack(uid(by), founder)
+  expect(s.env.ended).toBe(ends)
+})
+
+it('is free for another cluster once the first has declined', () => {
+  const { ack, nack } = setUp()
+  ack(2)
+  nack(2, 'closing')
+  expect(ack(3, 9).did()).toEqual(['join 2', 'join 3'])
+})
+
+it('asks once more without its configuration, where that may differ', () => {
+  const { s, joining, ack } = setUp({ enforceConfiguration: false, configuration: ['a=1', 'b=1'] })
+  const refuse = s.stepper(() =>
+    joining.refused(uid(2), 'incompatibleConfiguration', ['a=2', 'b=1'], undefined),
+  )
+  ack(2).did()
+  expect(refuse().env.takeEffects()).toMatchObject([
+    { event: { by: peer(2), here: ['a=1'], there: ['a=2'] } },
+    { message: { request: { configuration: undefined } } },
+  ])
+  expect(refuse().env.takeEffects()).toMatchObject([
+    { detail: 'incompatibleConfiguration: here a=1; there a=2' },
+  ])
+})
+
+it.each([
+  [4999, 30_000],
+  [5000, 35_000],
+  [50_000, 40_000],
+])('after a pause of %i gives up at %i', (gapMs, endMs) => {
+  const { s, joining, step } = setUp()
+  s.time(10_000)
+  joining.excuse(gapMs)
+  expect(step(endMs - 1).env.ended).toBe(false)
+  expect(joining.nextDeadline()).toBe(endMs)
+  expect(step(endMs).did().at(-1)).toBe('terminate joinTimeout')
+})
+
+it.each([
+  ['closing', true],
+  ['silent', false],
+])('as a voter beside a member that is %s gives up: %s', (how, ends) => {
+  const { joining, nack, step } = setUp({ seeds: [1, 2, 3].map(at) })
+  if (how === 'closing') nack(2, 'closing')
+  else joining.pending(uid(2))
+  expect(step(30_000).env.ended).toBe(ends)
+})
+
+it.each([
+  [30_000, 11_000],
+  [8000, 5000],
+])('with %i to join founds nothing before %i where a member was', (joinTimeoutMs, ms) => {
+  const { s, joining, nack, step } = setUp({ seeds: [at(1), at(2)], foundAloneAfterMs: 2000, joinTimeoutMs })
+  nack(2, 'closing')
+  s.time(1000)
+  joining.linkDown(uid(2))
+  expect(step(ms - 1).status(1)).toBeUndefined()
+  expect(joining.nextDeadline()).toBe(ms)
+  expect(step(ms).status(1)).toBe('up')
+})
+
+it('asks its voters again soon, and later each time', () => {
+  const { joining, nack, step } = setUp({ seeds: [1, 2, 3].map(at) })
+  for (const ms of [10, 30, 70, 150, 310]) {
+    nack(2)
+    nack(2)
+    expect(joining.nextDeadline()).toBe(ms)
+    expect(step(ms).did()).toEqual(['initJoin 2'])
+  }
+  nack(2)
+  step(500)
+  nack(2)
+  expect(joining.nextDeadline()).toBe(820)
+  step(1000)
+  expect(joining.nextDeadline()).toBe(1500)
+})
+
+it('stops asking a peer that never answers, until its link is new', () => {
+  const { s, joining, step } = setUp()
+  for (const n of range(1, 40)) step(n * 500)
+  expect(s.did()).toHaveLength(62)
+  joining.linkUp(peer(2))
+  expect(s.did()).toEqual(['probe 3', 'initJoin 2'])
+})
+
+it.each(['joining', 'weaklyUp'] as const)('asks again while %s, and takes one answer each time', (status) => {
+  const { s, joining, ack } = admitted(status)
+  ack(3)
+  expect(ack(2).did()).toEqual(['join 2'])
+  expect([1, 2].map(() => joining.expectsWelcome(uid(2), WELCOME))).toEqual([true, false])
+  ack(2)
+  joining.refused(uid(2), 'clusterFull', [], undefined)
+  joining.refused(uid(2), 'olderIncarnation', [], uid(5))
+  expect(s.env.ended).toBe(false)
+  ack(2)
+  joining.refused(uid(2), 'olderIncarnation', [], uid(5))
+  expect(s.env.ended).toBe(true)
+  expect(joining.nextDeadline()).toBe(30_000)
+})
+
+it('does not ask again when it is up, or leaves', () => {
+  expect(admitted('up').ack(2).did()).toEqual([])
+  expect(admitted('up').joining.nextDeadline()).toBeUndefined()
+  expect(admitted('leaving').ack(2).did()).toEqual(['terminate left'])
+})
+
+it.each([
+  ['joining', 'joinRefused', 8000],
+  ['weaklyUp', 'joinTimeout', 30_000],
+  ['leaving', 'left', 30_000],
+] as const)('ends as a newcomer that is %s without those that were up', (status, reason, cutOffMs) => {
+  const one = admitted(status)
+  one.s.move(2, 'down')
+  expect(one.step().did()).toEqual([`terminate ${reason}`])
+  const { s, step } = admitted(status)
+  s.misses([2])
+  step(1000)
+  expect(step(cutOffMs - 1).did()).toEqual([])
+  expect(step(cutOffMs).did()).toEqual([`terminate ${reason}`])
+})
+
+it('gives the last member that was reached the time to answer, each time anew', () => {
+  const { s, step, joining } = admitted()
+  for (const atMs of [29_500, 40_000]) {
+    s.misses([])
+    step(atMs - 1)
+    s.misses([2])
+    expect([step(atMs).did(), joining.nextDeadline()]).toEqual([[], atMs + 2000])
+    expect(step(atMs + 1999).did()).toEqual([])
+  }
+  expect(step(42_000).did()).toEqual(['terminate joinTimeout'])
+})
+
+it('is no orphan while somebody hands over, or where all have left', () => {
+  const { s, step } = admitted()
+  s.add(3)
+  s.remove(3)
+  for (const status of ['leaving', 'exiting'] as const) {
+    s.move(2, status)
+    expect(step().env.ended).toBe(false)
+  }
+  s.remove(2, 'left')
+  expect(step().env.ended).toBe(true)
+  const other = admitted()
+  other.s.remove(2, 'left')
+  other.s.admit(3, { status: 'down' })
+  expect(other.step().env.ended).toBe(false)
+})
+
+it('founds alone later by the time that it stood still, and says who waits to return', () => {
+  const { s, joining, step } = setUp({ seeds: [1, 2, 3].map(at), foundAloneAfterMs: 2000 })
+  joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: NO_UID, remembers: true })
+  s.time(500)
+  joining.excuse(500)
+  expect(step(2499).status(1)).toBeUndefined()
+  expect(step(2500).events().at(-1)).toMatchObject({ type: 'clusterFounded', returning: ['n2'] })
+  expect(s.state.lineage).toEqual({ generation: 0, founder: uid(1), peak: 1 })
+})
+
+it('forgets the refusals of an address that is linked, and not that a member was there', () => {
+  const { s, joining, step } = setUp({ seeds: [at(1), at(2)] })
+  for (const ms of [0, 5000]) {
+    s.time(ms)
+    joining.dialFailed(at(2), true)
+  }
+  joining.linkUp(peer(2))
+  expect(step().status(1)).toBeUndefined()
+  joining.dialFailed(at(2), true)
+  joining.ack(uid(3), uid(3))
+  joining.linkDown(uid(3))
+  s.time(20_000)
+  joining.dialFailed(at(2), true)
+  expect(step().status(1)).toBeUndefined()
+  joining.dialFailed(at(3), true)
+  expect(step().status(1)).toBe('up')
+})
+
+it('asks its voters once more, and only once, when enough agree', () => {
+  const { joining, step } = setUp({ seeds: [at(1), at(2)] })
+  joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: uid(1) })
+  expect([step().did(), step().did()]).toEqual([['initJoin 2'], []])
+})
+
+it('waits as a newcomer for as long as nobody is up, or somebody who is can be reached', () => {
+  const { s, joining, step } = setUp()
+  s.admit(1)
+  joining.enter()
+  expect([step(30_000).did(), joining.nextDeadline()]).toEqual([[], undefined])
+  s.add(2)
+  expect(step().did()).toEqual([])
+})
+
+it.each([
+  ['goes to another cluster', 3, [], true],
+  ['goes to the cluster that it was sent to', 3, [at(3)], true],
+  ['stays where it was sent', 3, [at(2)], false],
+  ['stays where there is no other cluster', 2, [], false],
+])('whose place is held for half of its time %s', (_, founder, clusterAt, goes) => {
+  const { s, joining, ack, step } = setUp({ clusterAt, joinTimeoutMs: 10_000 })
+  ack(2)
+  ack(3, founder)
+  s.time(4500)
+  joining.pending(uid(2))
+  expect([4999, 5000].map((ms) => step(ms).env.ended)).toEqual([false, goes])
+})

@@ -1,0 +1,204 @@
+import { expect, it } from 'vitest'
+import { Broadcasts } from '../../../src/core/gossip/broadcasts.js'
+import { Links } from '../../../src/core/gossip/gossip-links.js'
+import { LastWords } from '../../../src/core/leave/exit-confirmations.js'
+import { Departure } from '../../../src/core/leave/leaving.js'
+import { Quarantine } from '../../../src/core/leave/quarantine.js'
+import type { MemberEntry } from '../../../src/core/model/model.js'
+import { at, delta, entry, peer, presence, range, Scene, uid } from '../scene.js'
+
+const LAST = delta({ presences: [presence(2, { seq: 50, exitConfirmed: true })] })
+
+function lastWords() {
+  const s = new Scene(5)
+  const words = new LastWords(s.env)
+  s.move(2, 'down')
+  s.move(4, 'down')
+  s.misses([5])
+  return {
+    s,
+    words,
+    isTaken: () => {
+      words.settle()
+      words.hear(uid(2), LAST)
+      return s.state.presences.has(uid(2))
+    },
+  }
+}
+
+it.each([
+  [31, true],
+  [32, false],
+  [33, false],
+])('takes a last word after %i others, with all of them: %s', (count, expected) => {
+  const { s, words, isTaken } = lastWords()
+  for (const n of range(1, count))
+    words.hear(
+      uid(2),
+      delta({ members: [entry(10 + n)], presences: [presence(2), presence(3, { exitConfirmed: true })] }),
+    )
+  expect(s.did()).toHaveLength(count)
+  expect([isTaken(), s.status(11) === 'up']).toEqual([expected, expected])
+  s.did()
+  isTaken()
+  expect(s.did()).toHaveLength(expected ? 0 : 1)
+})
+
+it.each<[number, Partial<MemberEntry>, boolean]>([
+  [3, { status: 'down' }, false],
+  [3, { status: 'removed', cause: 'downed' }, false],
+  [3, { status: 'removed', cause: 'left' }, true],
+  [4, { status: 'down' }, true],
+  [5, { status: 'down' }, true],
+  [9, { status: 'down' }, true],
+])('takes the last word of one that holds %i for %o: %s', (n, more, expected) => {
+  const { words, isTaken } = lastWords()
+  words.hear(uid(2), delta({ members: [entry(n, more)] }))
+  expect(isTaken()).toBe(expected)
+})
+
+it('keeps nothing of what a removed member has said', () => {
+  const { s, words, isTaken } = lastWords()
+  words.hear(uid(2), delta({ members: [entry(9)] }))
+  s.remove(2)
+  isTaken()
+  expect(s.status(9)).toBeUndefined()
+})
+
+it('lets go, once, each link to one that has left, two seconds after it knows of both', () => {
+  const s = new Scene(5)
+  const links = new Links(s.env, () => {})
+  const departure = new Departure(s.env, links)
+  const step = s.stepper(() => departure.bidFarewell())
+  for (const n of [2, 4, 5]) links.up(peer(n), n)
+  for (const n of [2, 3, 4]) s.remove(n, 'left')
+  step()
+  links.up(peer(3), 3)
+  links.down(uid(4), 4)
+  step(1000)
+  expect(departure.nextDeadline()).toBe(2000)
+  expect([1999, 2000, 3000, 9000].map((ms) => step(ms).did().join())).toEqual([
+    '',
+    'disconnect 2',
+    'disconnect 3',
+    '',
+  ])
+})
+
+it.each(['left', 'downed'] as const)('confirms its exit once, and ends as it is removed: %s', (cause) => {
+  const s = new Scene(2)
+  const departure = new Departure(s.env, new Links(s.env, () => {}))
+  departure.sayLastWord()
+  s.move(1, 'exiting')
+  s.time(100)
+  expect([departure.confirmExit(), departure.confirmExit(), departure.nextDeadline()]).toEqual([
+    true,
+    false,
+    5100,
+  ])
+  s.remove(1, cause)
+  expect(departure.ending()?.reason).toBe(cause)
+  s.env.end(cause, '')
+  s.env.end('yielded', '')
+  expect(s.did()).toEqual([`terminate ${cause}`])
+})
+
+it('quarantines for the first reason, never itself, and until the floor takes over', () => {
+  const s = new Scene(4)
+  const quarantine = new Quarantine(s.env)
+  const all = () => {
+    quarantine.settle()
+    return quarantine.all().map((q) => `${q.nodeId} ${q.reason}`)
+  }
+  quarantine.add(peer(3), 'operator')
+  for (const n of [1, 2, 3]) s.remove(n)
+  s.remove(4, 'left')
+  expect(all()).toEqual(['n2 removedAfterDown', 'n3 operator'])
+  s.forget(2)
+  expect([all(), quarantine.has(uid(2)), quarantine.causeOf(uid(3))]).toEqual([
+    ['n3 operator'],
+    false,
+    'operator',
+  ])
+})
+
+it('calls for whoever is there once the caller that named an incarnation has gone', () => {
+  const { env } = new Scene(0)
+  const { calls } = env
+  const address = at(2)
+  calls.connect('search', address)
+  calls.connect('messages', address, uid(2))
+  calls.connect('joining', address)
+  calls.disconnect('meeting', address)
+  calls.disconnect('messages', address)
+  calls.connect('messages', address)
+  calls.disconnect('messages', address)
+  calls.only('search', [])
+  calls.letGo(address)
+  expect(env.takeEffects()).toEqual(
+    [undefined, uid(2), undefined].map((named) => ({ type: 'connect', address, uid: named })),
+  )
+})
+
+it('takes broadcasts back when the last has had its time, and keeps no more than there is room for', () => {
+  const s = new Scene(2)
+  const all = new Broadcasts(s.env)
+  const bytes = Uint8Array.of(1)
+  const kept = (ms: number) => {
+    s.time(ms)
+    all.settle(s.viewOf)
+    return s.state.broadcasts.get(uid(1))?.broadcasts
+  }
+  for (const n of range(0, 16)) {
+    s.time(n)
+    all.send('a', bytes)
+  }
+  bytes[0] = 2
+  expect(kept(10_001)).toEqual(range(1, 16).map(() => ({ name: 'a', bytes: Uint8Array.of(1) })))
+  expect([all.roomInMs(9999), all.roomInMs(10_001), all.nextDeadline()]).toEqual([1, 0, 10_015])
+  s.did()
+  all.send('b', bytes)
+  expect(kept(20_000)).toHaveLength(15)
+  expect([kept(20_001), all.nextDeadline(), s.did()]).toEqual([[], undefined, ['broadcast']])
+  s.remove(1)
+  all.send('c', bytes)
+  expect(all.nextDeadline()).toBeUndefined()
+})
+
+it.each([
+  [1000, 300, 700],
+  [1000, 5000, 200],
+  [1001, 300, 870],
+])(
+  'a pause that comes to light %i after a late turn, of %i, leaves a lag of %i, once',
+  (afterMs, gapMs, lagMs) => {
+    const { env } = new Scene(1)
+    env.beginStep(400, 0)
+    env.beginStep(5400, 4400)
+    env.beginStep(5400 + afterMs, undefined)
+    env.excuseLag(gapMs)
+    env.excuseLag(0)
+    expect(env.worstLagMs).toBeCloseTo(lagMs, 0)
+  },
+)
+
+it('hands on each broadcast of others once, and counts a single one that went by', () => {
+  const s = new Scene(3)
+  const all = new Broadcasts(s.env)
+  const step = s.stepper(() => all.settle(s.viewOf))
+  const say = (n: number, sent: number) =>
+    s.state.merge(
+      delta({
+        broadcasts: [
+          { uid: uid(n), seq: sent + 1, sent, broadcasts: [{ name: `${sent}`, bytes: new Uint8Array() }] },
+        ],
+      }),
+      uid(n),
+    )
+  say(2, 5)
+  all.skip()
+  say(3, 2)
+  expect(step().events()).toMatchObject([{ from: peer(3), count: 1 }, { name: '2' }])
+  say(2, 6)
+  expect(step().events()).toMatchObject([{ from: peer(2), name: '6' }])
+})

@@ -1,0 +1,187 @@
+/** Two clusters of one name that can hear each other become one. Whoever has given way is started again here, as the live node does by itself. */
+import { describe, expect, it } from 'vitest'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { unsafeAutoDown } from '../../../src/core/downing/strategies/unsafe-auto-down.js'
+import type { Address } from '../../../src/core/model/address.js'
+import type { ReplicatedState } from '../../../src/core/state/replicated-state.js'
+import {
+  type NodeOptions,
+  type SimNode,
+  Simulation,
+  type SimulationOptions,
+} from '../../../src/lab/sim/simulation.js'
+
+const at = (port: number): Address => ({ host: '10.0.0.1', port })
+const seeds = [7000, 7001, 7002, 7003, 7004, 7005].map(at)
+
+/** Nodes that come back as new incarnations once they have given way, and ask first where they were told to. */
+function world(options: Partial<SimulationOptions> = {}) {
+  const sim = new Simulation({ seed: 1, ...options, settings: { seeds, ...options.settings } })
+  sim.rules.push({
+    name: 'comesBack',
+    step: ({ node, effects }) => {
+      for (const effect of effects) {
+        if (effect.type !== 'terminate' || effect.reason !== 'yielded') continue
+        const there = [...(effect.next?.seeds ?? []), ...seeds]
+        const { nodeId, address } = node
+        sim.clock.schedule(500, () => sim.start({ nodeId, port: address.port, settings: { seeds: there } }))
+      }
+    },
+  })
+  const group = (ports: readonly number[], more: NodeOptions['settings'] = {}): SimNode[] =>
+    ports.map((port) => sim.start({ nodeId: `n${port}`, port, settings: { seeds: ports.map(at), ...more } }))
+  const yielded = () => sim.nodes.filter((node) => node.ended === 'yielded').map((node) => node.nodeId)
+  return { sim, group, yielded }
+}
+
+const formed = (nodes: readonly SimNode[]) => () =>
+  nodes.every(({ state }) => state.members.filter((m) => m.status === 'up').length === nodes.length)
+
+describe('two clusters meet', () => {
+  it('a founder that was restarted alone, and remembers nothing, joins the others', () => {
+    const { sim, yielded } = world({ settings: { seeds: [at(7000)] } })
+    const [first, second] = sim.form(3) as [SimNode, SimNode]
+    sim.runFor(1000)
+    sim.crash(first)
+    sim.runFor(1000)
+    const again = sim.start({ nodeId: 'n1', port: 7000 })
+    expect(again.state.members).toHaveLength(1)
+    sim.runUntil(() => sim.agree(3), 10_000, 'one cluster of three')
+    expect(yielded()).toEqual(['n1'])
+    expect(again.eventsOf('otherCluster')).toMatchObject([{ outcome: 'yields' }])
+    expect(sim.running.some((node) => node.eventsOf('otherCluster').some((e) => e.outcome === 'waits'))).toBe(
+      true,
+    )
+    expect(second.ended).toBeUndefined()
+  })
+
+  it('a cluster that was founded by an older release says which one it is once all its members can', () => {
+    const { sim } = world()
+    const nodes = sim.form(3)
+    const stateOf = (node: SimNode) =>
+      (node.machine as unknown as { env: { state: ReplicatedState } }).env.state
+    for (const node of nodes) stateOf(node).lineage = undefined
+    sim.start()
+    sim.runUntil(() => sim.agree(4), 5000, 'a newcomer')
+    sim.runFor(1000)
+    const lineages = sim.running.map((node) => stateOf(node).lineage)
+    expect(lineages[0]).toMatchObject({ generation: 0, peak: 4 })
+    expect(lineages.every((lineage) => JSON.stringify(lineage) === JSON.stringify(lineages[0]))).toBe(true)
+  })
+
+  it('the smaller one gives way as a whole, whichever way they came about', () => {
+    for (const [a, b] of [
+      [
+        [7000, 7001],
+        [7002, 7003, 7004],
+      ],
+      [
+        [7000, 7001, 7002],
+        [7003, 7004],
+      ],
+      [[7000], [7001, 7002]],
+      [[7000, 7001], [7002]],
+    ] as const) {
+      const { sim, group, yielded } = world({ seed: a.length * 10 + b.length })
+      const [left, right] = [group(a), group(b)]
+      sim.partition(left, right)
+      sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
+      // One of the two knows of the other.
+      const [knowing] = left as [SimNode]
+      sim.network.healAll()
+      sim.command(knowing, { type: 'join', seeds })
+      sim.runUntil(() => sim.agree(a.length + b.length), 20_000, 'one cluster')
+      const smaller = a.length < b.length ? a : b
+      expect(yielded().sort()).toEqual(smaller.map((port) => `n${port}`))
+    }
+  })
+
+  it('nobody of the smaller one works on after the others have gone over', () => {
+    for (let seed = 1; seed <= 10; seed++) {
+      const { sim, group, yielded } = world({ seed })
+      const [left, right] = [group([7000, 7001, 7002, 7003]), group([7004, 7005, 7006, 7007, 7008])]
+      sim.partition(left, right)
+      sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
+      sim.network.healAll()
+      sim.command(left[0] as SimNode, { type: 'join', seeds })
+      sim.runUntil(() => yielded().length > 0, 20_000, 'somebody gives way')
+      sim.runUntil(() => yielded().length === 4, 500, 'all of them do')
+    }
+  })
+
+  it('of two of one size exactly one gives way', () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const { sim, group, yielded } = world({ seed })
+      const [left, right] = [group([7000, 7001]), group([7002, 7003])]
+      sim.partition(left, right)
+      sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
+      sim.network.healAll()
+      sim.command(left[0] as SimNode, { type: 'join', seeds })
+      sim.runUntil(() => sim.agree(4), 20_000, 'one cluster')
+      expect(yielded()).toHaveLength(2)
+    }
+  })
+
+  it('they only tell where one is set up to, and where they are configured differently', () => {
+    for (const [more, why] of [
+      [{ yieldsToOthers: false }, /only/],
+      [{ configuration: ['downing=manual'] }, /configured/],
+    ] as const) {
+      const { sim, group, yielded } = world()
+      const [left, right] = [group([7000, 7001]), group([7002, 7003, 7004], more)]
+      for (const node of left) if ('yieldsToOthers' in more) void node
+      sim.partition(left, right)
+      sim.runUntil(() => formed(left)() && formed(right)(), 20_000, 'two clusters')
+      sim.network.healAll()
+      sim.command(right[0] as SimNode, { type: 'join', seeds })
+      sim.runFor(20_000)
+      if ('configuration' in more) expect(yielded()).toEqual([])
+      const [told] = right[0]!.eventsOf('otherCluster')
+      expect(told?.why).toMatch(why)
+      expect(right[0]!.state.otherClusters.length > 0 || yielded().length > 0).toBe(true)
+    }
+  })
+
+  it('two sides that have removed each other become one after any time', () => {
+    // Removals are forgotten meanwhile.
+    const settings = { joinTimeoutMs: 10_000, tombstoneKeepMs: 12_000 }
+    const { sim, yielded } = world({ seed: 1, downing: unsafeAutoDown({ afterMs: 3000 }), settings })
+    const nodes = sim.form(3)
+    sim.runFor(1000)
+    sim.partition(nodes.slice(0, 1), nodes.slice(1))
+    sim.runFor(60_000)
+    sim.network.healAll()
+    sim.runUntil(() => sim.agree(3), 40_000, 'one cluster')
+    expect(yielded()).toEqual(['n1'])
+  })
+
+  it('two sides that have removed each other become one, too', () => {
+    for (const [size, order] of [
+      [1, 'unsafeAutoDown'],
+      [2, 'unsafeAutoDown'],
+      [2, 'manual'],
+    ] as const) {
+      const downing = order === 'manual' ? manual() : unsafeAutoDown({ afterMs: 3000 })
+      const { sim, yielded } = world({ seed: 5 + size, downing })
+      const nodes = sim.form(5)
+      sim.runFor(1000)
+      const [left, right] = [nodes.slice(0, size), nodes.slice(size)]
+      sim.partition(left, right)
+      sim.runFor(8000)
+      if (order === 'manual')
+        for (const [at, away] of [
+          [left[0], right],
+          [right[0], left],
+        ] as const)
+          for (const { uid } of away) sim.command(at as SimNode, { type: 'down', uid })
+      sim.runFor(12_000)
+      expect(nodes.map((node) => node.state.members.length)).toEqual([
+        ...left.map(() => size),
+        ...right.map(() => 5 - size),
+      ])
+      sim.network.healAll()
+      sim.runUntil(() => sim.agree(5), 40_000, 'one cluster')
+      expect(yielded().sort()).toEqual(left.map((node) => node.nodeId))
+    }
+  })
+})

@@ -1,0 +1,124 @@
+import { expect, it } from 'vitest'
+import { Estrangement } from '../../../src/core/merge/mutual-removal.js'
+import { at, peer, range, Scene, type Setup, uid } from '../scene.js'
+
+function setUp(count: number, lost: number[], setup: Setup = {}) {
+  const s = new Scene(count, setup)
+  const sides = new Estrangement(s.env)
+  for (const n of lost) s.remove(n)
+  const refuse = (...all: number[]) => {
+    for (const n of all) sides.refusedBy(uid(n), at(n))
+  }
+  const outcome = (ms: number) => {
+    s.time(ms)
+    return sides.judge()?.outcome
+  }
+  return { s, sides, refuse, outcome }
+}
+
+it.each([
+  [3, [2, 3], 1, 'yields'],
+  [3, [1], 2, 'waits'],
+  [2, [2], 1, 'waits'],
+  [2, [1], 2, 'yields'],
+])('of %i, without %j, node %i %s after all were called again', (count, lost, self, expected) => {
+  const { s, sides, refuse, outcome } = setUp(count, lost, { self: peer(self) })
+  refuse(...lost)
+  s.add(9)
+  expect(outcome(9999)).toBe('waits')
+  expect(s.did()).toEqual([])
+  expect(sides.nextDeadline()).toBe(10_000)
+  outcome(10_000)
+  refuse(...lost)
+  expect(outcome(12_499)).toBe('waits')
+  expect(s.did()).toEqual(lost.map((n) => `probe ${n}`))
+  expect(sides.nextDeadline()).toBe(12_500)
+  expect(outcome(12_500)).toBe(expected)
+})
+
+it('gives way itself where the other side does not, and is as patient with the next one', () => {
+  const { s, sides, refuse, outcome } = setUp(3, [3])
+  for (const ms of [0, 50_000]) {
+    s.time(ms)
+    refuse(3)
+    outcome(ms + 10_000)
+    refuse(3)
+    expect(outcome(ms + 12_500)).toBe('waits')
+    outcome(ms + 17_499)
+    expect(sides.nextDeadline()).toBe(ms + 17_500)
+    expect(outcome(ms + 17_500)).toBe('waits')
+    refuse(3)
+    expect(outcome(ms + 20_000)).toBe('yields')
+    expect(s.did()).toEqual(['probe 3', 'probe 3'])
+    sides.succeeded(peer(9, 3))
+    expect(sides.judge()).toBeUndefined()
+  }
+})
+
+it('sees a side only where somebody refuses, and answers the second call', () => {
+  const { s, sides, refuse, outcome } = setUp(3, [2, 3])
+  sides.answers(at(2))
+  expect(outcome(0)).toBeUndefined()
+  refuse(2)
+  s.time(500)
+  sides.answers(at(2))
+  sides.answers(at(3))
+  expect(outcome(10_000)).toBe('waits')
+  expect(outcome(12_500)).toBeUndefined()
+  expect(sides.whereabouts()).toEqual([])
+})
+
+it('counts no member, nobody who has left or ended, and nobody who is back', () => {
+  const { s, sides, refuse } = setUp(6, [5, 6])
+  s.move(2, 'down')
+  s.says(2, { exitConfirmed: true })
+  sides.judge()
+  s.remove(2)
+  s.remove(3, 'left')
+  refuse(2, 3)
+  sides.refusedBy(uid(4), at(5))
+  expect(sides.nextDeadline()).toBeUndefined()
+  refuse(5)
+  sides.refusedBy(uid(8), at(6))
+  sides.succeeded(peer(20))
+  sides.succeeded(peer(5))
+  expect(sides.whereabouts()).toEqual([at(5), at(6)])
+  s.add(9, peer(9, 5))
+  expect(sides.addresses()).toEqual([at(6), at(2)])
+  expect(sides.whereabouts()).toEqual([at(6)])
+})
+
+it('looks for the 32 that were lost last', () => {
+  const { s, sides } = setUp(40, range(2, 40))
+  expect(sides.addresses()).toEqual(range(9, 40).map(at))
+  s.forget(10)
+  expect(sides.addresses()).toEqual(range(9, 40).map(at))
+})
+
+it('goes to a strange cluster that refuses it twice, and says so once', () => {
+  const { s, sides, refuse } = setUp(2, [])
+  const step = s.stepper(() => expect(sides.outcast()).toBeUndefined())
+  refuse(8)
+  expect(sides.nextDeadline()).toBe(10_000)
+  expect(step(10_000).did()).toEqual(['probe 8'])
+  step(12_500)
+  refuse(9)
+  expect(step(22_500).did()).toEqual(['probe 9'])
+  refuse(9)
+  s.time(25_000)
+  expect(sides.outcast()).toMatchObject({
+    uid: uid(9),
+    nodeId: '10.0.0.1:9',
+    address: at(9),
+    outcome: 'yields',
+  })
+  step()
+})
+
+it('takes an answer for that of who was removed from there last', () => {
+  const { s, sides } = setUp(3, [3])
+  s.add(4, { address: at(3) })
+  s.remove(4)
+  sides.refusedBy(uid(9), at(3))
+  expect(sides.judge()?.nodeId).toBe('n4')
+})

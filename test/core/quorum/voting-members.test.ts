@@ -1,0 +1,161 @@
+/** Never two sides that go on, whatever happens during a cut; and whoever is enough does. */
+import { describe, expect, it } from 'vitest'
+import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
+import { TestMachines, type TestNode } from '../machines.js'
+
+const names = (nodes: readonly TestNode[]): string => nodes.map((n) => n.self.nodeId).join(' ')
+
+function cluster(size: number, settings: ConstructorParameters<typeof TestMachines>[0] = {}) {
+  const net = new TestMachines(settings)
+  net.form(size)
+  net.runUntil(() => net.nodes.every((n) => n.machine.state().converged), 5000)
+  const group = (...numbers: number[]) => numbers.map((n) => net.nodes[n - 1] as TestNode)
+  const between = (what: 'cut' | 'heal', a: readonly TestNode[], b: readonly TestNode[]) => {
+    for (const x of a) for (const y of b) net[what](x, y)
+  }
+  const living = () => net.nodes.filter((n) => n.alive)
+  /** All that run are one cluster, and know it. */
+  const areOne = () =>
+    living().every(
+      (n) =>
+        names(living()) ===
+        n.machine
+          .state()
+          .members.map((m) => m.nodeId)
+          .join(' '),
+    )
+  return { net, group, between, living, areOne }
+}
+
+describe('of two sides one goes on at most', () => {
+  it('though a second process takes the place of a member behind the cut', () => {
+    const { net, group, between, living, areOne } = cluster(4)
+    const [left, right] = [group(1, 2), group(3, 4)]
+    between('cut', left, right)
+    net.run(1000)
+    const copy = net.start(9, { nodeId: 'n1', seeds: [{ host: '10.0.0.1', port: 1003 }] })
+    between('cut', left, [copy])
+    net.run(20_000)
+    expect(names(living().filter((n) => n !== copy))).toBe('n1 n2')
+    expect(left[0]?.machine.state().members).toHaveLength(2)
+    expect(copy.machine.state().members.some((m) => m.uid === copy.self.uid && m.status === 'up')).toBe(false)
+    expect(areOne() || living().includes(copy)).toBe(true)
+  })
+
+  it('though an operator downs a member of the far side, once and again', () => {
+    const { net, group, between, living, areOne } = cluster(5)
+    const [left, right] = [group(1, 2), group(3, 4, 5)]
+    between('cut', left, right)
+    net.run(1000)
+    const [n1] = left as [TestNode]
+    for (const { self } of right.slice(0, 2)) net.input(n1, { type: 'down', uid: self.uid })
+    expect(n1.events).toContainEqual(
+      expect.objectContaining({ type: 'downingWarning', warning: expect.stringContaining('2 of 5') }),
+    )
+    expect(n1.machine.explain(net.nowMs).downing.notEnough).toEqual({ reached: 2, counted: 5 })
+    net.run(20_000)
+    expect(names(living())).toBe('n3 n4 n5')
+    expect(areOne()).toBe(true)
+  })
+
+  it('though the cut moves after a verdict', () => {
+    const { net, group, between, living, areOne } = cluster(5)
+    between('cut', group(1), group(2, 3, 4, 5))
+    net.run(5050)
+    between('heal', group(1), group(4, 5))
+    between('cut', group(2, 3), group(4, 5))
+    net.run(30_000)
+    expect(living().length === 0 || areOne()).toBe(true)
+  })
+})
+
+describe('whoever is enough goes on', () => {
+  it('once those that are marked have said their last word, also of two, and a second time', () => {
+    const { net, group, living, areOne } = cluster(3)
+    const [n1, n2, n3] = group(1, 2, 3) as [TestNode, TestNode, TestNode]
+    net.input(n3, { type: 'down', uid: n1.self.uid })
+    net.run(1000)
+    expect(names(living())).toBe('n2 n3')
+    expect(areOne()).toBe(true)
+    net.input(n3, { type: 'down', uid: n2.self.uid })
+    net.run(20_000)
+    expect(names(living())).toBe('n3')
+    expect(areOne()).toBe(true)
+  })
+
+  it.each([
+    [3, 'n1'],
+    [5, ''],
+  ])('of %i without both ends of a bad link, who leave the next founding to "%s"', (size, few) => {
+    const { net, group, between, areOne } = cluster(size, { aggregation: 'any' })
+    between('cut', group(2), group(3))
+    net.run(20_000)
+    expect(areOne()).toBe(true)
+    for (const { machine, terminated } of group(2, 3)) {
+      const stayers = machine.fewThatStay().map(({ nodeId }) => nodeId)
+      expect([terminated, stayers.join(' ')]).toEqual(['downed', few])
+    }
+  })
+
+  it('also without a member of two that is sent off in the moment of its arrival', () => {
+    for (let waitMs = 0; waitMs < 10; waitMs++) {
+      const net = new TestMachines({ seeds: [{ host: '10.0.0.1', port: 1009 }] })
+      const first = net.start(9)
+      const lowest = net.start(1)
+      const isUp = ({ machine }: TestNode) =>
+        machine.state().members.filter((m) => m.status === 'up').length === 2
+      net.runUntil(() => isUp(first) && isUp(lowest), 10_000)
+      net.run(waitMs)
+      net.input(first, { type: 'down', uid: lowest.self.uid })
+      net.run(20_000)
+      expect([first.terminated, lowest.terminated]).toEqual([undefined, 'downed'])
+      expect(first.machine.state().members).toHaveLength(1)
+    }
+  })
+
+  it('and by an operator’s word also others, as a cluster of their own', () => {
+    const { net, group, between, living, areOne } = cluster(5)
+    const before = group(1)[0]?.machine.state()
+    for (const node of group(3, 4, 5)) net.kill(node)
+    between('cut', group(1, 2), group(3, 4, 5))
+    net.run(500)
+    net.input(group(2)[0] as TestNode, { type: 'goOnWithout' })
+    net.run(20_000)
+    expect(before?.members).toHaveLength(5)
+    expect(names(living())).toBe('n1 n2')
+    expect(areOne()).toBe(true)
+  })
+})
+
+it('a newcomer that dies before anybody is up keeps nobody waiting', () => {
+  const net = new TestMachines({ minMembers: 4 })
+  const [, n2] = [net.start(1), net.start(2), net.start(3)]
+  net.run(2000)
+  net.kill(n2 as TestNode)
+  net.run(1000)
+  for (const number of [4, 5]) net.start(number)
+  const isUp = (n: TestNode) => n.machine.state().members.filter((m) => m.status === 'up').length === 4
+  net.runUntil(() => net.nodes.filter((n) => n.alive).every(isUp), 5000)
+})
+
+describe('a lease that keeps a note', () => {
+  it('removes nobody before that is written, and ends whoever finds itself in it', () => {
+    const downing = leaseMajorityRule({ stableAfterMs: 5000, acquireDelayMs: 0, releaseAfterMs: 1000 })
+    const { net, group, between } = cluster(3, { downing })
+    const [n1, n2, n3] = group(1, 2, 3) as [TestNode, TestNode, TestNode]
+    between('cut', [n1], [n2, n3])
+    net.runUntil(() => n2.leaseRequests.includes('acquireLease'), 9000)
+    net.input(n2, { type: 'lease', answer: { outcome: 'granted', token: 1, removed: [] } })
+    net.run(100)
+    expect(net.member(n2, n1)?.status).toBe('up')
+    expect(n2.leaseRequests.at(-1)).toBe('noteLease')
+    net.input(n2, { type: 'lease', answer: { outcome: 'noted', removed: [n1.self.uid] } })
+    expect(n2.events).toContainEqual(
+      expect.objectContaining({ type: 'downingDecision', decision: 'downUnreachable' }),
+    )
+    net.run(500)
+    expect(n2.machine.state().members).toHaveLength(2)
+    net.input(n1, { type: 'lease', answer: { outcome: 'granted', token: 2, removed: [n1.self.uid] } })
+    expect(n1.terminated).toBe('downed')
+  })
+})

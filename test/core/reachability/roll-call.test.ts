@@ -1,0 +1,275 @@
+import { expect, it } from 'vitest'
+import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { RollCall } from '../../../src/core/reachability/roll-call.js'
+import { Returns } from '../../../src/core/reachability/stale-observers.js'
+import { numberOf, range, Scene, type Setup, uid } from '../scene.js'
+
+function setUp(count = 5, setup: Setup = {}) {
+  const s = new Scene(count, setup)
+  const calls = new RollCall(s.env, { isLinked: (to) => to !== uid(5), returns: new Returns(s.env) })
+  const step = s.stepper(() => calls.attend())
+  step()
+  const unheard = (ms: number) => {
+    step(ms)
+    return [...calls.unheard()].map(numberOf)
+  }
+  return { s, calls, step, unheard, newest: (ms?: number) => step(ms).state.ownPresence.rollCall }
+}
+
+it('counts the time from the oldest call that is owed, three times as long for whom nobody accuses', () => {
+  const { s, calls, step, unheard } = setUp()
+  s.says(2, { rollCall: 1 })
+  s.accuses(2, [3])
+  step()
+  s.says(2, { rollCall: 2 })
+  s.says(5, { rollCall: 1 })
+  step(400)
+  expect([999, 1000, 2999, 3000].map(unheard)).toEqual([[], [3], [3], [3, 4]])
+  expect(calls.unheard()).toBe(calls.unheard())
+  expect(calls.nextDeadline()).toBe(3400)
+  s.says(3, { rollCall: 2 })
+  expect(unheard(3400)).toEqual([4, 5])
+  s.remove(4)
+  s.add(6)
+  expect([3400, 6400].map(unheard)).toEqual([[5], [5, 6]])
+})
+
+it.each([
+  [1, 3, 'unreachable', 3],
+  [3, 2, 'unreachable', 3],
+  [3, 4, 'unreachable', 1],
+  [3, 2, 'stalled', 0],
+  [1, 3, 'stalled', 0],
+] as const)('where %i holds %i for %s, %i are unheard after one time', (by, subject, status, count) => {
+  const { s, step, unheard } = setUp()
+  s.says(2, { rollCall: 1 })
+  s.accuses(by, [subject], status)
+  step()
+  expect(unheard(1000)).toHaveLength(count)
+})
+
+it('puts a call once to those that are linked, at half of its time', () => {
+  const { s, calls, step } = setUp()
+  s.env.told = new Map([[uid(4), 'unreachable']])
+  s.says(2, { rollCall: 1 })
+  step()
+  expect([step(499).did(), calls.isAnswering(uid(3)), calls.nextDeadline()]).toEqual([[], true, 500])
+  expect([step(500).did(), calls.isAnswering(uid(3)), calls.nextDeadline()]).toEqual([
+    ['digest 3'],
+    false,
+    1000,
+  ])
+  expect([step(999).did(), calls.isOpen()]).toEqual([[], true])
+  step(1000)
+  expect(calls.isOpen()).toBe(false)
+  calls.excuse(200)
+  expect(calls.nextDeadline()).toBe(1200)
+  calls.excuse(9000)
+  expect(calls.nextDeadline()).toBe(1500)
+  s.misses([3, 4], [5])
+  expect(calls.isOpen()).toBe(false)
+})
+
+it.each([
+  ['silence', 20],
+  ['stall', 100],
+  ['gone', 200],
+] as const)('after a call waits for %s until %i, and calls once', (cause, ms) => {
+  const { s, calls, step, newest } = setUp()
+  expect(calls.open('silence', 1)).toBe(1)
+  s.says(2, { rollCall: 1 })
+  step()
+  expect([calls.open('gone', 1), calls.open(cause, 1), calls.open('gone', 1), calls.nextDeadline()]).toEqual([
+    1,
+    1,
+    1,
+    ms,
+  ])
+  expect([ms - 1, ms, 900].map(newest)).toEqual([1, 2, 2])
+})
+
+it.each([
+  [99, 2],
+  [100, 1],
+])('takes a call of another for its own unless it comes too soon: %i', (ms, expected) => {
+  const { s, calls, step, newest } = setUp()
+  calls.open('gone', 1)
+  s.says(2, { rollCall: 1 })
+  step(ms)
+  expect([199, 200].map(newest)).toEqual([1, expected])
+})
+
+it('keeps its distance from a call that comes while it waits', () => {
+  const { s, calls, step } = setUp()
+  s.says(2, { rollCall: 1 })
+  step()
+  calls.open('silence', 1)
+  s.says(2, { rollCall: 2 })
+  step(10)
+  expect(calls.nextDeadline()).toBe(30)
+})
+
+it('does not wait where a second one is suspected', () => {
+  const { s, calls, newest } = setUp()
+  s.accuses(2, [3])
+  expect([calls.open('gone', 1), newest()]).toEqual([0, 0])
+  s.accuses(5, [3, 4])
+  expect([calls.open('gone', 1), newest()]).toEqual([1, 1])
+  s.env.told = new Map([[uid(4), 'unreachable']])
+  s.accuses(4, [2], 'stalled')
+  expect([...calls.suspects()]).toEqual([[uid(3), 2]])
+})
+
+it('calls in a large cluster only where somebody may be hidden', () => {
+  const { s, calls, step, newest } = setUp(40)
+  expect(setUp(11).calls.open('silence', 1)).toBe(1)
+  step(399)
+  expect(calls.open('silence', 5)).toBe(0)
+  step(400)
+  expect([4, 5].map((n) => calls.open('silence', n))).toEqual([0, 1])
+  calls.open('gone', 5)
+  expect([newest(600), calls.nextDeadline()]).toEqual([0, undefined])
+  s.accuses(2, [1])
+  s.accuses(1, [3])
+  expect([newest(), calls.nextDeadline()]).toEqual([0, undefined])
+  s.accuses(2, range(3, 17))
+  expect(calls.open('silence', 1)).toBe(0)
+  s.accuses(2, range(3, 18))
+  expect(calls.open('silence', 1)).toBe(1)
+})
+
+it('challenges an accuser once for each accusation that is not taken back at once', () => {
+  const { s, calls, step, newest } = setUp()
+  s.accuses(2, [1])
+  step()
+  expect(calls.nextDeadline()).toBe(200)
+  s.accuses(2, [])
+  step(100)
+  expect(calls.nextDeadline()).toBeUndefined()
+  s.accuses(2, [1])
+  expect([300, 499, 500].map(newest)).toEqual([0, 0, 256])
+  s.accuses(3, [1])
+  expect([600, 800, 900, 2000].map(newest)).toEqual([256, 512, 512, 512])
+  s.accuses(2, [])
+  s.accuses(3, [])
+  step()
+  s.accuses(2, [1])
+  expect([3000, 3200].map(newest)).toEqual([512, 768])
+})
+
+it('challenges nobody who is down, or not heard', () => {
+  const { s, newest } = setUp()
+  s.move(2, 'down')
+  s.accuses(1, [3])
+  s.misses([4])
+  for (const n of [2, 3, 4]) s.accuses(n, [1])
+  expect([0, 200].map(newest)).toEqual([0, 0])
+  s.misses([4], [], [])
+  expect([200, 400].map(newest)).toEqual([0, 256])
+})
+
+it('doubts whom it does not hear less and less often, and anew for another one or another time', () => {
+  const { s, calls, step, newest } = setUp()
+  s.accuses(1, [2])
+  step()
+  expect(calls.nextDeadline()).toBe(2000)
+  for (const [n, seconds] of [2, 6, 14, 30, 62, 122, 182].entries())
+    expect([seconds * 1000 - 1, seconds * 1000].map(newest)).toEqual([n, n + 1])
+  s.accuses(1, [2, 3])
+  expect([190_000, 192_000].map(newest)).toEqual([7, 8])
+  s.misses([2])
+  s.remove(3)
+  expect([newest(200_000), calls.nextDeadline()]).toEqual([8, undefined])
+})
+
+it('doubts nobody under any', () => {
+  const { s, newest } = setUp(5, { aggregation: 'any' })
+  s.accuses(1, [2])
+  expect([0, 2000].map(newest)).toEqual([0, 0])
+})
+
+it.each([
+  [20, [3], 1],
+  [20, [3, 4], 18],
+  [31, [3], 1],
+])('among %i, missing %j itself, has %i unheard after one time', (count, missed, expected) => {
+  const { s, step, unheard } = setUp(count)
+  s.says(2, { rollCall: 1 })
+  s.accuses(1, missed)
+  step()
+  expect(unheard(1000)).toHaveLength(expected)
+})
+
+it('asks a member again in the next call', () => {
+  const { s, step } = setUp(3)
+  for (const rollCall of [1, 2]) {
+    s.says(2, { rollCall })
+    s.says(3, { rollCall: rollCall - 1 })
+    step()
+    expect(step(rollCall * 500).did()).toEqual(['digest 3'])
+  }
+})
+
+it.each([
+  [31, 1],
+  [32, 0],
+])('among %i members stalled loops open %i calls', (count, opened) => {
+  const { calls, step } = setUp(count)
+  step(60_000)
+  expect([calls.open('stall', 10), calls.open('silence', 10)]).toEqual([opened, 1])
+})
+
+it.each([
+  [31, 1000, 3000],
+  [32, 7000, 11_000],
+])(
+  'among %i members a node that is late by a second waits %i ms for the accused, and %i ms for others',
+  (count, accusedMs, ms) => {
+    const { s, step, unheard } = setUp(count, { downing: manual() })
+    s.says(2, { rollCall: 1 })
+    s.accuses(2, [3])
+    step()
+    s.env.worstLagMs = 1000
+    expect([accusedMs - 1, accusedMs, ms - 1].map(unheard)).toEqual([[], [3], [3]])
+    expect(unheard(ms)).toHaveLength(count - 2)
+  },
+)
+
+/** Of forty all have answered but 3, whose observers miss it, and the `late` ones. */
+function setUpAnswered(late: readonly number[], setup: Setup = { downing: manual() }) {
+  const scene = setUp(40, setup)
+  const { s, step } = scene
+  for (const n of range(2, 40)) if (n !== 3 && !late.includes(n)) s.says(n, { rollCall: 1 })
+  for (const observer of s.env.overlay.observersOf(uid(3))) s.accuses(numberOf(observer), [3])
+  step()
+  return scene
+}
+
+it('gives up among many whom nobody hears, and does not take it back when its own turns come late', () => {
+  const { s, calls, unheard } = setUpAnswered([])
+  expect(calls.nextPulseMs()).toBe(250)
+  expect([1040, 1042].map(unheard)).toEqual([[], [3]])
+  s.env.worstLagMs = 500
+  expect(unheard(1200)).toEqual([3])
+  expect(calls.nextPulseMs()).toBeUndefined()
+})
+
+it('waits among many while an answer is under way, and for one more time after the last', () => {
+  const { s, unheard } = setUpAnswered([4])
+  expect(unheard(2500)).toEqual([])
+  s.says(4, { rollCall: 1 })
+  expect([2500, 3540, 3542].map(unheard)).toEqual([[], [], [3]])
+})
+
+it('waits among many for a quarter of the shortest time of the strategy more at most', () => {
+  const { unheard } = setUpAnswered([4], { downing: keepMajority({ downRemovalMarginMs: 6000 }) })
+  expect([2499, 2500].map(unheard)).toEqual([[], [3]])
+})
+
+it('does not raise among many a call that it hears of in the turn in which it suspects somebody', () => {
+  const { s, calls, step } = setUp(40)
+  step(60_000)
+  s.says(2, { rollCall: 1 })
+  expect(calls.open('silence', 10)).toBe(1)
+})

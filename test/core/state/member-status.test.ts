@@ -1,0 +1,208 @@
+import { expect, it } from 'vitest'
+import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { Joining } from '../../../src/core/join/joining.js'
+import { goOnWithout, whatItTakes } from '../../../src/core/merge/force-new-cluster.js'
+import { sameView } from '../../../src/core/quorum/voting-members.js'
+import { givesWay, isSameCluster, mergeLineages } from '../../../src/core/state/lineage.js'
+import { delta, entry, numberOf, peer, range, Scene, uid } from '../scene.js'
+
+const isEnough = (s: Scene, ...reached: number[]) =>
+  s.env.agreement.isEnough((of) => reached.includes(numberOf(of)))
+const counted = (s: Scene) => s.env.agreement.counted().map((m) => numberOf(m.uid))
+
+it('asks for a quorum of all and of the settled, beside an older release of all only', () => {
+  const s = new Scene(3)
+  s.add(4)
+  s.add(5)
+  s.says(3, {})
+  expect([isEnough(s, 1, 2), isEnough(s, 1, 4, 5), isEnough(s, 1, 2, 4), s.env.agreement.isSettled]).toEqual([
+    false,
+    false,
+    true,
+    false,
+  ])
+  s.says(2, { reportNumber: 1 })
+  expect([isEnough(s, 1, 4, 5), s.env.agreement.isSettled]).toEqual([true, true])
+})
+
+it('counts whom a strategy has removed until all know, each time', () => {
+  const s = new Scene(7)
+  const { agreement } = s.env
+  const removed = () => agreement.recentlyRemoved().map((m) => numberOf(m.uid))
+  const down = (n: number) => s.move(n, 'removed', { cause: 'downed', downReason: 'strategy' })
+  down(7)
+  expect(removed()).toEqual([])
+  new Joining(s.env).enter()
+  s.admit(8)
+  s.remove(6)
+  for (const n of [4, 5, 8]) down(n)
+  expect([removed(), isEnough(s, 1, 2)]).toEqual([[4, 5], false])
+  s.add(9, peer(9, 5))
+  expect(removed()).toEqual([4])
+  agreement.noteConverged()
+  expect(removed()).toEqual([])
+})
+
+it.each([
+  ['at its address', 1, false, true],
+  ['elsewhere', 9, false, false],
+  ['elsewhere, after a proven restart', 9, true, true],
+])('a removed member that has spoken as a newcomer %s', (_, place, isProven, isOnThisSide) => {
+  const s = new Scene(3, { self: peer(2) })
+  s.env.agreement.noteConverged()
+  if (isProven) s.env.agreement.noteRestart(uid(1))
+  s.move(1, 'removed', { cause: 'downed', downReason: 'replaced' })
+  s.admit(4, peer(4, 1, place))
+  expect(isEnough(s, 2)).toBe(false)
+  s.says(4, {})
+  expect(isEnough(s, 2)).toBe(isOnThisSide)
+  s.remove(4)
+  expect(isEnough(s, 2)).toBe(false)
+})
+
+it('remembers of which removals it has told a leader', () => {
+  const s = new Scene(5)
+  const { agreement } = s.env
+  const told = () => agreement.rememberedRemoved().map(({ isRemoved }) => isRemoved === true)
+  const removal = { cause: 'downed', downReason: 'strategy' } as const
+  agreement.noteConverged()
+  s.state.putPresence({ ...s.state.ownPresence, cut: 1 })
+  s.move(4, 'removed', removal)
+  s.state.merge(delta({ members: [entry(5, { status: 'removed', ...removal, origin: uid(2) })] }), uid(2))
+  expect(told()).toEqual([false, true])
+  s.state.putPresence({ ...s.state.ownPresence, reportNumber: 2, reportLeader: uid(2) })
+  expect(told()).toEqual([true, true])
+})
+
+it('counts nobody whom the holder of a lease has downed', () => {
+  const s = new Scene(3, { downing: leaseMajorityRule() })
+  s.env.agreement.noteConverged()
+  s.move(2, 'down', { downReason: 'strategy' })
+  s.move(3, 'down', { downReason: 'operator' })
+  expect(counted(s)).toEqual([1, 3])
+  s.remove(2)
+  expect(s.env.agreement.recentlyRemoved()).toEqual([])
+})
+
+it.each([
+  ['strategy', 'itself', 5],
+  ['strategy', 'one that is down', 5],
+  ['strategy', 'one that goes on', 2],
+  ['operator', 'itself', 2],
+  ['replaced', 'one that goes on', 5],
+] as const)('where most have ended, each marked (%s) by %s, counts %i', (downReason, by, count) => {
+  const s = new Scene(5)
+  for (const n of [3, 4, 5]) {
+    const origin = uid({ itself: n, 'one that is down': 3, 'one that goes on': 2 }[by])
+    s.state.merge(delta({ members: [entry(n, { status: 'down', downReason, origin })] }), uid(2))
+    s.says(n, { exitConfirmed: true })
+  }
+  expect(counted(s)).toHaveLength(count)
+  expect(s.env.living().filter((m) => s.env.agreement.counts(m))).toHaveLength(count)
+})
+
+it.each([
+  [5, false],
+  [4, true],
+])('of %i, with those that have ended and one missing, two go on: %s', (count, expected) => {
+  const s = new Scene(count)
+  for (const n of range(4, count)) {
+    s.move(n, 'down')
+    s.says(n, { exitConfirmed: true })
+  }
+  expect([counted(s), isEnough(s, 2, 3)]).toEqual([[1, 2, 3], expected])
+})
+
+it('takes a strategy that fails for one that does not say, but goes on by none without the founder', () => {
+  const downing = {
+    ...manual(),
+    isEnough: (): boolean => {
+      throw new Error('broken')
+    },
+  }
+  expect(isEnough(new Scene(3, { downing }), 1)).toBe(true)
+  const s = new Scene(0, { downing })
+  s.admit(1)
+  expect([isEnough(s), isEnough(s, 1)]).toEqual([false, true])
+})
+
+it('has another view for each step that changes who counts, and none for the rest', () => {
+  const s = new Scene(2)
+  const views = [s.env.agreement.view()]
+  for (const change of [
+    () => s.admit(3),
+    () => s.move(3, 'weaklyUp'),
+    () => s.move(3, 'up'),
+    () => s.move(3, 'leaving'),
+    () => s.move(3, 'exiting'),
+    () => s.says(3, { exitConfirmed: true }),
+    () => s.move(3, 'down'),
+    () => s.says(3, { exitConfirmed: false }),
+    () => s.remove(3, 'left'),
+    () => s.state.merge(delta({ members: [entry(3, { status: 'removed', cause: 'downed' })] }), uid(2)),
+    () => s.state.raiseFloor(uid(3)),
+  ]) {
+    change()
+    views.push(s.env.agreement.view())
+  }
+  expect(views.map((view) => views.findIndex((other) => sameView(view, other)))).toEqual([
+    0, 0, 0, 3, 3, 3, 6, 7, 8, 9, 10, 0,
+  ])
+  expect(views[1]).toBe(views[0])
+  expect(new Scene(0).env.agreement.view()).toEqual({ high: 0, low: 1 })
+})
+
+it('goes on by order without those that are down or out of reach, as a new lineage each time', () => {
+  const s = new Scene(5)
+  goOnWithout(s.env)
+  expect([s.state.lineage, whatItTakes(s.env, 'n2')]).toEqual([undefined, undefined])
+  s.move(2, 'down')
+  goOnWithout(s.env)
+  s.misses([1, 3], [4])
+  goOnWithout(s.env)
+  expect([counted(s), s.state.lineage]).toEqual([[1, 4, 5], { generation: 2, founder: uid(1), peak: 3 }])
+  expect(s.state.members.get(uid(3))).toMatchObject({ cause: 'downed', downReason: 'operator' })
+  s.remove(1)
+  s.misses([4])
+  goOnWithout(s.env)
+  expect(s.status(4)).toBe('up')
+})
+
+it('orders lineages alike from both sides', () => {
+  const of = (generation: number, founder: number, peak: number) => ({
+    generation,
+    founder: uid(founder),
+    peak,
+  })
+  for (const [a, b] of [
+    [of(1, 2, 1), of(0, 1, 9)],
+    [of(0, 1, 1), of(0, 2, 9)],
+    [of(0, 1, 2), of(0, 1, 1)],
+    [of(0, 1, 1), undefined],
+  ])
+    expect([mergeLineages(a, b), mergeLineages(b, a)]).toEqual([a, a])
+  for (const [a, b] of [
+    [of(1, 1, 1), of(0, 2, 2)],
+    [of(0, 2, 1), of(0, 1, 1)],
+    [of(0, 1, 1), of(1, 1, 1)],
+  ] as const)
+    expect([givesWay(a, b), givesWay(b, a), isSameCluster(a, b)]).toEqual([true, false, false])
+})
+
+it('counts as first members those that are coming in and reachable, of each role', () => {
+  const s = new Scene(1, { minMembers: 2, minMembersByRole: { a: 1, b: 1 } })
+  const roles = ['a', 'b']
+  s.misses([3])
+  expect(
+    [
+      entry(2, { roles, status: 'weaklyUp' }),
+      entry(2, { roles: ['a'] }),
+      entry(3, { roles }),
+      entry(2, { roles, status: 'leaving' }),
+    ].map((m) => s.env.isEnough([entry(1), m])),
+  ).toEqual([true, false, false, false])
+  expect(s.env.formed).toBe(true)
+  s.forget(1)
+  expect(s.env.formed).toBe(true)
+})

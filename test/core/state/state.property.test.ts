@@ -1,0 +1,226 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { NO_UID } from '../../../src/core/model/address.js'
+import type { Delta } from '../../../src/core/model/model.js'
+import { statusRank } from '../../../src/core/state/entry-order.js'
+import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
+import { isPlausible } from '../../../src/core/state/validate-delta.js'
+import { act, answer, blank, exchange, history, merged, picture, play, UIDS, uid } from '../histories.js'
+
+const EMPTY: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
+
+/** How new what is known of each member is: its rows, presence, metadata and broadcasts. */
+function wordsOf(state: ReplicatedState): ReadonlyMap<string, readonly number[]> {
+  const { rows, presences, metadata, broadcasts } = state
+  const seqs = (id: string) => [rows, presences, metadata, broadcasts].map((map) => map.get(id)?.seq ?? 0)
+  return new Map(UIDS.map((id) => [id, seqs(id)]))
+}
+
+describe('replicated state', () => {
+  it('merges commutatively, associatively and idempotently', () => {
+    fc.assert(
+      fc.property(history, (actions) => {
+        const [a, b, c] = play(actions).map((s) => s.whole()) as [Delta, Delta, Delta, Delta]
+        expect(merged(a, b)).toEqual(merged(b, a))
+        expect(merged(a, b, c)).toEqual(merged(c, a, b))
+        expect(merged(a, b, a, b)).toEqual(merged(a, b))
+      }),
+    )
+  })
+
+  it('is monotone: no status falls, no tombstone returns, no sequence sinks', () => {
+    fc.assert(
+      fc.property(history, (actions) => {
+        const states = UIDS.map((self) => new ReplicatedState(self))
+        for (const [at, what] of actions) {
+          const touched = states[what.do === 'tell' ? what.to : at] as ReplicatedState
+          const members = new Map(touched.members)
+          const vector = new Map(touched.vector)
+          const words = wordsOf(touched)
+          act(states, at, what)
+          for (const [id, seqs] of words) {
+            const now = wordsOf(touched).get(id) ?? []
+            if (touched.living(id) === undefined) continue
+            for (const [i, seq] of seqs.entries()) expect(now[i]).toBeGreaterThanOrEqual(seq)
+          }
+          for (const [id, before] of members) {
+            const after = touched.members.get(id)
+            expect(after).toBeDefined()
+            if (after === undefined) return
+            expect(statusRank(after.status)).toBeGreaterThanOrEqual(statusRank(before.status))
+            if (before.cause === 'downed') expect(after.cause).toBe('downed')
+          }
+          for (const [origin, seq] of vector)
+            expect(touched.vector.get(origin) ?? 0).toBeGreaterThanOrEqual(seq)
+        }
+      }),
+    )
+  })
+
+  it('converges to one state by exchanging what vectors say is missing, and then digests agree', () => {
+    fc.assert(
+      fc.property(history, (actions) => {
+        const states = play(actions)
+        exchange(states)
+        const pictures = states.map(picture)
+        for (const other of pictures) expect(other).toEqual(pictures[0])
+      }),
+    )
+  })
+
+  it('converges too when what was told comes late, out of order, twice or never', () => {
+    const delivered = fc.array(fc.nat(), { maxLength: 60 })
+    fc.assert(
+      fc.property(history, delivered, (actions, picks) => {
+        const states = play([])
+        const letters: { to: ReplicatedState; delta: Delta }[] = []
+        for (const [at, what] of actions) {
+          const [from, to] = [states[at], states[what.do === 'tell' ? what.to : at]]
+          if (from === undefined || to === undefined) continue
+          if (what.do === 'tell') letters.push({ to, delta: answer(from, to) })
+          else act(states, at, what)
+        }
+        for (const pick of picks) {
+          const letter = letters[pick % Math.max(1, letters.length)]
+          letter?.to.merge(letter.delta, uid(0))
+        }
+        exchange(states)
+        const pictures = states.map(picture)
+        for (const other of pictures) expect(other).toEqual(pictures[0])
+      }),
+    )
+  })
+
+  it('makes only plausible deltas, whole or since a cursor', () => {
+    fc.assert(
+      fc.property(history, fc.nat(3), fc.nat(3), (actions, from, to) => {
+        const states = play(actions)
+        const [a, b] = [states[from], states[to]] as [ReplicatedState, ReplicatedState]
+        expect(isPlausible(b, a.deltaFor(b.vector))).toBe(true)
+        expect(isPlausible(b, a.whole())).toBe(true)
+      }),
+    )
+  })
+
+  it('tells by cursor exactly what came after it', () => {
+    fc.assert(
+      fc.property(history, history, (before, after) => {
+        const states = play(before)
+        const [source] = states as [ReplicatedState]
+        const copy = blank()
+        copy.merge(source.whole(), source.self)
+        const cursor = source.log.end
+        for (const [at, what] of after) act(states, at, what)
+        const delta = source.deltaSince(cursor, NO_UID)
+        if (delta !== undefined) copy.merge(delta, source.self)
+        expect({ ...(picture(copy) as object) }).toEqual(picture(source))
+      }),
+    )
+  })
+})
+
+describe('the order of learning', () => {
+  it('tells no neighbour what that one has told, be it first or later, until it is overtaken', () => {
+    const [author, state] = play([
+      [0, { do: 'add', subject: 0 }],
+      [0, { do: 'presence', rollCall: 1, cut: 0 }],
+    ]) as [ReplicatedState, ReplicatedState]
+    for (const neighbour of ['first', 'later']) state.merge(author.whole(), neighbour)
+    for (const neighbour of ['first', 'later']) expect(state.deltaSince(0, neighbour)).toBeUndefined()
+    expect(state.deltaSince(0, 'other')?.presences).toHaveLength(1)
+    act([author], 0, { do: 'presence', rollCall: 2, cut: 0 })
+    state.merge(author.whole(), 'later')
+    expect(state.deltaSince(0, 'first')?.presences).toHaveLength(1)
+    expect(state.deltaSince(0, 'later')).toBeUndefined()
+  })
+
+  it('remembers who knows what of any number of neighbours over time', () => {
+    const [author, state] = play([[0, { do: 'add', subject: 0 }]]) as [ReplicatedState, ReplicatedState]
+    for (let i = 0; i < 100; i++) {
+      state.merge(author.whole(), `neighbour ${i}`)
+      expect(state.deltaSince(0, `neighbour ${i}`)).toBeUndefined()
+    }
+  })
+})
+
+describe('plausibility', () => {
+  const base = (): ReplicatedState => {
+    const state = new ReplicatedState(UIDS[0] as string)
+    state.addMember({
+      uid: uid(0),
+      nodeId: 'n0',
+      address: { host: 'h', port: 1 },
+      roles: [],
+      appVersion: '',
+      status: 'up',
+      upNumber: 1,
+      cause: 'none',
+      downReason: 'none',
+    })
+    return state
+  }
+  const entry = {
+    uid: uid(1),
+    nodeId: 'n1',
+    address: { host: 'h', port: 2 },
+    roles: [],
+    appVersion: '',
+    status: 'up' as const,
+    upNumber: 2,
+    cause: 'none' as const,
+    downReason: 'none' as const,
+    origin: uid(1),
+    seq: 1,
+  }
+  const nothing: Delta = { ...EMPTY, vector: [[uid(1), 1]] }
+
+  it.each<[string, Delta]>([
+    ['a removal without a cause', { ...nothing, members: [{ ...entry, status: 'removed' }] }],
+    ['a cause without a removal', { ...nothing, members: [{ ...entry, cause: 'downed' }] }],
+    ['a stamp beyond the bound', { ...nothing, members: [{ ...entry, seq: 2 ** 31 + 1 }] }],
+    [
+      'a stamp of ours that we never made',
+      { ...nothing, members: [{ ...entry, origin: uid(0), seq: 99 }], vector: [[uid(0), 99]] },
+    ],
+    ['a sequence beyond the bound', { ...nothing, vector: [[uid(1), 2 ** 31 + 1]] }],
+    ['an incarnation that moves', { ...nothing, members: [{ ...entry, uid: uid(0), nodeId: 'n0' }] }],
+    ['an incarnation that changes its node', { ...nothing, members: [{ ...entry, uid: uid(0) }] }],
+    [
+      'an observer that accuses itself',
+      {
+        ...nothing,
+        rows: [
+          {
+            observer: uid(1),
+            seq: 1,
+            rollCall: 0,
+            rows: [{ subject: uid(1), status: 'stalled', quarantine: 'none' }],
+          },
+        ],
+      },
+    ],
+    ['an entry without an origin', { ...nothing, members: [{ ...entry, origin: NO_UID }] }],
+  ])('rejects %s', (_, delta) => {
+    expect(isPlausible(base(), delta)).toBe(false)
+  })
+
+  it('accepts the same entry when it is sound', () => {
+    expect(isPlausible(base(), { ...nothing, members: [entry] })).toBe(true)
+  })
+
+  it('never lets others move our own sequence', () => {
+    const state = base()
+    state.merge(
+      {
+        ...nothing,
+        vector: [
+          [uid(0), 99],
+          [uid(1), 1],
+        ],
+      },
+      uid(1),
+    )
+    expect(state.vector.get(uid(0))).toBe(2)
+    expect(state.vector.get(uid(1))).toBe(1)
+  })
+})

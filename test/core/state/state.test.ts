@@ -1,0 +1,292 @@
+import { expect, it } from 'vitest'
+import { rosterOf } from '../../../src/core/collections/uid-index.js'
+import { Shorthand } from '../../../src/core/gossip/committed-summary.js'
+import { placesOf } from '../../../src/core/gossip/gossip-peers.js'
+import {
+  addressKey,
+  isUid,
+  lastUidOf,
+  makeUid,
+  NO_UID,
+  parseAddress,
+} from '../../../src/core/model/address.js'
+import { digestOf } from '../../../src/core/model/config-check.js'
+import type { MemberEntry, PresenceEntry } from '../../../src/core/model/model.js'
+import { compareMemberEntries } from '../../../src/core/state/entry-order.js'
+import { Newest } from '../../../src/core/state/high-water-marks.js'
+import { checkInvariants } from '../../../src/core/state/invariants.js'
+import { isPlausible } from '../../../src/core/state/validate-delta.js'
+import { at, delta, entry, numberOf, peer, presence, range, Scene, uid } from '../scene.js'
+
+const wordsOf = (n: number, seq = 5) => ({
+  rows: [{ observer: uid(n), seq, rollCall: 4, rows: [] }],
+  presences: [presence(n, { seq, cut: 3, shuttingDown: true })],
+  metadata: [{ uid: uid(n), seq, metadata: [] }],
+  broadcasts: [{ uid: uid(n), seq, sent: 0, broadcasts: [] }],
+})
+
+it('keeps nothing of a removed member but its tombstone and its stamp, and then not even these', () => {
+  const s = new Scene(2)
+  const { state } = s
+  state.merge(delta(wordsOf(2)), uid(2))
+  expect(state.newest).toMatchObject({ rollCall: 4, shuttingDown: true })
+  const { rowsVersion } = state
+  s.remove(2)
+  state.merge(delta(wordsOf(2)), uid(2))
+  for (const told of [state.whole(), state.deltaSince(0, uid(9))]) {
+    expect(told).toMatchObject({
+      rows: [],
+      presences: [{ uid: uid(1) }],
+      metadata: [],
+      broadcasts: [],
+      settled: [uid(1)],
+    })
+    expect(told?.vector).toContainEqual([uid(2), 5])
+  }
+  expect([state.newest, state.rowsVersion, state.presences.seqOf(uid(2)), state.settled.size]).toEqual([
+    new Newest(),
+    rowsVersion + 1,
+    0,
+    1,
+  ])
+  const { version } = state
+  state.forget(uid(2))
+  state.raiseFloor(uid(2))
+  state.raiseFloor(uid(2))
+  state.forget(uid(1))
+  expect(state.members.size).toBe(2)
+  state.forget(uid(2))
+  expect(state.version).toBe(version + 2)
+  state.merge(delta({ members: [entry(2)], vector: [[uid(2), 9]] }), uid(3))
+  expect([state.seats.count, state.vector.size, state.knows(uid(2), 99), state.knows(uid(1), 99)]).toEqual([
+    1,
+    1,
+    true,
+    false,
+  ])
+})
+
+it('finds the newest again among those that remain', () => {
+  const s = new Scene(4)
+  s.state.merge(delta(wordsOf(2)), uid(4))
+  s.says(3, { reportNumber: 3, reportLeader: uid(1) })
+  s.report(2)
+  expect(s.state.newestCutFrom).toBe(uid(4))
+  expect(s.state.newest.reported.leader).toBe(uid(2))
+  s.remove(4)
+  expect(s.state.newest).toMatchObject({ rollCall: 4, cut: { number: 3 } })
+})
+
+it.each<[Partial<PresenceEntry>, boolean]>([
+  [{ rollCall: 1, reportNumber: 1 }, false],
+  [{ rollCall: 2 }, true],
+  [{ cut: 1 }, true],
+  [{ exitConfirmed: true }, true],
+  [{ shuttingDown: true }, true],
+  [{ floor: uid(0) }, true],
+])('takes %o for urgent: %s', (words, isUrgent) => {
+  const s = new Scene(3)
+  s.says(3, { rollCall: 1 })
+  s.says(2, {})
+  s.says(2, words)
+  expect(s.state.log.urgentEnd === s.state.log.end).toBe(isUrgent)
+})
+
+it('tells no neighbour what it has told too, and no stamp that an entry carries', () => {
+  const s = new Scene(3)
+  const { end } = s.state.log
+  const news = delta({ ...wordsOf(2), members: [entry(4)], settled: [uid(4)] })
+  s.state.merge(delta({ vector: [[uid(2), 3]] }), uid(2))
+  s.state.merge(news, uid(2))
+  s.state.merge(news, uid(3))
+  expect([s.state.deltaSince(end, uid(3)), s.state.deltaSince(end, uid(4))]).toEqual([undefined, news])
+})
+
+it('tells who is settled to whoever lacks the word that said so', () => {
+  const s = new Scene(2)
+  const { state } = s
+  const knowledge = []
+  for (const n of [3, 4, 5]) s.add(n)
+  knowledge.push(new Map(state.vector))
+  state.settle([uid(3)])
+  state.putPresence(state.ownPresence)
+  knowledge.push(new Map(state.vector))
+  state.merge(delta({ presences: [presence(2, { cut: 1 })], settled: [uid(4)] }), uid(2))
+  state.merge(delta({ settled: [uid(5), uid(9)] }), uid(2))
+  knowledge.push(new Map(state.vector))
+  expect(knowledge.map((known) => state.deltaFor(known).settled?.map(numberOf))).toEqual([
+    [3, 4, 5],
+    [4, 5],
+    undefined,
+  ])
+})
+
+it('settles, for everybody, whom one has marked as a newcomer and another has brought up', () => {
+  const s = new Scene(2)
+  s.admit(3, { status: 'down' })
+  s.add(4)
+  s.admit(5)
+  s.add(6)
+  s.state.merge(
+    delta({
+      members: [entry(3), entry(4, { status: 'down', upNumber: 0 }), entry(5), entry(6, { status: 'down' })],
+    }),
+    uid(2),
+  )
+  expect(s.state.deltaFor(s.state.vector).settled).toEqual([uid(3), uid(4)])
+})
+
+it('buries only whom a neighbour has known, and forgotten', () => {
+  const s = new Scene(1)
+  s.add(2)
+  s.add(5)
+  const known = new Map([[uid(1), s.state.vector.get(uid(1)) ?? 0]])
+  s.add(3)
+  s.state.merge(delta({ members: [entry(4, { origin: uid(5) }), entry(0)] }), uid(5))
+  s.state.buryForgotten(known, uid(4))
+  expect(s.env.living().map((m) => numberOf(m.uid))).toEqual([1, 3, 4, 5])
+})
+
+it('speaks in its vector of itself, of who has spoken, and of all up to the floor', () => {
+  const s = new Scene(0, { self: peer(5) })
+  s.state.merge(delta({ members: range(1, 5).map((n) => entry(n, { origin: uid(4) })) }), uid(4))
+  s.state.raiseFloor(uid(2))
+  expect(s.state.spokenVector().map(([of]) => numberOf(of))).toEqual([1, 2, 4, 5])
+})
+
+it('keeps the first word on where to go, and the first reason for a status', () => {
+  const s = new Scene(2)
+  s.state.agreement()
+  for (const n of [8, 9]) s.state.merge(delta({ yieldsTo: [at(n)] }), uid(2))
+  for (const downReason of ['operator', 'strategy'] as const) s.move(2, 'down', { downReason })
+  expect(s.state.whole()).toMatchObject({ yieldsTo: [at(8)], members: [{}, { downReason: 'operator' }] })
+})
+
+it.each<[Partial<MemberEntry>, Partial<MemberEntry>]>([
+  [{ cause: 'downed' }, { cause: 'left' }],
+  [{ upNumber: 1 }, { upNumber: 2 }],
+  [{ upNumber: 9 }, { upNumber: 0 }],
+  [{ origin: uid(1), seq: 9 }, {}],
+  [{ seq: 2 }, { seq: 3 }],
+])('lets %o win over %o', (a, b) => {
+  expect(compareMemberEntries(entry(1, a), entry(1, b))).toBeGreaterThan(0)
+  expect(compareMemberEntries(entry(1, b), entry(1, a))).toBeLessThan(0)
+})
+
+it.each(['rows', 'presences', 'metadata', 'broadcasts'] as const)(
+  'believes %s only under a stamp that can be',
+  (kind) => {
+    const { state } = new Scene(2)
+    const own = state.vector.get(uid(1)) ?? 0
+    const believes = (n: number, seq: number) => isPlausible(state, delta({ [kind]: wordsOf(n, seq)[kind] }))
+    expect([believes(1, own), believes(2, 1), believes(2, 2 ** 31)]).not.toContain(false)
+    expect([believes(1, own + 1), believes(2, 0), believes(2, 2 ** 31 + 1)]).not.toContain(true)
+  },
+)
+
+it('believes no member that has moved, and nothing beyond the limits', () => {
+  const { state } = new Scene(2)
+  const many = (count: number) => ({ members: new Array<MemberEntry>(count).fill(entry(3)) })
+  for (const more of [{ address: at(9) }, { nodeId: 'x' }, { origin: NO_UID }, { cause: 'left' as const }])
+    expect(isPlausible(state, delta({ members: [entry(2, more)] }))).toBe(false)
+  expect(
+    [many(28_672), many(28_673), { vector: [[uid(2), 2 ** 31 + 1] as const] }].map((parts) =>
+      isPlausible(state, delta(parts)),
+    ),
+  ).toEqual([true, false, false])
+})
+
+it.each([
+  [9, 1, 'not a member'],
+  [2, 5, 'not in the vector'],
+])('finds words of %i under stamp %i amiss', (n, seq, why) => {
+  const words = { ...presence(n, { seq }), observer: uid(n), rows: [], metadata: [], sent: 0, broadcasts: [] }
+  for (const kind of ['rows', 'presences', 'metadata', 'broadcasts'] as const) {
+    const { state } = new Scene(2)
+    state.seats.seat([uid(n)])
+    state[kind].set(uid(n), words)
+    expect(() => checkInvariants(state)).toThrow(why)
+  }
+})
+
+it('finds members and rows amiss', () => {
+  for (const [wrong, why] of [
+    [entry(3), 'another uid'],
+    [entry(2, { cause: 'left' }), 'cause'],
+    [entry(2), 'stamp'],
+  ] as const) {
+    const { state } = new Scene(2)
+    state.members.set(uid(2), wrong)
+    expect(() => checkInvariants(state)).toThrow(why)
+  }
+  const s = new Scene(2)
+  s.accuses(2, [2])
+  expect(() => checkInvariants(s.state)).toThrow('accuses itself')
+})
+
+it('lets go the order only of what lies before all cursors', () => {
+  const { state } = new Scene(2)
+  const { end } = state.log
+  state.putMetadata([])
+  state.log.letGo(end)
+  expect(state.deltaSince(end, uid(2))?.metadata).toHaveLength(1)
+  for (const _ of range(1, 256)) state.putBroadcasts(0, [])
+  for (const cursor of [0, end])
+    expect(state.deltaSince(cursor, uid(2))).toMatchObject({ members: [], metadata: [{}], broadcasts: [{}] })
+})
+
+it('lists beside the shorthand who is settled without a number, and does not repeat it to who said it', () => {
+  const s = new Scene(5)
+  const shorthand = new Shorthand(s.state)
+  const short = () => shorthand.shorten(s.state.whole())
+  shorthand.expand(uid(2), short())
+  expect(s.state.deltaSince(0, uid(2))?.settled).toBeUndefined()
+  s.remove(3)
+  s.admit(6)
+  s.add(7)
+  short()
+  s.state.settle([uid(6)])
+  expect(short()).toMatchObject({ settled: [uid(6)], settledTo: { upNumber: 5 } })
+  expect(shorthand.expand(uid(3), short())?.settled).toEqual([1, 2, 4, 5, 6].map(uid))
+  s.add(8, { upNumber: 5 })
+  expect(short().settledTo).toBeUndefined()
+})
+
+it('shares the 32 rosters that were asked for last', () => {
+  const ask = (first: number, last: number) => range(first, last).map((n) => rosterOf([uid(5000 + n)]))
+  const [one, two] = ask(1, 32)
+  expect(ask(1, 1)[0]).toBe(one)
+  ask(33, 33)
+  expect(ask(1, 1)[0]).toBe(one)
+  expect(ask(2, 2)[0]).not.toBe(two)
+})
+
+it('makes uids that rise, and reads addresses up to the last port', () => {
+  expect([makeUid(1, 0xffffff), makeUid(1, 0, '0000000000400000'), lastUidOf(1.5), lastUidOf(0)]).toEqual([
+    '00000000007fffff',
+    '0000000000400001',
+    '00000000007fffff',
+    NO_UID,
+  ])
+  expect([uid(1), NO_UID, `${uid(1)}0`, 1111111111111111].map((value) => isUid(value))).toEqual([
+    true,
+    false,
+    false,
+    false,
+  ])
+  expect(['[::1]:65535', 'a:65536'].map((text) => parseAddress(text))).toEqual([
+    { host: '::1', port: 65_535 },
+    undefined,
+  ])
+  expect(addressKey({ host: 'A', port: 1 })).toBe('a:1')
+})
+
+it('computes digests and rings as the other members do, whatever their release', () => {
+  const s = new Scene(3)
+  expect(
+    [digestOf(['a=1', 'b=2']), s.state.digest, s.env.agreement.view()]
+      .flatMap(({ high, low }) => [high, low])
+      .concat(placesOf(uid(1)))
+      .join(' '),
+  ).toBe('3219164005 4213129174 1573318703 1366844849 2834655721 2680309925 1457263681 2279510494 470113110')
+})

@@ -1,0 +1,25 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { range, Scene } from '../scene.js'
+
+const change = fc.record({
+  observer: fc.integer({ min: 2, max: 5 }),
+  subjects: fc.subarray(range(6, 9)),
+  kind: fc.constantFrom('unreachable', 'unreachable', 'stalled', 'removal'),
+})
+
+it('is what the rows add up to, however they come and go', () => {
+  fc.assert(
+    fc.property(fc.array(change), (changes) => {
+      const s = new Scene(9)
+      for (const { observer, subjects, kind } of changes) {
+        if (kind === 'removal') s.remove(observer)
+        else s.accuses(observer, subjects, kind)
+      }
+      const rows = [...s.state.rows.values()].flatMap(({ rows }) => rows)
+      const silent = rows.filter(({ status }) => status === 'unreachable').map(({ subject }) => subject)
+      const counts = new Map(silent.map((uid) => [uid, silent.filter((one) => one === uid).length]))
+      expect([s.state.rowCount, s.state.tally.silent]).toEqual([rows.length, counts])
+    }),
+  )
+})

@@ -1,0 +1,149 @@
+/** Removed incarnations are forgotten, and stay out all the same. */
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import type { Delta } from '../../../src/core/model/model.js'
+import type { ReplicatedState } from '../../../src/core/state/replicated-state.js'
+import { isPlausible } from '../../../src/core/state/validate-delta.js'
+import {
+  act,
+  answer,
+  blank,
+  exchange,
+  type History,
+  history,
+  picture,
+  play,
+  putPresence,
+  UIDS,
+  uid,
+} from '../histories.js'
+
+const everybodyJoins: History = [0, 1, 2, 3].flatMap((subject) => [
+  [0, { do: 'add', subject }],
+  [0, { do: 'tell', to: subject }],
+])
+
+/** Four members, some of which are removed and then forgotten. */
+class World {
+  readonly states = play([])
+  /** A copy of all that was told: the network may deliver any of it again at any time. */
+  private readonly mail: { readonly to: ReplicatedState; readonly delta: Delta }[] = []
+  /** Who was removed before the floor rose. */
+  gone: readonly string[] = []
+  /** Who is a member from then on; the others are not listened to any more. */
+  members = this.states
+
+  play(actions: History): void {
+    for (const [at, what] of actions) {
+      const [from, to] = [this.states[at], this.states[what.do === 'tell' ? what.to : at]]
+      if (from === undefined || to === undefined) continue
+      if (!this.members.includes(from) || !this.members.includes(to)) continue
+      if (what.do === 'tell') this.mail.push({ to, delta: answer(from, to) })
+      act(this.states, at, what)
+      this.forget()
+    }
+  }
+
+  /** As the leader does: when every member has said that it knows of these removals, it raises the floor and says so. */
+  raiseFloor(removed: readonly number[], floor: string): void {
+    for (const subject of removed)
+      act(this.states, 0, { do: 'move', subject, status: 'removed', upNumber: 0 })
+    exchange(this.states)
+    this.members = this.states.filter((s) => (s.living(s.self)?.status ?? 'down') !== 'down')
+    this.gone = UIDS.filter((id) => this.states[0]?.living(id) === undefined)
+    for (const state of this.members) putPresence(state, 0, 0)
+    exchange(this.members)
+    this.members[0]?.raiseFloor(floor)
+    for (const state of this.members.slice(0, 1)) putPresence(state, 0, 0)
+    this.forget()
+  }
+
+  deliverAgain(picks: readonly number[]): void {
+    for (const pick of picks) {
+      const letter = this.mail[pick % Math.max(1, this.mail.length)]
+      if (letter === undefined || !this.members.includes(letter.to)) continue
+      letter.to.merge(letter.delta, uid(0))
+      this.forget()
+    }
+  }
+
+  /** The removed, as soon as the word of the floor has come; every second node is slow to do it. */
+  private forget(): void {
+    this.members.forEach((state, i) => {
+      for (const id of i % 2 === 0 ? this.gone : []) state.forget(id)
+    })
+  }
+}
+
+/** Two nodes may differ in how long they remember the dead. */
+function ofTheLiving(state: ReplicatedState): unknown {
+  const { members: _, vector: __, ...rest } = picture(state) as Record<string, unknown>
+  return { ...rest, floor: state.floor, members: UIDS.map((id) => state.living(id)) }
+}
+
+const situation = fc.record({
+  before: history,
+  removed: fc.uniqueArray(fc.nat(3), { maxLength: 3 }),
+  floor: fc.nat(3).map(uid),
+  after: history,
+  again: fc.array(fc.nat(), { maxLength: 30 }),
+})
+
+describe('the floor', () => {
+  it('keeps out whoever was removed below it, whatever arrives again, and nobody disagrees on the others', () => {
+    let forgotten = 0
+    fc.assert(
+      fc.property(situation, ({ before, removed, floor, after, again }) => {
+        const world = new World()
+        world.play([...everybodyJoins, ...before])
+        world.raiseFloor(removed, floor)
+        world.play(after)
+        world.deliverAgain(again)
+        const members = world.members.filter((s) => s.living(s.self) !== undefined)
+        exchange(members)
+        const digests = members.map((s) => [s.digest.high, s.digest.low])
+        for (const other of digests) expect(other).toEqual(digests[0])
+        // Whoever speaks passes the floor on.
+        for (const state of members) if (state.living(state.self) !== undefined) putPresence(state, 6, 6)
+        exchange(members)
+        const pictures = members.map(ofTheLiving)
+        for (const other of pictures) expect(other).toEqual(pictures[0])
+        for (const state of members) for (const id of world.gone) expect(state.living(id)).toBeUndefined()
+        forgotten += world.gone.filter((id) => members[0]?.members.has(id) === false).length
+      }),
+      { numRuns: 1000 },
+    )
+    expect(forgotten).toBeGreaterThan(100)
+  })
+
+  it('is passed on to newcomers, with all living members', () => {
+    fc.assert(
+      fc.property(situation, ({ before, removed, floor }) => {
+        const world = new World()
+        world.play([...everybodyJoins, ...before])
+        world.raiseFloor(removed, floor)
+        exchange(world.members)
+        for (const member of world.members) {
+          const newcomer = blank()
+          expect(isPlausible(newcomer, member.whole())).toBe(true)
+          newcomer.merge(member.whole(), member.self)
+          expect(ofTheLiving(newcomer)).toEqual(ofTheLiving(member))
+        }
+      }),
+    )
+  })
+
+  it('tells whoever was away when it was removed and forgotten', () => {
+    const states = play(everybodyJoins)
+    const [here, , away] = states as [ReplicatedState, ReplicatedState, ReplicatedState]
+    for (const state of states) putPresence(state, 0, 0)
+    exchange(states)
+    here.changeMember(away.self, { status: 'removed', cause: 'downed' })
+    here.raiseFloor(away.self)
+    here.forget(away.self)
+    expect(here.members.has(away.self)).toBe(false)
+    // It still takes itself for a member, and hears what the others know.
+    away.buryForgotten(here.vector, here.floor)
+    expect(away.members.get(away.self)).toMatchObject({ status: 'removed', cause: 'downed' })
+  })
+})

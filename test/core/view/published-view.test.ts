@@ -1,0 +1,342 @@
+import { expect, it } from 'vitest'
+import { Reports } from '../../../src/core/convergence/epoch-acks.js'
+import { Epochs } from '../../../src/core/convergence/epochs.js'
+import { DowningDriver } from '../../../src/core/downing/driver.js'
+import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
+import { Fence } from '../../../src/core/fencing/self-fence.js'
+import { Links } from '../../../src/core/gossip/gossip-links.js'
+import { Admission } from '../../../src/core/join/admission.js'
+import { prepareShutdown } from '../../../src/core/leave/cluster-shutdown.js'
+import { Quarantine } from '../../../src/core/leave/quarantine.js'
+import { Meeting } from '../../../src/core/merge/cluster-merge.js'
+import { NO_UID } from '../../../src/core/model/address.js'
+import { Observation } from '../../../src/core/reachability/local-suspicions.js'
+import { RollCall } from '../../../src/core/reachability/roll-call.js'
+import { Returns } from '../../../src/core/reachability/stale-observers.js'
+import { explain } from '../../../src/core/view/explain.js'
+import { View } from '../../../src/core/view/published-view.js'
+import { troublesOf } from '../../../src/core/view/troubles.js'
+import { at, delta, entry, peer, range, Scene, type Setup, uid } from '../scene.js'
+
+function setUp(count = 4, setup: Setup = {}) {
+  const s = new Scene(count, setup)
+  const { env } = s
+  const links = new Links(env, () => {})
+  const epochs = new Epochs(env, new Reports(env, () => []))
+  const quarantine = new Quarantine(env)
+  const fence = new Fence(env, links, { putOffMs: () => undefined, owed: () => [] })
+  const meeting = new Meeting(
+    env,
+    () => epochs.leader(),
+    () => false,
+    links,
+  )
+  const view = new View(env, epochs, quarantine, fence, meeting, () => false)
+  const rollCall = new RollCall(env, { isLinked: () => false, returns: new Returns(env) })
+  const admission = new Admission(env, {
+    names: () => ({ named: NO_UID }),
+    isLeftOver: () => false,
+    seesGone: () => false,
+    hears: () => false,
+  })
+  const parts = {
+    env,
+    view,
+    rollCall,
+    admission,
+    observation: new Observation(env, quarantine, rollCall),
+    downing: new DowningDriver(env, epochs, () => false),
+  }
+  const step = s.stepper(() => {
+    env.told = env.verdicts.status
+    view.refresh()
+  })
+  epochs.cutIfNeeded()
+  epochs.conclude()
+  step().did()
+  return {
+    s,
+    ...parts,
+    epochs,
+    quarantine,
+    fence,
+    meeting,
+    step,
+    facts: (ms = env.nowMs) => {
+      step()
+      return explain(parts, ms)
+    },
+  }
+}
+
+it('tells removals first, then the rest by address, with causes and reasons', () => {
+  const { s, view, step } = setUp(5, { downing: keepMajority({ downRemovalMarginMs: 77 }) })
+  const member = view.member(uid(5))
+  s.admit(7, { status: 'weaklyUp' })
+  s.admit(6)
+  s.add(8)
+  s.remove(8)
+  s.remove(5, 'left')
+  s.move(4, 'removed', { cause: 'downed', downReason: 'operator' })
+  s.move(3, 'down', { downReason: 'replaced' })
+  s.move(2, 'exiting')
+  s.move(1, 'leaving')
+  const events = step().events()
+  expect(events).toMatchObject([
+    { member: peer(4), cause: 'downed', reason: 'operator', downRemovalMarginMs: 77 },
+    {},
+    { type: 'memberLeft' },
+    { type: 'memberExited' },
+    { type: 'memberDowned', reason: 'replaced' },
+    { type: 'memberJoined' },
+    { type: 'memberWeaklyUp' },
+  ])
+  expect(events[1]).toEqual({
+    type: 'memberRemoved',
+    member: { ...member, status: 'removed' },
+    cause: 'left',
+  })
+  expect(view.memberCount).toBe(5)
+})
+
+it('tells each change of reachability by its own name', () => {
+  const { s, step } = setUp()
+  const after = (unreachable: number[], stalled: number[]) => {
+    s.misses(unreachable, stalled)
+    return step().did().join()
+  }
+  expect([after([], [2]), after([2], []), after([], [2]), after([], [])]).toEqual([
+    'stalled',
+    'unreachable',
+    'reachable,stalled,convergenceReached',
+    'recovered',
+  ])
+  s.misses([2])
+  step().did()
+  s.move(2, 'leaving')
+  expect(step().did()).toEqual(['memberLeft'])
+})
+
+it('tells of the leader of each role, also when there is none any more', () => {
+  const { s, view, step } = setUp()
+  s.add(5, { roles: ['b', 'a'] })
+  s.add(6, { roles: ['b'] })
+  step().did()
+  s.remove(5)
+  expect(step().events().slice(1)).toMatchObject([
+    { role: 'a', leader: undefined },
+    { role: 'b', leader: peer(6) },
+  ])
+  expect(Object.keys(view.state().roleLeaders)).toEqual(['b'])
+})
+
+it('keeps its snapshot until anything in it changes', () => {
+  const { s, view, quarantine, fence, meeting, step } = setUp(4, {
+    yieldsToOthers: false,
+    metadata: [['k', 'v']],
+  })
+  const now = () => {
+    step()
+    return view.state()
+  }
+  expect(now()).toBe(now())
+  quarantine.add(peer(2), 'operator')
+  expect(now().quarantined).toHaveLength(1)
+  fence.paused(5000)
+  expect(now().fenced).toBe(true)
+  meeting.hear(peer(9), {})
+  meeting.settle()
+  expect(now().otherClusters).toHaveLength(1)
+  s.did()
+  for (const a of ['1', '2']) {
+    s.state.putMetadata([['a', a]])
+    expect(step().events()).toMatchObject([{ type: 'metadataChanged', member: { metadata: { a } } }])
+  }
+  s.state.merge(delta({ members: [entry(4, { upNumber: 3 })] }), uid(2))
+  s.misses([4])
+  expect(now().unreachable).toMatchObject([{ upNumber: 3 }])
+  s.state.merge(delta({ members: [entry(3, { upNumber: 2 })] }), uid(2))
+  expect(now().members[2]?.upNumber).toBe(2)
+  s.remove(1)
+  expect(now().self).toMatchObject({ status: 'removed', upNumber: 1, metadata: { k: 'v' } })
+  expect(now().blockers).toEqual([])
+})
+
+it('has converged when all are settled under this leader; newcomers count unless it is shut down', () => {
+  const { s, view, step } = setUp()
+  const converged = () => {
+    step()
+    return view.state().converged
+  }
+  s.add(5)
+  expect(converged()).toBe(false)
+  s.state.settle([uid(5)])
+  expect(converged()).toBe(true)
+  s.misses([], [1])
+  expect(converged()).toBe(false)
+  s.misses([])
+  s.admit(6)
+  expect(converged()).toBe(false)
+  s.did()
+  prepareShutdown(s.env)
+  expect(step().did()).toEqual(['shutdownPreparing', 'convergenceReached'])
+  s.move(2, 'down')
+  s.move(3, 'exiting')
+  s.misses([4, 5])
+  step().did()
+  s.says(6, { shuttingDown: true })
+  expect(step().did()).toEqual(['shutdownReady'])
+})
+
+it('tells who is in the way after a while, when it has changed, and again the next time', () => {
+  const { s, view, step } = setUp()
+  const isTold = (ms: number) => step(ms).did().includes('convergenceBlocked')
+  s.misses([2])
+  expect([0, 1019, 1020].map(isTold)).toEqual([false, false, true])
+  expect(view.nextDeadline()).toBe(2040)
+  s.misses([2, 3])
+  expect([2039, 2040, 5000].map(isTold)).toEqual([false, true, false])
+  expect(view.nextDeadline()).toBeUndefined()
+  s.misses([])
+  step()
+  s.misses([2, 3])
+  expect([6000, 7019, 7020].map(isTold)).toEqual([false, false, true])
+})
+
+it('tells of a link that has been bad for three seconds, and of its end, each time', () => {
+  const { s, view, step, facts } = setUp()
+  s.accuses(2, [3])
+  step(1)
+  expect(view.nextDeadline()).toBe(500)
+  step(500)
+  s.accuses(2, [])
+  expect(step(1000).did()).toEqual([])
+  for (const ms of [10_000, 20_000]) {
+    s.accuses(2, [3])
+    step(ms)
+    s.misses([])
+    expect([step(ms + 2999).did(), view.nextDeadline(), facts().badLinks]).toEqual([
+      [],
+      ms + 3000,
+      [{ observer: uid(2), subject: uid(3), forMs: 2999 }],
+    ])
+    expect(step(ms + 3000).events()).toMatchObject([
+      { type: 'linkDegraded', observer: peer(2), subject: peer(3) },
+    ])
+    expect(view.nextDeadline()).toBeUndefined()
+    s.misses([], [], [2])
+    expect([step(ms + 3498).did(), step(ms + 3499).did()]).toEqual([[], ['linkRestored']])
+    s.misses([])
+  }
+})
+
+it.each([2, 3])('calls no link restored whose end %i is removed', (n) => {
+  const { s, step } = setUp()
+  s.accuses(2, [3])
+  step(500)
+  step(3500).did()
+  s.remove(n)
+  s.misses([])
+  expect(step().did()).toEqual(['memberRemoved'])
+})
+
+it('keeps the ages of status and reachability apart', () => {
+  const { s, view, step, facts } = setUp()
+  s.misses([2])
+  step(100)
+  s.misses([2, 3], [4])
+  step(200)
+  s.move(2, 'leaving')
+  step(300)
+  expect(troublesOf(s.env, view, 1000)).toEqual({
+    blockedForMs: 900,
+    unreachableForMs: 900,
+    stalledForMs: 800,
+  })
+  expect(facts(1000).members.map((m) => `${m.statusForMs} ${m.reachabilityForMs}`)).toEqual([
+    '1000 1000',
+    '700 900',
+    '1000 800',
+    '1000 800',
+  ])
+  expect(facts(0).convergence.blockedForMs).toBe(0)
+  s.misses([])
+  s.remove(2)
+  s.move(3, 'down')
+  s.move(4, 'exiting')
+  s.admit(5)
+  s.admit(6, { status: 'weaklyUp' })
+  s.add(7)
+  step(400)
+  expect(range(2, 7).map((n) => s.env.chronicle.of(uid(n)))).toEqual(
+    [0, 400, 400, 400, 400, 400].map((ms) => ({ statusSinceMs: ms, reachabilitySinceMs: ms })),
+  )
+  expect(troublesOf(s.env, view, 1000)).toEqual({ blockedForMs: 0, unreachableForMs: 0, stalledForMs: 0 })
+})
+
+it('explains what each member waits for, and that too few are left', () => {
+  const { s, downing, facts } = setUp(6)
+  for (const n of range(2, 6)) s.move(n, n < 4 ? 'down' : 'exiting')
+  s.says(6, { exitConfirmed: true })
+  s.admit(7, { status: 'weaklyUp' })
+  s.misses([3, 5])
+  prepareShutdown(s.env)
+  downing.observe()
+  expect(facts().members.map((m) => m.waitsFor)).toEqual([
+    undefined,
+    'itsEnd',
+    'leader',
+    'itsConfirmation',
+    'leader',
+    'leader',
+    'shutdown',
+  ])
+  expect(facts(6000).downing).toEqual({
+    strategy: 'keepMajority',
+    stableAfterMs: 5000,
+    undecided: [],
+    decidesInMs: 0,
+    downsAllInMs: 3000,
+    awaitsLease: false,
+    responsible: uid(1),
+    notEnough: { reached: 2, counted: 5 },
+  })
+})
+
+it('explains roll calls, accusers, quarantines and why a newcomer leads', () => {
+  const { s, rollCall, quarantine, facts } = setUp(3, { downing: leaseMajorityRule() })
+  s.move(1, 'exiting')
+  s.admit(4, { address: at(0) })
+  s.says(4, { rollCall: 1 })
+  s.accuses(4, [2])
+  s.accuses(3, [2], 'stalled')
+  s.misses([2], [3])
+  quarantine.add(peer(2), 'operator')
+  rollCall.attend()
+  s.time(1000)
+  expect(facts()).toMatchObject({
+    members: [
+      { rollCall: 'answered', waitsFor: 'convergence' },
+      {},
+      { rollCall: 'unheard', confirmed: false, accusers: [{ observer: uid(3) }, { observer: uid(4) }] },
+      { rollCall: 'awaited', confirmed: true },
+    ],
+    leadership: { skipped: [{ reason: 'unreachable' }, { reason: 'stalled' }] },
+    quarantined: [{ returnedAs: undefined }],
+    downing: { notEnough: undefined },
+  })
+})
+
+it('takes removals for known to all once an epoch that has them has converged', () => {
+  const { s, step, epochs } = setUp()
+  s.move(4, 'removed', { cause: 'downed', downReason: 'strategy' })
+  s.misses([3])
+  expect(step().env.agreement.recentlyRemoved()).toHaveLength(1)
+  s.misses([])
+  expect(step().env.agreement.recentlyRemoved()).toHaveLength(1)
+  s.time(1000)
+  epochs.cutAfter(1000)
+  epochs.conclude()
+  expect(step().env.agreement.recentlyRemoved()).toEqual([])
+})

@@ -1,0 +1,37 @@
+/** The incident, as anybody can replay it. */
+import { spawnSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { expect, it } from 'vitest'
+
+const SCRIPT = fileURLToPath(new URL('../../../scripts/run-example.mjs', import.meta.url))
+
+interface Outcome {
+  readonly downing: string
+  readonly events: readonly string[]
+  readonly stillMember: boolean
+  readonly direct: { readonly answered: number; readonly failed: number }
+  readonly routed: { readonly answered: number; readonly failed: number }
+  readonly failedAfterHealing: number
+}
+
+it('a short network problem costs a member under a bare timeout, and nothing under keepMajority', () => {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [SCRIPT, 'auto-down-incident', '--json'], {
+    encoding: 'utf8',
+    timeout: 50_000,
+  })
+  expect(status, stderr).toBe(0)
+  const [bare, patient] = stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Outcome) as [Outcome, Outcome]
+
+  expect(bare).toMatchObject({ downing: 'unsafeAutoDown', stillMember: false })
+  expect(bare.events).toEqual(['unreachable', 'down', 'removed', 'quarantined'])
+  expect(bare.failedAfterHealing).toBeGreaterThan(0)
+
+  expect(patient).toMatchObject({ downing: 'keepMajority', stillMember: true, failedAfterHealing: 0 })
+  expect(patient.events).toEqual(['unreachable', 'reachable'])
+  // Who does not insist on one node notices nothing.
+  expect(patient.routed.failed).toBe(0)
+  expect(patient.routed.answered).toBeGreaterThan(20)
+})

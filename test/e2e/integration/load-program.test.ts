@@ -1,0 +1,112 @@
+/** `skein load` with what a user brings: a program, settings, limits, and machines. */
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { afterAll, it } from 'vitest'
+import { HostNetwork, noHostNetwork } from '../../../src/lab/live/host-network.js'
+import type { LoadReport } from '../../../src/lab/load/report/report-data.js'
+import { SkeinProcess, type Wrap } from '../../cli/process.js'
+
+const SERVICE = fileURLToPath(new URL('../../lab/load/service.mjs', import.meta.url))
+const root = mkdtempSync(join(tmpdir(), 'skein-load-'))
+afterAll(() => rmSync(root, { recursive: true }))
+
+function file(name: string, content: string | Buffer): string {
+  writeFileSync(join(root, name), content)
+  return join(root, name)
+}
+
+function keptIn(folder: string): LoadReport {
+  return JSON.parse(readFileSync(join(folder, readdirSync(folder)[0]!), 'utf8'))
+}
+
+it.concurrent('runs a program and all kinds of calls through a crash, and ends by its limits', async ({
+  expect,
+}) => {
+  const [data, results] = [join(root, 'data'), join(root, 'results')]
+  mkdirSync(data)
+  const settings = file('settings.json', JSON.stringify({ management: {}, dataDir: data, name: 'shop' }))
+  const limits = file('limits.txt', Buffer.from('\uFEFF# ours\r\n*.units.ownersMax == 1\r\n', 'utf16le'))
+  const traffic = ['unit:20/s,shards=4', 'session:20/s', 'publish:20/s,timeoutMs=1000', 'request:20/s']
+  const run = new SkeinProcess([
+    ...['load', '--nodes', '5', '--scenario', 'crash:1', '--rest', '1', '--json', '--results', results],
+    ...['--program', SERVICE, '--program-options', '{"factor":2}', '--settings', settings],
+    ...traffic.flatMap((flow) => ['--traffic', flow]),
+    ...['--limits', limits, '--expect', 'crash.flows.own.after.failed==0'],
+  ])
+  expect(await run.ended, run.stderr.join('\n')).toBe(1)
+  const {
+    results: [form, crash],
+    verdicts,
+    run: { notes },
+  } = keptIn(results)
+  expect(verdicts.map(({ holds }) => holds)).toEqual([true, true, false])
+  expect(run.json.at(-1)).toEqual({ verdicts })
+  expect(run.json[1]).toMatchObject({ ok: true, flows: crash!.users!.flows })
+  const { own, ...others } = crash!.users!.flows
+  expect(Object.keys(own!.after.why)).toEqual(['sold out'])
+  expect(Object.keys(others)).toEqual(['double', 'note', 'publish', 'request', 'session', 'unit'])
+  for (const [name, { after }] of Object.entries(others)) expect(after.calls, name).toBeGreaterThan(0)
+  for (const name of ['double', 'note', 'session']) expect(others[name]!.during.lost, name).toBe(0)
+  expect([form!.counts['starts'], crash!.counts['starts'], crash!.units!.units]).toEqual([5, 1, 4])
+  expect(crash!.counts['notes']).toBeGreaterThan(0)
+  expect(notes).toEqual(['The test has set these options itself: name.'])
+  expect(readdirSync(data)).toEqual([])
+}, 300_000)
+
+it.skipIf(noHostNetwork() !== undefined).concurrent(
+  'cuts one of two machines off, and says who was downed',
+  async ({ expect }) => {
+    const network = await HostNetwork.open(2)
+    const on = (host: number): { wrap: Wrap } => ({
+      wrap: (words) => [network.command(host, words)[0]!, network.command(host, words).slice(1)],
+    })
+    const [listen, results] = [`${network.address(0)}:7400`, join(root, 'cut')]
+    const secret = ['--secret-file', file('secret', 'sixteen bytes or more')]
+    const hosts = [0, 1].map(
+      (i) => new SkeinProcess(['load', '--host', listen, ...secret, '--allow-cuts'], on(i)),
+    )
+    const test = [
+      '--nodes',
+      '4',
+      '--scenario',
+      'partition:3|1:9s',
+      '--stable-after-ms',
+      '2000',
+      '--profile',
+      'fast',
+    ]
+    const run = new SkeinProcess(
+      ['load', '--hosts', '2', '--listen', listen, ...secret, ...test, '--results', results],
+      on(0),
+    )
+    try {
+      expect(await run.ended, [...run.lines, ...run.stderr].join('\n')).toBe(0)
+      expect(await Promise.all(hosts.map(({ ended }) => ended))).toEqual([0, 0])
+      const kept = keptIn(results)
+      expect(kept.hosts.map(({ address }) => address)).toEqual([network.address(0), network.address(1)])
+      // They have one clock.
+      for (const host of kept.hosts)
+        expect(Math.abs(host.clockOffsetMs)).toBeLessThanOrEqual(host.clockErrorMs)
+      const [downed] = kept.results[1]!.downed
+      expect(downed).toMatchObject({ endedAfterMs: expect.any(Number), backAfterMs: expect.any(Number) })
+    } finally {
+      await Promise.all([run, ...hosts].map((process) => process.kill()))
+      network.close()
+    }
+  },
+  300_000,
+)
+
+it.concurrent.for([
+  [['--program', join(root, 'none.mjs')], 2, 'none.mjs cannot be loaded'],
+  [['--settings', file('wrong.json', '{ "heartbeat": { "intervalMS": 5 } }')], 2, 'heartbeat.intervalMs'],
+  [['--expect', 'form.lastms<1'], 2, 'is lastMs meant?'],
+  [['--hosts', '2', '--listen', '10.0.0.1:7400'], 2, '--secret-file is needed'],
+  [['--program', SERVICE, '--program-options', '{"throws":true}'], 1, 'out of order'],
+] as const)('says what is wrong with %j', { timeout: 120_000 }, async ([flags, code, why], { expect }) => {
+  const run = new SkeinProcess(['load', '--nodes', '2', '--processes', '1', ...flags])
+  expect(await run.ended).toBe(code)
+  expect(run.stderr.join('\n')).toContain(why)
+})

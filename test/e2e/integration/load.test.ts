@@ -1,0 +1,158 @@
+/** `skein load` on a few real nodes: what it promises to scripts, and that nothing of it is left, however it ends. */
+import { existsSync, readFileSync } from 'node:fs'
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, it } from 'vitest'
+import { noCpuQuota } from '../../../src/lab/live/cpu-quota.js'
+import { noHostNetwork } from '../../../src/lab/live/host-network.js'
+import { SkeinProcess } from '../../cli/process.js'
+
+/** In the order in which scripts may rely on them. */
+const KEYS = [
+  'scenario',
+  'nodes',
+  'ok',
+  'firstMs',
+  'p50Ms',
+  'p99Ms',
+  'lastMs',
+  'views',
+  'falseUnreachable',
+  'flaps',
+  'bytesPerNodeSecond',
+  'cpuMsPerNodeSecond',
+  'rssKiBPerNode',
+  'fdsPerNode',
+  'timeWait',
+  'loopLagP99Ms',
+  'overloaded',
+]
+
+const load = (scenarios: string, ...flags: string[]) =>
+  new SkeinProcess(['load', '--nodes', '12', '--scenario', scenarios, ...flags])
+
+/** Processes whose parent is, or was, `pid`. */
+async function childrenOf(pid: number): Promise<number[]> {
+  const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number)
+  return pids.filter((child) => parentOf(child) === pid)
+}
+
+function parentOf(pid: number): number | undefined {
+  try {
+    return Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
+  } catch {
+    return undefined
+  }
+}
+
+async function untilGone(pids: readonly number[]): Promise<void> {
+  while (pids.some((pid) => parentOf(pid) !== undefined)) await sleep(50)
+}
+
+it('tells a line for each scenario, and writes the page and the results', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'skein-load-'))
+  const page = join(folder, 'report.html')
+  try {
+    const run = load('crash:2,add:2,leave:2', '--json', '--report', page, '--results', folder)
+    expect(await run.ended, run.stderr.join('\n')).toBe(0)
+    expect(run.json.map((line) => Object.keys(line))).toEqual(new Array(4).fill(KEYS))
+    const seen = run.json.map(({ scenario, nodes, ok }) => [scenario, nodes, ok])
+    expect(seen).toEqual([
+      ['form', 12, true],
+      ['crash:2', 12, true],
+      ['add:2', 14, true],
+      ['leave:2', 12, true],
+    ])
+    expect(readFileSync(page, 'utf8')).toContain('<h1>Load test</h1>')
+    const [file = ''] = (await readdir(folder)).filter((name) => name.endsWith('.json'))
+    const kept = JSON.parse(readFileSync(join(folder, file), 'utf8'))
+    expect(kept.results.map(({ line }: { line: object }) => line)).toEqual(run.json)
+    expect(kept.run.machine).toContain('cores')
+  } finally {
+    await rm(folder, { recursive: true })
+  }
+}, 180_000)
+
+it.skipIf(noHostNetwork() !== undefined)(
+  'cuts the packets between two sides, and brings them together again',
+  async () => {
+    const run = load('partition:4|8:9s')
+    expect(await run.ended, run.stderr.join('\n')).toBe(0)
+    expect(run.lines.join('\n')).toMatch(/each side saw the other unreachable after/)
+  },
+  180_000,
+)
+
+it.skipIf(process.platform !== 'linux')(
+  'keeps the processors busy beside the nodes, and ends that whatever ends the test',
+  async () => {
+    const run = load('hogs:3:60s', '--json')
+    await run.line(/"form"/, 60_000)
+    const hogs = async (): Promise<number[]> =>
+      (await childrenOf(run.pid)).filter((pid) =>
+        readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('untilMs'),
+      )
+    while ((await hogs()).length < 3) await sleep(50)
+    const started = await hogs()
+    run.signal('SIGKILL')
+    await run.ended
+    await untilGone(started)
+  },
+  120_000,
+)
+
+it.skipIf(noCpuQuota() !== undefined)(
+  'gives the nodes half of the processor time they need, and forgets the limit whatever ends the test',
+  async () => {
+    const run = load('quota:50%:2s,quota:50%:60s')
+    const group = `/sys/fs/cgroup/cpu/skein-${run.pid}`
+    const [, given, needed] = /had ([\d.]+) % of a core, and needed ([\d.]+)/.exec(
+      await run.line(/and needed/, 60_000),
+    )!
+    // Both are rounded to a tenth.
+    expect(Math.abs(Number(given) - Number(needed) / 2)).toBeLessThan(0.1)
+    const limited = (): string => (existsSync(group) ? readFileSync(`${group}/cgroup.procs`, 'utf8') : '')
+    while (limited() === '') await sleep(50)
+    run.signal('SIGKILL')
+    await run.ended
+    while (existsSync(group)) await sleep(50)
+  },
+  120_000,
+)
+
+it.skipIf(process.platform !== 'linux').each([
+  ['interrupted', 'SIGINT', 130],
+  ['killed', 'SIGKILL', 'SIGKILL'],
+] as const)(
+  'leaves no process behind when it is %s while some are stopped',
+  async (_, signal, code) => {
+    const run = load('pause:3:60s', '--json')
+    await run.line(/"form"/, 60_000)
+    await sleep(500)
+    const children = await childrenOf(run.pid)
+    expect(children.length).toBeGreaterThan(2)
+    run.signal(signal)
+    expect(await run.ended).toBe(code)
+    await untilGone(children)
+  },
+  120_000,
+)
+
+it.skipIf(process.platform !== 'linux')(
+  'ends, and says why, when one of its processes dies',
+  async () => {
+    const run = load('quiet:60s', '--json')
+    await run.line(/"form"/, 60_000)
+    const hosts = (await childrenOf(run.pid)).filter((pid) =>
+      readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('host.js'),
+    )
+    process.kill(hosts[0]!, 'SIGKILL')
+    expect(await run.ended).toBe(1)
+    // The order of pids is not that of the start, and an order that is under way may find it gone before its exit is told.
+    expect(run.stderr.join('\n')).toMatch(/process \d+( has ended by itself|: \w+: the process has ended)/)
+    await untilGone(hosts)
+  },
+  120_000,
+)

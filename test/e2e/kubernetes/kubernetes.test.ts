@@ -1,0 +1,225 @@
+/** The files for Kubernetes, held against what they talk about: the command line, the management server, the discovery. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { type AgentFlags, agentCommand } from '../../../src/cli/agent-command.js'
+import { SHELL_LIMITS } from '../../../src/cluster/limits.js'
+import { kubernetesDiscovery } from '../../../src/discovery/index.js'
+import { joinCluster, keepMajority } from '../../../src/index.js'
+import { freePorts } from '../../../src/lab/live/free-ports.js'
+import { type ManagementServer, openManagement } from '../../../src/operate/management/index.js'
+import { HAS_IPV6, KubernetesApi } from '../../discovery/kubernetes-api.js'
+import { ROOT } from '../../repo/source/tree.js'
+import { Authority } from '../../transport/tls-certificates.js'
+import { documents, FOLDER, type Manifest, one } from './manifests.js'
+
+const WAIT = { timeout: 30_000, interval: 50 }
+
+const [service, set, budget] = ['Service', 'StatefulSet', 'PodDisruptionBudget'].map(one)
+const pod = set.spec.template
+const [container] = pod.spec.containers
+
+/** The arguments as the kubelet fills them in, read as the command reads them. */
+function flags(ip = '10.0.0.1'): AgentFlags {
+  const values: Readonly<Record<string, string>> = { POD_NAME: 'orders-0', POD_IP: ip }
+  const [command, ...args] = container.args.map((arg: string) =>
+    arg.replace(/\$\((\w+)\)/g, (whole, name) =>
+      container.env.some((variable: Manifest) => variable.name === name) ? (values[name] ?? whole) : whole,
+    ),
+  )
+  expect(command).toBe('agent')
+  let read: AgentFlags | undefined
+  agentCommand()
+    .exitOverride()
+    .action((given: AgentFlags) => {
+      read = given
+    })
+    .parse(args, { from: 'user' })
+  return read as unknown as AgentFlags
+}
+
+test('the manifests are sound YAML', () => {
+  expect(documents.flatMap(({ errors, warnings }) => [...errors, ...warnings])).toEqual([])
+})
+
+describe('the parts fit together', () => {
+  test('whoever selects pods selects these', () => {
+    const { labels } = pod.metadata
+    expect(service.spec.selector).toEqual(labels)
+    expect(set.spec.selector.matchLabels).toEqual(labels)
+    expect(budget.spec.selector.matchLabels).toEqual(labels)
+    expect(pod.spec.topologySpreadConstraints[0].labelSelector.matchLabels).toEqual(labels)
+    expect(set.spec.serviceName).toBe(service.metadata.name)
+  })
+
+  test('the ports are those that the node listens on', () => {
+    const { listen, advertise, management } = flags()
+    const ports: Manifest = Object.fromEntries(
+      container.ports.map((port: Manifest) => [port.name, port.containerPort]),
+    )
+    expect({ listen, advertise, management }).toEqual({
+      listen: `[::]:${ports.cluster}`,
+      advertise: `[10.0.0.1]:${ports.cluster}`,
+      management: `[::]:${ports.management}`,
+    })
+    for (const { name, port, targetPort } of service.spec.ports)
+      expect([port, targetPort]).toEqual([ports[name], name])
+  })
+
+  test('a cluster forms: all pods start at once, see each other before they are ready, and are as many as must be', () => {
+    expect(set.spec.podManagementPolicy).toBe('Parallel')
+    expect(service.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true })
+    const { nodeId, discovery, requiredContactPoints } = flags()
+    expect(nodeId).toBe('orders-0')
+    expect(discovery?.map(({ name }) => name)).toEqual([`kubernetes ${service.metadata.name}`])
+    expect(requiredContactPoints).toBe(set.spec.replicas)
+  })
+
+  test('it keeps a majority while machines are drained, and a node has time to leave', () => {
+    expect(set.spec.replicas - budget.spec.maxUnavailable).toBeGreaterThan(set.spec.replicas / 2)
+    // The grace period runs from before the hook.
+    const leftSeconds = pod.spec.terminationGracePeriodSeconds - container.lifecycle.preStop.sleep.seconds
+    expect(leftSeconds * 1000).toBeGreaterThan(SHELL_LIMITS.leaveTimeoutMs)
+  })
+})
+
+describe('the discovery', () => {
+  let api: KubernetesApi
+  beforeAll(async () => {
+    api = await KubernetesApi.start(new Authority('kubernetes').issue({ hosts: ['127.0.0.1'] }))
+  })
+  afterAll(() => api.close())
+  const discovery = (portName?: string) => {
+    const { name } = service.metadata
+    return kubernetesDiscovery({ service: name, portName, server: api.address, accountFolder: api.account })
+  }
+
+  test('may do what it has to, and nothing else', async () => {
+    const { rules, metadata } = one('Role')
+    const rights = rules.flatMap(({ apiGroups, resources, verbs }: Manifest) =>
+      apiGroups.includes('discovery.k8s.io')
+        ? verbs.flatMap((verb: string) => resources.map((resource: string) => `${verb} ${resource}`))
+        : [],
+    )
+    expect(rights).toHaveLength(1)
+    api.rights.clear()
+    api.rights.add(rights[0])
+    expect(await discovery().lookup(new AbortController().signal)).toEqual([])
+
+    const binding = one('RoleBinding')
+    expect(binding.roleRef.name).toBe(metadata.name)
+    expect(binding.subjects).toEqual([{ kind: 'ServiceAccount', name: one('ServiceAccount').metadata.name }])
+    expect(pod.spec.serviceAccountName).toBe(binding.subjects[0].name)
+  })
+
+  test.skipIf(!HAS_IPV6).each([
+    ['IPv4', '127.0.0.1'],
+    ['IPv6', '::1'],
+  ])(
+    'brings pods of %s together, which listen and advertise as the manifest has it',
+    async (addressType, ip) => {
+      const { listen, advertise, management } = flags(ip)
+      const on = (address: string | undefined, port: number) => address!.replace(/\d+$/, String(port))
+      const ports = await freePorts(2)
+      const slices = ports.map((port) => ({
+        addressType,
+        endpoints: [{ addresses: [ip], targetRef: { kind: 'Pod', uid: String(port) } }],
+        ports: [{ name: 'management', port }],
+      }))
+      api.slices.set(service.metadata.name, slices)
+      const search = { requiredContactPoints: 2, stableMarginMs: 0, probeIntervalMs: 100 }
+      const joining = ports.map(async (port) => {
+        const node = await joinCluster({
+          name: 'orders',
+          listen: on(listen, 0),
+          advertise: on(advertise, 0),
+          management: { listen: on(management, port) },
+          bootstrap: { discovery: discovery('management'), ...search },
+          downing: keepMajority(),
+        })
+        onTestFinished(() => node.close())
+        return node
+      })
+      const [, node] = await Promise.all(joining)
+      const { members } = await node!.until((state) => state.members.length === 2)
+      expect(members.map(({ address }) => address.host)).toEqual([ip, ip])
+    },
+  )
+
+  test('brings pods together that appear one by one and are not ready', async () => {
+    const ports = await freePorts(set.spec.replicas)
+    const appear = (count: number) => {
+      const slices = ports.slice(0, count).map((port) => ({
+        addressType: 'IPv4',
+        endpoints: [{ addresses: ['127.0.0.1'], conditions: { ready: false } }],
+        ports: [{ name: 'management', port }],
+      }))
+      api.slices.set(service.metadata.name, slices)
+    }
+    appear(1)
+    const joining = ports.map((port, i) => {
+      const search = { requiredContactPoints: ports.length, stableMarginMs: 200, lookupIntervalMs: 100 }
+      return joinCluster({
+        name: 'orders',
+        nodeId: `orders-${i}`,
+        listen: '127.0.0.1:0',
+        management: { listen: `127.0.0.1:${port}` },
+        bootstrap: { discovery: discovery('management'), probeIntervalMs: 100, ...search },
+        downing: keepMajority(),
+      })
+    })
+    const looked = api.requests
+    await vi.waitFor(() => expect(api.requests).toBeGreaterThan(looked + ports.length), WAIT)
+    appear(ports.length)
+    const nodes = await Promise.all(joining)
+    const names = ports.map((_, i) => `orders-${i}`)
+    await vi.waitFor(() => {
+      for (const { state } of nodes) expect(state.members.map(({ nodeId }) => nodeId).sort()).toEqual(names)
+    }, WAIT)
+    await Promise.all(nodes.map((node) => node.close()))
+  })
+})
+
+describe('the probes', () => {
+  let server: ManagementServer
+  beforeAll(async () => {
+    const name = { cluster: 'orders', nodeId: 'orders-0' }
+    const outside = { name, cluster: () => undefined, leave: () => {} }
+    server = await openManagement(outside, { listen: '127.0.0.1:0' })
+  })
+  afterAll(() => server.close())
+
+  test.each([
+    ['startupProbe', 200],
+    ['livenessProbe', 200],
+    ['readinessProbe', 503],
+  ])('%s of a node that has yet to join: %i', async (probe, status) => {
+    const { path, port } = container[probe].httpGet
+    expect(port).toBe('management')
+    expect((await fetch(`${server.url}${path}`)).status).toBe(status)
+  })
+})
+
+describe('the image', () => {
+  const lines = readFileSync(join(FOLDER, 'Dockerfile'), 'utf8').split('\n')
+  const argumentsOf = (instruction: string): string[] =>
+    lines
+      .filter((line) => line.startsWith(`${instruction} `))
+      .map((line) => line.slice(instruction.length + 1))
+  const { version, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest
+
+  test('is built from what is there, under the name that the manifest has', () => {
+    const copied = argumentsOf('COPY').filter((line) => !line.startsWith('--from'))
+    const sources = copied.flatMap((line) => line.split(' ').slice(0, -1))
+    expect(sources.length).toBeGreaterThan(0)
+    expect(sources.filter((source) => !existsSync(join(ROOT, source)))).toEqual([])
+    expect(container.image).toBe(`skein:${version}`)
+    expect(lines.join('\n')).toContain(`--tag ${container.image}`)
+  })
+
+  test('runs the command itself, not as root, so that signals reach it', () => {
+    expect(Object.keys(bin)).toContain(JSON.parse(argumentsOf('ENTRYPOINT')[0] as string)[0])
+    const { runAsUser, runAsGroup } = pod.spec.securityContext
+    expect(argumentsOf('USER')).toEqual([`${runAsUser}:${runAsGroup}`])
+  })
+})

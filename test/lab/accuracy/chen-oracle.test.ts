@@ -1,0 +1,69 @@
+/**
+ * The evaluator against theory: Chen, Toueg and Aguilera give the exact quality of service of their detector NFD-S for independent losses and
+ * delays. Their own setting: a beat a second, 1 % lost, exponential delays of 20 ms on average.
+ */
+import { expect, test } from 'vitest'
+import { acceptedBeats } from '../../../src/lab/accuracy/replay/beats.js'
+import { addQuality, Quality } from '../../../src/lab/accuracy/replay/quality.js'
+import { exponential } from '../../../src/lab/accuracy/trace/distributions.js'
+import { independentLoss } from '../../../src/lab/accuracy/trace/loss.js'
+import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
+import { createRandom } from '../../../src/time/random.js'
+
+const INTERVAL_MS = 1000
+const LOSS = 0.01
+const DELAY_MS = 20
+const BEATS = 1_000_000
+
+const link = synthesise(
+  {
+    beats: BEATS,
+    intervalMs: INTERVAL_MS,
+    delay: (random) => exponential(random, DELAY_MS),
+    loss: independentLoss(LOSS),
+    carrier: 'datagrams',
+    afterStall: 'catchUp',
+  },
+  createRandom(1),
+)
+const beats = acceptedBeats(link)
+
+/** `E(T_MR)` and `E(T_M)` for freshness points at `i eta + delta`: theorem 5 of the paper. */
+function exact(deltaMs: number): { readonly recurrenceMs: number; readonly durationMs: number } {
+  const k = Math.ceil(deltaMs / INTERVAL_MS)
+  const isLate = (ms: number) => LOSS + (1 - LOSS) * (ms <= 0 ? 1 : Math.exp(-ms / DELAY_MS))
+  const allLate = (ms: number) => {
+    let product = 1
+    for (let j = 0; j <= k; j += 1) product *= isLate(deltaMs + ms - j * INTERVAL_MS)
+    return product
+  }
+  const inTime = (1 - LOSS) * (1 - Math.exp(-(deltaMs + INTERVAL_MS) / DELAY_MS))
+  const begins = inTime * allLate(0)
+  const stepMs = 0.05
+  let integral = 0
+  for (let ms = stepMs / 2; ms < INTERVAL_MS; ms += stepMs) integral += allLate(ms) * stepMs
+  return { recurrenceMs: INTERVAL_MS / begins, durationMs: integral / begins }
+}
+
+test.each([20, 60, 100, 500, 1010, 1060])(
+  'NFD-S makes as many mistakes as theory says, delta = %d ms',
+  (deltaMs) => {
+    const freshMs = Float64Array.from(beats.turn, (turn) => (turn + 1) * INTERVAL_MS + deltaMs)
+    const quality = new Quality()
+    addQuality(quality, beats, beats.readMs, freshMs, undefined, {
+      warmUpBeats: 1000,
+      blockMs: 100 * INTERVAL_MS,
+      crashes: 'afterBeat',
+    })
+    const { recurrenceMs, durationMs } = exact(deltaMs)
+    const expected = quality.watchedMs / recurrenceMs
+    // Three deviations. Mistakes are nearly independent here; as good as none lasts longer than eta, so that E(T_M^2) <= eta E(T_M).
+    const durationSpread = Math.sqrt(INTERVAL_MS / durationMs)
+    expect(Math.abs(quality.mistakes - expected)).toBeLessThan(3 * Math.sqrt(expected))
+    expect(Math.abs(quality.mistakeMeanMs / durationMs - 1)).toBeLessThan(
+      (3 * durationSpread) / Math.sqrt(expected),
+    )
+    // A tight bound, says the paper: eta + delta.
+    expect(quality.detection.quantilesMs([1])[0]! / (INTERVAL_MS + deltaMs)).toBeCloseTo(1, 3)
+  },
+)

@@ -1,0 +1,45 @@
+import { describe, expect, it } from 'vitest'
+import type { Sighting, SightingKind } from '../../../../src/lab/accuracy/live/host-protocol.js'
+import { mistakesOf } from '../../../../src/lab/accuracy/live/mistakes.js'
+
+function seen(atMs: number, kind: SightingKind, observer: string, subject: string): Sighting {
+  return { atMs, kind, observer, subject }
+}
+
+describe('mistakes about the living', () => {
+  it('of single observers are counted for each pair, from suspicion to trust', () => {
+    const sightings = [
+      seen(10, 'suspected', 'a', 'x'),
+      seen(20, 'suspected', 'b', 'x'),
+      seen(25, 'suspected', 'a', 'x'),
+      seen(30, 'trusted', 'a', 'x'),
+      seen(50, 'suspected', 'a', 'x'),
+    ]
+    expect(mistakesOf(sightings, 'link', 100)).toEqual([
+      { fromMs: 10, untilMs: 30, observer: 'a', subject: 'x' },
+      { fromMs: 20, untilMs: 100, observer: 'b', subject: 'x' },
+      { fromMs: 50, untilMs: 100, observer: 'a', subject: 'x' },
+    ])
+  })
+
+  it('of the cluster are one, from the first node that is wrong to the last that was', () => {
+    const sightings = [
+      seen(10, 'unreachable', 'a', 'x'),
+      seen(12, 'unreachable', 'b', 'x'),
+      seen(15, 'reachable', 'a', 'x'),
+      seen(16, 'stalled', 'c', 'x'),
+      seen(18, 'reachable', 'b', 'x'),
+      seen(40, 'reachable', 'c', 'y'),
+      seen(60, 'unreachable', 'a', 'x'),
+      seen(61, 'reachable', 'a', 'x'),
+    ]
+    expect(mistakesOf(sightings, 'cluster', 100)).toEqual([
+      { fromMs: 10, untilMs: 18, observer: 'a', subject: 'x' },
+      { fromMs: 60, untilMs: 61, observer: 'a', subject: 'x' },
+    ])
+  })
+
+  it('are none of what single observers think, when the cluster is asked', () => {
+    expect(mistakesOf([seen(1, 'suspected', 'a', 'x')], 'cluster', 100)).toEqual([])
+  })
+})

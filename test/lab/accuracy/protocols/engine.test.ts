@@ -1,0 +1,74 @@
+import { describe, expect, test } from 'vitest'
+import type { Arena } from '../../../../src/lab/accuracy/protocols/arena.js'
+import { protocolEngine } from '../../../../src/lab/accuracy/protocols/engine.js'
+import { type Play, playOut } from '../../../../src/lab/accuracy/protocols/play.js'
+import { PROTOCOLS, skeinWithout } from '../../../../src/lab/accuracy/protocols/protocols.js'
+import type { AccuracyResult } from '../../../../src/lab/accuracy/result.js'
+
+const QUIET: Play = {
+  scenario: 'S0',
+  size: 20,
+  runs: 1,
+  levels: ['link', 'node', 'cluster'],
+  happen: (arena) => arena.clock.runFor(10_000),
+}
+const played = (play: Play, name: string, intervalMs?: number): AccuracyResult[] => {
+  const protocol = PROTOCOLS.find((one) => one.name === name)!
+  return playOut(play, { protocol, intervalMs: intervalMs ?? protocol.intervalMs }, 1, () => {})
+}
+
+describe.each(PROTOCOLS)('$name', (protocol) => {
+  test('makes no mistake while nothing happens, and sends twelve messages a node and second at the common budget', () => {
+    const [link] = played(QUIET, protocol.name, protocol.budgetIntervalMs)
+    expect(link!.messagesPerNodeSecond).toBeGreaterThan(11.5)
+    expect(link!.messagesPerNodeSecond).toBeLessThan(12.7)
+    expect(link!.mistakes).toBe(0)
+    // Three causes, each seen by ten observers.
+    expect(link!.mistakesUpper95).toBeCloseTo(30 / link!.nodeDays!)
+  })
+
+  test('notices a member without power within 15 s, everywhere, and repeats itself', () => {
+    const play: Play = {
+      ...QUIET,
+      happen: (arena) => {
+        arena.crash(3, 'silent')
+        arena.clock.runFor(15_000)
+      },
+    }
+    const results = played(play, protocol.name)
+    const [first, last] = [results[1]!, results[2]!]
+    expect(last.tdP50Ms).toBeLessThan(15_000)
+    expect(first.tdP50Ms).toBeLessThanOrEqual(last.tdP50Ms)
+    expect(played(play, protocol.name)).toEqual(results)
+  })
+})
+
+test('without native beats a blocked loop is missed', () => {
+  const play: Play = {
+    ...QUIET,
+    happen: (arena: Arena) => {
+      arena.blockLoop(3, 5000)
+      arena.clock.runFor(10_000)
+    },
+  }
+  const [, , cluster] = played(play, 'skein')
+  expect(cluster!.mistakes).toBe(0)
+  const protocol = skeinWithout('nativeBeats')
+  const [, , without] = playOut(play, { protocol, intervalMs: 1000, without: 'nativeBeats' }, 1, () => {})
+  expect(without!.mistakes).toBe(1)
+  expect(without!.parameters).toEqual({ without: 'nativeBeats' })
+})
+
+test('the engine plays what it is asked for, and says how far it is', async () => {
+  const results: AccuracyResult[] = []
+  const shares: number[] = []
+  await protocolEngine(
+    { quick: true, seed: 1, scenarios: ['S9'], detectors: ['swim', 'rapid'] },
+    { result: (result) => results.push(result), progress: (share) => shares.push(share) },
+  )
+  expect(new Set(results.map(({ scenario }) => scenario))).toEqual(new Set(['S9']))
+  expect(new Set(results.map(({ detector }) => detector))).toEqual(new Set(['swim', 'rapid']))
+  expect(results.every(({ isAtBudget }) => isAtBudget)).toBe(true)
+  expect(shares).toEqual([...shares].sort((a, b) => a - b))
+  expect(shares.at(-1)).toBe(1)
+})

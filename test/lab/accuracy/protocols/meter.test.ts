@@ -1,0 +1,120 @@
+import { beforeEach, describe, expect, test } from 'vitest'
+import { Meter } from '../../../../src/lab/accuracy/protocols/meter.js'
+
+let nowMs = 0
+let meter: Meter
+
+beforeEach(() => {
+  nowMs = 0
+  meter = new Meter(5, () => nowMs)
+})
+
+function everybodyMisses(subject: number, on = true, observers = [0, 1, 2, 3, 4]): void {
+  for (const observer of observers) meter.misses(observer, subject, on)
+}
+
+describe('a living node', () => {
+  test('that views miss is a mistake of each view, and of the cluster once most do', () => {
+    everybodyMisses(4, true, [0, 1])
+    expect(meter.mistakes('cluster').atMs).toEqual([])
+    nowMs = 10
+    everybodyMisses(4, true, [2])
+    expect(meter.mistakes('node').atMs).toEqual([0, 0, 10])
+    expect(meter.mistakes('cluster').atMs).toEqual([10])
+    nowMs = 25
+    everybodyMisses(4, false)
+    expect(meter.mistakes('node').totalMs).toBe(25 + 25 + 15)
+    expect(meter.mistakes('cluster').totalMs).toBe(15)
+  })
+
+  test('is missed once, however often it is said', () => {
+    meter.suspects(0, 1, true)
+    meter.suspects(0, 1, true)
+    meter.misses(1, 1, true)
+    expect(meter.mistakes('link').atMs).toHaveLength(1)
+    expect(meter.mistakes('node').atMs).toHaveLength(0)
+  })
+
+  test('that is still missed in the end counts until then, and from the start on only', () => {
+    meter.suspects(0, 1, true)
+    nowMs = 5
+    meter.reset()
+    nowMs = 8
+    meter.finish()
+    expect(meter.mistakes('link')).toEqual({ atMs: [], atHealthy: 0, totalMs: 3 })
+  })
+
+  test('that is impaired makes mistakes of its own kind, and is none', () => {
+    meter.impair(0)
+    meter.misses(0, 1, true)
+    meter.misses(2, 1, true)
+    meter.misses(1, 0, true)
+    expect(meter.mistakes('node')).toMatchObject({ atMs: [0, 0], atHealthy: 1 })
+  })
+})
+
+describe('a dead node', () => {
+  test('is detected when the first, and when the last one misses it for good', () => {
+    meter.condemn(4)
+    nowMs = 100
+    everybodyMisses(4, true, [0])
+    nowMs = 200
+    everybodyMisses(4, true, [1, 2, 3])
+    nowMs = 300
+    everybodyMisses(4, false, [0])
+    nowMs = 400
+    everybodyMisses(4, true, [0])
+    expect(meter.detectedAfterMs('node')).toEqual([200])
+    expect(meter.detectedAfterMs('cluster')).toEqual([400])
+    expect(meter.detectedAfterMs('link')).toEqual([Number.POSITIVE_INFINITY])
+    expect(meter.mistakes('node').atMs).toEqual([])
+  })
+
+  test('that was missed before was detected at once, and was a mistake until then', () => {
+    everybodyMisses(4)
+    nowMs = 30
+    meter.condemn(4)
+    nowMs = 50
+    meter.finish()
+    expect(meter.detectedAfterMs('cluster')).toEqual([0])
+    expect(meter.mistakes('node')).toMatchObject({ atMs: [0, 0, 0, 0], totalMs: 120 })
+  })
+
+  test('says nothing that counts', () => {
+    meter.condemn(4)
+    meter.misses(4, 0, true)
+    expect(meter.mistakes('node').atMs).toEqual([])
+  })
+
+  test('leaves nothing to the process that takes its place', () => {
+    meter.condemn(4)
+    everybodyMisses(4)
+    meter.replace(4)
+    nowMs = 10
+    everybodyMisses(4, true, [0])
+    expect(meter.detectedAfterMs('node')).toEqual([])
+    expect(meter.mistakes('node').atMs).toEqual([10])
+  })
+})
+
+test('whoever hears nothing over a bad link is right, and nobody else is', () => {
+  meter.sever(0, 1)
+  nowMs = 7
+  meter.suspects(0, 1, true)
+  meter.suspects(2, 1, true)
+  meter.misses(0, 1, true)
+  expect(meter.detectedAfterMs('link')).toEqual([7])
+  expect(meter.detectedAfterMs('cluster')).toEqual([])
+  expect(meter.mistakes('link').atMs).toEqual([7])
+  expect(meter.mistakes('node').atMs).toEqual([7])
+})
+
+test('what a view learns at one moment is one change of it', () => {
+  meter.condemn(3)
+  meter.condemn(4)
+  everybodyMisses(3, true, [0, 1, 2])
+  everybodyMisses(4, true, [0, 1])
+  nowMs = 1
+  everybodyMisses(4, true, [2])
+  expect(meter.viewChanges()).toBeCloseTo(4 / 3)
+})

@@ -1,0 +1,88 @@
+import { describe, expect, test } from 'vitest'
+import type { Arena } from '../../../../src/lab/accuracy/protocols/arena.js'
+import { PROTOCOLS } from '../../../../src/lab/accuracy/protocols/protocols.js'
+import { Configuration, OBSERVERS } from '../../../../src/lab/accuracy/protocols/rapid/configuration.js'
+import { CutDetector } from '../../../../src/lab/accuracy/protocols/rapid/cut-detector.js'
+
+const everybody = (size: number): number[] => Array.from({ length: size }, (_, node) => node)
+
+function cluster(size: number): Arena {
+  const rapid = PROTOCOLS.find(({ name }) => name === 'rapid')!
+  const arena = rapid.create({ size, seed: 1, removes: true }, rapid.intervalMs)
+  arena.clock.runFor(5000)
+  return arena
+}
+
+describe('a view of Rapid', () => {
+  test.each([12, 100])('of %i members has ten different observers for each', (size) => {
+    const view = new Configuration(3, everybody(size))
+    for (const subject of everybody(size)) {
+      const observers = view.observersOf(subject)
+      expect(new Set(observers).size).toBe(OBSERVERS)
+      expect(observers).not.toContain(subject)
+      for (const observer of observers) expect(view.subjectsOf(observer)).toContain(subject)
+    }
+  })
+
+  test('changes who watches whom with every change', () => {
+    const first = new Configuration(0, everybody(50))
+    const next = first.without([7])
+    expect(next.has(7)).toBe(false)
+    expect(next.subjectsOf(1)).not.toEqual(first.subjectsOf(1))
+  })
+})
+
+describe('a cut', () => {
+  const view = new Configuration(0, everybody(100))
+  const accuse = (cuts: CutDetector, subject: number, times: number): void => {
+    for (const observer of view.observersOf(subject).slice(0, times)) cuts.accuse(subject, observer)
+  }
+
+  test('takes nine of ten observers', () => {
+    const cuts = new CutDetector(view)
+    accuse(cuts, 5, 8)
+    expect(cuts.cut()).toEqual([])
+    accuse(cuts, 5, 9)
+    expect(cuts.cut()).toEqual([5])
+  })
+
+  test('waits for whoever is accused by three to eight, and not for whoever is by two', () => {
+    const cuts = new CutDetector(view)
+    accuse(cuts, 5, 10)
+    accuse(cuts, 6, 2)
+    expect(cuts.cut()).toEqual([5])
+    accuse(cuts, 6, 3)
+    expect(cuts.cut()).toEqual([])
+    accuse(cuts, 6, 9)
+    expect(cuts.cut()).toEqual([5, 6])
+  })
+
+  test('needs no word of those that are to be removed themselves', () => {
+    const cuts = new CutDetector(view)
+    const [observer] = view.observersOf(5)
+    accuse(cuts, observer!, 10)
+    for (const other of view.observersOf(5).slice(2)) cuts.accuse(5, other)
+    expect(cuts.cut().sort()).toEqual([5, observer!].sort())
+  })
+})
+
+describe('a cluster of Rapid', () => {
+  test('removes a rack in one change of view, everywhere', () => {
+    const arena = cluster(60)
+    for (const node of [3, 17, 40]) arena.crash(node, 'silent')
+    arena.clock.runFor(20_000)
+    expect(Math.max(...arena.meter.detectedAfterMs('cluster'))).toBeLessThan(10_000)
+    expect(arena.meter.viewChanges()).toBe(1)
+    expect(arena.meter.mistakes('node').atMs).toEqual([])
+  })
+
+  test('keeps a member that one of its observers does not hear', () => {
+    const arena = cluster(60)
+    const [subject] = arena.subjectsOf(0)
+    arena.cut(subject!, 0)
+    arena.meter.sever(0, subject!)
+    arena.clock.runFor(60_000)
+    expect(arena.meter.detectedAfterMs('link')[0]).toBeLessThan(10_000)
+    expect(arena.meter.mistakes('node').atMs).toEqual([])
+  })
+})

@@ -1,0 +1,102 @@
+/** What is known of SWIM and Lifeguard without playing them: formulas of the papers, and constants. */
+import { describe, expect, test } from 'vitest'
+import { ALL, type Arena } from '../../../../src/lab/accuracy/protocols/arena.js'
+import { DatagramWorld } from '../../../../src/lab/accuracy/protocols/datagram-world.js'
+import { starvation } from '../../../../src/lab/accuracy/protocols/plays/stalls.js'
+import { PROTOCOLS } from '../../../../src/lab/accuracy/protocols/protocols.js'
+import {
+  LIFEGUARD,
+  MEMBERLIST,
+  SWIM,
+  type SwimSettings,
+  suspicionMs,
+} from '../../../../src/lab/accuracy/protocols/swim/settings.js'
+import { type SwimMessage, SwimNode } from '../../../../src/lab/accuracy/protocols/swim/swim-node.js'
+import { createRandom } from '../../../../src/time/random.js'
+
+function cluster(size: number, seed: number, settings: SwimSettings = SWIM): Arena {
+  return new DatagramWorld<SwimMessage>({ size, seed }, (port) => new SwimNode(port, settings))
+}
+
+describe('SWIM', () => {
+  test.each([15, 60])(
+    'a crash among %i members is first noticed in e / (e - 1) periods, on average',
+    (size) => {
+      const random = createRandom(size)
+      const crashes = 250
+      let periods = 0
+      for (let seed = 0; seed < crashes; seed++) {
+        const arena = cluster(size, seed)
+        arena.clock.runFor(SWIM.periodMs * (2 + random()))
+        arena.crash(0, 'silent')
+        arena.clock.runFor(12 * SWIM.periodMs)
+        const [noticedMs] = arena.meter.detectedAfterMs('link')
+        // It is suspected when the period ends at whose start it was asked.
+        periods += Math.ceil(noticedMs! / SWIM.periodMs - 1)
+      }
+      expect(periods / crashes).toBeCloseTo(Math.E / (Math.E - 1), 0.4)
+    },
+  )
+
+  test.each([10, 100])('each of %i members sends two messages a period, whatever their number', (size) => {
+    const arena = cluster(size, 1)
+    const before = arena.traffic().messages
+    arena.clock.runFor(100 * SWIM.periodMs)
+    expect((arena.traffic().messages - before) / (100 * size)).toBeCloseTo(2, 1)
+  })
+
+  test('with a tenth of all packets lost it suspects as many living members as the paper says', () => {
+    const [size, periods, arrives] = [50, 600, 0.9]
+    const arena = cluster(size, 3)
+    arena.lose(ALL, ALL, 1 - arrives)
+    arena.clock.runFor(periods * SWIM.periodMs)
+    // Neither the question nor any of three detours comes back.
+    const expected = size * periods * (1 - arrives ** 2) * (1 - arrives ** 4) ** 3
+    const seen = arena.meter.mistakes('link').atMs.length
+    expect(seen).toBeGreaterThan(0.8 * expected)
+    expect(seen).toBeLessThan(1.2 * expected)
+  })
+
+  test('a member that is held dead and lives is a member again', () => {
+    const arena = cluster(20, 1)
+    arena.freeze(0, 40_000)
+    arena.clock.runFor(30_000)
+    expect(arena.meter.mistakes('cluster').atMs).toHaveLength(1)
+    arena.clock.runFor(15_000)
+    arena.meter.finish()
+    expect(arena.meter.mistakes('cluster').totalMs).toBeLessThan(33_000)
+  })
+})
+
+describe('Lifeguard', () => {
+  test.each([
+    [10, 4, 24],
+    [100, 8, 48],
+    [128, 8.4, 51],
+    [1000, 12, 72],
+  ])(
+    "with memberlist's constants a suspicion among %i members lasts from %f to %f s",
+    (members, min, max) => {
+      expect(suspicionMs(MEMBERLIST, members, 0) / 1000).toBeCloseTo(max, -0.3)
+      expect(suspicionMs(MEMBERLIST, members, 2) / 1000).toBeCloseTo(min, 1)
+    },
+  )
+
+  test("with the paper's from 10.5 to 63 s, and less with each member that confirms it", () => {
+    const seconds = [0, 1, 2, 3].map((confirmed) => suspicionMs(LIFEGUARD, 128, confirmed) / 1000)
+    expect(seconds[0]).toBeCloseTo(63.2, 1)
+    expect(seconds[1]).toBeCloseTo(36.9, 1)
+    expect(seconds[3]).toBeCloseTo(10.5, 1)
+    expect(seconds).toEqual([...seconds].sort((a, b) => b - a))
+  })
+
+  test('has members that starve believe a hundredth of the lies', () => {
+    const missed = (name: string): number => {
+      const { create, budgetIntervalMs } = PROTOCOLS.find((protocol) => protocol.name === name)!
+      const arena = create({ size: 128, seed: 1, removes: false }, budgetIntervalMs)
+      starvation(true)[0]!.happen(arena, createRandom(1))
+      return arena.meter.mistakes('node').atMs.length
+    }
+    expect(missed('swim')).toBeGreaterThan(100 * Math.max(1, missed('swim-lifeguard')))
+  })
+})

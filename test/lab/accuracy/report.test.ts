@@ -1,0 +1,132 @@
+/** The HTML report as a reader gets it: in a browser, without a network. */
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { RESULTS } from './fixed-results.js'
+
+const BUILT = new URL('../../../dist/lab/accuracy/report/accuracy-report.js', import.meta.url)
+const BROWSERS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
+const executablePath = BROWSERS.find(existsSync)
+
+const RUN = {
+  command: 'skein accuracy --seed </script><b>1',
+  startedAt: '2026-01-02T03:04:05.000Z',
+  tookMs: 61_000,
+  machine: 'a machine',
+  notes: ['Nobody was there.'],
+}
+
+describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped where there is none)', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-report-'))
+  const file = join(folder, 'report.html')
+  let browser: Browser
+  let page: Page
+  let complaints: string[]
+
+  beforeAll(async () => {
+    const { accuracyReport } = (await import(
+      BUILT.href
+    )) as typeof import('../../../src/lab/accuracy/report/accuracy-report.js')
+    writeFileSync(file, accuracyReport({ results: RESULTS, run: RUN }))
+    browser = await chromium.launch({ executablePath: executablePath!, args: ['--no-sandbox'] })
+  })
+
+  afterAll(async () => {
+    await browser?.close()
+    rmSync(folder, { recursive: true })
+  })
+
+  /** Nothing may be complained about, or fetched, in any test. */
+  afterEach(async () => {
+    await page.close()
+    expect(complaints).toEqual([])
+  })
+
+  async function open(options: BrowserContextOptions = {}): Promise<void> {
+    page = await browser.newPage(options)
+    complaints = []
+    page.on('console', (message) => complaints.push(message.text()))
+    page.on('pageerror', (error) => complaints.push(String(error)))
+    page.on('request', (request) => {
+      if (request.url() !== pathToFileURL(file).href) complaints.push(`fetched ${request.url()}`)
+    })
+    await page.goto(pathToFileURL(file).href)
+    await page.waitForSelector('#results tbody tr')
+  }
+
+  it('has a plot with marks in every figure, and every section', async () => {
+    await open()
+    const sections = await page.$$eval('section', (all) => all.map(({ id }) => id))
+    expect(sections).toEqual([
+      'at-rate',
+      'mistakes',
+      'distrust',
+      'detection-times',
+      'protocols',
+      'starvation',
+      'ablation',
+      'results',
+      'notes',
+    ])
+    const marks = await page.$$eval('figure', (figures) =>
+      figures.map((figure) => figure.querySelectorAll('.series path, .series circle, rect').length),
+    )
+    expect(marks.length).toBeGreaterThan(8)
+    expect(marks.filter((count) => count === 0)).toEqual([])
+    expect(await page.textContent('#run')).toContain(
+      'skein accuracy --seed </script><b>1, 2026-01-02, in 61 s',
+    )
+  })
+
+  it('fits a small screen, in the dark', async () => {
+    await open({ viewport: { width: 390, height: 800 }, colorScheme: 'dark' })
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390)
+    expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(18, 21, 26)')
+    await page.click('text=Light')
+    expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(255, 255, 255)')
+  })
+
+  it('lets a reader point out a detector, and choose a case, by keyboard', async () => {
+    await open()
+    const opacity = (detector: string): Promise<string> =>
+      page.evaluate(`getComputedStyle(document.querySelector('#mistakes .of-${detector}')).opacity`)
+    await page.focus('#legend >> text=fixed')
+    await page.keyboard.press('Enter')
+    expect([await opacity('fixed'), await opacity('phi-akka')]).toEqual(['1', '0.1'])
+    const plotOf = (): Promise<string> =>
+      page.$eval('#mistakes figure:nth-child(2) svg', (plot) => plot.outerHTML)
+    const before = await plotOf()
+    await page.selectOption('#mistakes select', { label: 'loss 0.1' })
+    expect(await plotOf()).not.toBe(before)
+  })
+
+  it('compares protocols at equal messages only where they were played so', async () => {
+    await open()
+    const rows = (): Promise<string | null> => page.textContent('#protocols .rankings')
+    expect(await rows()).toContain('simulated')
+    expect(await rows()).not.toContain('live')
+    await page.selectOption('#protocols select', { label: 'as they come: unequal numbers of messages' })
+    expect(await rows()).toContain('live')
+  })
+
+  it('sorts and filters the table', async () => {
+    await open()
+    const cells = (column: number): Promise<string[]> =>
+      page.$$eval(`#results td:nth-child(${column})`, (all) =>
+        all.map(({ textContent }) => textContent ?? ''),
+      )
+    const defaults = RESULTS.filter(({ isDefault }) => isDefault === true).length
+    expect(await cells(1)).toHaveLength(defaults)
+    await page.check('#all-settings')
+    expect(await cells(1)).toHaveLength(RESULTS.length)
+    await page.fill('#search', 's0 phi')
+    expect(new Set(await cells(3))).toEqual(new Set(['phi-akka']))
+    await page.click('text=Mistakes/day')
+    expect(await cells(11)).toEqual(['< 0.3', '1', '10', '100', '1,000'])
+    await page.click('text=Mistakes/day')
+    expect(await cells(11)).toEqual(['1,000', '100', '10', '1', '< 0.3'])
+  })
+})

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest'
+import { WHOLE_RUNS } from '../../../src/lab/accuracy/live/runs.js'
+import { playsOf } from '../../../src/lab/accuracy/protocols/plays.js'
+import { REPLAY_SCENARIOS } from '../../../src/lab/accuracy/replay/scenarios.js'
+import { SCENARIOS } from '../../../src/lab/accuracy/scenarios.js'
+
+it('the catalogue says of each engine what it plays', () => {
+  const played = {
+    A: REPLAY_SCENARIOS.map(({ name }) => name),
+    B: playsOf(false).map(({ scenario }) => scenario),
+    C: WHOLE_RUNS.map(({ row }) => row.scenario),
+  }
+  const told = (engine: keyof typeof played) =>
+    SCENARIOS.filter(({ engines }) => engines.some((name) => name === engine)).map(({ id }) => id)
+  for (const engine of ['A', 'B', 'C'] as const)
+    expect([engine, ...told(engine)].sort()).toEqual([engine, ...new Set(played[engine])].sort())
+})

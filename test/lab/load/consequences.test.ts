@@ -1,0 +1,104 @@
+/** Owners and downings, from what all nodes have noted; and clocks, from questions and their answers. */
+import { describe, expect, it } from 'vitest'
+import { ruleLines } from '../../../src/lab/live/port-filter.js'
+import { ClockComparison } from '../../../src/lab/load/machines/clock-comparison.js'
+import { downingsSince } from '../../../src/lab/load/work/downings.js'
+import type { Happening } from '../../../src/lab/load/work/journal.js'
+import { type Standstill, unitFigures } from '../../../src/lab/load/work/owners.js'
+
+const of = (uid: string, atMs: number) => ({ uid, nodeId: uid[0]!, atMs })
+const starts = (uid: string, atMs: number, fence: number): Happening => ({
+  type: 'unitStarted',
+  unit: 'u',
+  fence,
+  ...of(uid, atMs),
+})
+const stops = (uid: string, atMs: number): Happening => ({ type: 'unitStopped', unit: 'u', ...of(uid, atMs) })
+const ends = (uid: string, atMs: number, isUnasked = true): Happening => ({
+  type: 'ended',
+  reason: 'downed',
+  isUnasked,
+  ...of(uid, atMs),
+})
+const decides = (uid: string, atMs: number, decision: string, ...down: string[]): Happening => ({
+  ...{ type: 'decided', strategy: 'keepMajority', decision, why: '', ...of(uid, atMs) },
+  down: down.map((uid) => ({ uid, nodeId: uid[0]! })),
+})
+const signalled = (type: Standstill['type'], uid: string, atMs: number): Standstill => ({ type, uid, atMs })
+
+describe('owners', () => {
+  it('are one where a unit is handed over, in whatever order that is told', () => {
+    const history = [starts('b1', 1300, 2), starts('a1', 0, 1), stops('a1', 1200)]
+    expect(unitFigures(history, 1000, 2000)).toEqual({
+      ...{ units: 1, starts: 1, ownersMax: 1, twoOwnersMs: 0, ownerlessMs: 100 },
+      ...{ fencesFallen: 0, withoutOwner: 0 },
+    })
+    expect(unitFigures(history, 1500, 2000)).toMatchObject({ starts: 0, ownersMax: 1, ownerlessMs: 0 })
+    expect(unitFigures([], 0, 1)).toBeUndefined()
+  })
+
+  it('are two until the first has ended, and a fence that does not rise is counted', () => {
+    const history = [starts('a1', 0, 5), starts('b1', 1100, 5), ends('a1', 1400)]
+    expect(unitFigures(history, 1000, 2000)).toMatchObject({
+      ownersMax: 2,
+      twoOwnersMs: 300,
+      fencesFallen: 1,
+    })
+  })
+
+  it('are none while the process stands still, and two when it goes on beside another', () => {
+    const history = [starts('a1', 0, 1), signalled('stood', 'a1', 1000)]
+    expect(unitFigures(history, 1000, 1500)).toMatchObject({ ownerlessMs: 500, withoutOwner: 1 })
+    history.push(starts('b1', 1600, 2), signalled('wentOn', 'a1', 1800), stops('a1', 1810))
+    expect(unitFigures(history, 1000, 2000)).toMatchObject({
+      ownerlessMs: 600,
+      twoOwnersMs: 10,
+      withoutOwner: 0,
+    })
+  })
+})
+
+it('says who was downed by whom, whether it still ran, and when it was back', () => {
+  const { downed, decisions } = downingsSince(
+    [
+      decides('a1', 500, 'downUnreachable', 'x1'),
+      decides('a1', 1200, 'downUnreachable', 'b1', 'c1'),
+      decides('b1', 1100, 'downReachable', 'b1'),
+      ends('b1', 1300),
+      ends('d1', 1300, false),
+      { type: 'joined', ...of('b2', 1900) },
+    ],
+    1000,
+  )
+  expect(downed).toEqual([
+    { nodeId: 'b', by: ['itself', 'a'], afterMs: 100, endedAfterMs: 300, backAfterMs: 900 },
+    { nodeId: 'c', by: ['a'], afterMs: 200, endedAfterMs: null, backAfterMs: null },
+  ])
+  expect(decisions.map(({ by, members }) => [by, members])).toEqual([
+    ['b', 1],
+    ['a', 2],
+  ])
+})
+
+it('knows a clock within the error that it states, however lopsided the ways are and while it drifts', () => {
+  const clock = new ClockComparison()
+  const behindMs = (atMs: number): number => 5000 + 40e-6 * atMs
+  for (let i = 0; i < 600; i++) {
+    const [askedMs, thereMs, backMs] = [1000 * i, 1 + ((7 * i) % 40), 1 + ((11 * i) % 3)]
+    const [readMs, nowMs] = [askedMs + thereMs, askedMs + thereMs + backMs]
+    clock.add(askedMs, readMs - behindMs(readMs), nowMs)
+    expect(Math.abs(clock.offsetMs - behindMs(nowMs))).toBeLessThanOrEqual(clock.errorAt(nowMs))
+  }
+  expect(clock.errorAt(600_000)).toBeLessThan(4)
+})
+
+it('drops the packets of the nodes alone, and lets no other words into a rule', () => {
+  expect(ruleLines({ from: ['10.0.0.2'], ports: [20001, 20002], share: 1 })).toEqual([
+    'ip saddr 10.0.0.2 tcp sport { 20001, 20002 } drop',
+    'ip saddr 10.0.0.2 tcp dport { 20001, 20002 } drop',
+  ])
+  expect(ruleLines({ from: ['fd00::2'], ports: [1], share: 0.01 })[0]).toMatch(
+    /^ip6 .* mod 10000 < 100 drop$/,
+  )
+  expect(() => ruleLines({ from: ['10.0.0.2 accept'], ports: [1], share: 1 })).toThrow('IP addresses')
+})

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest'
+import { growthOf } from '../../../src/lab/load/growth.js'
+import type { LoadResult } from '../../../src/lab/load/result.js'
+
+const result = (nodes: number): LoadResult =>
+  ({
+    line: { nodes, cpuMsPerNodeSecond: 2, bytesPerNodeSecond: 10 * Math.sqrt(nodes) },
+    marginalRssKiBPerNode: 3 * nodes,
+  }) as LoadResult
+
+it('costs that are constant, grow as the root and grow as the number of nodes have these exponents', () => {
+  expect(growthOf([50, 100, 400, 1000].map(result))).toEqual({
+    nodes: [50, 100, 400, 1000],
+    exponents: { cpu: 0, bytes: 0.5, memory: 1 },
+  })
+})

@@ -1,0 +1,146 @@
+/** Views are counted from events alone: who agrees, since when, and who was accused without a reason. */
+import { beforeEach, describe, expect, it } from 'vitest'
+import type { ShellEvent } from '../../../src/cluster/events/events.js'
+import type { Member } from '../../../src/core/model/model.js'
+import { Observer } from '../../../src/lab/load/observer.js'
+
+const [A, B, C] = ['a', 'b', 'c'].map((digit) => digit.repeat(16)) as [string, string, string]
+
+const member = (uid: string): Member => ({ uid, nodeId: `node-${uid[0]}` }) as Member
+const listening = (uid: string): ShellEvent => ({ type: 'listening', self: member(uid), transport: 'net' })
+const up = (uid: string): ShellEvent => ({ type: 'memberUp', member: member(uid) })
+const told = (type: 'unreachable' | 'reachable', ...uids: string[]): ShellEvent => ({
+  type,
+  members: uids.map(member),
+})
+const removed = (uid: string): ShellEvent => ({
+  type: 'memberRemoved',
+  member: member(uid),
+  cause: 'left',
+})
+const closed = { type: 'closed', reason: 'left', detail: '' } as ShellEvent
+const all = { up: [A, B, C], unreachable: [], excused: [] }
+
+let observer: Observer
+
+function see(node: string, atMs: number, ...events: readonly ShellEvent[]): void {
+  for (const event of events) observer.note(node, event, atMs)
+  observer.settle(atMs)
+}
+
+/** A and B, each of which sees all three. */
+function formed(): void {
+  observer.begin(1000)
+  for (const node of [A, B]) observer.note(node, listening(node), 1000)
+  see(A, 1100, up(A), up(B), up(C))
+  see(B, 1150, up(C), up(A))
+  see(B, 1300, up(B))
+}
+
+beforeEach(() => {
+  observer = new Observer()
+})
+
+describe('agreement', () => {
+  it('dates from the last change of a view, also when it is known only later what to expect', () => {
+    formed()
+    observer.expect(all)
+    const { agreedMs, disagreeing, disagreedMs } = observer.observed(2000)
+    expect([agreedMs, disagreeing, disagreedMs]).toEqual([[1100, 1300], 0, 400])
+  })
+
+  it('is kept when those who were to be missed are downed and removed', () => {
+    formed()
+    observer.expect({ up: [A, B, C], unreachable: [C], excused: [C] })
+    see(A, 1400, told('unreachable', C))
+    see(B, 1500, told('unreachable', C))
+    see(A, 5000, { type: 'memberDowned', member: member(C), reason: 'strategy' })
+    observer.sample(5500)
+    expect(observer.observed(5500).sizes).toEqual([{ atMs: 5500, members: 2, nodes: 2 }])
+    see(A, 6000, removed(C))
+    expect(observer.observed(7000)).toMatchObject({ agreedMs: [1400, 1500], disagreeing: 0 })
+  })
+
+  it('is waited for, and told when the last node has come to it', async () => {
+    formed()
+    observer.expect({ up: [A, B, C], unreachable: [C], excused: [C] })
+    let isAgreed = false
+    const agreed = observer.agreed().then(() => {
+      isAgreed = true
+    })
+    see(A, 1400, told('unreachable', C))
+    await Promise.resolve()
+    expect([isAgreed, observer.share()]).toEqual([false, { nodes: 2, agreeing: 1 }])
+    see(B, 1500, told('unreachable', C))
+    await agreed
+    expect(observer.observed(1600).agreedMs).toEqual([1400, 1500])
+  })
+
+  it('takes the same members, not as many: another incarnation is another member', () => {
+    formed()
+    observer.expect({ ...all, up: [A, B, 'd'.repeat(16)] })
+    expect(observer.observed(2000)).toMatchObject({ agreedMs: [], disagreeing: 2, disagreedMs: 2000 })
+  })
+
+  it('asks nothing of a node that has closed', () => {
+    formed()
+    see(A, 1400, removed(B))
+    observer.expect({ ...all, up: [A, C] })
+    expect(observer.observed(1500).disagreeing).toBe(1)
+    see(B, 1500, closed)
+    expect(observer.observed(1600)).toMatchObject({ agreedMs: [1400], disagreeing: 0 })
+  })
+
+  it('that is lost again counts as disagreement until it is back', () => {
+    formed()
+    observer.begin(2000)
+    observer.expect(all)
+    see(A, 2100, told('unreachable', C))
+    see(A, 2400, told('reachable', C))
+    expect(observer.observed(3000)).toMatchObject({ agreedMs: [2400, 2000], disagreedMs: 300 })
+  })
+})
+
+describe('mistakes', () => {
+  it('are members told unreachable to whom nothing is done, once for each node that is told', () => {
+    formed()
+    observer.expect({ ...all, excused: [B] })
+    see(A, 1400, told('unreachable', B, C))
+    see(B, 1400, told('unreachable', C))
+    const { falseUnreachable, falseReports } = observer.observed(1500)
+    expect(falseUnreachable).toBe(2)
+    expect(falseReports[0]).toEqual({ atMs: 1400, observer: 'node-a', subject: 'node-c' })
+    observer.excuse([C])
+    see(A, 1600, told('reachable', C), told('unreachable', C))
+    expect(observer.observed(1700).falseUnreachable).toBe(2)
+  })
+
+  it('are flaps when they come back and go again; a new scenario counts afresh', () => {
+    formed()
+    const away = [told('unreachable', C), told('reachable', C)]
+    see(A, 1400, ...away)
+    expect(observer.observed(1500).flaps).toBe(0)
+    see(A, 1600, ...away)
+    expect(observer.observed(1700).flaps).toBe(1)
+    observer.begin(2000)
+    see(A, 2100, ...away)
+    expect(observer.observed(2200)).toMatchObject({ flaps: 0, falseUnreachable: 1 })
+  })
+})
+
+it('what changes in one turn is one view', () => {
+  formed()
+  observer.begin(2000)
+  see(A, 2100, told('unreachable', B), told('unreachable', C))
+  expect(observer.observed(2200).views).toHaveLength(2)
+})
+
+it('samples tell how many nodes see how many members that can be reached', () => {
+  formed()
+  see(A, 1400, told('unreachable', C))
+  observer.sample(1500)
+  expect(observer.observed(1600).sizes).toEqual([
+    { atMs: 1500, members: 2, nodes: 1 },
+    { atMs: 1500, members: 3, nodes: 1 },
+  ])
+})

@@ -1,0 +1,124 @@
+/** What a load test does and where: settled, or refused with a reason, before anything is started. */
+import { describe, expect, it } from 'vitest'
+import { isSkeinError } from '../../../src/errors.js'
+import { type Capacity, checkCapacity, NEEDS, processesNeeded } from '../../../src/lab/load/capacity.js'
+import { layOut, seedsIn } from '../../../src/lab/load/layout.js'
+import { readScenarios, SCENARIO_USAGES } from '../../../src/lab/load/scenarios.js'
+
+const ROOM: Capacity = { descriptors: 20_000, memoryMiB: 20_000 }
+
+const scenariosOf = (text: string) => readScenarios(text).map(({ scenario }) => scenario)
+const layoutOf = (nodes: number, text: string, processes = 2) =>
+  layOut({ nodes, processes, scenarios: scenariosOf(text) }, ROOM)
+
+function refusal(run: () => unknown): string {
+  try {
+    run()
+  } catch (error) {
+    if (isSkeinError(error)) return `${error.code} ${error.message}`
+    throw error
+  }
+  return 'not refused'
+}
+
+describe('scenarios', () => {
+  it('begin with forming, written or not', () => {
+    expect(readScenarios('crash:10').map(({ name }) => name)).toEqual(['form', 'crash:10'])
+    expect(readScenarios('form')).toEqual([{ name: 'form', scenario: { kind: 'form' } }])
+  })
+
+  it('are read as their usages say, with or without seconds', () => {
+    for (const usage of SCENARIO_USAGES) {
+      const kind = usage.split(':')[0]
+      expect(readScenarios(usage).at(-1)?.scenario.kind).toBe(kind)
+      expect(readScenarios(usage.replace(/:\d+s$/, '')).at(-1)?.scenario).toEqual(
+        readScenarios(usage).at(-1)?.scenario,
+      )
+    }
+    expect(scenariosOf('pause:10:7s,loss:0.5%')).toMatchObject([{}, { forMs: 7000 }, { share: 0.005 }])
+  })
+
+  it('that are none are refused by what they should be', () => {
+    expect(() => readScenarios('crash')).toThrow("no scenario 'crash': write it as crash:10")
+    expect(() => readScenarios('crash:0')).toThrow('write it as')
+    expect(() => readScenarios('tea:3')).toThrow('there are form, ')
+  })
+})
+
+describe('a layout', () => {
+  it('holds as many nodes as were asked for, and those that faults are done to apart', () => {
+    const { processes, sides } = layoutOf(100, 'crash:10,silent:10,pause:10,flap:3')
+    expect(sides).toBe(1)
+    expect(processes.reduce((sum, { nodes }) => sum + nodes, 0)).toBe(100)
+    expect(processes.filter(({ victimsOf }) => victimsOf !== undefined).map(({ nodes }) => nodes)).toEqual([
+      10, 1, 1, 1,
+    ])
+  })
+
+  it('gives each side of a cut its own nodes', () => {
+    const { processes } = layoutOf(100, 'partition:30|70,crash:5')
+    const of = (side: number) =>
+      processes.filter((plan) => plan.side === side).reduce((sum, { nodes }) => sum + nodes, 0)
+    expect([of(0), of(1)]).toEqual([30, 70])
+  })
+
+  it('puts whole machines on each side, and the victims on the last', () => {
+    const machines = new Array<Capacity>(4).fill({ ...ROOM, cores: 2 })
+    const { processes } = layOut(
+      { nodes: 200, scenarios: scenariosOf('partition:150|50,crash:10') },
+      ...machines,
+    )
+    const on = (host: number) => processes.filter((plan) => plan.host === host)
+    expect([0, 1, 2, 3].map((host) => on(host).map(({ nodes, side }) => `${nodes} on ${side}`))).toEqual([
+      ...new Array(3).fill(['25 on 0', '25 on 0']),
+      ['20 on 1', '20 on 1', '10 on 1'],
+    ])
+  })
+
+  it('has three seeds, one of them on the smaller side', () => {
+    expect(seedsIn(layoutOf(8, 'crash:2'))).toEqual([2, 1, 0])
+    expect(seedsIn(layoutOf(8, 'partition:2|6', 1))).toEqual([1, 2])
+    expect(seedsIn(layoutOf(8, 'partition:6|2', 1))).toEqual([2, 1])
+    expect(seedsIn(layoutOf(2, 'form'))).toEqual([1, 1])
+  })
+
+  it('is refused where scenarios do not fit the nodes', () => {
+    expect(refusal(() => layoutOf(20, 'crash:10'))).toContain('more than twice the 10 nodes')
+    expect(refusal(() => layoutOf(0, 'form'))).toContain('ERR_SKEIN_INVALID_OPTION')
+    expect(refusal(() => layoutOf(8, 'partition:6|2,crash:2'))).toContain('on the second more than the 2')
+    expect(refusal(() => layoutOf(20, 'partition:5|10'))).toContain('two sides of 20 nodes')
+    expect(refusal(() => layoutOf(20, 'partition:5|15,partition:10|10'))).toContain('the same sides')
+  })
+})
+
+describe('capacity', () => {
+  const roomFor = (nodes: number): Capacity => ({
+    descriptors: NEEDS.descriptorsPerProcess + nodes * NEEDS.descriptorsPerNode,
+    memoryMiB: NEEDS.memoryMiBPerProcess + nodes * NEEDS.memoryMiBPerNode,
+  })
+
+  it('is used to its edge and no further', () => {
+    expect(refusal(() => checkCapacity([100], roomFor(100)))).toBe('not refused')
+    const tight = roomFor(100)
+    const fewer = { ...tight, descriptors: tight.descriptors - 1 }
+    expect(refusal(() => checkCapacity([100], fewer))).toMatch(/ERR_SKEIN_CAPACITY.* 2 processes would do/)
+    const smaller = { ...tight, memoryMiB: tight.memoryMiB - 1 }
+    expect(refusal(() => checkCapacity([100], smaller))).toMatch(/ERR_SKEIN_CAPACITY.* MiB/)
+  })
+
+  it('says how many nodes there is room for, and what the rest takes', () => {
+    const small = { ...ROOM, memoryMiB: 2000 }
+    expect(refusal(() => checkCapacity([500, 500], small))).toMatch(
+      /room for about 324 nodes.* 4 such machines/,
+    )
+    expect(refusal(() => checkCapacity([300], ROOM, 300))).toMatch(/room for 59\..* 6 processes would do/)
+  })
+
+  it('says how many processes it takes', () => {
+    expect(processesNeeded(100, roomFor(100))).toBe(1)
+    expect(processesNeeded(101, roomFor(100))).toBe(2)
+    expect(refusal(() => processesNeeded(1, { descriptors: 70, memoryMiB: 1000 }))).toContain(
+      'one node needs',
+    )
+  })
+})

@@ -1,0 +1,47 @@
+/** The page of a load test in a browser: what decides is in sight, and nothing is behind a scroll bar. */
+import { existsSync } from 'node:fs'
+import { chromium } from 'playwright-core'
+import { expect, it } from 'vitest'
+import { summaryOf } from '../../../src/lab/load/verdicts/summary.js'
+import { CUT, measured, result } from './results.js'
+
+const BUILT = new URL('../../../dist/lab/load/report/load-report.js', import.meta.url)
+const executablePath = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'].find(
+  existsSync,
+)
+
+it.skipIf(executablePath === undefined)(
+  'leads with the verdict, and shows all of each table',
+  async () => {
+    const { loadReport } = (await import(
+      BUILT.href
+    )) as typeof import('../../../src/lab/load/report/load-report.js')
+    const verdicts = [
+      { limit: 'partition.downed==0', scenario: CUT.line.scenario, size: 8, value: 2, holds: false },
+    ]
+    const data = measured([result({}), CUT], { verdicts })
+    const browser = await chromium.launch({ executablePath: executablePath! })
+    try {
+      const page = await browser.newPage({ viewport: { width: 1400, height: 900 } })
+      const errors: Error[] = []
+      page.on('pageerror', (error) => errors.push(error))
+      await page.setContent(loadReport({ ...data, summary: summaryOf(data) }))
+      await page.locator('#users svg').first().waitFor()
+      expect(await page.textContent('#verdict')).toBe('Failed: 1 of 1 check of limits failed.')
+      const { y, height } = (await page.locator('#answers').boundingBox())!
+      expect(y + height).toBeLessThan(900)
+      expect(await page.textContent('#users')).toContain('20 <b>ERR_SKEIN_UNREACHABLE')
+      expect(await page.textContent('#downed')).toContain('node-6, node-7')
+      const hidden =
+        "[...document.querySelectorAll('.scroll')].filter((box) => box.scrollWidth > box.clientWidth).length"
+      for (const width of [1400, 800]) {
+        await page.setViewportSize({ width, height: 900 })
+        expect(await page.evaluate(hidden), `at ${width} px`).toBe(0)
+      }
+      expect(errors).toEqual([])
+    } finally {
+      await browser.close()
+    }
+  },
+  180_000,
+)

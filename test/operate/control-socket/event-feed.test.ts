@@ -1,0 +1,51 @@
+/** Who watches a node hears what happens there, whether it reads in time or not. */
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { EventHub } from '../../../src/cluster/events/hub.js'
+import { follow } from '../../../src/operate/control-socket/client.js'
+import { SocketEventFeed } from '../../../src/operate/control-socket/event-feed.js'
+import { aMember, aState } from '../../cluster/views.js'
+import { Doors } from './support.js'
+
+const self = aMember(1)
+const silent = () => {}
+const logger = { debug: silent, info: silent, warn: silent, error: silent }
+const hubOf = ({ nodeId, uid } = self) => new EventHub({ cluster: 'orders', nodeId, uid, logger })
+
+let doors: Doors
+
+beforeEach(() => {
+  doors = new Doors()
+})
+
+afterEach(() => doors.end())
+
+it('tells the events of its own node, in the form of the lines of an agent', async () => {
+  const door = await doors.open({ state: aState([self]) }, { watchIntervalMs: 5 })
+  const items = follow(door.path)
+  expect((await items.next()).value).toMatchObject({ state: { cluster: 'orders' } })
+  hubOf(aMember(2)).publish({ type: 'shutdownReady' })
+  hubOf().publish({ type: 'broadcast', from: self, name: 'news', bytes: Uint8Array.of(1, 2) })
+  const { value } = await items.next()
+  expect(value).toMatchObject({
+    happened: { missed: 0, events: [{ at: expect.any(Number), type: 'broadcast', bytes: 'AQI=' }] },
+  })
+  expect(value).not.toHaveProperty('state')
+  hubOf().publish({ type: 'shutdownReady' })
+  door.closeWith({ reason: 'left', detail: '' })
+  expect((await items.next()).value).toMatchObject({ happened: { events: [{ type: 'shutdownReady' }] } })
+  expect((await items.next()).value).toMatchObject({ closed: { reason: 'left' } })
+})
+
+it('keeps the newest for who does not read, counts the others, and stops listening', () => {
+  const feed = new SocketEventFeed(self.uid, 2)
+  const hub = hubOf()
+  for (const _ of [1, 2]) {
+    for (const name of ['a', 'b', 'c'])
+      hub.publish({ type: 'broadcast', from: self, name, bytes: new Uint8Array() })
+    expect(feed.take()).toMatchObject({ missed: 1, events: [{ name: 'b' }, { name: 'c' }] })
+  }
+  expect(feed.take()).toBeUndefined()
+  feed.stop()
+  hub.publish({ type: 'shutdownReady' })
+  expect(feed.take()).toBeUndefined()
+})

@@ -1,0 +1,60 @@
+/** The public door: a service lets the command line reach its own node. */
+import { existsSync, rmSync } from 'node:fs'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { serveControl } from '../../../src/index.js'
+import { ask, follow } from '../../../src/operate/control-socket/client.js'
+import { socketPaths } from '../../../src/operate/control-socket/socket-file.js'
+import { Nodes, waitFor } from '../../cluster/support.js'
+import { temporaryFolder, useFolder } from './support.js'
+
+let home: string
+let restore: () => void
+let nodes: Nodes
+
+beforeEach(() => {
+  home = temporaryFolder()
+  restore = useFolder(home)
+  nodes = new Nodes('memory')
+})
+
+afterEach(async () => {
+  await nodes.end()
+  restore()
+  rmSync(home, { recursive: true, force: true })
+})
+
+describe('serveControl', () => {
+  it('is found where the commands look, and goes with the node', async () => {
+    const [first] = await nodes.form(2)
+    const { path } = await serveControl(first!)
+    expect(socketPaths()).toEqual([path])
+    expect(await ask(path, { cmd: 'who' })).toMatchObject({
+      who: { cluster: nodes.name, nodeId: 'n1', uid: first!.self.uid, status: 'up' },
+    })
+    expect((await ask(path, { cmd: 'explain' })).explanation).toMatchObject({ members: [{}, {}] })
+    const items = follow(path)
+    await items.next()
+    await first!.close()
+    await waitFor(() => !existsSync(path))
+    let last: unknown
+    for await (const item of items) last = item
+    expect(last).toMatchObject({ closed: { reason: 'closed' } })
+  })
+
+  it('downs by name, leaves who has come back alone, and lets members leave', async () => {
+    const [first, second, third] = await nodes.form(3)
+    const { path } = await serveControl(first!)
+    await expect(ask(path, { cmd: 'down', node: 'n2', onlyUnreachable: true })).rejects.toMatchObject({
+      code: 'ERR_REACHABLE',
+    })
+    await ask(path, { cmd: 'leave', node: 'n3' })
+    expect(await third!.closed).toMatchObject({ reason: 'left' })
+    await ask(path, { cmd: 'down', node: 'n2' })
+    expect(await second!.closed).toMatchObject({ reason: 'downed' })
+    await expect(ask(path, { cmd: 'down', node: 'n7' })).rejects.toMatchObject({
+      code: 'ERR_SKEIN_NOT_MEMBER',
+    })
+    await ask(path, { cmd: 'leave' })
+    expect(await first!.closed).toMatchObject({ reason: 'left' })
+  })
+})

@@ -1,0 +1,205 @@
+import { existsSync, statSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import type { ClusterState } from '../../../src/core/model/model.js'
+import { ask, follow } from '../../../src/operate/control-socket/client.js'
+import { CONTROL_LIMITS } from '../../../src/operate/control-socket/limits.js'
+import { waitFor } from '../../cluster/support.js'
+import { aMember, aState } from '../../cluster/views.js'
+import { Doors, request } from './support.js'
+
+let doors: Doors
+
+beforeEach(() => {
+  doors = new Doors()
+})
+
+afterEach(() => doors.end())
+
+const MEMBER = aMember(1)
+
+function state(change: Partial<ClusterState> = {}): ClusterState {
+  return aState([MEMBER], change)
+}
+
+/** Large enough that no kernel takes many of them for a client that does not read. */
+const LARGE = state({ members: Array.from({ length: 2000 }, () => MEMBER) })
+
+describe('a control socket', () => {
+  it('is for its owner only, answers in order, and goes when it is closed', async () => {
+    const door = await doors.open({ state: state(), self: MEMBER, counters: () => ({ a: 1 }) })
+    expect(statSync(door.path).mode & 0o777).toBe(0o600)
+    const client = doors.client(door)
+    client.send(request('counters', {}, 7) + request('state', {}, 8) + request('dance', {}, 9))
+    expect(await client.reply()).toEqual({ v: 1, id: 7, ok: true, counters: { a: 1 } })
+    expect(await client.reply()).toMatchObject({ id: 8, ok: true, state: { cluster: 'orders' } })
+    expect(await client.reply()).toMatchObject({ id: 9, ok: false, code: 'ERR_UNKNOWN_COMMAND' })
+    door.close()
+    await client.ended()
+    expect(existsSync(door.path)).toBe(false)
+  })
+
+  it('answers who it is before the node has joined, and nothing else', async () => {
+    const door = await doors.open(undefined)
+    expect(await ask(door.path, { cmd: 'who' })).toMatchObject({
+      who: { pid: process.pid, cluster: 'orders', nodeId: 'n1', status: 'starting' },
+    })
+    await expect(ask(door.path, { cmd: 'state' })).rejects.toMatchObject({ code: 'ERR_NOT_JOINED' })
+  })
+
+  it('takes requests in pieces, and a last one whose end is the end of the connection', async () => {
+    const door = await doors.open({ state: state() })
+    const client = doors.client(door)
+    const line = request('state')
+    client.send(line.slice(0, 9))
+    await sleep(20)
+    client.send(line.slice(9))
+    expect(await client.reply()).toMatchObject({ ok: true })
+    client.socket.end(request('state'))
+    expect(await client.reply()).toMatchObject({ ok: true })
+    await client.ended()
+  })
+})
+
+describe('bad input ends its connection with a reason, and nothing else', () => {
+  const TOO_LONG = request('state', { node: 'x'.repeat(CONTROL_LIMITS.requestBytesMax) })
+  it.each([
+    ['not JSON', 'GET / HTTP/1.1\r\n\r\n', 'ERR_MALFORMED_REQUEST'],
+    ['bytes that are no text', '\xff\xfe\x00\n', 'ERR_MALFORMED_REQUEST'],
+    ['JSON that is no request', '[1,2,3]\n', 'ERR_MALFORMED_REQUEST'],
+    ['null', 'null\n', 'ERR_MALFORMED_REQUEST'],
+    ['a request without an id', '{"v":1,"cmd":"state"}\n', 'ERR_MALFORMED_REQUEST'],
+    ['another version', '{"v":2,"id":1,"cmd":"state"}\n', 'ERR_UNSUPPORTED_VERSION'],
+    ['a line without end', 'x'.repeat(CONTROL_LIMITS.requestBytesMax + 1), 'ERR_REQUEST_TOO_LONG'],
+    ['a line that is too long', TOO_LONG, 'ERR_REQUEST_TOO_LONG'],
+  ])('%s', async (_, text, code) => {
+    const door = await doors.open({ state: state() })
+    const bystander = doors.client(door)
+    const client = doors.client(door).send(text)
+    expect(await client.reply()).toMatchObject({ v: 1, id: 0, ok: false, code })
+    await client.ended()
+    expect(await bystander.send(request('state')).reply()).toMatchObject({ ok: true })
+  })
+
+  it('half a line before the end', async () => {
+    const door = await doors.open({ state: state() })
+    const client = doors.client(door)
+    client.socket.end('{"v":1,"id":1,')
+    expect(await client.reply()).toMatchObject({ code: 'ERR_MALFORMED_REQUEST' })
+    await client.ended()
+  })
+
+  it('a request at the bound is taken', async () => {
+    const door = await doors.open({ state: state() })
+    const shortest = request('state', { pad: '' }).length - 1
+    const line = request('state', { pad: 'x'.repeat(CONTROL_LIMITS.requestBytesMax - shortest) })
+    expect(await doors.client(door).send(line).reply()).toMatchObject({ ok: true })
+  })
+
+  it('arguments of any type are refused, and the connection goes on', async () => {
+    const door = await doors.open({ state: state() })
+    const client = doors.client(door)
+    for (const node of [undefined, null, 7, { uid: MEMBER.uid }]) {
+      expect(await client.send(request('down', { node })).reply()).toMatchObject({
+        ok: false,
+        code: 'ERR_INVALID_ARGUMENT',
+      })
+    }
+  })
+})
+
+describe('a client cannot hold the node up', () => {
+  it('by many connections: one more than the bound is told and closed', async () => {
+    const door = await doors.open({ state: state() }, { connectionsMax: 2 })
+    const clients = [doors.client(door), doors.client(door)]
+    for (const client of clients) await client.send(request('state')).reply()
+    const third = doors.client(door)
+    expect(await third.reply()).toMatchObject({ ok: false, code: 'ERR_TOO_MANY_CONNECTIONS' })
+    await third.ended()
+    clients[0]!.socket.end()
+    await clients[0]!.ended()
+    expect(await doors.client(door).send(request('state')).reply()).toMatchObject({ ok: true })
+  })
+
+  it('by silence', async () => {
+    const door = await doors.open({ state: state() }, { idleMs: 50 })
+    const client = doors.client(door).send('{"v":1')
+    expect(await client.reply()).toMatchObject({ code: 'ERR_IDLE' })
+    await client.ended()
+  })
+
+  it('by asking without reading: requests wait, and then the connection is gone', async () => {
+    let asked = 0
+    const cluster = {
+      get state() {
+        asked++
+        return LARGE
+      },
+    }
+    const door = await doors.open(cluster, { idleMs: 200, connectionsMax: 1 })
+    doors.client(door).send(request('state').repeat(1000))
+    await waitFor(() => asked > 0)
+    await sleep(50)
+    // Each reply is hundreds of kilobytes: only those that the kernel took, and one more, were made.
+    expect(asked).toBeLessThan(10)
+    // Its place is free again.
+    const answered = () =>
+      ask(door.path, { cmd: 'who' }).then(
+        () => true,
+        () => false,
+      )
+    while (!(await answered())) await sleep(20)
+  })
+
+  it('by watching without reading: only the newest state waits for it', async () => {
+    let version = 0
+    let read = 0
+    const cluster = {
+      get state() {
+        read++
+        return { ...LARGE, cluster: String(++version) }
+      },
+    }
+    const door = await doors.open(cluster, { watchIntervalMs: 1 })
+    const client = doors.client(door)
+    client.send(request('watch'))
+    await waitFor(() => read > 50)
+    const seen: number[] = []
+    while (seen.length < 20) {
+      const reply = await client.reply()
+      if (reply.ok) seen.push(Number(reply.state!.cluster))
+    }
+    expect(seen).toEqual([...seen].sort((a, b) => a - b))
+    // What changed while it did not read was never sent.
+    expect(seen.at(-1)! - seen[0]!).toBeGreaterThan(30)
+  })
+})
+
+describe('following a view', () => {
+  it('yields it at once, after each change, and how the node ended', async () => {
+    const cluster = { state: state() }
+    const door = await doors.open(cluster, { watchIntervalMs: 5 })
+    const items = follow(door.path)
+    expect((await items.next()).value).toMatchObject({ state: { converged: true } })
+    cluster.state = state({ converged: false })
+    expect((await items.next()).value).toMatchObject({ state: { converged: false } })
+    door.closeWith({ reason: 'left', detail: '' })
+    expect((await items.next()).value).toMatchObject({ closed: { reason: 'left', detail: '' } })
+    expect((await items.next()).done).toBe(true)
+  })
+
+  it('ends without a word when the agent does', async () => {
+    const door = await doors.open({ state: state() })
+    const items = follow(door.path)
+    await items.next()
+    door.close()
+    expect((await items.next()).done).toBe(true)
+  })
+
+  it('makes what others say of themselves harmless to a terminal', async () => {
+    const hostile = { ...MEMBER, nodeId: 'n1\x1b[2J\x07\n' }
+    const door = await doors.open({ state: state({ self: hostile }) })
+    const { state: seen } = await ask(door.path, { cmd: 'state' })
+    expect(seen!.self.nodeId).toBe('n1\ufffd[2J\ufffd\ufffd')
+  })
+})

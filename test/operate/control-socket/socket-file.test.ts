@@ -1,0 +1,152 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { ask } from '../../../src/operate/control-socket/client.js'
+import type { Controlled } from '../../../src/operate/control-socket/commands.js'
+import { type OpenedControl, openControl } from '../../../src/operate/control-socket/server.js'
+import { controlFolders, faultOf, socketPaths } from '../../../src/operate/control-socket/socket-file.js'
+import { temporaryFolder, useFolder } from './support.js'
+
+const OTHER_UID = 12_345
+
+let home: string
+let restore: () => void
+const open: OpenedControl[] = []
+
+beforeEach(() => {
+  home = temporaryFolder()
+  restore = useFolder(home)
+})
+
+afterEach(() => {
+  for (const door of open.splice(0)) door.close()
+  restore()
+  rmSync(home, { recursive: true, force: true })
+})
+
+async function door(path?: string, nodeId = 'n1'): Promise<OpenedControl> {
+  const name = { cluster: 'orders', nodeId }
+  const controlled: Controlled = { name, cluster: () => undefined, leave: () => {} }
+  const opened = await openControl(controlled, path)
+  open.push(opened)
+  return opened
+}
+
+/** A socket whose process was killed. */
+async function abandoned(path: string): Promise<void> {
+  const script = `require('node:net').createServer().listen(${JSON.stringify(path)}, () => process.stdout.write('.'))`
+  const child = spawn(process.execPath, ['-e', script], { stdio: ['ignore', 'pipe', 'inherit'] })
+  await once(child.stdout, 'data')
+  child.kill('SIGKILL')
+  await once(child, 'close')
+}
+
+describe('the folder of control sockets', () => {
+  it('is made for its owner only, and the socket is named after the node', async () => {
+    const { path } = await door(undefined, 'rack 7/n1')
+    const [folder] = controlFolders()
+    expect(path.startsWith(`${folder}/rack_7_n1-`)).toBe(true)
+    expect(statSync(folder!).mode & 0o777).toBe(0o700)
+    expect(statSync(path).mode & 0o777).toBe(0o600)
+    expect(socketPaths()).toEqual([path])
+    expect(readdirSync(folder!)).toHaveLength(1)
+  })
+
+  it('is in XDG_RUNTIME_DIR where that is ours, and is looked for in both places', async () => {
+    const inTemporary = await door()
+    const runtime = join(home, 'runtime')
+    mkdirSync(runtime)
+    process.env['XDG_RUNTIME_DIR'] = runtime
+    const inRuntime = await door()
+    expect(inRuntime.path.startsWith(join(runtime, 'skein/'))).toBe(true)
+    expect(socketPaths()).toEqual([inRuntime.path, inTemporary.path])
+  })
+
+  it.each([
+    ['open to others', (folder: string) => chmodSync(folder, 0o755), /chmod 700/],
+    [
+      'a link',
+      (folder: string) => {
+        rmSync(folder, { recursive: true })
+        mkdirSync(join(home, 'elsewhere'), { mode: 0o700 })
+        symlinkSync(join(home, 'elsewhere'), folder)
+      },
+      /is not a folder/,
+    ],
+  ])('is not used when it is %s', async (_, spoil, fault) => {
+    const [folder] = controlFolders()
+    mkdirSync(folder!, { mode: 0o700 })
+    spoil(folder!)
+    expect(faultOf(folder!)).toMatch(fault)
+    await expect(door()).rejects.toMatchObject({
+      code: 'ERR_SKEIN_CONTROL',
+      message: expect.stringMatching(fault),
+    })
+    expect(socketPaths()).toEqual([])
+  })
+
+  it.skipIf(process.getuid?.() !== 0)('is not used when it belongs to another user', async () => {
+    const [folder] = controlFolders()
+    mkdirSync(folder!, { mode: 0o700 })
+    chownSync(folder!, OTHER_UID, OTHER_UID)
+    await expect(door()).rejects.toThrow(/belongs to another user \(uid 12345\)/)
+    expect(socketPaths()).toEqual([])
+    // The same of the folder that `sudo -E` leaves in the environment.
+    const runtime = join(home, 'runtime')
+    mkdirSync(runtime)
+    chownSync(runtime, OTHER_UID, OTHER_UID)
+    process.env['XDG_RUNTIME_DIR'] = runtime
+    expect(controlFolders()).toEqual([folder])
+  })
+})
+
+describe('a socket', () => {
+  it('of a killed process is removed when its node comes back, and those of others are left', async () => {
+    const [folder] = controlFolders()
+    mkdirSync(folder!, { mode: 0o700 })
+    await abandoned(join(folder!, 'n1-00000000.sock'))
+    await abandoned(join(folder!, 'n2-00000000.sock'))
+    const former = await door()
+    const { path } = await door()
+    expect(socketPaths()).toEqual([former.path, path, join(folder!, 'n2-00000000.sock')].sort())
+  })
+
+  it('is taken over at a path of its own when it is abandoned, and not while somebody listens', async () => {
+    const path = join(home, 'c')
+    await abandoned(path)
+    const first = await door(path)
+    expect(await ask(path, { cmd: 'who' })).toMatchObject({ ok: true })
+    await expect(door(path)).rejects.toThrow(/somebody listens at .* choose another path/)
+    first.close()
+    await door(path)
+    // Closing again must not take the successor's socket away.
+    first.close()
+    expect(existsSync(path)).toBe(true)
+  })
+
+  it('replaces no other file', async () => {
+    const path = join(home, 'notes.txt')
+    writeFileSync(path, 'mine')
+    await expect(door(path)).rejects.toThrow(/is no socket; it was left as it is/)
+    expect(readFileSync(path, 'utf8')).toBe('mine')
+  })
+
+  it('says why it cannot be where it is wanted, and leaves nothing behind', async () => {
+    await expect(door(join(home, 'none/c'))).rejects.toMatchObject({ code: 'ERR_SKEIN_CONTROL' })
+    await expect(door(join(home, 'x'.repeat(100)))).rejects.toThrow(/at most 10\d bytes/)
+    expect(readdirSync(home)).toEqual([])
+  })
+})

@@ -1,0 +1,162 @@
+/** What every host does for those who follow events. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { WebSocket } from 'ws'
+import type { Membership } from '../../../src/cluster/membership.js'
+import type { ManagementServer } from '../../../src/operate/management/server.js'
+import { Nodes, waitFor } from '../../cluster/support.js'
+import { type HostChoice, Servers, tellAs } from './support.js'
+
+export function describeEvents(host: HostChoice): void {
+  const nodes = new Nodes('memory')
+  const servers = new Servers(host)
+  let node: Membership
+  let server: ManagementServer
+
+  beforeAll(async () => {
+    node = await nodes.join({ nodeId: 'n1' })
+    server = await servers.open(node)
+  })
+
+  afterAll(async () => {
+    await servers.end()
+    await nodes.end()
+  })
+
+  test('a snapshot, then every event after it, none twice', async () => {
+    let turn = 0
+    const next = () => node.setMetadata({ turn: String(++turn) })
+    const early = servers.follow(server)
+    await waitFor(() => early.items.length > 0)
+    // Subscribers come in between events that are told together.
+    const others = []
+    for (let i = 0; i < 10; i++) {
+      next()
+      next()
+      others.push(servers.follow(server))
+      await new Promise((later) => setTimeout(later, 7))
+    }
+    next()
+    for (const { items } of [early, ...others]) {
+      await waitFor(() => turnsOf(items).at(-1) === turn)
+      const [first, ...rest] = turnsOf(items)
+      expect(items[0]!.type).toBe('snapshot')
+      expect(rest).toEqual(Array.from(rest, (_, i) => first! + i + 1))
+    }
+  })
+
+  test('only the types that are asked for', async () => {
+    const some = servers.follow(server, '?type=broadcast,memberUp&type=selfPaused')
+    await waitFor(() => some.items.length > 0)
+    node.setMetadata({ zone: 'b' })
+    node.broadcast('news', Uint8Array.of(1, 2, 3))
+    await waitFor(() => some.items.length > 1)
+    expect(some.items).toMatchObject([{ type: 'snapshot' }, { type: 'broadcast', bytes: 'AQID' }])
+    const response = await fetch(`${server.url}/events?type=memberup`)
+    expect([response.status, await response.json()]).toMatchObject([
+      400,
+      { error: { code: 'invalidArgument' } },
+    ])
+  })
+
+  test('as an event stream too', async () => {
+    const leave = new AbortController()
+    const headers = { accept: 'text/event-stream' }
+    const response = await fetch(`${server.url}/events?type=broadcast`, { headers, signal: leave.signal })
+    expect(response.headers.get('content-type')).toBe('text/event-stream')
+    const chunks = response.body!.pipeThrough(new TextDecoderStream())[Symbol.asyncIterator]()
+    let text = ''
+    const read = async (events: number) => {
+      const parts = () => text.split('\n\n').filter((part) => part !== ':')
+      while (parts().length <= events) text += (await chunks.next()).value
+      return parts().map((event) => event.replace(/^data: /, ''))
+    }
+    expect(JSON.parse((await read(1))[0]!)).toMatchObject({ type: 'snapshot' })
+    node.broadcast('news', Uint8Array.of(1))
+    expect(JSON.parse((await read(2))[1]!)).toMatchObject({ type: 'broadcast', name: 'news' })
+    leave.abort()
+  })
+
+  test('not for pages of other sites, nor for who speaks', async () => {
+    const url = `ws://127.0.0.1:${server.port}/events`
+    const status = (origin: string) =>
+      new Promise((done) => {
+        const client = new WebSocket(url, { origin })
+        client.on('unexpected-response', (_, response) => done(response.statusCode))
+        client.on('open', () => done(client.terminate()))
+        client.on('error', () => {})
+      })
+    expect(await status('https://elsewhere.example')).toBe(403)
+    expect(await status('null')).toBe(403)
+    expect(await status(server.url)).toBeUndefined()
+    const speaker = servers.follow(server)
+    await waitFor(() => speaker.items.length > 0)
+    speaker.client.send('hello')
+    await waitFor(() => speaker.closed !== undefined)
+    expect(speaker.closed).toMatchObject({ code: 1008 })
+  })
+
+  test('who reads too slowly is cut off and told so; the others miss nothing', async () => {
+    const small = await servers.open(node, { limits: { backlogBytesMax: 100_000, tellIntervalMs: 1 } })
+    // Of a node that is late itself there is more to tell.
+    const [slow, quick] = [servers.follow(small, '?type=closed'), servers.follow(small, '?type=closed')]
+    await waitFor(() => slow.items.length + quick.items.length === 2)
+    slow.client.pause()
+    // The system takes megabytes for a reader that does not read.
+    const detail = 'x'.repeat(200_000)
+    let told = 0
+    while (small.counters()['subscribersCutOff'] === 0 && told < 1000) {
+      tellAs(node, { type: 'closed', reason: told, detail })
+      told += 1
+      await waitFor(() => quick.items.length === told + 1)
+    }
+    slow.client.resume()
+    await waitFor(() => slow.closed !== undefined)
+    expect(slow.closed).toMatchObject({ code: 1013 })
+    const heard = slow.items.slice(1).map(({ reason }) => reason)
+    expect(heard).toEqual(Array.from(heard, (_, i) => i))
+    expect(quick.closed).toBeUndefined()
+  })
+
+  test('who never reads the reason is let go of without it', async () => {
+    const limits = { backlogBytesMax: 1000, tellIntervalMs: 1, farewellMs: 50 }
+    const small = await servers.open(node, { limits })
+    const slow = servers.follow(small)
+    await waitFor(() => slow.items.length > 0)
+    slow.client.pause()
+    await waitFor(() => {
+      tellAs(node, { type: 'closed', detail: 'x'.repeat(1_000_000) })
+      return small.counters()['subscribersCutOff'] === 1
+    })
+    // In the same process: the server's timer is the earlier one.
+    await new Promise((later) => setTimeout(later, 200))
+    slow.client.resume()
+    await waitFor(() => slow.closed !== undefined)
+    expect(slow.closed).toMatchObject({ code: 1006 })
+  })
+
+  test('at most as many as there is room for, and all hear of the end', async () => {
+    const small = await servers.open(node, { limits: { subscribersMax: 2, lingerMs: 100 } })
+    const followers = [servers.follow(small), servers.follow(small)]
+    await waitFor(() => followers.every(({ items }) => items.length > 0))
+    const headers = { accept: 'text/event-stream' }
+    const response = await fetch(`${small.url}/events`, { headers })
+    expect([response.status, await response.json()]).toMatchObject([
+      503,
+      { error: { code: 'tooManySubscribers' } },
+    ])
+    node.setMetadata({ zone: 'last' })
+    await small.close()
+    await waitFor(() => followers.every(({ closed }) => closed?.code === 1001))
+    expect(followers.map(({ items }) => items.at(-1))).toMatchObject([
+      { member: { metadata: { zone: 'last' } } },
+      { member: { metadata: { zone: 'last' } } },
+    ])
+  })
+}
+
+function turnsOf(items: readonly object[]): number[] {
+  return items.map((item) => {
+    const { state, member } = item as { state?: Membership['state']; member?: Membership['self'] }
+    return Number((state?.self ?? member)?.metadata['turn'] ?? 0)
+  })
+}

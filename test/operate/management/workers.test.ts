@@ -1,0 +1,34 @@
+/** Nodes in the workers of `node:cluster`, as pm2 starts them too, and in worker threads. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import { freePorts } from '../../../src/lab/live/free-ports.js'
+
+const PROGRAM = fileURLToPath(new URL('./workers.mjs', import.meta.url))
+
+async function run(...words: (string | number)[]) {
+  const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, ...words.map(String)], {
+    timeout: 50_000,
+  })
+  return JSON.parse(stdout)
+}
+
+test('two workers share no address, and the one that comes second is told what to do', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-workers-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const ports = await freePorts(2)
+  const { told, shared } = await run('cluster', folder, ...ports)
+  for (const [at, port] of ports.entries())
+    expect([told[0][at], told[1][at]].sort()).toEqual([port, expect.stringMatching(/cannot listen.*pm2/)])
+  expect(told[0][2]).not.toBe(told[1][2])
+  // Neither the transport nor the control socket listens by way of the primary.
+  expect(shared).toBe(0)
+})
+
+test('a worker thread that ends while its server listens leaves the process alive', async () => {
+  expect(await run('thread')).toBe('http')
+})

@@ -1,0 +1,24 @@
+/** The sizes that the page of limits promises are those that the code keeps. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { CORE_LIMITS } from '../../../src/core/model/limits.js'
+import { ROOT } from '../source/tree.js'
+
+const SIZES: Readonly<Record<string, number>> = {
+  'members of a cluster': CORE_LIMITS.membersMax,
+  seeds: CORE_LIMITS.seedsMax,
+  'roles of a member': CORE_LIMITS.rolesPerMemberMax,
+  'metadata of a member': CORE_LIMITS.metadataBytesMax,
+  'a broadcast': CORE_LIMITS.broadcastBytesMax,
+  'broadcasts of a member in ten seconds': CORE_LIMITS.broadcastsMax,
+}
+
+it('has the bounds of membership', () => {
+  const page = readFileSync(join(ROOT, 'docs/limits.md'), 'utf8')
+  const written = [...page.matchAll(/^\| ([a-z ]+) \| ([\d,]+)(?: bytes)? \|$/gm)].map(([, what, size]) => [
+    what,
+    Number(size!.replaceAll(',', '')),
+  ])
+  expect(Object.fromEntries(written)).toEqual(SIZES)
+})

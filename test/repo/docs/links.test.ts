@@ -1,0 +1,46 @@
+/** Links between the pages lead somewhere: to a file that exists and, with an anchor, to a heading of it. */
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join, normalize } from 'node:path'
+import { expect, it } from 'vitest'
+import { ROOT, sourceFiles } from '../source/tree.js'
+
+const pages = sourceFiles().filter(({ path }) => path.endsWith('.md'))
+
+/** As hosts of repositories make them of headings. */
+function anchorsOf(path: string): readonly string[] {
+  const text = readFileSync(join(ROOT, path), 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '')
+  return [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>
+    heading!
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
+      .replaceAll(' ', '-'),
+  )
+}
+
+function isBroken(from: string, target: string): boolean {
+  const [file, anchor] = target.split('#')
+  const path = file === '' ? from : normalize(join(dirname(from), file!))
+  if (!existsSync(join(ROOT, path))) return true
+  return anchor !== undefined && !anchorsOf(path).includes(anchor)
+}
+
+it('no link leads nowhere', () => {
+  const links = pages.flatMap(({ path, text }) =>
+    [...text.replaceAll(/^```[\s\S]*?^```/gm, '').matchAll(/\]\((?!https?:)([^)\s]+)\)/g)].map(
+      ([, target]) => ({ path, target: target! }),
+    ),
+  )
+  expect(links.length).toBeGreaterThan(100)
+  expect(links.filter(({ path, target }) => isBroken(path, target))).toEqual([])
+})
+
+it('each page of docs can be reached from the README', () => {
+  const reached = new Set(['README.md'])
+  for (const path of reached)
+    for (const [, target] of readFileSync(join(ROOT, path), 'utf8').matchAll(
+      /\]\((?!https?:)([^)\s#]+\.md)[^)\s]*\)/g,
+    ))
+      reached.add(normalize(join(dirname(path), target!)))
+  const docs = pages.map(({ path }) => path).filter((path) => path.startsWith('docs/'))
+  expect(docs.filter((path) => !reached.has(path))).toEqual([])
+})

@@ -1,0 +1,78 @@
+/** Does as a reader of the pages would: runs a file in a folder of their own, against the built package, under its own name. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { ROOT } from '../source/tree.js'
+import { missingLine, type Snippet, scriptOf, snippetsOf } from './snippets.js'
+
+const GUIDES = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+  .filter((path) => path.endsWith('.md'))
+  .sort()
+/** All that have something to run. */
+export const PAGES = ['README.md', ...GUIDES.map((path) => `docs/${path}`)]
+  .map((page) => ({ page, snippets: snippetsOf(readFileSync(join(ROOT, page), 'utf8')) }))
+  .filter(({ snippets }) => snippets.length > 0)
+/** Of the process; a snippet that never ends fails here. */
+export const RUN_TIMEOUT_MS = 60_000
+/** Another run of these tests takes its turn first. */
+export const TURN_TIMEOUT_MS = 600_000
+
+/** A new folder with the package installed and these snippets in it. The caller removes it. */
+export function folderWith(snippets: readonly Snippet[]): string {
+  if (!existsSync(join(ROOT, 'dist/index.js')))
+    throw new Error('dist is missing: run "node scripts/build.mjs" first')
+  const folder = mkdtempSync(join(tmpdir(), 'skein-readme-'))
+  mkdirSync(join(folder, 'node_modules'))
+  symlinkSync(ROOT, join(folder, 'node_modules/skein'), 'dir')
+  // The one schema library that the pages show.
+  symlinkSync(join(ROOT, 'node_modules/zod'), join(folder, 'node_modules/zod'), 'dir')
+  for (const { file, code } of snippets.map(scriptOf)) writeFileSync(join(folder, file), code)
+  return folder
+}
+
+const UWS_BINARY = `uws_${process.platform}_${process.arch}_${process.versions.modules}.node`
+const NODE_FLAGS = existsSync(join(ROOT, 'node_modules/uWebSockets.js/binaries', UWS_BINARY))
+  ? []
+  : ['--import', new URL('without-uws.mjs', import.meta.url).href]
+
+export async function run(
+  folder: string,
+  file: string,
+): Promise<{ code: unknown; stdout: string; stderr: string }> {
+  const child = spawn(process.execPath, [...NODE_FLAGS, file], {
+    cwd: folder,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
+  const timer = setTimeout(() => child.kill('SIGKILL'), RUN_TIMEOUT_MS)
+  let stdout = ''
+  let stderr = ''
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    stdout += text
+  })
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    stderr += text
+  })
+  const [code, signal] = await once(child, 'close')
+  clearTimeout(timer)
+  return { code: code ?? signal, stdout, stderr }
+}
+
+export async function expectToRun(folder: string, snippet: Snippet): Promise<void> {
+  const { code, stdout, stderr } = await run(folder, scriptOf(snippet).file)
+  expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
+  expect(
+    missingLine(snippet.output, stdout.split('\n')),
+    `not printed, or not in its place:\n${stdout}`,
+  ).toBeUndefined()
+}

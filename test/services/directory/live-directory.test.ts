@@ -1,0 +1,246 @@
+/** The directory between its cluster, its disk and its listeners. */
+import { afterEach, describe, expect, it, vi } from 'vitest'
+import { decodeMessage, encodeMessage } from '../../../src/services/directory/codec.js'
+import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
+import { RecordMap } from '../../../src/services/directory/record-map.js'
+import type { DirectoryMessage } from '../../../src/services/directory/replica-io.js'
+import { isSettled, turnstile } from '../sessions/promises.js'
+import { MemoryStorage } from '../sessions/world.js'
+import { carried, compare, DAY_MS, records } from './records.js'
+import { memberOf, stagedNode, throwing, uidOf } from './staged-node.js'
+
+const TOPIC = 'skein:directory'
+
+afterEach(() => void vi.restoreAllMocks())
+
+function staged({ storage = new MemoryStorage(), isListening = true } = {}) {
+  const node = stagedNode()
+  const { runtime, cluster, clock } = node
+  const directory = new LiveDirectory(runtime, cluster.self, storage)
+  if (isListening) cluster.emit('listening')
+  const runFor = (ms: number) => {
+    clock.runFor(ms)
+    return cluster.send.mock.calls
+      .splice(0)
+      .map(([{ nodeId }, , bytes]) => `${nodeId} ${decodeMessage(bytes)?.type}`)
+  }
+  const hear = (message: DirectoryMessage, from = 2) =>
+    cluster.receive(TOPIC, encodeMessage(message), memberOf(from))
+  return { ...node, directory, storage, runFor, hear }
+}
+
+describe('members', () => {
+  it('are asked once the node listens, those that can answer', () => {
+    const { directory, cluster, runFor } = staged({ isListening: false })
+    cluster.change({
+      members: [
+        memberOf(1),
+        memberOf(2),
+        memberOf(3, { status: 'down' }),
+        memberOf(4, { reachability: 'unreachable' }),
+      ],
+    })
+    directory.put('k', 1)
+    expect(runFor(10)).toEqual([])
+    cluster.emit('listening')
+    expect([runFor(0), runFor(1000)]).toEqual([['n2 compare'], ['n2 compare']])
+  })
+
+  it.each([
+    'memberJoined',
+    'memberUp',
+    'memberDowned',
+    'memberRemoved',
+    'reachable',
+    'unreachable',
+    'recovered',
+  ])('are looked at after %s, together and each time', (type) => {
+    const { directory, cluster, clock, runFor, hear } = staged()
+    expect(clock.nextEventMs()).toBeUndefined()
+    directory.put('k', 1)
+    runFor(1)
+    for (const member of [memberOf(4), memberOf(5)]) {
+      cluster.change({ members: [...cluster.state.members, member] })
+      hear(records([]))
+      expect(runFor(0)).toEqual([])
+      const before = clock.eventCount
+      for (const _ of [1, 2]) cluster.emit(type, { member })
+      expect([runFor(0), clock.eventCount - before]).toEqual([[`${member.nodeId} compare`], 1])
+    }
+  })
+
+  it.each([
+    ['memberJoined', 1],
+    ['memberUp', 1],
+    ['memberUp', 2],
+  ])('are not waited for by who is alone at its own %s, of %i', (type, count) => {
+    const { directory, cluster } = staged()
+    cluster.change({ members: cluster.state.members.slice(0, count) })
+    cluster.emit(type, { member: memberOf(1, { uid: uidOf(1) }) })
+    expect(directory.isWhole).toBe(false)
+    cluster.emit(type, { member: cluster.self })
+    expect(directory.isWhole).toBe(count === 1)
+  })
+
+  it('are asked by who knows nothing, a moment later and each time, until it is whole', () => {
+    const { directory, cluster, runFor, hear } = staged()
+    cluster.emit('memberUp', { member: cluster.self })
+    for (const number of [2, 3]) {
+      cluster.change({ members: [cluster.self, memberOf(number)] })
+      directory.ask()
+      expect(cluster.send).not.toHaveBeenCalled()
+      expect(runFor(0)).toEqual([`n${number} compare`])
+    }
+    hear(compare(0n, { isAnswer: true }), 3)
+    directory.ask()
+    expect(runFor(10_000)).toEqual([])
+  })
+
+  it('hear from the next incarnation what the last one knew', () => {
+    const { directory, cluster, runFor } = staged()
+    cluster.emit('memberUp', { member: cluster.self })
+    directory.put('k', 1)
+    runFor(5000)
+    cluster.emit('rejoining', { uid: uidOf(17) })
+    expect([directory.isWhole, runFor(0)]).toEqual([false, ['n2 compare', 'n3 compare']])
+    directory.put('k', 2)
+    expect(directory.get('k')).toEqual({ key: 'k', value: 2, version: 2, author: 'n1' })
+  })
+
+  it('that are gone, or take nothing, keep nobody else from hearing', () => {
+    const { directory, cluster, runFor, logger } = staged()
+    cluster.send.mockImplementationOnce(throwing(new Error('full')))
+    directory.put('k', 1)
+    cluster.change({ members: [cluster.self, memberOf(3)] })
+    expect(runFor(1)).toEqual(['n2 compare', 'n3 compare', 'n3 records'])
+    expect(logger.debug).toHaveBeenCalledOnce()
+  })
+})
+
+it('a stranger may only say that there is something to know, and only to who is no member', () => {
+  const { directory, cluster, hear } = staged()
+  hear(compare(7n), 9)
+  cluster.receive(TOPIC, Buffer.from('?'))
+  expect(directory.counters()).toEqual({ directoryMalformed: 1, directoryRefused: 1 })
+  cluster.change({ members: [] })
+  hear(compare(7n), 9)
+  hear(records([carried('k', 1)]), 9)
+  expect([directory.counters(), directory.list('')]).toEqual([
+    { directoryMalformed: 1, directoryRefused: 2 },
+    [],
+  ])
+})
+
+it('a record is handed from member to member under its own key', () => {
+  const [giver, taker] = [staged().directory, staged().directory]
+  giver.put('k', null, 7)
+  const record = giver.handOut('k')
+  const { uid } = memberOf(2)
+  expect([
+    taker.takeIn(uid, 'other', record),
+    taker.takeIn(uidOf(9), 'k', record),
+    taker.takeIn(uid, 'x', giver.handOut('x')),
+    taker.list(''),
+  ]).toEqual([false, false, false, []])
+  expect([taker.takeIn(uid, 'k', record), taker.get('k')]).toEqual([
+    true,
+    { key: 'k', value: null, version: 7, author: 'n1' },
+  ])
+})
+
+it('what is too long is refused by name, and what finds no room is counted where others wrote it', () => {
+  const { directory, hear } = staged()
+  expect(() => directory.put('k'.repeat(513), 1)).toThrow('option key')
+  expect(() => directory.put('k', 'x'.repeat(16_383))).toThrow('option value')
+  vi.spyOn(RecordMap.prototype, 'hasRoom').mockReturnValue(false)
+  const listener = vi.fn()
+  directory.onChange(listener)
+  expect(() => directory.put('k', 1)).toThrow('is full')
+  hear(records([carried('k', 1), carried('l', 1)]))
+  expect([directory.counters(), listener.mock.calls]).toEqual([
+    { directoryMalformed: 0, directoryRefused: 2 },
+    [],
+  ])
+})
+
+describe('listeners', () => {
+  it('hear in order though one writes, from when they came until each is ended', () => {
+    const { directory } = staged()
+    const heard: string[] = []
+    const listener = ({ key }: { key: string }) => void heard.push(key)
+    directory.onChange(({ key }) => {
+      if (key !== 'a') return
+      directory.onChange(listener)
+      for (const next of 'bc') directory.put(next, 1)
+    })
+    const end = directory.onChange(listener)
+    directory.put('a', 1)
+    end()
+    directory.put('d', 1)
+    expect(heard.join('')).toBe('abbccd')
+  })
+
+  it('hear though one throws, which is logged and thrown apart', () => {
+    const { directory, logger } = staged()
+    const [err, listener] = [new Error('no'), vi.fn()]
+    directory.onChange(throwing(err))
+    directory.onChange(listener)
+    const apart = vi.spyOn(globalThis, 'setImmediate').mockReturnValue(undefined as never)
+    directory.put('k', 1)
+    expect(apart.mock.calls[0]![0]).toThrow(err)
+    expect([listener.mock.calls.length, logger.error.mock.calls[0]![0]]).toEqual([1, { err, key: 'k' }])
+  })
+})
+
+it('a removal leaves the disk when its day is over, also after a restart', async () => {
+  vi.spyOn(Date, 'now').mockReturnValue(2 * DAY_MS)
+  const { directory, storage, hear, runFor } = staged()
+  runFor(50)
+  hear(records([carried('k', 1), carried('gone', undefined, 1, DAY_MS - 100)]))
+  await directory.close()
+  const next = staged({ storage })
+  await next.directory.load()
+  for (const [ms, keys] of [
+    [99, ['k', 'gone']],
+    [1, ['k']],
+  ] as const) {
+    next.runFor(ms)
+    await next.directory.stored()
+    expect([...storage.part().records.keys()]).toEqual(keys)
+  }
+})
+
+it('a close waits for the disk, leaves no timer, and nothing is taken afterwards', async () => {
+  const { directory, storage, cluster, clock, hear } = staged()
+  const { wait, pass } = turnstile()
+  storage.part().delay = wait
+  const stir = () => {
+    directory.ask()
+    cluster.emit('reachable')
+  }
+  directory.put('k', 1)
+  stir()
+  stir()
+  expect(await isSettled(directory.stored())).toBe(false)
+  const closing = directory.close()
+  expect(await isSettled(closing)).toBe(false)
+  await pass()
+  await closing
+  hear(records([carried('x', 1)]))
+  expect([
+    directory.takeIn(memberOf(2).uid, 'x', ['x', 1, 'n2', 1]),
+    directory.get('x'),
+    clock.nextEventMs(),
+  ]).toEqual([false, undefined, undefined])
+  for (const write of [() => directory.put('k', 2), () => directory.remove('k')])
+    expect(write).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_CLOSED' }))
+})
+
+it('nothing is planned after a close', async () => {
+  const { directory, cluster, clock } = staged()
+  directory.put('k', 1)
+  await directory.close()
+  directory.ask()
+  cluster.emit('reachable')
+  expect(clock.nextEventMs()).toBeUndefined()
+})

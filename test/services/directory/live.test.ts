@@ -1,0 +1,129 @@
+/** Real nodes: the directory spreads, and a nodeId stays with its owner. */
+import { afterEach, expect, test } from 'vitest'
+import { type Cluster, createTransport, type JoinOptions, joinCluster } from '../../../src/index.js'
+import { encodeMessage } from '../../../src/services/directory/codec.js'
+import { QUICK, waitFor } from '../../cluster/support.js'
+import { makeFolder } from '../storage/folder.js'
+
+const open: Cluster[] = []
+
+async function join(
+  nodeId: string,
+  seeds: readonly Cluster[],
+  more: Partial<JoinOptions> = {},
+): Promise<Cluster> {
+  const cluster = await joinCluster({
+    name: 'directory',
+    listen: '127.0.0.1:0',
+    nodeId,
+    ...QUICK,
+    ...(seeds.length === 0 ? {} : { seeds: seeds.map(({ self }) => self.address) }),
+    ...more,
+  })
+  open.push(cluster)
+  return cluster
+}
+
+afterEach(async () => {
+  await Promise.all(open.splice(0).map((cluster) => cluster.close()))
+})
+
+test('what one node writes every node has, newcomers too, and each is told of it once', async () => {
+  const a = await join('a', [])
+  const b = await join('b', [a])
+  const heard: unknown[] = []
+  b.directory.onChange(({ key, value, version, author }) => heard.push([key, value, version, author]))
+  a.directory.put('unit/x', { nodeId: 'a' })
+  a.directory.put('gone', 1)
+  await waitFor(() => b.directory.get('gone') !== undefined)
+  b.directory.remove('gone')
+  expect(b.directory.get('gone')).toBeUndefined()
+  await waitFor(() => a.directory.get('gone') === undefined)
+  const c = await join('c', [a])
+  await waitFor(() => c.directory.get('unit/x') !== undefined)
+  expect(c.directory.list('')).toEqual([{ key: 'unit/x', value: { nodeId: 'a' }, version: 1, author: 'a' }])
+  expect(heard).toEqual([
+    ['unit/x', { nodeId: 'a' }, 1, 'a'],
+    ['gone', 1, 1, 'a'],
+    ['gone', undefined, 2, 'b'],
+  ])
+})
+
+test('who is no member writes nothing', async () => {
+  const a = await join('a', [])
+  a.directory.put('key/x', 'mine')
+  const stranger = await createTransport({ name: 'directory', listen: '127.0.0.1:0' })
+  try {
+    const record = { key: 'key/x', version: 9, author: 'z', value: 'yours' }
+    const records = [{ record, text: '"yours"', removedForMs: 0 }]
+    const words = encodeMessage({ type: 'records', digest: 0n, records, part: 'news' })
+    stranger.send(a.self.address, 'skein:directory', words)
+    await waitFor(() => a.counters()['directoryRefused'] === 1)
+    expect(a.directory.get('key/x')?.value).toBe('mine')
+  } finally {
+    await stranger.close()
+  }
+})
+
+/** Each refusal that `clusters` have told of, as who told it of whom. */
+function refusals(clusters: readonly Cluster[]): string[] {
+  const told: string[] = []
+  for (const cluster of clusters)
+    cluster.on('impostorRefused', ({ node, by }) =>
+      told.push(`${cluster.self.nodeId}: ${node.nodeId} by ${by.nodeId}`),
+    )
+  return told
+}
+
+test('an impostor is refused everywhere, dead or alive the owner, and the owner comes back from another address', async () => {
+  const nodeSecret = 'the secret of node x'
+  const a = await join('a', [])
+  const b = await join('b', [a])
+  const x = await join('x', [a], { nodeSecret })
+  await waitFor(() => b.knownNodes().some(({ nodeId, isBound }) => nodeId === 'x' && isBound))
+  const told = refusals([a, b, x])
+  const disturbed: string[] = []
+  for (const cluster of [a, b])
+    for (const type of ['unreachable', 'memberDowned', 'memberRemoved'] as const)
+      cluster.on(type, () => disturbed.push(type))
+
+  await expect(join('x', [a], { nodeSecret: 'the secret of somebody' })).rejects.toMatchObject({
+    code: 'ERR_SKEIN_IDENTITY',
+  })
+  await waitFor(() => told.length === 3)
+  expect(told.sort()).toEqual(['a: x by a', 'b: x by a', 'x: x by a'])
+  expect(disturbed).toEqual([])
+
+  // The owner is gone for good; who is asked now has only just come.
+  await x.close()
+  a.down(x.self)
+  await waitFor(() => b.state.members.length === 2)
+  const fresh = await join('fresh', [b])
+  await expect(join('x', [fresh])).rejects.toMatchObject({ code: 'ERR_SKEIN_IDENTITY' })
+  expect(a.knownNodes().find(({ nodeId }) => nodeId === 'x')).toMatchObject({
+    uid: x.self.uid,
+    status: 'gone',
+  })
+  const back = await join('x', [fresh], { nodeSecret })
+  expect(back.self.address).not.toEqual(x.self.address)
+  await waitFor(() => a.knownNodes().some(({ uid, status }) => uid === back.self.uid && status === 'up'))
+})
+
+test('what was known is known after a restart of the whole cluster, whose nodeId is whose too', async () => {
+  const dataDir = await makeFolder()
+  const a = await join('a', [], { dataDir })
+  const x = await join('x', [a], { nodeSecret: 'the secret of node x' })
+  x.directory.put('unit/job', { nodeId: 'x' })
+  a.directory.put('gone', 1)
+  a.directory.remove('gone')
+  await waitFor(() => a.directory.get('unit/job') !== undefined && a.knownNodes().length === 2)
+  await Promise.all([a, x].map((cluster) => cluster.close()))
+  const again = await join('a', [], { dataDir })
+  expect(again.directory.get('unit/job')).toMatchObject({ version: 1, author: 'x' })
+  expect(again.directory.get('gone')).toBeUndefined()
+  expect(again.knownNodes()).toMatchObject([
+    { nodeId: 'a', status: 'up', isBound: false },
+    { nodeId: 'x', uid: x.self.uid, status: 'gone', isBound: true, units: ['job'] },
+  ])
+  await expect(join('x', [again])).rejects.toMatchObject({ code: 'ERR_SKEIN_IDENTITY' })
+})

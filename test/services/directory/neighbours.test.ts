@@ -1,0 +1,47 @@
+/** Who is a neighbour, and when each is asked. */
+import { expect, it } from 'vitest'
+import { ringPosition } from '../../../src/core/model/hash.js'
+import { Edges } from '../../../src/services/directory/edges.js'
+import { neighboursOf } from '../../../src/services/directory/neighbours.js'
+import { uidOf } from './staged-node.js'
+
+it.each([9, 10, 40])(
+  'of %i members: all others up to eight, else those on either side on four rings',
+  (count) => {
+    const all = Array.from({ length: count }, (_, at) => uidOf(at + 1))
+    const rings = [0, 1, 2, 3].map((ring) =>
+      all.toSorted((a, b) => ringPosition(a, ring) - ringPosition(b, ring)),
+    )
+    for (const self of all) {
+      const others = all.filter((uid) => uid !== self)
+      const beside = rings.flatMap((ring) =>
+        [-1, 1].map((step) => ring.at((ring.indexOf(self) + step) % count)),
+      )
+      expect(neighboursOf(self, others)).toEqual(new Set(count === 9 ? others : beside))
+    }
+  },
+)
+
+it('in a stream of changes a neighbour is asked after five seconds', () => {
+  const edges = new Edges(() => 0.5)
+  edges.replace(new Set(['a']), 0)
+  const deadlines = [1000, 4000, 6000].map((nowMs) => {
+    edges.changed(true, nowMs)
+    return edges.nextDeadline()
+  })
+  expect(deadlines).toEqual([2500, 5000, 6000])
+})
+
+it('a new neighbour is asked at once, and the others as before', () => {
+  const edges = new Edges(() => 0.5)
+  edges.replace(new Set('ab'), 0)
+  edges.due(0)
+  for (const uid of 'bx') edges.agrees(uid)
+  edges.replace(new Set('abc'), 10)
+  expect([edges.nextDeadline(), edges.due(10), edges.nextDeadline(), edges.due(1499)]).toEqual([
+    10,
+    ['c'],
+    1500,
+    [],
+  ])
+})

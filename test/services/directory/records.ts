@@ -1,0 +1,23 @@
+/** Records and messages of the directory, as another node would have made them. */
+import type { JsonValue } from '../../../src/services/directory/directory.js'
+import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
+import type { Carried, DirectoryMessage } from '../../../src/services/directory/replica-io.js'
+
+export const DAY_MS = DIRECTORY_LIMITS.removedKeepMs
+
+/** Without a value it was removed. */
+export function carried(key: string, value?: JsonValue, version = 1, removedForMs = 0): Carried {
+  return { record: { key, value, version, author: 'n2' }, text: JSON.stringify(value) ?? '', removedForMs }
+}
+
+export function records(
+  list: readonly Carried[],
+  part: 'news' | 'more' | 'last' = 'news',
+  digest = 7n,
+): DirectoryMessage {
+  return { type: 'records', records: list, part, digest }
+}
+
+export function compare(digest: bigint, { isWhole = true, isAnswer = false } = {}): DirectoryMessage {
+  return { type: 'compare', digest, isWhole, isAnswer }
+}

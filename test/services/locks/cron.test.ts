@@ -1,0 +1,74 @@
+/** The coordinator under the real `node-cron`: in one process, and as the example in several. */
+import cron from 'node-cron'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { manual } from '../../../src/index.js'
+import { cronCoordinator } from '../../../src/services/locks/index.js'
+import { testCluster } from '../../../src/subpaths/testing.js'
+import { type Service, servicesOf, sourceOf } from '../../e2e/examples/services.js'
+
+it('runs each time of a task on one node, which knows its fence', async () => {
+  await using test = await testCluster(3)
+  const runs: { key: string; fence: number | undefined }[] = []
+  const skipped: unknown[] = []
+  for (const node of test.nodes) {
+    const runCoordinator = cronCoordinator(node)
+    const run = ({ date }: { date: Date }) => {
+      const key = `tick:${date.toISOString()}`
+      runs.push({ key, fence: runCoordinator.lockOf(key)?.fence })
+    }
+    const task = cron.schedule('* * * * * *', run, { name: 'tick', distributed: true, runCoordinator })
+    task.on('execution:skipped', ({ reason }) => void skipped.push(reason))
+    onTestFinished(async () => void (await task.destroy()))
+  }
+  await expect.poll(() => runs.length >= 2 && skipped.length >= 2, { timeout: 60_000 }).toBe(true)
+  for (const task of cron.getTasks().values()) await task.stop()
+  await test.advance(100)
+  expect(new Set(runs.map(({ key }) => key)).size).toBe(runs.length)
+  expect(runs[1]!.fence).toBeGreaterThan(runs[0]!.fence!)
+  expect(new Set(skipped)).toEqual(new Set(['not-elected']))
+})
+
+it('refuses a time to a node that asks late, and gives its lock back in the end', async () => {
+  await using test = await testCluster(2)
+  const [a, b] = [cronCoordinator(test.nodes[0]), cronCoordinator(test.nodes[1])]
+  await test.advanceUntil(test.nodes[0].lock('first'))
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  expect(await test.advanceUntil(a.shouldRun('job:1', 1000))).toBe(true)
+  a.onComplete('job:1')
+  expect(a.lockOf('job:1')).toBeUndefined()
+  await vi.advanceTimersByTimeAsync(5500)
+  expect(await test.advanceUntil(b.shouldRun('job:1', 1000))).toBe(false)
+  await vi.advanceTimersByTimeAsync(1000)
+  await test.advance(10)
+  expect(await test.advanceUntil(test.nodes[1].tryLock('cron:job:1'))).toBeDefined()
+})
+
+it('runs nothing where nothing can be decided', async () => {
+  await using test = await testCluster(2, { downing: manual() })
+  const [a, b] = test.nodes
+  await test.advanceUntil(a.lock('first'))
+  test.cut(a)
+  await test.advance(6000)
+  const failure = {
+    code: 'ERR_SKEIN_TIMEOUT',
+    message: expect.stringContaining('node-0 must be reachable or down'),
+  }
+  await expect(test.advanceUntil(cronCoordinator(b).shouldRun('job:1', 1000))).rejects.toMatchObject(failure)
+  expect(() => cronCoordinator(undefined as never)).toThrow('joinCluster')
+})
+
+it('is shown by an example of 30 lines, whose work goes on when its leader leaves', async () => {
+  expect(sourceOf('locks').trimEnd().split('\n').length).toBeLessThanOrEqual(30)
+  const { start } = await servicesOf('locks', 'books')
+  const fenceOf = async (service: Service) => Number((await service.line(/^leading with fence (\d+)$/))[1])
+  const a = await start()
+  const first = await fenceOf(a)
+  await a.line(/^booked/)
+  const b = await start()
+  await a.end()
+  expect(await fenceOf(b)).toBeGreaterThan(first)
+  await b.line(/^booked/)
+  const times = [...a.printed, ...b.printed].flatMap((line) => /^booked (\S+)/.exec(line)?.[1] ?? [])
+  expect(new Set(times).size).toBe(times.length)
+})

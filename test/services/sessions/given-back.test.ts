@@ -1,0 +1,230 @@
+/** What a session has taken is given back, and what has ended is over: nobody waits for it, is asked by it, or keeps anything of it. */
+import { describe, expect, it } from 'vitest'
+import { SESSION_LIMITS } from '../../../src/services/sessions/limits.js'
+import { Outgoing } from '../../../src/services/sessions/outgoing.js'
+import type { OutgoingInput } from '../../../src/services/sessions/outgoing-io.js'
+import { SessionSegments } from '../../../src/services/sessions/segments.js'
+import type { Session } from '../../../src/services/sessions/session.js'
+import { SessionOutbox } from '../../../src/services/sessions/session-outbox.js'
+import { Ledger, MemoryStorage, numbered, type TestNode, upTo, World } from './world.js'
+
+function worker(world: World, ledger = new Ledger()): TestNode {
+  const node = world.start('b')
+  node.handle('work', (bytes, context) => ledger.take(bytes, context))
+  return node
+}
+
+const isDone = (session: Session) => () => session.waiting.messages === 0
+
+describe('whoever waits for room', () => {
+  for (const ending of ['closed', 'replaced'] as const)
+    it(`is let go when the session is ${ending}`, async () => {
+      const world = new World()
+      worker(world)
+      const { sessions } = world.start('a')
+      const session = await sessions.open('b', { onNewIncarnation: 'fail' })
+      await world.runUntil(() => false, 100)
+      world.isCut = true
+      while (session.send('work', new Uint8Array(100_000))) {}
+      let released = 0
+      for (let waiter = 0; waiter < 2; waiter += 1) void session.drain().then(() => ++released)
+      await world.settle()
+      expect(released).toBe(0)
+      if (ending === 'closed') await session.close()
+      else world.start('b')
+      await world.settle()
+      expect(released).toBe(2)
+      await session.drain()
+    })
+})
+
+it('a receiver gives back what it has kept for a session that ends, each time', async () => {
+  const world = new World()
+  const b = worker(world)
+  for (let round = 0; round < 3; round += 1) {
+    const a = world.start('a')
+    const session = await a.sessions.open('b')
+    session.send('work', numbered(0))
+    expect(await world.runUntil(isDone(session), 1000)).toBe(true)
+    // The first of two frames is lost, and the second one waits for it.
+    world.isCut = true
+    session.send('work', numbered(1))
+    await world.runUntil(() => false, 1)
+    world.isCut = false
+    session.send('work', numbered(2, 50_000))
+    expect(await world.runUntil(() => b.sessions.heldBytes > 0, 50)).toBe(true)
+    world.remove('a')
+    await world.runUntil(() => false, 100)
+    expect([b.sessions.heldBytes, b.sessions.received]).toEqual([0, 0])
+  }
+})
+
+it('nothing is said to whoever is gone, and nothing is asked', async () => {
+  const world = new World()
+  worker(world)
+  const a = world.start('a')
+  const session = await a.sessions.open('b')
+  for (let round = 0; round < 2; round += 1) {
+    session.send('work', numbered(2 * round))
+    expect(await world.runUntil(isDone(session), 1000)).toBe(true)
+    world.remove('b')
+    const before = a.framesOut
+    session.send('work', numbered(2 * round + 1))
+    await world.runUntil(() => false, 60_000)
+    expect([a.framesOut - before, session.waiting.messages]).toEqual([0, 1])
+    worker(world)
+    expect(await world.runUntil(isDone(session), 1000)).toBe(true)
+  }
+})
+
+it('after a long silence it asks as soon again as after the first one', async () => {
+  const world = new World()
+  const ledger = new Ledger()
+  const b = worker(world, ledger)
+  const session = await world.start('a').sessions.open('b')
+  let number = 0
+  const send = () => session.send('work', numbered(number++))
+  /** A frame is lost; how long until it has come again. */
+  const repairMs = async () => {
+    world.isCut = true
+    send()
+    await world.runUntil(() => false, 10)
+    world.isCut = false
+    const fromMs = world.clock.nowMs()
+    expect(await world.runUntil(isDone(session), 10_000)).toBe(true)
+    return world.clock.nowMs() - fromMs
+  }
+  send()
+  expect(await world.runUntil(isDone(session), 1000)).toBe(true)
+  const first = await repairMs()
+  expect(first).toBeLessThan(2 * SESSION_LIMITS.resendMinMs)
+  for (const ends of ['by itself', 'when it can be reached again', 'with another incarnation']) {
+    world.isCut = true
+    send()
+    await world.runUntil(() => false, 60_000)
+    world.isCut = false
+    if (ends === 'when it can be reached again') world.nodes.get('a')!.listener!.changed('b')
+    if (ends === 'with another incarnation') worker(world, ledger)
+    if (ends !== 'by itself') {
+      // The answer to its first question is lost.
+      world.isCut = true
+      await world.runUntil(() => false, 10)
+      world.isCut = false
+      expect(await world.runUntil(isDone(session), 2.5 * SESSION_LIMITS.resendMinMs), ends).toBe(true)
+    }
+    expect(await world.runUntil(isDone(session), 10_000), ends).toBe(true)
+    expect(await repairMs(), ends).toBe(first)
+  }
+  expect(ledger.seen).toEqual(upTo(number))
+  expect(b.failures).toEqual([])
+})
+
+it('whoever is new, or has just answered, is not asked late for the silence before', () => {
+  const outbox = new SessionOutbox(new SessionSegments())
+  outbox.append('work', numbered(0), 0)
+  const machine = new Outgoing(
+    {
+      session: '0123456789abcdef',
+      isDurable: false,
+      outlivesSender: false,
+      onNewIncarnation: 'redirect',
+      ageMsMax: undefined,
+      boundTo: undefined,
+    },
+    outbox,
+  )
+  let nowMs = 0
+  /** How long it then waits for an answer. */
+  const patienceMs = (input: OutgoingInput) => {
+    machine.handle([input], nowMs)
+    return machine.nextDeadline()! - nowMs
+  }
+  const isSilent = () => {
+    const endMs = nowMs + 60_000
+    for (; nowMs < endMs; nowMs = machine.nextDeadline()!) machine.handle([], nowMs)
+  }
+  const greeted = patienceMs({ type: 'peer', uid: 'a1' })
+  const welcomed = patienceMs({ type: 'welcome', from: 'a1', epoch: 1, handled: 0 })
+  for (const uid of ['a2', 'a3']) {
+    isSilent()
+    expect(patienceMs({ type: 'peer', uid })).toBeLessThan(1.5 * greeted)
+    isSilent()
+    expect(patienceMs({ type: 'welcome', from: uid, epoch: 1, handled: 0 })).toBeLessThan(1.5 * welcomed)
+  }
+})
+
+it('nothing of a durable session that has ended stays on disk, however much of it had been stored', async () => {
+  const world = new World()
+  const storage = new MemoryStorage()
+  const { sessions } = world.start('a', storage)
+  for (const count of [1, 5]) {
+    worker(world)
+    const session = await sessions.open('b', { durable: 'jobs', onNewIncarnation: 'fail' })
+    await world.runUntil(() => false, 100)
+    world.isCut = true
+    for (const number of upTo(count)) {
+      session.send('work', numbered(number))
+      await world.runUntil(() => false, 10)
+    }
+    expect(storage.sessions.records.size).toBe(count + 1)
+    world.remove('b')
+    world.isCut = false
+    await world.runUntil(() => false, 1000)
+    expect([...storage.sessions.records.keys()]).toEqual([])
+  }
+})
+
+it('nothing stays on disk either of one that ends while its outbox is being written', async () => {
+  const world = new World()
+  const storage = new MemoryStorage()
+  worker(world)
+  const { sessions } = world.start('a', storage)
+  const session = await sessions.open('b', { durable: 'jobs', onNewIncarnation: 'fail' })
+  await world.runUntil(() => false, 100)
+  const write = storage.sessions.write.bind(storage.sessions)
+  let finish = () => {}
+  const slowDisk = new Promise<void>((resolve) => (finish = resolve))
+  storage.sessions.write = (changes) => write(changes).then(() => slowDisk)
+  session.send('work', numbered(0))
+  await world.runUntil(() => false, 10)
+  world.remove('b')
+  await world.runUntil(() => false, 1000)
+  expect(storage.sessions.records.size).toBe(2)
+  finish()
+  await world.settle()
+  expect([...storage.sessions.records.keys()]).toEqual([])
+})
+
+it('a name whose outbox could not be opened is free again, and so is that of a session that has ended', async () => {
+  const world = new World()
+  worker(world)
+  const storage = new MemoryStorage()
+  const { sessions } = world.start('a', storage)
+  const { records } = storage.sessions
+  for (const _ of [1, 2]) {
+    records.set('jobs\nsession', Buffer.from('{}'))
+    for (const __ of [1, 2])
+      await expect(sessions.open('b', { durable: 'jobs' })).rejects.toMatchObject({
+        code: 'ERR_SKEIN_STORAGE',
+      })
+    records.clear()
+    const session = await sessions.open('b', { durable: 'jobs' })
+    session.send('work', numbered(0))
+    expect(await world.runUntil(isDone(session), 1000)).toBe(true)
+    await session.close()
+  }
+})
+
+it('memory of an outbox is used again and again, whatever goes through it', async () => {
+  const world = new World()
+  const ledger = new Ledger()
+  worker(world, ledger)
+  const session = await world.start('a').sessions.open('b')
+  let number = 0
+  for (let round = 0; round < 20; round += 1) {
+    for (let count = 0; count < 100; count += 1) session.send('work', numbered(number++, 10_000))
+    expect(await world.runUntil(isDone(session), 5000)).toBe(true)
+    expect(session.waiting).toEqual({ messages: 0, bytes: 0 })
+  }
+  expect(ledger.seen).toEqual(upTo(number))
+})

@@ -1,0 +1,54 @@
+/** Nodes with disks of their own, and what is on these, looked at without asking any node. */
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { onTestFinished } from 'vitest'
+import { manual } from '../../../src/core/downing/strategies/manual.js'
+import type { DowningStrategy } from '../../../src/core/downing/strategy.js'
+import { formatAddress } from '../../../src/core/model/address.js'
+import { joinCluster } from '../../../src/node/join-cluster.js'
+import type { SkeinNode } from '../../../src/node/skein-node.js'
+import { readSnapshot } from '../../../src/services/snapshots/snapshot-file.js'
+import type { SnapshotOwner, SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
+import { folderOf, parseSnapshotFile } from '../../../src/services/snapshots/unit-files.js'
+import { textOf } from './store-contract.js'
+
+export type KeepingNode = SkeinNode & { readonly snapshots: SnapshotStore }
+
+export interface Place {
+  readonly nodeId: string
+  /** Left out: it keeps nothing. */
+  readonly dataDir?: string
+  readonly downing?: DowningStrategy
+  readonly seed?: SkeinNode
+  readonly acceptOlderSnapshots?: boolean
+  /** All of 127.* are addresses of this machine. */
+  readonly host?: string
+  readonly port?: number
+}
+
+export async function start({ seed, host = '127.0.0.1', port = 0, ...place }: Place): Promise<KeepingNode> {
+  const node = await joinCluster({
+    name: 'copies',
+    listen: `${host}:${port}`,
+    downing: manual(),
+    ...place,
+    ...(seed === undefined ? {} : { seeds: [formatAddress(seed.self.address)] }),
+  })
+  onTestFinished(() => node.close())
+  return node as KeepingNode
+}
+
+export const ownerOf = ({ self }: SkeinNode): SnapshotOwner => ({ nodeId: self.nodeId, uid: self.uid })
+
+/** Of the newest snapshot on one disk, whoever has that open. */
+export async function stateIn(dataDir: string, unit: string): Promise<string | undefined> {
+  const folder = join(dataDir, 'snapshots', folderOf(unit))
+  const names = await readdir(folder).catch(() => [])
+  const newest = names
+    .flatMap((name) => {
+      const place = parseSnapshotFile(name)
+      return place === undefined ? [] : [{ name, ...place }]
+    })
+    .sort((a, b) => b.fence - a.fence || b.version - a.version)[0]
+  return newest && textOf(await readSnapshot(await readFile(join(folder, newest.name))))
+}

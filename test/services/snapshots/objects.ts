@@ -1,0 +1,26 @@
+import { setImmediate } from 'node:timers/promises'
+import type { ObjectStore } from '../../../src/services/snapshots/object-store.js'
+
+/** Checks conditions as S3 does, and lets others in between any two calls. */
+export function makeObjects(objects = new Map<string, { bytes: Uint8Array; etag: string }>()): ObjectStore {
+  let writes = 0
+  return {
+    get: async (key) => {
+      await setImmediate()
+      return objects.get(key)
+    },
+    put: async (key, bytes, { ifMatch, ifNoneMatch }) => {
+      await setImmediate()
+      const current = objects.get(key)
+      if (ifMatch !== undefined && current?.etag !== ifMatch) return false
+      if (ifNoneMatch !== undefined && current !== undefined) return false
+      writes += 1
+      objects.set(key, { bytes: bytes.slice(), etag: `"${writes}"` })
+      return true
+    },
+    delete: async (key) => {
+      await setImmediate()
+      objects.delete(key)
+    },
+  }
+}

@@ -1,0 +1,221 @@
+/** What is noted of snapshots and their holders, and what is read as such. */
+import { crc32 } from 'node:zlib'
+import { describe, expect, test, vi } from 'vitest'
+import type { Affiliation } from '../../../src/core/model/model.js'
+import { readRecord } from '../../../src/services/snapshots/check-marks.js'
+import { json } from '../../../src/services/snapshots/copy-keeper.js'
+import { copiesMissing, inOrder } from '../../../src/services/snapshots/copy-order.js'
+import { formerNames } from '../../../src/services/snapshots/former-names.js'
+import { Holders } from '../../../src/services/snapshots/holders.js'
+import { keptFacts } from '../../../src/services/snapshots/kept-facts.js'
+import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
+import { mergeRecords } from '../../../src/services/snapshots/order.js'
+import { readHeader, readSnapshot, snapshotHeader } from '../../../src/services/snapshots/snapshot-file.js'
+import { Turns } from '../../../src/services/snapshots/turns.js'
+import { claimFile, folderOf, parseClaimFile } from '../../../src/services/snapshots/unit-files.js'
+import type { StoragePart } from '../../../src/services/storage/storage.js'
+import { gate, lower, MapDirectory, outcome, uidOf } from '../units/scripted-node.js'
+import { BYTES, markOf, ownerOf } from './shelves.js'
+
+const MARK = markOf('a')
+
+describe('holders', () => {
+  function noted() {
+    const directory = new MapDirectory()
+    const others = new Map<string, Affiliation>([[uidOf('f'), 'stranger']])
+    const affiliationOf = (uid: string) => others.get(uid) ?? 'member'
+    return { directory, others, holders: new Holders(directory, affiliationOf, () => {}) }
+  }
+
+  test('of this cluster outlive the memory of their owner, and not this incarnation', () => {
+    const { holders, others } = noted()
+    holders.note('job', markOf('a', 5), ['a'])
+    holders.note('job', markOf('f', 9), ['f'])
+    others.set(uidOf('a'), 'forgotten')
+    expect(holders.own('job')?.fence).toBe(5)
+    holders.forgetOwn()
+    holders.rememberOwn()
+    expect(holders.own('job')).toBeUndefined()
+  })
+
+  test('of this cluster are awaited before those that another one has noted under a higher fence', () => {
+    const { directory, holders } = noted()
+    holders.note('job', markOf('a', 5), ['a'])
+    const own = holders.of('job')
+    holders.note('job', markOf('f', 9), ['f'])
+    const later = { ...own, fence: 6, at: ['b'] }
+    expect([holders.of('job')?.fence, holders.own('job')]).toEqual([9, own])
+    expect(holders.awaited('job', [own, undefined, later, { ...later, fence: 7, at: 'c' }])).toEqual(later)
+    expect(holders.awaited('job', [undefined])?.fence).toBe(9)
+    directory.put('kept/job', null)
+    expect([holders.own('job'), holders.awaited('job', [own])]).toEqual([undefined, undefined])
+  })
+
+  test('are noted once each, up to a bound, ranked by the fence, and anew only for others or a later owner', () => {
+    lower(SNAPSHOT_LIMITS, { holdersMax: 2 })
+    const { directory, holders } = noted()
+    holders.note('job', markOf('a', 5), [...'cbaa'])
+    holders.note('job', markOf('a', 5, 2), [...'ba'])
+    holders.note('job', markOf('b', 4), ['f'])
+    expect(holders.of('job')).toEqual({ fence: 5, version: 1, owner: ownerOf('a'), at: ['a', 'b'] })
+    holders.note('job', markOf('b', 6), [...'ab'])
+    expect([holders.versionOf('job'), directory.lastRank]).toEqual([2, 6])
+  })
+
+  test('are added to those of the same claim only, and push out those that are away', () => {
+    lower(SNAPSHOT_LIMITS, { holdersMax: 3 })
+    const { holders } = noted()
+    expect([holders.add('job', MARK, ['a']), holders.of('job')]).toEqual([true, undefined])
+    holders.note('job', MARK, [...'abc'])
+    expect([holders.add('job', markOf('b', 2), ['f']), holders.add('job', MARK, [...'cd'])]).toEqual([
+      true,
+      true,
+    ])
+    expect(holders.of('job')?.at).toEqual([...'bcd'])
+  })
+
+  test.each<object>([{ at: 'a' }, { at: ['a', 1] }, { version: -1 }, { uid: 'a' }])(
+    'with %j are none',
+    (wrong) => {
+      const { directory, holders } = noted()
+      directory.put('kept/job', { fence: 1, version: 1, ...ownerOf('a'), at: ['a'], ...wrong })
+      expect([holders.of('job'), holders.everybody().size]).toEqual([undefined, 0])
+    },
+  )
+
+  test('are explained as far as they concern this node', () => {
+    const { directory, holders } = noted()
+    holders.note('copied', MARK, [...'ab'])
+    holders.note('foreign', markOf('b'), ['b'])
+    expect(keptFacts(directory, 'a', undefined)).toEqual({
+      elsewhere: 0,
+      uncopied: 0,
+      why: 'the disk of this node takes snapshots',
+    })
+    holders.note('job', MARK, ['b'])
+    for (const unit of '123456') holders.note(unit, MARK, ['a'])
+    expect(keptFacts(directory, 'a', 'full')).toEqual({
+      fault: 'full',
+      elsewhere: 1,
+      uncopied: 6,
+      why: expect.stringMatching(/none: full; .* of job instead; .* of 1, 2, 3, 4, 5 and 1 more:/),
+    })
+  })
+})
+
+describe('former names', () => {
+  const names = (nodeId: string, part: object) => formerNames(part as StoragePart, nodeId, new Set('k'))
+  test('are the last eight and those of holders, written only when they change', async () => {
+    const part = { get: async () => json([1, ...'abcdefghijk']), write: vi.fn(async () => {}) }
+    await names('a', part)
+    expect(await names('b', part)).toEqual([...'acdefghk'])
+    expect(part.write.mock.calls).toEqual([[[{ key: 'names', value: json([...'bacdefghk']) }]]])
+  })
+
+  test('are none on a disk that fails', async () => {
+    const fail = () => Promise.reject(new Error('broken'))
+    expect(await names('a', { get: fail, write: fail })).toEqual([])
+  })
+})
+
+test.each<object>([
+  { fence: 0 },
+  { fence: 1.5 },
+  { from: -1 },
+  { version: -1 },
+  { savedAtMs: -1 },
+  { owner: null },
+  { owner: { uid: uidOf('a') } },
+  { owner: { nodeId: 'a', uid: 'a' } },
+  { discarded: { version: 1 } },
+  { discarded: { ...MARK, version: -1 } },
+])('a record with %j is none', (wrong) => {
+  expect(readRecord({ snapshots: [MARK, { ...MARK, ...wrong }] })).toBeUndefined()
+})
+
+test('a record may count from 0, and has a whole claim or none', () => {
+  const snapshots = [{ ...markOf('a', 1, 0), savedAtMs: 0, discarded: markOf('a', 1, 0) }]
+  expect([{ snapshots }, { snapshots, claim: {} }, {}, null].map(readRecord)).toEqual([
+    { snapshots },
+    ...Array(3),
+  ])
+})
+
+test('records are merged without doubles, and without what any claim or snapshot says is discarded', () => {
+  const discarded = markOf('a', 1, 2)
+  const snapshots = [{ ...markOf('b', 3), discarded }, markOf('b', 2), markOf('a', 2)]
+  const records = [
+    { claim: { ...MARK, discarded: MARK }, snapshots: [discarded, markOf('a', 2)] },
+    { claim: markOf('b', 3), snapshots },
+  ]
+  expect(mergeRecords(records)).toEqual({ claim: snapshots[0], snapshots })
+})
+
+test('copies go to one member of each other host first, and differ by unit', () => {
+  const all = [...'xxyyzz'].map((host, at) => ({ nodeId: `${at}`, address: { host, port: at } }))
+  const orders = [...'abcdefgh'].map((unit) =>
+    inOrder(unit, all, all.slice(0, 1))
+      .map(({ address }) => address.host)
+      .join(''),
+  )
+  for (const order of orders) expect(order).toMatch(/^(yz|zy){2}xx$/)
+  expect(new Set(orders).size).toBeGreaterThan(1)
+  expect(copiesMissing(all, all, 2)).toBe(0)
+})
+
+describe('a file', () => {
+  const fileOf = async (bytes: Uint8Array, mark = MARK, unit = 'job') =>
+    Buffer.concat([await snapshotHeader(unit, mark, bytes), bytes])
+  test('is none where it is cut short or changed anywhere', async () => {
+    const file = await fileOf(BYTES)
+    for (const [at, byte] of file.entries())
+      for (const wrong of [file.subarray(0, at), Buffer.from(file).fill(byte ^ 1, at, at + 1)])
+        expect(await readSnapshot(wrong), `at ${at}`).toBeUndefined()
+  })
+
+  test('has a header of at most 4096 bytes, with sound facts', async () => {
+    const room = 4096 - (await snapshotHeader('', MARK, BYTES)).length
+    const files = [
+      fileOf(BYTES, MARK, 'x'.repeat(room)),
+      fileOf(BYTES, MARK, 'x'.repeat(room + 1)),
+      fileOf(BYTES, markOf('a', 0)),
+    ]
+    expect((await Promise.all(files)).map((file) => readHeader(file)?.bytesAt)).toEqual([
+      4096,
+      undefined,
+      undefined,
+    ])
+  })
+
+  test('has at most four origins, and sound ones', async () => {
+    const origin = { fence: 1, uid: uidOf('a'), version: 1 }
+    const lists = [Array(4).fill(origin), Array(5).fill(origin), [null], [{ ...origin, uid: 'a' }], 'a']
+    const files = await Promise.all(lists.map((origins) => fileOf(BYTES, { ...MARK, origins } as never)))
+    expect(files.map((file) => readHeader(file) !== undefined)).toEqual([true, false, false, false, false])
+  })
+
+  test('that is large has the checksum of all its bytes, and the loop turns meanwhile', async () => {
+    const [bytes, turned] = [Buffer.alloc(2 ** 22 + 1, 1), vi.fn()]
+    setImmediate(turned)
+    expect(readHeader(await fileOf(bytes))?.facts.sum).toBe(crc32(bytes))
+    expect(turned).toHaveBeenCalled()
+  })
+
+  test('is named as in every release', () => {
+    expect(folderOf('abc')).toBe('abc.ba7816bf8f01cfea414140de')
+    expect(folderOf('A-/.'.repeat(20))).toMatch(/^(A-__){15}\.\w{24}$/)
+    const name = { fence: Number.MAX_SAFE_INTEGER, uid: uidOf('a') }
+    expect([claimFile(name), `${claimFile(name)}.unfinished`].map(parseClaimFile)).toEqual([name, undefined])
+  })
+})
+
+test('a turn waits for the last one of its unit, also after the first has failed', async () => {
+  const [turns, second] = [new Turns(), gate()]
+  const first = turns.take('job', () => Promise.reject(new Error('boom')))
+  void turns.take('job', () => second.passed)
+  await outcome(first)
+  const waits = [turns.take('job', async () => 3), turns.take('other', async () => 4), turns.settled()]
+  expect(await Promise.all(waits.map(outcome))).toEqual(['pending', 4, 'pending'])
+  second.open()
+  expect(await Promise.all(waits)).toEqual([3, 4, undefined])
+})

@@ -1,0 +1,109 @@
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createClient, createCluster, createSentinel } from 'redis'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { freePorts } from '../../../src/lab/live/free-ports.js'
+import { redisSnapshots } from '../../../src/services/snapshots/redis-snapshots.js'
+import { storeContract } from './store-contract.js'
+
+const isMissing = spawnSync('redis-server', ['--version']).error !== undefined
+if (isMissing && process.env['CI'] === undefined)
+  process.stderr.write('redis-server is not installed: snapshots in Redis are NOT TESTED\n')
+
+test('clients of several servers take their commands otherwise, and are refused at once', () => {
+  const sentinelRootNodes = [{ host: '127.0.0.1', port: 1 }]
+  for (const client of [createCluster({ rootNodes: [] }), createSentinel({ name: 'a', sentinelRootNodes })])
+    expect(() => redisSnapshots(client as never)).toThrow(/createClient/)
+})
+
+describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', () => {
+  let end = async (): Promise<void> => {}
+  let url = ''
+  let grounds = 0
+
+  beforeAll(async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'skein-redis-'))
+    const [port] = await freePorts(1)
+    const flags = ['--bind', '127.0.0.1', '--port', `${port}`, '--dir', folder, '--save', '']
+    const server = spawn('redis-server', flags, { stdio: ['ignore', 'pipe', 'inherit'] })
+    end = async () => {
+      server.kill()
+      await once(server, 'exit')
+      await rm(folder, { recursive: true })
+    }
+    await new Promise<void>((resolve, reject) => {
+      server.once('exit', () => reject(new Error('redis-server has ended')))
+      server.stdout.on('data', (lines) => `${lines}`.includes('Ready to accept') && resolve())
+    })
+    url = `redis://127.0.0.1:${port}`
+  })
+  afterAll(() => end())
+
+  const connect = async () => {
+    const client = createClient({ url })
+    await client.connect()
+    onTestFinished(() => client.destroy())
+    return client
+  }
+
+  storeContract('Redis', async () => {
+    grounds += 1
+    const prefix = `test${grounds}/`
+    return async () => redisSnapshots(await connect(), { prefix })
+  })
+
+  test('keeps any bytes', async () => {
+    const store = redisSnapshots(await connect(), { prefix: 'bytes/' })
+    const all = Uint8Array.from({ length: 70_000 }, (_, i) => i)
+    const owner = { nodeId: 'a', uid: '0000000000000001' }
+    await (await store.claim('job', owner)).save(all)
+    const { snapshot } = await store.claim('job', owner)
+    expect(Buffer.compare(snapshot!.bytes, all)).toBe(0)
+  })
+
+  test('refuses a unit where any key may be evicted, as long as that is so', async () => {
+    const client = await connect()
+    const store = redisSnapshots(client, { prefix: 'evicting/' })
+    const configure = async (policy: string, maxmemory: string) => {
+      await client.configSet({ 'maxmemory-policy': policy, maxmemory })
+    }
+    onTestFinished(() => configure('noeviction', '0'))
+    const claim = () => store.claim('job', { nodeId: 'a', uid: '0000000000000001' })
+    for (const policy of ['allkeys-lru', 'allkeys-random']) {
+      await configure(policy, '1gb')
+      const message = expect.stringContaining('Set maxmemory-policy to noeviction')
+      await expect(claim()).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE', message })
+      // These keys do not expire, and without a limit nothing is evicted.
+      await configure('volatile-lru', '1gb')
+      await claim()
+      await configure(policy, '0')
+      await claim()
+    }
+    // Who may not ask is not refused.
+    await configure('allkeys-lru', '1gb')
+    await client.sendCommand(['ACL', 'SETUSER', 'worker', 'on', '>word', '~*', '+@all', '-info'])
+    const worker = createClient({ url, username: 'worker', password: 'word' })
+    await worker.connect()
+    onTestFinished(() => worker.destroy())
+    const theirs = redisSnapshots(worker, { prefix: 'evicting/' })
+    expect((await theirs.claim('job', { nodeId: 'b', uid: '0000000000000002' })).fence).toBeGreaterThan(4)
+  })
+
+  test('takes a record that was evicted for no new unit, and lets nobody write without one', async () => {
+    const client = await connect()
+    const store = redisSnapshots(client, { prefix: 'evicted/' })
+    const stale = await store.claim('job', { nodeId: 'a', uid: '0000000000000001' })
+    const current = await store.claim('job', { nodeId: 'b', uid: '0000000000000002' })
+    await current.save(Uint8Array.of(1))
+    const keys = await client.keys('evicted/*unit.json')
+    expect(keys).toHaveLength(1)
+    await client.del(keys)
+    const gone = { code: 'ERR_SKEIN_STORAGE', message: expect.stringContaining('noeviction') }
+    for (const claim of [stale, current])
+      await expect(claim.save(Uint8Array.of(2))).rejects.toMatchObject(gone)
+    await expect(store.claim('job', { nodeId: 'c', uid: '0000000000000003' })).rejects.toMatchObject(gone)
+  })
+})

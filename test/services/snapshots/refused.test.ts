@@ -1,0 +1,49 @@
+/** What members say that could not be reached when a unit was claimed elsewhere. */
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Member, MemberStatus } from '../../../src/core/model/model.js'
+import { type CopiedParts, CopiedShelf } from '../../../src/services/snapshots/copied-shelf.js'
+import { inOrder } from '../../../src/services/snapshots/copy-order.js'
+import { DiskShelf } from '../../../src/services/snapshots/disk-shelf.js'
+import { PeerShelves } from '../../../src/services/snapshots/peer-shelves.js'
+import { makeFolder } from '../storage/folder.js'
+import { bytes, owner } from './store-contract.js'
+
+const memberOf = (uid: string, status: MemberStatus = 'up') =>
+  ({ uid, nodeId: uid, status, reachability: 'reachable', address: { host: uid, port: 1 } }) as Member
+
+test('copies go to members that stay', () => {
+  const statuses = ['up', 'weaklyUp', 'leaving', 'exiting', 'down'] as const
+  const members = [memberOf('self'), ...statuses.map((status) => memberOf(status, status))]
+  const gone = { ...memberOf('gone'), reachability: 'unreachable' }
+  const cluster = { on: () => {}, state: { self: members[0], members: [...members, gone] } }
+  const peers = new PeerShelves({ cluster } as never)
+  expect(peers.places.map(({ uid }) => uid)).toEqual(['up', 'weaklyUp'])
+  expect(peers.others.map(({ uid }) => uid)).toEqual([...statuses])
+})
+
+test('no copy is on the host of its owner while others have members for it', () => {
+  const on = (host: string, port: number) => ({ nodeId: `${host}${port}`, address: { host, port } })
+  const members = [on('own', 2), on('own', 3), on('other', 1), on('other', 2)]
+  for (const unit of 'abcdefgh')
+    expect(
+      inOrder(unit, members, [on('own', 1)])
+        .map(({ address }) => address.host)
+        .join(),
+    ).toBe('other,other,own,own')
+})
+
+test('an owner that others have refused is refused by its own disk from then on', async () => {
+  const local = new DiskShelf(join(await makeFolder(), 'snapshots'), () => {})
+  onTestFinished(() => local.close())
+  const later = { fence: 5, owner: owner('b', 2), from: 0 }
+  // On the other side of a cut somebody has claimed the unit.
+  const peers = { places: [memberOf('b')], give: async () => ({ later }) }
+  const holders = { note: () => expect.fail('nothing was kept'), of: () => undefined }
+  const parts = { local, peers, holders, copies: 2, self: () => memberOf('a') }
+  const copied = new CopiedShelf(parts as unknown as CopiedParts)
+  const mark = { fence: 3, owner: owner('a', 1), from: 0, version: 1, savedAtMs: 0 }
+  expect(await copied.keep('job', mark, bytes('late'))).toEqual(later)
+  // It is cut off again.
+  expect(await local.keep('job', { ...mark, version: 2 }, bytes('later'))).toMatchObject({ fence: 5 })
+})

@@ -1,0 +1,59 @@
+/** What a shelf refuses changes nothing. */
+import { expect, onTestFinished, test } from 'vitest'
+import { shelfIn } from '../../../src/services/snapshots/disk-shelf.js'
+import { ObjectShelf } from '../../../src/services/snapshots/object-shelf.js'
+import type { StoredObject } from '../../../src/services/snapshots/object-store.js'
+import type { Shelf } from '../../../src/services/snapshots/shelf.js'
+import { makeFolder } from '../storage/folder.js'
+import { BYTES, linked, markOf } from './shelves.js'
+
+function inObjects(): Shelf {
+  const objects = new Map<string, StoredObject>()
+  return new ObjectShelf(
+    {
+      get: async (key) => objects.get(key),
+      put: async (key, bytes) => objects.set(key, { bytes, etag: 'tag' }).has(key),
+      delete: async (key) => void objects.delete(key),
+    },
+    '',
+  )
+}
+
+test.each(['objects', 'files'])('an earlier owner can do nothing to the %s of the next one', async (kind) => {
+  const shelf = kind === 'objects' ? inObjects() : shelfIn(await makeFolder(), () => {})
+  onTestFinished(() => shelf.close())
+  const [stale, next] = [markOf('a', 2), markOf('b', 2)]
+  await shelf.claim('job', next)
+  await shelf.keep('job', next, BYTES)
+  const refusals = [
+    await shelf.discard('job', { ...stale, discarded: stale }),
+    await shelf.keep('job', stale, BYTES),
+    await shelf.claim('job', stale),
+  ]
+  expect(refusals.map((claim) => claim?.owner.nodeId)).toEqual([...'bbb'])
+  expect([(await shelf.look('job')).snapshots, await shelf.read('job', next)]).toEqual([[next], BYTES])
+})
+
+test('the present owner has two copies, three where its disk fails, and discards all', async () => {
+  const { a, having } = linked('abcde')
+  const claim = await a.claim()
+  for (const fault of [undefined, 'full']) {
+    a.disk.fault = fault
+    await claim.save(BYTES)
+    expect([having().length, a.store.holders?.('job')?.join('')]).toEqual([3, having()])
+    a.disk.fault = undefined
+    await claim.discard()
+    expect([having(), a.store.holders?.('job')]).toEqual(['', undefined])
+  }
+})
+
+test('a member that leaves has its say on a claim, and gets no copy', async () => {
+  const { a, b, having } = linked('ab')
+  a.change('b', { status: 'leaving' })
+  await b.disk.claim('job', markOf('b', 4))
+  const claim = await a.claim()
+  await claim.save(BYTES)
+  expect([(await b.disk.look('job')).claim?.fence, having()]).toEqual([5, 'a'])
+  a.disk.fault = 'full'
+  await expect(claim.save(BYTES)).rejects.toThrow('full')
+})

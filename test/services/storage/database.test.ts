@@ -1,0 +1,90 @@
+/** What a store does after a write that the disk has refused, and what it counts meanwhile. */
+import { ClassicLevel } from 'classic-level'
+import { expect, onTestFinished, test } from 'vitest'
+import { Database, type Level, type Operation } from '../../../src/services/storage/database.js'
+import { LevelStorage } from '../../../src/services/storage/level-storage.js'
+import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
+import { makeFolder } from './folder.js'
+
+const put = (key: string, value: number): Operation => ({ type: 'put', key, value: Uint8Array.of(value) })
+
+/** Where `fails` says so, a write is in the log when the disk refuses to sync. LevelDB does not show it then, until it has read that log again. */
+async function makeDatabase(fails: () => boolean) {
+  const folder = await makeFolder()
+  let opened = 0
+  const open = async (): Promise<Level> => {
+    opened += 1
+    const level: Level = new ClassicLevel(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
+    await level.open()
+    const write = level.batch.bind(level) as (...given: unknown[]) => Promise<void>
+    const batch = async (...given: unknown[]) => {
+      if (!fails()) return write(...given)
+      const shown = new Map(await level.iterator().all())
+      await write(...given)
+      Object.assign(level, { getMany: async (keys: string[]) => keys.map((key) => shown.get(key)) })
+      throw new Error('the disk does not sync')
+    }
+    return Object.assign(level, { batch })
+  }
+  const database = new Database(folder, await open(), open)
+  onTestFinished(() => database.level.close())
+  const read = async () => (await database.level.getMany(['a', 'b', 'c'])).map((value) => value?.[0])
+  return { database, read, opened: () => opened }
+}
+
+test('a write that was refused when it was to be synced is taken back before the next one, each time', async () => {
+  let isFailing = false
+  const { database, read, opened } = await makeDatabase(() => isFailing)
+  await database.write([put('a', 1), put('b', 1)])
+  for (const round of [2, 3]) {
+    isFailing = true
+    // Of `a` there was a value, of `c` there was none; `b` is to go.
+    const refused = [put('a', 100), put('c', 100), { type: 'del', key: 'b' } as const]
+    await expect(database.write(refused)).rejects.toThrow('does not sync')
+    isFailing = false
+    await database.write([put('b', round)])
+    expect(await read()).toEqual([1, round, undefined])
+    // Once for each failure, and not before each write that follows.
+    await database.write([put('b', round)])
+    expect(opened()).toBe(round)
+  }
+})
+
+test('it is opened anew after a failure, also where nothing could be read then', async () => {
+  let isFailing = true
+  const { database, opened } = await makeDatabase(() => isFailing)
+  // As without file descriptors.
+  const getMany = () => Promise.reject(new Error('Too many open files'))
+  Object.defineProperty(database.level, 'getMany', { get: () => getMany, set: () => {} })
+  await expect(database.write([put('a', 1)])).rejects.toThrow('does not sync')
+  isFailing = false
+  await database.write([put('b', 1)])
+  expect(opened()).toBe(2)
+})
+
+test('what waits for the disk is bounded, and counts no longer once it was written or refused', async () => {
+  const { queuedBytesMax } = STORAGE_LIMITS
+  STORAGE_LIMITS.queuedBytesMax = 10_000
+  onTestFinished(() => {
+    STORAGE_LIMITS.queuedBytesMax = queuedBytesMax
+  })
+  let isFailing = false
+  const { database } = await makeDatabase(() => isFailing)
+  const storage = new LevelStorage(
+    'data',
+    database,
+    () => {},
+    async () => {},
+  )
+  const part = storage.part('p')
+  const write = (key: string) => part.write([{ key, value: new Uint8Array(3000) }])
+  for (const fails of [false, true, false, false]) {
+    isFailing = fails
+    const writes = await Promise.allSettled(['a', 'b', 'c', 'd'].map(write))
+    const refusal = { status: 'rejected', reason: { message: expect.stringContaining('slower than') } }
+    expect(writes[3]).toMatchObject(refusal)
+    expect(writes.slice(0, 3).map(({ status }) => status)).toEqual(
+      Array(3).fill(fails ? 'rejected' : 'fulfilled'),
+    )
+  }
+})

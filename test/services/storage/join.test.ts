@@ -1,0 +1,39 @@
+import { access } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { joinCluster } from '../../../src/node/join-cluster.js'
+import { openStorage } from '../../../src/services/storage/open-storage.js'
+import { makeFolder } from './folder.js'
+
+const LISTEN = { name: 'data', listen: '127.0.0.1:0' }
+const noFault = () => expect.fail('a fault')
+
+test('a node has its folder from before it joins until it has closed', async () => {
+  const dataDir = join(await makeFolder(), 'made', 'here')
+  const node = await joinCluster({ ...LISTEN, dataDir })
+  await expect(joinCluster({ ...LISTEN, dataDir })).rejects.toMatchObject({ code: 'ERR_SKEIN_STORAGE' })
+  await node.close()
+  const storage = await openStorage(dataDir, noFault)
+  await storage.close()
+})
+
+test('a join that fails leaves the folder to the next one', async () => {
+  const dataDir = await makeFolder()
+  const aborted = joinCluster({ ...LISTEN, dataDir, signal: AbortSignal.abort() })
+  await expect(aborted).rejects.toMatchObject({ code: 'ERR_SKEIN_ABORTED' })
+  const taken = await joinCluster({ ...LISTEN, dataDir })
+  await taken.leave()
+  await (await openStorage(dataDir, noFault)).close()
+})
+
+test('nothing is on disk after options that are wrong', async () => {
+  const dataDir = join(await makeFolder(), 'none')
+  const invalid = { code: 'ERR_SKEIN_INVALID_OPTION' }
+  await expect(joinCluster({ ...LISTEN, dataDir, observersMax: 0 })).rejects.toMatchObject(invalid)
+  await expect(joinCluster({ ...LISTEN, dataDir: '' })).rejects.toMatchObject(invalid)
+  for (const snapshots of ['./path', null, {}] as never[]) {
+    await expect(joinCluster({ ...LISTEN, snapshots })).rejects.toMatchObject(invalid)
+    await expect(joinCluster({ ...LISTEN, dataDir, snapshots })).rejects.toMatchObject(invalid)
+  }
+  await expect(access(dataDir)).rejects.toMatchObject({ code: 'ENOENT' })
+})

@@ -1,0 +1,72 @@
+/** What writes, locks and repairs leave behind that came to nothing: it is cleaned up, and stands in nobody's way. */
+import { mkdir, readdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { diskSnapshots } from '../../../src/services/snapshots/disk-snapshots.js'
+import { folderOf } from '../../../src/services/snapshots/unit-files.js'
+import { UNFINISHED, writeDurably } from '../../../src/services/storage/durable-file.js'
+import { FaultFeed, type StorageFault } from '../../../src/services/storage/faults.js'
+import { lockFolder } from '../../../src/services/storage/folder-lock.js'
+import { openStorage } from '../../../src/services/storage/open-storage.js'
+import { bytes, owner } from '../snapshots/store-contract.js'
+import { makeFolder } from './folder.js'
+
+const noFault = ({ fault }: StorageFault) => expect.fail(fault)
+
+test('a file that could not be put in its place leaves no draft', async () => {
+  const folder = await makeFolder()
+  await mkdir(join(folder, 'taken'))
+  for (const _ of ['once', 'again'])
+    await expect(writeDurably(join(folder, 'taken'), [bytes('new')])).rejects.toThrow()
+  expect(await readdir(folder)).toEqual(['taken'])
+})
+
+test('the draft of a snapshot whose writer was killed goes with the next one', async () => {
+  const folder = await makeFolder()
+  const store = diskSnapshots(folder)
+  const claim = await store.claim('job', owner('a', 1))
+  const unit = join(folder, folderOf('job'))
+  for (const name of ['first', 'second']) {
+    await writeFile(join(unit, name + UNFINISHED), 'half')
+    await claim.save(bytes(name))
+    expect((await readdir(unit)).filter((other) => other.endsWith(UNFINISHED))).toEqual([])
+  }
+  await store.close()
+})
+
+test('a lock that is damaged locks nobody out', async () => {
+  const folder = await makeFolder()
+  for (const _ of ['once', 'again']) {
+    await (await lockFolder(folder)).release()
+    await writeFile(join(folder, 'lock', 'CURRENT'), 'damaged')
+  }
+  const lock = await lockFolder(folder)
+  await expect(lockFolder(folder)).rejects.toThrow('in use by process')
+  await lock.release()
+})
+
+test('a repair that did not come to its end is begun anew, or forgotten', async () => {
+  const folder = await makeFolder()
+  const write = async (value: string) => {
+    const storage = await openStorage(folder, noFault)
+    await storage.part('p').write([{ key: value, value: bytes(value) }])
+    await storage.close()
+  }
+  for (const value of ['first', 'second']) {
+    await write(value)
+    await mkdir(join(folder, 'store.rescued'))
+    await writeFile(join(folder, 'store.rescued', '000005.log'), 'half a repair')
+  }
+  await write('third')
+  expect((await readdir(folder)).sort()).toEqual(['lock', 'store'])
+})
+
+test('a fault that was found early is told once', () => {
+  const feed = new FaultFeed()
+  const told: string[] = []
+  const fault = { path: 'store', fault: 'damaged', setAside: undefined }
+  feed.note(fault)
+  for (const listener of ['first', 'second']) feed.listen(({ path }) => told.push(`${listener} ${path}`))
+  feed.note({ ...fault, path: 'later' })
+  expect(told).toEqual(['first store', 'second later'])
+})

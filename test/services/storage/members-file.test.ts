@@ -1,0 +1,156 @@
+import { watch } from 'node:fs'
+import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { StorageFault } from '../../../src/services/storage/faults.js'
+import { MembersFile } from '../../../src/services/storage/members-file.js'
+import { makeFolder } from './folder.js'
+
+const B = { nodeId: 'b', address: { host: '10.0.0.6', port: 7355 } }
+const C = { nodeId: '../c', address: { host: 'fd00::7', port: 7355 } }
+
+async function fileIn(folder?: string, cluster = 'orders') {
+  const path = join(folder ?? (await makeFolder()), 'last-members.json')
+  const faults: StorageFault[] = []
+  return { path, faults, file: new MembersFile(path, cluster, (fault) => faults.push(fault)) }
+}
+
+test('a node remembers the last members, and nobody where nobody remained', async () => {
+  const folder = join(await makeFolder(), 'made', 'here')
+  const first = await fileIn(folder)
+  expect(await first.file.read()).toEqual([])
+  first.file.write([B])
+  first.file.write([B, C])
+  await first.file.settled()
+
+  const second = await fileIn(folder)
+  expect(await second.file.read()).toEqual([B, C])
+  second.file.write([])
+  await second.file.settled()
+  expect(await readdir(folder)).toEqual([])
+  expect(await second.file.read()).toEqual([])
+  expect([...first.faults, ...second.faults]).toEqual([])
+})
+
+test('what is known of a member outlasts the process', async () => {
+  const { file, path } = await fileIn()
+  const remembered = [
+    { ...B, laterFounder: '62f42b8e97adc906' },
+    { ...C, isRemoved: true, missedForMs: 20_001 },
+  ]
+  file.write(remembered)
+  await file.settled()
+  expect(await (await fileIn(join(path, '..'))).file.read()).toEqual(remembered)
+})
+
+test('those that are only to be asked stand apart, where older releases do not look', async () => {
+  const { file, path, faults } = await fileIn()
+  const remembered = [
+    { ...B, isJoining: true },
+    { ...C, isFormer: true },
+  ]
+  file.write(remembered)
+  await file.settled()
+  expect(JSON.parse(await readFile(path, 'utf8')).members).toEqual([
+    { nodeId: 'b', address: '10.0.0.6:7355', isJoining: true },
+  ])
+  const again = await fileIn(join(path, '..'))
+  expect(await again.file.read()).toEqual(remembered)
+  expect([...faults, ...again.faults]).toEqual([])
+})
+
+test('what comes while the disk is busy is written once, and what is the same not at all', async () => {
+  const { file, path } = await fileIn()
+  const names: unknown[] = []
+  const watcher = watch(join(path, '..'), (_, name) => names.push(name))
+  onTestFinished(() => watcher.close())
+  const many = Array.from({ length: 200 }, (_, i) => ({ ...B, nodeId: `n${i}` }))
+  for (let count = 1; count <= many.length; count++) file.write(many.slice(0, count))
+  await file.settled()
+  expect(JSON.parse(await readFile(path, 'utf8')).members).toHaveLength(200)
+  await expect.poll(() => names.filter((name) => name === basename(path)).length).toBe(2)
+
+  const { ino } = await stat(path)
+  const again = await fileIn(join(path, '..'))
+  again.file.write(await again.file.read())
+  await again.file.settled()
+  expect((await stat(path)).ino).toBe(ino)
+})
+
+test('a byte order mark, other line ends and unknown fields do no harm', async () => {
+  const { file, path, faults } = await fileIn()
+  file.write([B])
+  await file.settled()
+  const text = (await readFile(path, 'utf8')).replace('"format"', '"later": true,\n  "format"')
+  await writeFile(path, `\ufeff${text.replaceAll('\n', '\r\n')}`)
+  expect(await file.read()).toEqual([B])
+  expect(faults).toEqual([])
+})
+
+test('a file that was cut anywhere counts as none, is told of, and is replaced', async () => {
+  const { file, path, faults } = await fileIn()
+  file.write([B, C])
+  await file.settled()
+  const whole = await readFile(path)
+  // The last byte ends the line.
+  for (let bytes = 0; bytes < whole.length - 1; bytes++) {
+    await writeFile(path, whole.subarray(0, bytes))
+    expect(await file.read(), `${bytes} bytes`).toEqual([])
+    expect(faults.splice(0)).toMatchObject([
+      { path, fault: expect.stringMatching(/as if it remembered nobody/) },
+    ])
+  }
+  const next = await fileIn(join(path, '..'))
+  await next.file.read()
+  next.file.write([C])
+  await next.file.settled()
+  expect(await next.file.read()).toEqual([C])
+})
+
+test.each([
+  ['{"format":2,"cluster":"orders","members":[]}', /a format that this release does not know/],
+  ['{"format":1,"cluster":"stock","members":[]}', /of another cluster, "stock"/],
+  ['{"format":1,"cluster":"orders"}', /damaged/],
+  ['{"format":1,"cluster":"orders","members":[{"nodeId":"b","address":"b"}]}', /damaged/],
+  ['{"format":1,"cluster":"orders","members":[null]}', /damaged/],
+  ['null', /damaged/],
+  ['\0\0\0', /damaged/],
+  [' \r\n', /empty/],
+])('%j counts as none', async (text, why) => {
+  const { file, path, faults } = await fileIn()
+  await writeFile(path, text)
+  expect(await file.read()).toEqual([])
+  expect(faults).toMatchObject([{ path, fault: expect.stringMatching(why) }])
+})
+
+test('a folder that takes nothing is told of once, and used again as soon as it does', async () => {
+  const folder = await makeFolder()
+  const { file, path, faults } = await fileIn(join(folder, 'state'))
+  await writeFile(join(folder, 'state'), 'in the way')
+  for (const members of [[B], [B, C], [C]]) {
+    file.write(members)
+    await file.settled()
+  }
+  expect(faults).toMatchObject([{ path, fault: expect.stringMatching(/^it cannot be written/) }])
+  await rm(join(folder, 'state'))
+  file.write([C])
+  await file.settled()
+  expect(await file.read()).toEqual([C])
+  expect(faults).toHaveLength(1)
+})
+
+test('catches up with what it could not write, and takes nothing away before it was given anything', async () => {
+  const folder = await makeFolder()
+  const { file } = await fileIn(join(folder, 'state'))
+  await writeFile(join(folder, 'state'), '')
+  file.write([B])
+  await file.settled()
+  await rm(join(folder, 'state'))
+  file.catchUp()
+  await file.settled()
+  const { file: next } = await fileIn(join(folder, 'state'))
+  await next.read()
+  next.catchUp()
+  await next.settled()
+  expect(await next.read()).toEqual([B])
+})

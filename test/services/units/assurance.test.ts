@@ -1,0 +1,181 @@
+/** How lost time is counted, whom a node asks for their word, and who waits for it. */
+
+import { getEventListeners } from 'node:events'
+import { expect, test, vi } from 'vitest'
+import type { Member } from '../../../src/core/model/model.js'
+import { Assurance } from '../../../src/services/units/lifecycle/output-gate.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { failure, gate, outcome, ScriptedNode, settled, uidOf } from './scripted-node.js'
+
+function owner(nodeIds = 'ab') {
+  const node = new ScriptedNode(nodeIds)
+  const lost = vi.fn()
+  const assurance = new Assurance(node.runtime, 0, lost)
+  assurance.watch(true)
+  /** Until the next look at the clock, which forgives 10 ms. */
+  const lose = (ms: number) => {
+    node.stalledMs += ms + 10
+    return node.pass(500)
+  }
+  const word = () => {
+    node.calls.at(-1)?.open(Uint8Array.of(1))
+    return settled()
+  }
+  return { node, assurance, lost, lose, word }
+}
+const FENCED = { code: 'ERR_SKEIN_FENCED' }
+
+test('a word is asked for from one lost second on, one at a time; punctual time is not saved up', async () => {
+  const { node, lose } = owner()
+  await node.pass(5000)
+  await lose(999)
+  expect(node.calls).toEqual([])
+  await lose(1)
+  expect(node.calls).toMatchObject([{ timeoutMs: WORK_LIMITS.wordMs }])
+  await lose(1000)
+  expect(node.calls).toHaveLength(1)
+})
+
+test('a word covers only what was lost before the question, and ends the wait at once', async () => {
+  const { assurance, lose, word } = owner()
+  await lose(1000)
+  await lose(5000)
+  const sure = assurance.await('job', () => false)
+  await word()
+  expect(await outcome(sure)).toBe('pending')
+  await lose(0)
+  await word()
+  expect(await outcome(sure)).toBeUndefined()
+})
+
+test('units are stopped after each three seconds without a word, counted anew after one', async () => {
+  const { node, lost, lose, word } = owner()
+  await lose(6000)
+  await word()
+  await node.pass(5000)
+  await lose(6000)
+  for (const times of [0, 1]) {
+    await node.pass(2999)
+    expect(lost).toHaveBeenCalledTimes(times)
+    await node.pass(1)
+    expect(lost).toHaveBeenCalledTimes(times + 1)
+  }
+})
+
+test('units that start again in doubt have the whole patience', async () => {
+  const { node, assurance, lost, lose } = owner()
+  await lose(6000)
+  assurance.watch(false)
+  await node.pass(5000)
+  assurance.watch(true)
+  await node.pass(3000)
+  expect(lost).not.toHaveBeenCalled()
+})
+
+test.each([false, true])(
+  'one more unit forgets lost time only if nothing ran in between: %s',
+  async (wasIdle) => {
+    const { assurance, lose } = owner()
+    await lose(4000)
+    if (wasIdle) assurance.watch(false)
+    assurance.watch(true)
+    await lose(1000)
+    expect(assurance.isSure).toBe(wasIdle)
+  },
+)
+
+test.each<[Partial<Member>, string]>([
+  [{}, 'bcd'],
+  [{ upNumber: 9 }, 'cde'],
+  [{ status: 'leaving' }, 'cde'],
+  [{ reachability: 'stalled' }, 'cde'],
+])('where b has %j, %s are asked, and one word is enough', async (changes, asked) => {
+  const { node, assurance, lose, word } = owner('abcdef')
+  node.change('b', changes)
+  await lose(6000)
+  expect(node.calls.map(({ uid }) => uid)).toEqual([...asked].map(uidOf))
+  node.calls[0]?.open(Uint8Array.of(0))
+  await word()
+  expect(assurance.isSure).toBe(true)
+})
+
+test('whoever reaches nobody is not alone', async () => {
+  const { node, assurance, lose } = owner()
+  node.change('b', { reachability: 'unreachable' })
+  await lose(6000)
+  expect(assurance.isSure).toBe(false)
+})
+
+test('an earlier release gives its word by not knowing the question', async () => {
+  const { node, assurance, lose } = owner()
+  await lose(6000)
+  node.calls[0]?.fail(failure('ERR_SKEIN_NO_HANDLER'))
+  await settled()
+  expect(assurance.isSure).toBe(true)
+})
+
+test.each(['confirmed', 'aborted', 'idle'])(
+  'a unit waits to be ready until %s, and leaves no listener',
+  async (how) => {
+    const { node, assurance } = owner()
+    const control = new AbortController()
+    node.fenced = true
+    const ready = assurance.ready(control.signal)
+    await node.pass(1000)
+    expect(await outcome(ready)).toBe('pending')
+    node.fenced = how === 'aborted'
+    if (how === 'aborted') control.abort('why')
+    else if (how === 'idle') assurance.watch(false)
+    else node.emit('selfConfirmed')
+    expect(await outcome(ready)).toBe(control.signal.reason)
+    expect(getEventListeners(control.signal, 'abort')).toEqual([])
+  },
+)
+
+test('a fenced node holds things back only so long', async () => {
+  const { node, assurance } = owner()
+  node.fenced = true
+  const sure = assurance.await('job', () => false)
+  await node.pass(WORK_LIMITS.turnMs - 1)
+  expect(await outcome(sure)).toBe('pending')
+  await node.pass(1)
+  expect(await outcome(sure)).toMatchObject(FENCED)
+})
+
+test.each(['save', 'discard'] as const)(
+  'a %s under way is given up when too few are reached, and for no other fence',
+  async (method) => {
+    const { node, assurance, lost } = owner()
+    const never = () => gate<never>().passed
+    const claim = assurance.guard(
+      'job',
+      { fence: 1, snapshot: undefined, save: never, discard: never },
+      () => false,
+    )
+    const write = claim[method](Uint8Array.of())
+    await settled()
+    node.emit('selfFenced', { cause: 'paused' })
+    expect(await outcome(write)).toBe('pending')
+    node.emit('selfFenced', { cause: 'tooFew' })
+    expect(await outcome(write)).toMatchObject(FENCED)
+    expect(lost).toHaveBeenCalledOnce()
+  },
+)
+
+test.each([
+  [false, 'ERR_SKEIN_STORAGE'],
+  [true, 'ERR_SKEIN_FENCED'],
+])('a write that fails while the membership is over (%s) rejects with %s', async (ends, code) => {
+  const { assurance } = owner()
+  let isOver = false
+  const fail = () => {
+    isOver = ends
+    return Promise.reject(failure('ERR_SKEIN_STORAGE'))
+  }
+  const claim = assurance.guard(
+    'job',
+    { fence: 1, snapshot: undefined, save: fail, discard: fail },
+    () => isOver,
+  )
+  await expect(claim.save(Uint8Array.of())).rejects.toMatchObject({ code })
+})

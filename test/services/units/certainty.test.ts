@@ -1,0 +1,212 @@
+/** An owner that may have been replaced while it stood still lets nothing out, and stops when no member gives its word. */
+import { EventEmitter } from 'node:events'
+import { describe, expect, test } from 'vitest'
+import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
+import { SkeinError } from '../../../src/errors.js'
+import { Assurance } from '../../../src/services/units/lifecycle/output-gate.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import type { ShellClock } from '../../../src/time/clock.js'
+
+const MARGIN_MS = 10_000
+const LIMIT_MS = MARGIN_MS + WORK_LIMITS.lostMs
+/** Longer than any word may take. */
+const PATIENCE_MS = 4000
+
+const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+/** The clock of a process whose loop does not always turn. */
+class Loop implements ShellClock {
+  #nowMs = 0
+  readonly #timers = new Set<{ readonly atMs: number; readonly task: () => void }>()
+
+  nowMs(): number {
+    return this.#nowMs
+  }
+
+  schedule(delayMs: number, task: () => void): { cancel(): void } {
+    const timer = { atMs: this.#nowMs + delayMs, task }
+    this.#timers.add(timer)
+    return { cancel: () => void this.#timers.delete(timer) }
+  }
+
+  get timers(): number {
+    return this.#timers.size
+  }
+
+  /** Time passes, and nothing runs. */
+  stall(ms: number): void {
+    this.#nowMs += ms
+  }
+
+  async turn(ms = 0): Promise<void> {
+    for (const endMs = this.#nowMs + ms; ; this.#nowMs += 100) {
+      for (const timer of [...this.#timers])
+        if (timer.atMs <= this.#nowMs && this.#timers.delete(timer)) timer.task()
+      await settled()
+      if (this.#nowMs >= endMs) return
+    }
+  }
+}
+
+const member = (nodeId: string, given = {}) => ({
+  nodeId,
+  uid: nodeId,
+  status: 'up',
+  reachability: 'reachable',
+  upNumber: 1,
+  ...given,
+})
+
+class Node extends EventEmitter {
+  readonly loop = new Loop()
+  state = { members: [member('a'), member('b')], self: member('a'), fenced: false }
+  /** What the other member says; undefined: nothing. */
+  word: Uint8Array | SkeinError | undefined
+  asked = 0
+  stops = 0
+  handler: ((bytes: Uint8Array, context: object) => Uint8Array) | undefined
+  readonly assurance = new Assurance(
+    { cluster: this, clock: this.loop } as unknown as ServiceRuntime,
+    MARGIN_MS,
+    () => {
+      this.stops += 1
+    },
+  )
+
+  handle(_topic: string, handler: (bytes: Uint8Array, context: object) => Uint8Array): void {
+    this.handler = handler
+  }
+
+  async request(): Promise<Uint8Array> {
+    this.asked += 1
+    if (this.word instanceof Uint8Array) return this.word
+    throw this.word ?? new SkeinError('ERR_SKEIN_TIMEOUT', 'no answer')
+  }
+}
+
+function running(): Node {
+  const node = new Node()
+  node.assurance.watch(true)
+  return node
+}
+
+const outcome = (task: Promise<unknown>): Promise<unknown> =>
+  task.then(
+    () => 'kept',
+    (error) => error.code,
+  )
+const never = () => false
+
+describe('an owner that stood still for longer than others wait', () => {
+  test('keeps nothing before a member has given its word', async () => {
+    for (const word of [Uint8Array.of(1), new SkeinError('ERR_SKEIN_NO_HANDLER', 'of an older release')]) {
+      const node = running()
+      await node.loop.turn(1000)
+      expect(node.asked).toBe(0)
+      node.loop.stall(LIMIT_MS + 1000)
+      expect(node.assurance.isSure).toBe(false)
+      const kept = outcome(node.assurance.await('job', never))
+      await settled()
+      node.word = word
+      await node.loop.turn(1000)
+      expect(await kept).toBe('kept')
+      expect(node.assurance.isSure).toBe(true)
+      await node.loop.turn(PATIENCE_MS)
+      expect(node.stops).toBe(0)
+    }
+  })
+
+  test('stops without a word, or when the others know of no such member; and so the second time', async () => {
+    const node = running()
+    for (const [stops, word] of [undefined, Uint8Array.of(0)].entries()) {
+      node.word = word
+      node.loop.stall(LIMIT_MS + 1000)
+      const kept = outcome(node.assurance.await('job', never))
+      await node.loop.turn(PATIENCE_MS)
+      expect(await kept).toBe('ERR_SKEIN_FENCED')
+      expect(node.stops).toBe(stops + 1)
+      node.word = Uint8Array.of(1)
+      await node.loop.turn(1000)
+      expect(node.assurance.isSure).toBe(true)
+    }
+  })
+
+  test('does not tell that something is kept that was written meanwhile', async () => {
+    const node = running()
+    const written: number[] = []
+    const claim = {
+      fence: 1,
+      snapshot: undefined,
+      save: async ([byte = 0]: Uint8Array) => {
+        node.loop.stall(LIMIT_MS + 1000)
+        return written.push(byte)
+      },
+      discard: async () => {},
+    }
+    const kept = outcome(node.assurance.guard('job', claim, never).save(Uint8Array.of(7)))
+    await settled()
+    await node.loop.turn(PATIENCE_MS)
+    expect(written).toEqual([7])
+    expect(await kept).toBe('ERR_SKEIN_FENCED')
+  })
+})
+
+test('a loop that is late again and again stops its units by its own clock', async () => {
+  const node = running()
+  let passedMs = 0
+  for (; node.stops === 0; passedMs += 4100) {
+    expect(passedMs).toBeLessThan(2 * LIMIT_MS)
+    node.loop.stall(4000)
+    await node.loop.turn(100)
+  }
+  expect(passedMs).toBeGreaterThan(LIMIT_MS)
+})
+
+test('whoever is late now and then, and has nobody to ask, goes on', async () => {
+  const node = running()
+  node.state = { ...node.state, members: [member('a'), member('b', { reachability: 'unreachable' })] }
+  for (let i = 0; i < 50; i++) {
+    node.loop.stall(1500)
+    await node.loop.turn(60_000)
+  }
+  expect(node.stops).toBe(0)
+  expect(node.assurance.isSure).toBe(true)
+})
+
+test('whoever is alone has nobody who could replace it', async () => {
+  const node = running()
+  node.state = { ...node.state, members: [member('a')] }
+  node.loop.stall(LIMIT_MS + 1000)
+  await node.loop.turn(PATIENCE_MS)
+  expect([node.stops, node.assurance.isSure]).toEqual([0, true])
+})
+
+test('a word ends the wait for it, though the loop stands still again before its next tick', async () => {
+  const node = new Node()
+  node.word = Uint8Array.of(1)
+  node.assurance.watch(true)
+  for (let stalls = 0; stalls < 3; stalls++) {
+    node.loop.stall(2 * LIMIT_MS)
+    await node.loop.turn()
+  }
+  expect([node.stops, node.assurance.isSure]).toEqual([0, true])
+})
+
+test('gives its word only to members, and only while it is sure itself', () => {
+  const node = running()
+  const wordFor = (uid: string) => node.handler?.(Uint8Array.of(), { from: { uid } })[0]
+  expect([wordFor('b'), wordFor('stranger')]).toEqual([1, 0])
+  node.loop.stall(LIMIT_MS + 1000)
+  expect(wordFor('b')).toBe(0)
+})
+
+test('where nothing runs no time is counted, and no timer is left', async () => {
+  const node = running()
+  node.assurance.watch(false)
+  expect(node.loop.timers).toBe(0)
+  node.loop.stall(LIMIT_MS + 1000)
+  expect(node.assurance.isSure).toBe(true)
+  node.assurance.watch(true)
+  await node.loop.turn(1000)
+  expect([node.assurance.isSure, node.asked]).toEqual([true, 0])
+})

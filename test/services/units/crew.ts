@@ -1,0 +1,147 @@
+/** Members that run units by their own machines. Messages arrive at once, and units start and stop at once. */
+import { makeUid } from '../../../src/core/model/address.js'
+import type { ClusterEvent, ClusterState, Member } from '../../../src/core/model/model.js'
+import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
+import type { WorkEffect, WorkInput } from '../../../src/services/units/allocation/machine-io.js'
+import type { Offer } from '../../../src/services/units/allocation/offer.js'
+
+const DATE_MS = Date.UTC(2026, 0, 1)
+const STEP_MS = 100
+
+interface Place {
+  readonly member: Member
+  readonly machine: WorkMachine
+}
+
+export class Crew {
+  nowMs = 0
+  /** What runs where, by nodeId. */
+  readonly owners = new Map<string, string[]>()
+  /** How often each unit has begun anywhere. */
+  readonly starts = new Map<string, number>()
+  readonly begun: (readonly [unit: string, nodeId: string])[] = []
+  readonly fences = new Map<string, number>()
+  /** The first one that was ever given. */
+  firstFence = 0
+  readonly #places: Place[] = []
+  #ups = 0
+
+  add(nodeId: string, offers: readonly Offer[], given: Partial<Member> = {}): Member {
+    this.#ups += 1
+    const member = {
+      nodeId,
+      uid: makeUid(DATE_MS + this.nowMs + this.#ups, 0),
+      address: { host: nodeId, port: 7000 },
+      status: 'up',
+      reachability: 'reachable',
+      upNumber: this.#ups,
+      appVersion: '',
+      ...given,
+    } as Member
+    const machine = new WorkMachine(member.uid, this.nowMs)
+    this.#places.push({ member, machine })
+    this.tell(
+      member,
+      offers.map((offer) => ({ type: 'offer', offer }) as const),
+    )
+    this.#tellAll([])
+    return member
+  }
+
+  /** It stops all that it has, and then goes. */
+  leave(member: Member): void {
+    for (const group of new Set([...this.owners.keys()].map((unit) => unit.replace(/#.*/, ''))))
+      this.tell(member, [{ type: 'withdraw', group }])
+    this.#remove(member, { type: 'memberRemoved', member, cause: 'left' })
+  }
+
+  /** Its process has ended, or is behind a cut: then what ran there runs on. */
+  lose(member: Member, downRemovalMarginMs: number, isBehindCut = false): void {
+    if (!isBehindCut)
+      for (const [unit, nodeIds] of this.owners)
+        this.owners.set(
+          unit,
+          nodeIds.filter((nodeId) => nodeId !== member.nodeId),
+        )
+    this.#remove(member, { type: 'memberRemoved', member, cause: 'downed', downRemovalMarginMs })
+  }
+
+  /** Others see it as this from now on. */
+  change(member: Member, changes: Partial<Member>): void {
+    const place = this.#placeOf(member)
+    Object.assign(place?.member ?? {}, changes)
+    this.#tellAll([])
+  }
+
+  pass(ms: number): void {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+      this.nowMs = Math.min(endMs, this.nowMs + STEP_MS)
+      for (const { member, machine } of [...this.#places])
+        if (machine.nextDeadline() <= this.nowMs) this.tell(member, [{ type: 'deadline' }])
+    }
+  }
+
+  /** All stand still. */
+  stall(ms: number): void {
+    this.nowMs += ms
+  }
+
+  /** It runs there no more, whoever wanted that. */
+  stop({ uid, nodeId }: Member, unit: string): void {
+    const owners = this.owners.get(unit) ?? []
+    this.owners.set(
+      unit,
+      owners.filter((owner) => owner !== nodeId),
+    )
+    const place = this.#places.find(({ member }) => member.uid === uid)
+    if (place !== undefined) this.tell(place.member, [{ type: 'stopped', unit }])
+  }
+
+  tell(member: Member, inputs: readonly WorkInput[]): void {
+    const effects = this.#placeOf(member)?.machine.handle(inputs, this.nowMs) ?? []
+    for (const effect of effects) this.#apply(member, effect)
+  }
+
+  /** How many units each nodeId has. */
+  get loads(): Readonly<Record<string, number>> {
+    const loads: Record<string, number> = {}
+    for (const nodeId of [...this.owners.values()].flat()) loads[nodeId] = (loads[nodeId] ?? 0) + 1
+    return loads
+  }
+
+  #placeOf({ uid }: Member): Place | undefined {
+    return this.#places.find(({ member }) => member.uid === uid)
+  }
+
+  #remove(member: Member, event: ClusterEvent): void {
+    const place = this.#placeOf(member)
+    if (place !== undefined) this.#places.splice(this.#places.indexOf(place), 1)
+    this.#tellAll([{ type: 'event', event }])
+  }
+
+  #tellAll(events: readonly WorkInput[]): void {
+    const members = this.#places.map(({ member }) => ({ ...member }))
+    for (const { member } of [...this.#places]) {
+      const state = { members, self: member, fenced: false } as unknown as ClusterState
+      this.tell(member, [...events, { type: 'state', state }])
+    }
+  }
+
+  #apply(member: Member, effect: WorkEffect): void {
+    if (effect.type === 'send') {
+      const to = this.#places.find((place) => place.member.uid === effect.to)?.member
+      const isCut = member.reachability === 'unreachable' || to?.reachability === 'unreachable'
+      if (to !== undefined && !isCut)
+        this.tell(to, [{ type: 'message', from: member.uid, message: effect.message }])
+    } else if (effect.type === 'start') {
+      const { unit, fence } = effect
+      this.owners.set(unit, [...(this.owners.get(unit) ?? []), member.nodeId])
+      this.starts.set(unit, (this.starts.get(unit) ?? 0) + 1)
+      this.begun.push([unit, member.nodeId])
+      this.fences.set(unit, fence)
+      this.firstFence ||= fence
+    } else if (effect.type === 'stop') {
+      this.stop(member, effect.unit)
+    }
+  }
+}

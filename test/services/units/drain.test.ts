@@ -1,0 +1,108 @@
+/** Entities that ask each other while their shards are handed over. */
+import { expect, test } from 'vitest'
+import { type Cluster, manual } from '../../../src/index.js'
+import { NotTaken } from '../../../src/messaging/failures.js'
+import { framed } from '../../../src/services/topics/framed.js'
+import { entityHead, unitHead } from '../../../src/services/units/delivery/protocol.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { sharded, type UnitPost } from '../../../src/services/units/sharding/sharded.js'
+import { waitFor } from '../../cluster/support.js'
+import { realNodes } from './real-nodes.js'
+import { gate, member } from './scripted-node.js'
+import { counter, settled } from './shard.js'
+import { working } from './working-node.js'
+
+const ONE = Uint8Array.of(1)
+const start = realNodes('drain', manual)
+
+test('a node leaves while an entity asks its neighbour: both are answered, and kept', async () => {
+  const b = await start('b')
+  let isInHand = false
+  const offer = (node: Cluster) => {
+    const shop = node.sharded('shop', {
+      shards: 1,
+      remember: true,
+      factory: (id, _context, kept) => {
+        if (id === 'stock') return counter(kept)
+        return {
+          async handle(bytes): Promise<Uint8Array> {
+            isInHand = true
+            await waitFor(() => b.self.status === 'exiting')
+            return shop.entity('stock').request(bytes)
+          },
+        }
+      },
+    })
+    return shop
+  }
+  expect([...(await offer(b).entity('stock').request(ONE))]).toEqual([1])
+  const shop = offer(await start('a', b))
+  const order = shop.entity('order').request(ONE)
+  await waitFor(() => isInHand)
+  const left = b.leave()
+  expect([...(await order)]).toEqual([2])
+  await left
+  expect([...(await shop.entity('stock').request(ONE))]).toEqual([3])
+})
+
+/** A shard whose entity `slow` has a message in hand. */
+async function busy() {
+  const { work, node, ask } = working()
+  const slow = gate<undefined>()
+  const handled: string[] = []
+  let signal: AbortSignal | undefined
+  sharded(work, {} as UnitPost, 'shop', {
+    shards: 1,
+    factory: (id, context) => {
+      signal = context.signal
+      return {
+        handle: () => {
+          handled.push(id)
+          return id === 'slow' ? slow.passed : undefined
+        },
+      }
+    },
+  })
+  await settled()
+  ask('shop#0', entityHead('slow')).catch(() => {})
+  await settled()
+  handled.length = 0
+  node.members.push(member('b'), member('c', { status: 'exiting' }))
+  const send = (from: string, id = 'stock') =>
+    node.hear(from, 'skein:unit', framed(unitHead('shop#0'), entityHead(id))).catch((error) => error)
+  return { node, life: work.life('shop#0')!, slow, handled, send, isStopped: () => signal?.aborted }
+}
+
+test.each([
+  ['of this node is handled', 'a', 'handedOver', true],
+  ['of a member that leaves is handled', 'c', 'handedOver', true],
+  ['of a member that stays goes to the next owner', 'b', 'handedOver', false],
+  ['is not handled once this node is no member', 'a', 'closed', false],
+  ['is not handled once another node may have the shard', 'a', 'fenced', false],
+] as const)('while a shard drains a message %s', async (_what, from, reason, isHandled) => {
+  const { life, handled, send } = await busy()
+  life.stop('handedOver')
+  life.stop(reason)
+  expect([await send(from), handled]).toEqual(isHandled ? [undefined, ['stock']] : [expect.any(NotTaken), []])
+})
+
+test('it stops as soon as nothing is in hand, and passes on what members that stay have queued', async () => {
+  const { life, slow, handled, send, isStopped } = await busy()
+  const queued = send('b', 'slow')
+  life.stop('handedOver')
+  await send('a')
+  expect(isStopped()).toBe(false)
+  slow.open(undefined)
+  expect([await queued, handled, isStopped()]).toEqual([expect.any(NotTaken), ['stock'], true])
+  await life.ended
+})
+
+test('one that stays busy is told to stop after a while, counted from the first order', async () => {
+  const { node, life, send, isStopped } = await busy()
+  life.stop('handedOver')
+  await node.pass(WORK_LIMITS.drainMs - 1)
+  life.stop('handedOver')
+  expect(isStopped()).toBe(false)
+  await node.pass(1)
+  expect([isStopped(), await send('a')]).toEqual([true, expect.any(NotTaken)])
+})

@@ -1,0 +1,392 @@
+/** Entities and hosted units as users offer them, and the small parts that they stand on. */
+import { describe, expect, test, vi } from 'vitest'
+import { SkeinError } from '../../../src/errors.js'
+import { NotTaken } from '../../../src/messaging/failures.js'
+import { InvalidOptionError } from '../../../src/options/invalid-option.js'
+import {
+  fenceAgain,
+  fenceOf,
+  firstFence,
+  termAt,
+} from '../../../src/services/units/allocation/fencing-token.js'
+import { Mailbox } from '../../../src/services/units/delivery/mailbox.js'
+import { entityHead, readEntityMessage, shardQuery } from '../../../src/services/units/delivery/protocol.js'
+import type { Unit } from '../../../src/services/units/delivery/unit-proxy.js'
+import { host } from '../../../src/services/units/host.js'
+import { decodeWork } from '../../../src/services/units/io/codec.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import type { Entity, EntityContext, EntityFactory } from '../../../src/services/units/sharding/entity.js'
+import { answerQuery, entityList } from '../../../src/services/units/sharding/entity-list.js'
+import { EntityStates } from '../../../src/services/units/sharding/entity-states.js'
+import { IdleOnes } from '../../../src/services/units/sharding/passivation.js'
+import { type ShardedOptions, sharded, type UnitPost } from '../../../src/services/units/sharding/sharded.js'
+import { singleton } from '../../../src/services/units/singleton.js'
+import { inTime } from '../../../src/time/with-timeout.js'
+import { failure, gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
+import { working } from './working-node.js'
+
+const boom = new Error('boom')
+const fail = () => Promise.reject(boom)
+const nothing = () => {}
+const ONE = Uint8Array.of(1)
+const KEPT = { create: () => 0, restore: () => 0, snapshot: () => ONE }
+
+async function carts(
+  make: (context: EntityContext, id: string) => Partial<Entity> | Promise<Entity>,
+  options: Partial<ShardedOptions> = {},
+) {
+  const made = working()
+  const post = {
+    unit: (name: string) => ({ name, send: nothing, request: (bytes: Uint8Array) => made.ask(name, bytes) }),
+    entity: (shard: string, name: string) => ({
+      name,
+      send: nothing,
+      request: () => made.ask(shard, entityHead(name)),
+    }),
+  }
+  const contexts: EntityContext[] = []
+  const factory: EntityFactory = async (id, context) => {
+    contexts.push(context)
+    return { handle: nothing, ...(await make(context, id)) }
+  }
+  const group = sharded(made.work, post as unknown as UnitPost, 'carts', {
+    factory,
+    shards: 1,
+    remember: true,
+    ...options,
+  })
+  await settled()
+  const tell = (id = 'x') => group.entity(id).request(ONE)
+  return { ...made, group, contexts, tell, shard: made.work.life('carts#0')! }
+}
+
+describe('entities', () => {
+  test('are all stopped after their messages, whatever one throws, and leave no timer', async () => {
+    const [slow, stop] = [gate(), vi.fn(fail)]
+    const { node, group, tell } = await carts(
+      (_, id) => ({ stop, handle: () => (id === 'slow' ? slow.passed : undefined) }),
+      { remember: false, passivateAfterMs: 1000 },
+    )
+    await tell()
+    const [first, second] = [tell('slow'), tell('slow')]
+    await settled()
+    expect(await outcome(Promise.resolve(group[Symbol.asyncDispose]()))).toBe('pending')
+    await node.pass(WORK_LIMITS.drainMs)
+    expect(stop).toHaveBeenCalledTimes(1)
+    slow.open()
+    expect(await Promise.all([first, second].map(outcome))).toEqual([undefined, expect.any(NotTaken)])
+    await settled()
+    expect([stop.mock.calls.length, node.waitMs, node.warnings]).toEqual([2, undefined, []])
+  })
+
+  test('that are remembered give no answer after their shard was lost', async () => {
+    const slow = gate()
+    const { shard, tell } = await carts(() => ({ handle: () => slow.passed }))
+    const answer = tell()
+    await settled()
+    shard.stop('fenced')
+    await settled()
+    slow.open()
+    await expect(answer).rejects.toMatchObject({
+      topic: 'skein:unit/carts#0/x',
+      message: expect.stringContaining('not kept'),
+    })
+  })
+
+  test('that are not remembered are never asked for their state', async () => {
+    const snapshot = vi.fn(() => ONE)
+    const { shard, group, tell, contexts } = await carts(() => ({ snapshot }), { remember: false })
+    await tell()
+    expect([await contexts[0]?.save(), await shard.save()]).toEqual([undefined, undefined])
+    contexts[0]?.passivate()
+    await settled()
+    expect([await group.entities().count(), snapshot.mock.calls]).toEqual([0, []])
+  })
+
+  test('that are being made are not counted or saved, and handle nothing that is given up meanwhile', async () => {
+    const [made, handle, refuseLate] = [gate<Entity>(), vi.fn(), vi.fn()]
+    const { shard, group, contexts, store } = await carts(() => made.passed)
+    const answer = shard.handle(entityHead('x'), refuseLate)
+    expect([await group.entities().count(), await contexts[0]?.save(), store.kept]).toEqual([
+      0,
+      undefined,
+      [],
+    ])
+    const listed = await shard.handle(shardQuery('{"part":0,"parts":1}'))
+    expect(JSON.parse(`${listed}`).running).toEqual([])
+    refuseLate.mockImplementation(() => {
+      throw new NotTaken()
+    })
+    made.open({ handle })
+    await expect(answer).rejects.toBeInstanceOf(NotTaken)
+    expect(handle).not.toHaveBeenCalled()
+  })
+
+  test('are idle from their last message on, and end once', async () => {
+    const stop = vi.fn(fail)
+    const { node, tell, failures, contexts } = await carts(() => ({ stop }), { passivateAfterMs: 1000 })
+    for (const _ of [1, 2]) {
+      await tell()
+      await node.pass(999)
+    }
+    expect(stop).not.toHaveBeenCalled()
+    await node.pass(1)
+    expect(stop).toHaveBeenCalledOnce()
+    contexts[0]?.passivate()
+    await settled()
+    expect(failures()).toEqual([{ type: 'unitFailed', unit: 'carts#0/x', error: boom }])
+  })
+
+  test('may ask to end while they are made', async () => {
+    const { tell, contexts, group } = await carts(({ passivate }) => {
+      passivate()
+      return { snapshot: () => ONE }
+    })
+    await Promise.all([tell(), tell()])
+    await settled()
+    expect([contexts.length, await group.entities().count()]).toEqual([2, 1])
+  })
+
+  test('that tell their state slowly are asked once, and get no message meanwhile', async () => {
+    const state = gate<Uint8Array>()
+    const snapshot = vi.fn(() => state.passed)
+    const { shard, tell, store } = await carts(() => ({ snapshot }))
+    await tell()
+    const saved = shard.save()
+    expect(await outcome(tell())).toBe('pending')
+    state.open(ONE)
+    expect([await saved, snapshot.mock.calls.length, new EntityStates(store.kept[0]).of('x')?.[0]]).toEqual([
+      1, 1, 1,
+    ])
+  })
+
+  test('have names of up to 256 bytes', async () => {
+    const { tell } = await carts(() => ({}))
+    await tell('é'.repeat(128))
+    expect(() => tell('x'.repeat(257))).toThrow(InvalidOptionError)
+    for (const bytes of [entityHead(''), entityHead('x'.repeat(257)), entityHead('xy').subarray(0, 3)])
+      expect(() => readEntityMessage(bytes)).toThrow('names no entity')
+  })
+
+  test('are in the shard that all releases look in, and in no other', async () => {
+    const { group, tell, contexts, ask } = await carts(() => ({}), { shards: undefined })
+    await tell('a')
+    expect([group.shardsHere, contexts[0]?.name]).toEqual([64, `carts#${0xe40c292c % 64}`])
+    await expect(ask('carts#0', entityHead('a'))).rejects.toThrow('another shard')
+  })
+
+  test.each<object>([
+    { shards: 0 },
+    { shards: 4097 },
+    { intervalMs: 9 },
+    { intervalMs: 86_400_001 },
+    { passivateAfterMs: 0 },
+    { passivateAfterMs: 2 ** 31 },
+    { remember: 1 },
+    { factory: 1 },
+    { other: 1 },
+  ])('are refused with %j', async (options) => {
+    await expect(carts(() => ({}), options)).rejects.toThrow(InvalidOptionError)
+  })
+})
+
+describe('a list of entities', () => {
+  type Request = (bytes: Uint8Array, options?: object) => Promise<Uint8Array>
+  const listOf = (request: Request) =>
+    entityList(['carts#0'], (name) => ({ name, request: request as Unit['request'], send: nothing }))
+  test('comes in bounded parts, which may be asked for twice', async () => {
+    lower(WORK_LIMITS, { entitiesListed: 4 })
+    const all = Array.from({ length: 9 }, (_, at) => ({ id: `${at} cart`, isRunning: at < 5 }))
+    const request = vi.fn<Request>(async (bytes) => answerQuery(bytes.subarray(2), all, 9))
+    const found = []
+    for await (const one of listOf(request)) found.push(one)
+    expect(found.sort((a, b) => a.id.localeCompare(b.id))).toEqual(all)
+    expect(request.mock.calls.map(([, options]) => options)).toEqual(Array(4).fill({ idempotent: true }))
+  })
+
+  test.each(['count', 'running', 'resting'])('is refused without %s', async (key) => {
+    const answer = Buffer.from(JSON.stringify({ count: 0, running: [], resting: [], [key]: null }))
+    await expect(listOf(async () => answer).count()).rejects.toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR' })
+  })
+
+  test('tells an earlier release from other failures', async () => {
+    const [cause, other] = [
+      new SkeinError('ERR_SKEIN_REMOTE_ERROR', 'this message names no entity'),
+      failure('ERR_SKEIN_TIMEOUT'),
+    ]
+    await expect(listOf(() => Promise.reject(cause)).count()).rejects.toMatchObject({
+      code: cause.code,
+      cause,
+    })
+    await expect(listOf(() => Promise.reject(other)).count()).rejects.toBe(other)
+  })
+})
+
+describe('the states of entities', () => {
+  test('have another revision with each change, and with nothing else', () => {
+    const states = new EntityStates(undefined)
+    const steps = [
+      ['wake', ONE, true],
+      ['wake', ONE, false],
+      ['tell', undefined, false],
+      ['tell', ONE, true],
+      ['tell', ONE, false],
+      ['tell', undefined, true],
+      ['rest', undefined, true],
+      ['rest', undefined, false],
+      ['tell', undefined, true],
+      ['rest', ONE, true],
+      ['rest', Uint8Array.of(2), true],
+      ['wake', ONE, true],
+    ] as const
+    for (const [at, [method, state, isChange]] of steps.entries()) {
+      const { revision } = states
+      states[method]('x', state)
+      expect(states.revision !== revision, `step ${at}`).toBe(isChange)
+    }
+    expect([states.of('x'), states.restingCount]).toEqual([Uint8Array.of(2), 0])
+  })
+
+  test('are read as they were told, whatever became of the bytes', () => {
+    const [states, bytes] = [new EntityStates(undefined), Uint8Array.of(7)]
+    states.wake('none')
+    states.tell('empty', Uint8Array.of())
+    states.tell('é', bytes)
+    for (const id of 'xy') states.rest(id, bytes)
+    bytes.fill(0)
+    const read = new EntityStates(states.bytes())
+    expect([...read.running].map((id) => read.of(id)?.join())).toEqual([undefined, '', '7'])
+    expect([...read.resting].map((id) => id + read.of(id)?.join())).toEqual(['x7', 'y7'])
+  })
+})
+
+describe('a hosted unit', () => {
+  test.each<object>([
+    ...['create', 'snapshot', 'restore', 'run', 'handle', 'stop', 'other'].map((key) => ({ [key]: 1 })),
+    { intervalMs: 9 },
+    { intervalMs: 86_400_001 },
+    ...[{ afterMs: -1 }, { handBack: 1 }, { other: 1 }].map((standBy) => ({ standBy })),
+  ])('is refused with %j', (wrong) => {
+    expect(() => host(working().work, 'job', { ...KEPT, ...wrong })).toThrow(InvalidOptionError)
+  })
+
+  test.each([
+    [undefined, undefined],
+    [true, { afterMs: 10_000, handsBack: true }],
+    [
+      { afterMs: 0, handBack: false },
+      { afterMs: 0, handsBack: false },
+    ],
+  ])('with standBy %j is offered as %j', (given, standBy) => {
+    const { work, node } = working('ab', 'b')
+    host(work, 'job', { ...KEPT, standBy: given })
+    expect(() => singleton(work, 'one', 1 as never)).toThrow(InvalidOptionError)
+    singleton(work, 'one', nothing)
+    expect(decodeWork(node.calls.at(-1)!.bytes)).toMatchObject({
+      offers: [{ placement: 'home', standBy }, { placement: 'oldest' }],
+    })
+  })
+
+  test('may be an object of a class, and change the bytes that it is restored from', async () => {
+    class Job {
+      readonly log: string[] = []
+      readonly intervalMs = 10
+      create = () => ONE
+      restore = (bytes: Uint8Array) => bytes
+      snapshot = (state: Uint8Array) => state
+      async run(state: Uint8Array) {
+        this.log.push(`run ${state}`)
+      }
+      handle(state: Uint8Array) {
+        this.log.push(`handle ${state.fill(8)}`)
+      }
+      stop(state: Uint8Array) {
+        this.log.push(`stop ${state}`)
+      }
+    }
+    const { work, node, store, ask } = working()
+    const options = new Job()
+    store.kept.push(Uint8Array.of(7))
+    const job = host(work, 'job', options)
+    await node.pass(10)
+    await ask('job')
+    await node.pass(10)
+    expect(store.kept.join()).toBe('7,8')
+    await job[Symbol.asyncDispose]()
+    expect(options.log).toEqual(['run 7', 'handle 8', 'stop 8'])
+    expect(await job.save({ receipt: false } as never)).toBeUndefined()
+  })
+})
+
+describe('a mailbox', () => {
+  test.each([
+    [[4, 6], 1],
+    [[1, 1, 1], 0],
+    [[11], 0],
+  ])('lets %j bytes wait and not %i more, each time', async (sizes, more) => {
+    lower(WORK_LIMITS, { mailboxMessagesMax: 3, mailboxBytesMax: 10 })
+    const mailbox = new Mailbox()
+    for (const _ of [1, 2, 3]) {
+      const turns = [mailbox.turn(fail).catch(nothing), mailbox.turn(nothing)]
+      const taken = sizes.map((bytes) => mailbox.message(bytes, nothing, nothing))
+      await expect(mailbox.message(more, nothing, nothing)).rejects.toBeInstanceOf(NotTaken)
+      await Promise.all([...turns, ...taken])
+      expect(mailbox.isIdle).toBe(true)
+    }
+  })
+
+  test('drops what is late when it needs the room, or in its turn', async () => {
+    lower(WORK_LIMITS, { mailboxBytesMax: 10 })
+    const mailbox = new Mailbox()
+    const late = () => {
+      throw boom
+    }
+    const all = [nothing, late, nothing, late].map((refuseLate, at) =>
+      mailbox.message(5, refuseLate, () => at),
+    )
+    expect(await Promise.all(all.map(outcome))).toEqual([0, boom, 2, boom])
+  })
+})
+
+test('idle ones are due once each, by one timer, and none after the end', () => {
+  const { clock } = new ScriptedNode()
+  const due: string[] = []
+  const idle = new IdleOnes<string>(clock, 100, (one) => due.push(`${one} ${clock.nowMs()}`))
+  for (const [one, ms] of [
+    ['x', 1],
+    ['y', 49],
+    ['x', 150],
+    ['x', 50],
+    ['y', 60],
+    ['z', 0],
+  ] as const) {
+    idle.add(one)
+    clock.runFor(ms)
+  }
+  idle.end()
+  expect([due, clock.nextEventMs()]).toEqual([['x 100', 'y 101', 'x 300'], undefined])
+  const over = new IdleOnes(clock, 100, nothing)
+  over.end()
+  over.add('x')
+  expect(clock.nextEventMs()).toBeUndefined()
+})
+
+test.each([fail, settled])('a task that ends in time leaves no timer (%#)', async (task) => {
+  const { clock } = new ScriptedNode()
+  await inTime(task(), clock, 100, () => boom).catch(nothing)
+  expect(clock.nextEventMs()).toBeUndefined()
+})
+
+test('fences stay within their parts', () => {
+  expect([fenceOf(1, 256), fenceOf(2 ** 40, 0), fenceAgain(255), firstFence(256, 256)]).toEqual([
+    fenceOf(1, 255),
+    2 ** 48 - 2 ** 16,
+    255,
+    512,
+  ])
+  expect([-500, 1500, 2 ** 50].map(termAt)).toEqual([
+    { number: 0, gifts: 0 },
+    { number: 1, gifts: 64 },
+    { number: 2 ** 32 - 2 ** 24, gifts: 0 },
+  ])
+})

@@ -1,0 +1,96 @@
+/** Fences only rise, whatever an owner does where its successor cannot hear of it. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { makeUid } from '../../../src/core/model/address.js'
+import type { ClusterState } from '../../../src/core/model/model.js'
+import {
+  fenceAgain,
+  fenceOf,
+  firstFence,
+  lastFence,
+  termAt,
+  termOf,
+} from '../../../src/services/units/allocation/fencing-token.js'
+import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
+
+const term = fc.integer({ min: 1, max: 2 ** 32 - 2 })
+const gift = fc.integer({ min: 0, max: 254 })
+
+test('an owner that starts a unit again and again stays below the next one, and below the next term', () => {
+  fc.assert(
+    fc.property(term, gift, fc.integer({ min: 0, max: 600 }), (term, gift, starts) => {
+      let fence = fenceOf(term, gift)
+      for (let i = 0; i < starts; i++) {
+        const next = fenceAgain(fence)
+        expect(next).toBe(i < 255 ? fence + 1 : fence)
+        fence = next
+      }
+      expect(fence).toBeLessThanOrEqual(lastFence(fenceOf(term, gift)))
+      expect(fence).toBeLessThan(fenceOf(term, gift + 1))
+      expect(fence).toBeLessThan(fenceOf(term + 1, 0))
+      expect(termOf(fence)).toBe(term)
+      expect(fence).toBeLessThanOrEqual(2 ** 48)
+    }),
+  )
+})
+
+test('whoever begins is above all that is known, also of members that only count on', () => {
+  fc.assert(
+    fc.property(term, gift, fc.integer({ min: 0, max: 2 ** 47 }), (term, gift, known) => {
+      const fence = firstFence(fenceOf(term, gift), known)
+      expect(fence).toBeGreaterThan(known)
+      expect(fence).toBeGreaterThanOrEqual(fenceOf(term, gift))
+    }),
+  )
+})
+
+const DATE_MS = Date.UTC(2026, 0, 1)
+const OFFER = { group: 'one', placement: 'oldest', shards: 0, standBy: undefined } as const
+
+/** The fence of a unit in a cluster that begins at `nowMs` of the founder's time, with nothing known of any before. */
+function fenceWhenFounded(startedMs: number, nowMs: number, ...others: readonly string[]): number {
+  const self = makeUid(startedMs, 0)
+  const machine = new WorkMachine(self, 0)
+  const members = [self, ...others].map((uid, index) => ({
+    uid,
+    nodeId: uid,
+    address: { host: 'h', port: 1 },
+    status: index === 0 ? 'up' : 'joining',
+    reachability: 'reachable',
+    upNumber: index + 1,
+  }))
+  const state = { members, self: members[0], fenced: false } as unknown as ClusterState
+  const effects = machine.handle(
+    [
+      { type: 'state', state },
+      { type: 'offer', offer: OFFER },
+    ],
+    nowMs,
+  )
+  const [start] = effects.flatMap((effect) => (effect.type === 'start' ? [effect] : []))
+  return start?.fence ?? 0
+}
+
+test('a cluster that is founded later begins above, though nobody is left who knew the one before', () => {
+  const first = fenceWhenFounded(DATE_MS, 40)
+  expect(fenceWhenFounded(DATE_MS + 300, 40)).toBeGreaterThan(first)
+  // Started before the first one, it has waited for others.
+  expect(fenceWhenFounded(DATE_MS - 60_000, 70_000)).toBeGreaterThan(first)
+  // Its own clock is behind; that of a newcomer is not.
+  const newcomer = makeUid(DATE_MS + 5000, 0)
+  expect(fenceWhenFounded(DATE_MS - 3_600_000, 10, newcomer)).toBeGreaterThan(first)
+})
+
+test('a later date gives a higher fence, and the latest still leaves room for more', () => {
+  const date = fc.integer({ min: 0, max: 2 ** 42 - 1 })
+  fc.assert(
+    fc.property(date, fc.integer({ min: 8, max: 1e6 }), (dateMs, laterMs) => {
+      const [before, after] = [termAt(dateMs), termAt(dateMs + laterMs)]
+      const fence = fenceOf(after.number, after.gifts + 1)
+      const isWithinRange = dateMs + laterMs < 4e12
+      if (isWithinRange) expect(fence).toBeGreaterThan(fenceOf(before.number, before.gifts + 1))
+      expect(fenceOf(after.number + 1, 1)).toBeGreaterThan(lastFence(fence))
+      expect(after.gifts).toBeLessThan(128)
+    }),
+  )
+})

@@ -1,0 +1,262 @@
+/** Whom a keeper asks, what it orders, and when. */
+import { describe, expect, test } from 'vitest'
+import type { Member } from '../../../src/core/model/model.js'
+import { Keeper, type Mourning } from '../../../src/services/units/allocation/coordinator.js'
+import type { WorkEffect, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { type Offer, unitsOf } from '../../../src/services/units/allocation/offer.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { member, ScriptedNode, uidOf } from './scripted-node.js'
+
+type Message<T> = Extract<WorkMessage, { type: T }>
+const JOB: Offer = { group: 'job', placement: 'oldest', shards: 0, standBy: undefined }
+const HOME: Offer = { ...JOB, placement: 'home' }
+const SHARDS: Offer = { ...JOB, placement: 'spread', shards: 25 }
+const NEVER = Number.POSITIVE_INFINITY
+const standBy = (afterMs: number, handsBack = true): Offer => ({ ...HOME, standBy: { afterMs, handsBack } })
+
+function keeping(nodeIds = 'ab') {
+  const node = new ScriptedNode(nodeIds)
+  const mourning = new Map<string, Mourning>()
+  const sent: string[] = []
+  const orders: Record<string, Message<'orders'>> = {}
+  const emit = (effect: WorkEffect) => {
+    if (effect.type !== 'send') return
+    sent.push(`${effect.message.type} ${effect.to.at(-1)}`)
+    if (effect.message.type === 'orders') orders[effect.to.slice(-1)] = effect.message
+  }
+  const keeper = new Keeper(uidOf('a'), emit, mourning)
+  const pass = (ms = 0) => {
+    node.clock.runFor(ms)
+    keeper.settle(node.state, node.clock.nowMs())
+    return sent.splice(0)
+  }
+  let number = 0
+  const report = (nodeId: string, offer?: Offer, given: Partial<Message<'report'>> = {}) => {
+    const facts = {
+      number: ++number,
+      order: orders[nodeId]?.number ?? 0,
+      offers: offer ? [offer] : [],
+      holds: [],
+      mourned: [],
+    }
+    keeper.hear(uidOf(nodeId), { type: 'report', term: keeper.term!, ...facts, ...given }, node.clock.nowMs())
+    return pass()
+  }
+  const begin = (latest = 4, today = { number: 0, gifts: 0 }) => {
+    keeper.begin(latest, today)
+    for (const nodeId of nodeIds) delete orders[nodeId]
+    return pass()
+  }
+  const mourn = (name: string, given: Partial<Mourning> = {}) =>
+    mourning.set(uidOf(name), { nodeId: name, host: name, untilMs: 9000, units: undefined, ...given })
+  const loads = () => [...nodeIds].map((nodeId) => orders[nodeId]?.units.length ?? 0)
+  begin()
+  return { node, keeper, orders, pass, report, begin, mourn, loads }
+}
+
+describe('a keeper asks', () => {
+  test('the silent again and again, and at once whoever comes or has not listened, but nobody else', () => {
+    const { node, keeper, pass, report } = keeping()
+    const earlier = { term: { number: 4, keeper: uidOf('f') } }
+    report('a')
+    expect([keeper.nextDeadline(), pass(499), pass(1)]).toEqual([500, [], ['ask b']])
+    expect(report('a', JOB, earlier)).toEqual([])
+    expect(report('b', JOB, { term: { ...earlier.term, number: 5 } })).toEqual([])
+    expect(report('b', JOB, earlier)).toEqual(['ask b'])
+    node.members.push(member('c'))
+    expect(pass()).toEqual(['ask c'])
+    expect(report('b', JOB, earlier)).toEqual(['ask b'])
+    expect([...'ab'].map((one) => keeper.unitsOf(uidOf(one)))).toEqual([new Set(), undefined])
+    keeper.end()
+    expect([keeper.unitsOf(uidOf('a')), keeper.nextDeadline(), pass(500)]).toEqual([undefined, NEVER, []])
+  })
+
+  test.each([
+    ['joining', 1],
+    ['up', 0],
+    ['leaving', 0],
+    ['exiting', 0],
+    ['down', 0],
+  ] as const)('first: beside a silent one that is %s it gives %i', (status, count) => {
+    const { node, report, loads } = keeping()
+    node.change('b', { status })
+    report('a', JOB)
+    expect(loads()).toEqual([count, 0])
+  })
+})
+
+describe('orders', () => {
+  test('are repeated until they are followed; an old report is answered and not believed', () => {
+    const { keeper, report, pass, orders } = keeping('a')
+    report('a', JOB)
+    expect([keeper.nextDeadline(), pass(499), pass(1)]).toEqual([500, [], ['orders a']])
+    report('a', JOB, { holds: ['job'] })
+    expect(report('a', undefined, { number: 2 })).toEqual(['orders a'])
+    expect([orders['a'], keeper.nextDeadline()]).toMatchObject([
+      { number: 1, report: 2, units: ['job'], gifts: [1] },
+      NEVER,
+    ])
+  })
+
+  test('count gifts from the date, up to the last one, and anew in the next term', () => {
+    const { keeper, report, begin, orders } = keeping('a')
+    const today = { number: 9, gifts: 254 }
+    const next = () => {
+      report('a', JOB)
+      return [keeper.term?.number, orders['a']?.gifts, keeper.isSpent]
+    }
+    begin(8, today)
+    expect([next(), next()]).toEqual([
+      [9, [255], false],
+      [9, [], true],
+    ])
+    report('a', { ...JOB, group: 'other' })
+    expect(keeper.isSpent).toBe(true)
+    expect(begin(9, today)).toEqual(['ask a'])
+    expect(next()).toEqual([10, [1], false])
+  })
+
+  test.each([HOME, { ...JOB, shards: 2 }])('tell the younger one that %j is unlike, while it is', (offer) => {
+    const { node, report, orders, pass } = keeping()
+    node.change('a', { upNumber: 9 })
+    report('a', offer)
+    report('b', JOB)
+    expect([orders['a']?.unlike, pass()]).toEqual([['job'], []])
+    report('b')
+    expect(orders['a']?.unlike).toEqual([])
+  })
+
+  test.each<Partial<Member>>([{ status: 'leaving' }, { reachability: 'stalled' }, { upNumber: 9 }])(
+    'pass over a member with %j',
+    (changes) => {
+      const { node, report, loads } = keeping()
+      node.change('a', changes)
+      for (const one of 'ab') report(one, JOB)
+      expect(loads()).toEqual([0, 1])
+    },
+  )
+
+  test.each([
+    [JOB, JOB, 0],
+    [HOME, HOME, 1],
+    [standBy(0), HOME, 0],
+    [standBy(0, false), HOME, 1],
+    [standBy(0), standBy(0), 1],
+  ])('leave a holder of %j beside an older %j with %i', (held, older, count) => {
+    const { report, loads } = keeping()
+    report('b', held, { holds: ['job'] })
+    report('a', older)
+    expect(loads()).toEqual([0, count])
+  })
+
+  test('take a unit from one that leaves only when there is another, be it a stand-by', () => {
+    const { node, report, loads } = keeping()
+    node.change('b', { status: 'leaving' })
+    report('b', HOME, { holds: ['job'] })
+    expect(loads()).toEqual([0, 1])
+    report('a', standBy(9000))
+    expect(loads()).toEqual([0, 0])
+  })
+
+  test('prefer an owner to an older stand-by', () => {
+    const { report, loads } = keeping()
+    report('a', standBy(0))
+    report('b', HOME)
+    expect(loads()).toEqual([0, 1])
+  })
+
+  test('let a stand-by wait its whole time in a new term', () => {
+    const { keeper, report, pass, begin } = keeping('a')
+    report('a', standBy(1000))
+    pass(600)
+    begin()
+    report('a', standBy(1000))
+    expect([keeper.nextDeadline(), pass(999), pass(1)]).toEqual([1600, [], ['orders a']])
+  })
+
+  test.each(['up', 'leaving'] as const)(
+    'move a tenth of the shards at once from a member that is %s',
+    (status) => {
+      const { node, report, pass, loads } = keeping()
+      node.change('a', { status })
+      report('a', SHARDS, { holds: unitsOf(SHARDS) })
+      report('b', SHARDS)
+      pass()
+      expect(loads()).toEqual([22, 0])
+    },
+  )
+
+  test('even nothing out among two versions until nobody has gone for a while', () => {
+    const { node, keeper, report, pass } = keeping('abc')
+    node.change('b', { appVersion: '2' })
+    report('a', SHARDS, { holds: unitsOf(SHARDS) })
+    report('b', SHARDS)
+    node.members.pop()
+    pass(1000)
+    const { rolloutMs } = WORK_LIMITS
+    expect([keeper.nextDeadline(), pass(rolloutMs - 1), pass(1)]).toEqual([
+      rolloutMs + 1000,
+      [],
+      ['orders a'],
+    ])
+  })
+})
+
+describe('what a downed member may run', () => {
+  test.each<[string, Partial<Mourning>, Offer, number]>([
+    ['1', {}, JOB, 0],
+    ['1', { units: new Set(['other']) }, JOB, 1],
+    ['1', { nodeId: 'a', host: 'a' }, JOB, 1],
+    ['1', { host: 'a' }, HOME, 0],
+    ['1', { nodeId: 'a' }, HOME, 0],
+    ['f', { nodeId: 'a', host: 'a' }, JOB, 0],
+    ['f', { nodeId: 'a', host: 'a' }, HOME, 1],
+    ['f', { nodeId: 'a', host: undefined }, HOME, 1],
+  ])('with uid %s and %j: of %j %i are given at once', (name, mourning, offer, count) => {
+    const { mourn, report, loads } = keeping('a')
+    mourn(name, mourning)
+    report('a', offer)
+    expect(loads()).toEqual([count])
+  })
+
+  test.each([
+    [1000, 2000],
+    [3000, 3000],
+  ])(
+    'is given after the first refusal that anybody has met, and another mourning of %i ms',
+    (untilMs, dueMs) => {
+      const { keeper, mourn, report, pass } = keeping()
+      mourn('e', { untilMs })
+      mourn('f')
+      report('a', JOB, { refusals: [{ uid: uidOf('f'), forMs: 3000 }] })
+      report('b', JOB, { refusals: [{ uid: uidOf('f'), forMs: 0 }] })
+      expect([keeper.nextDeadline(), pass(dueMs - 1), pass(1)]).toEqual([dueMs, [], ['orders a']])
+    },
+  )
+
+  test('goes back to one that has crashed twice when the first time is over', () => {
+    const { keeper, mourn, report, pass } = keeping()
+    for (const at of [0, 1, 2]) mourn(`${at}`, { nodeId: 'a', untilMs: at * 1000 })
+    report('b', JOB, { holds: ['job'] })
+    report('a', JOB)
+    expect([keeper.nextDeadline(), pass(999), pass(1)]).toEqual([1000, [], ['orders b']])
+  })
+})
+
+test('one member at a time gives shards away, and one that hangs holds up the others for a while only', () => {
+  const { keeper, orders, pass, report, loads } = keeping('abc')
+  const offer = { ...SHARDS, shards: 40 }
+  const all = unitsOf(offer)
+  report('a', offer, { holds: all.slice(0, 20) })
+  report('b', offer, { holds: all.slice(20) })
+  report('c', offer)
+  expect(loads()).toEqual([16, 20, 0])
+  const follow = (nodeId: string, held: readonly string[] = []) =>
+    report(nodeId, offer, { holds: [...(orders[nodeId]?.units ?? []), ...held] })
+  const hanging = all.slice(0, 20).filter((unit) => !orders['a']?.units.includes(unit))
+  for (const _ of [1, 2])
+    for (const nodeId of 'abc') follow(nodeId, nodeId === 'a' ? hanging.slice(0, 1) : [])
+  expect([loads(), keeper.nextDeadline()]).toEqual([[14, 20, 5], WORK_LIMITS.turnMs])
+  pass(WORK_LIMITS.turnMs)
+  expect(loads()).toEqual([14, 17, 5])
+})

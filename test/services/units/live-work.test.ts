@@ -1,0 +1,408 @@
+/** What a node does for its units as members come and go, and as it ends. */
+import { describe, expect, test } from 'vitest'
+import { NotTaken } from '../../../src/messaging/failures.js'
+import { InvalidOptionError } from '../../../src/options/invalid-option.js'
+import { fenceOf, termOf } from '../../../src/services/units/allocation/fencing-token.js'
+import type { WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { host } from '../../../src/services/units/host.js'
+import { decodeWork, encodeWork } from '../../../src/services/units/io/codec.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { type Singleton, singleton } from '../../../src/services/units/singleton.js'
+import type { WorkRuntime } from '../../../src/services/units/unit-service.js'
+import { failure, gate, lower, member, outcome, type ScriptedNode, settled, uidOf } from './scripted-node.js'
+import { working } from './working-node.js'
+
+const KEPT = { create: () => 0, restore: () => 0, snapshot: () => Uint8Array.of(1) }
+const term = { number: 1, keeper: uidOf('a') }
+const nothing = () => {}
+const other = (fence: number | string) => ({ nodeId: 'f', uid: uidOf('f'), fence })
+const say = (node: ScriptedNode, message: WorkMessage, from = 'a') =>
+  node.hear(from, 'skein:work', encodeWork(message))
+const said = (node: ScriptedNode) => decodeWork(node.calls.at(-1)!.bytes)
+const orders = (number: number, units: string[], unlike: string[] = []): WorkMessage => ({
+  type: 'orders',
+  term,
+  number,
+  report: 99,
+  units,
+  gifts: [1],
+  unlike,
+})
+
+function rejoin(node: ScriptedNode): void {
+  node.change(node.nodeId, { uid: uidOf('e') })
+  node.emit('rejoining', { uid: uidOf('e') })
+}
+
+/** Node `b`, which runs `job` by order of `a`. */
+async function ordered(unit: Singleton = {}, given: Partial<WorkRuntime> = {}) {
+  const made = working('abc', 'b', given)
+  const job = singleton(made.work, 'job', () => unit)
+  await say(made.node, { type: 'ask', term })
+  await say(made.node, orders(1, ['job']))
+  await settled()
+  return { ...made, job }
+}
+
+describe('an offer', () => {
+  test.each(['', 'x'.repeat(129), 'a#1', 'taken'])('is refused under the name %j', (name) => {
+    const { work } = working()
+    for (const good of ['taken', 'x'.repeat(128)]) singleton(work, good, nothing)
+    expect(() => singleton(work, name, nothing)).toThrow(InvalidOptionError)
+  })
+
+  test('is refused beyond the most that a node may make, until one is withdrawn', async () => {
+    lower(WORK_LIMITS, { offersMax: 2 })
+    const { work } = working('ab', 'b')
+    for (const name of 'xy') singleton(work, name, nothing)
+    expect(() => singleton(work, 'z', nothing)).toThrow('no more than 2 names')
+    await work.withdraw('x')
+    singleton(work, 'x', nothing)
+  })
+
+  test('needs a store only for what is kept', () => {
+    const { work } = working('a', 'a', { snapshots: undefined })
+    expect(() => host(work, 'job', KEPT)).toThrow('dataDir')
+    singleton(work, 'job', nothing)
+  })
+
+  test('that is unlike those of others is told of', async () => {
+    const { node, failures } = await ordered()
+    await say(node, orders(2, [], ['job']))
+    expect(failures()).toMatchObject([{ unit: 'job', error: { code: 'ERR_SKEIN_INVALID_OPTION' } }])
+  })
+
+  test('is withdrawn when its own units have stopped, for all who wait', async () => {
+    const { work, node } = working()
+    const stop = gate()
+    singleton(work, 'job', () => ({ stop: () => stop.passed }))
+    singleton(work, 'other', nothing)
+    await settled()
+    const both = [work.withdraw('job'), work.withdraw('job')]
+    expect([work.countOf('job'), work.countOf('other')]).toEqual([0, 1])
+    expect(await outcome(Promise.race(both))).toBe('pending')
+    stop.open()
+    expect(await outcome(Promise.all(both))).toEqual([undefined, undefined])
+    expect(work.life('job')).toBeUndefined()
+    expect(node.waitMs).toBe(500)
+    await Promise.all([work.withdraw('other'), work.withdraw('unknown')])
+    await settled()
+    expect(node.waitMs).toBeUndefined()
+  })
+
+  test('stands while another one is withdrawn, though nothing of it runs', async () => {
+    const { work, job } = await ordered()
+    singleton(work, 'waits', nothing)
+    await job.close()
+    expect(() => singleton(work, 'waits', nothing)).toThrow('already')
+  })
+})
+
+describe('the fence of a unit', () => {
+  test('ranks its record, which names the last one that this owner can come to', async () => {
+    const { node, store } = await ordered()
+    expect(node.directory.get('unit/job')?.value).toEqual({
+      nodeId: 'b',
+      uid: uidOf('b'),
+      fence: fenceOf(1, 2) - 1,
+    })
+    expect(node.directory.lastRank).toBe(fenceOf(1, 1))
+    expect(store.claims).toEqual([])
+  })
+
+  test('rises by one under the same gift, and above whatever the directory or this node has known', async () => {
+    const { node, fences } = await ordered()
+    const changes = [
+      nothing,
+      () => node.directory.put('unit/job', other(fenceOf(7, 1))),
+      () => node.directory.remove('unit/job'),
+    ]
+    for (const [at, change] of changes.entries()) {
+      await say(node, orders(2 * at + 2, []))
+      await settled()
+      change()
+      await say(node, { ...orders(2 * at + 3, ['job']), gifts: [at + 1] } as WorkMessage)
+      await settled()
+    }
+    expect(fences()).toEqual([fenceOf(1, 1), fenceOf(1, 1) + 1, fenceOf(7, 2), fenceOf(7, 3)])
+  })
+
+  test('is of a term above all that units have run in, also in the next incarnation', async () => {
+    const { node, work, fences } = working()
+    node.directory.put('unit/x', other(fenceOf(70, 1)))
+    node.directory.put('unit/y', other('none'))
+    singleton(work, 'job', nothing)
+    await settled()
+    node.directory.put('unit/y', other(fenceOf(90, 1)))
+    node.directory.put('unit/x', other(fenceOf(80, 1)))
+    node.directory.put('kept/x', other(fenceOf(200, 1)))
+    await work.stop()
+    rejoin(node)
+    await settled()
+    expect(fences().map(termOf)).toEqual([71, 91])
+  })
+
+  test('gives way to a higher one of another owner only, and the keeper hears of it after a pause', async () => {
+    const { node, job, stops } = await ordered()
+    node.directory.put('unit/job', other(fenceOf(1, 1)))
+    expect(job.isRunning).toBe(true)
+    node.directory.put('unit/job', other(fenceOf(1, 1) + 1))
+    await node.pass(WORK_LIMITS.fencedMs - 1)
+    expect(stops()).toEqual(['fenced'])
+    expect(said(node)).toMatchObject({ holds: ['job'] })
+    await node.pass(1)
+    expect(said(node)).toMatchObject({ holds: [] })
+  })
+
+  test('gives way to one that came while it started, also where the directory takes nothing', async () => {
+    const { node, work, stops } = working()
+    singleton(work, 'job', () => {
+      node.directory.put('unit/job', other(fenceOf(9, 1)))
+      node.directory.isFull = true
+    })
+    await settled()
+    expect(stops()).toEqual(['fenced'])
+    expect(node.warnings).toEqual(['the directory does not take who runs job'])
+  })
+})
+
+describe('other members', () => {
+  test.each([
+    'memberUp',
+    'memberLeft',
+    'memberExited',
+    'memberDowned',
+    'unreachable',
+    'reachable',
+    'stalled',
+    'recovered',
+    'selfFenced',
+    'selfConfirmed',
+  ])('are looked at anew with each %s', async (type) => {
+    const { node } = await ordered()
+    for (const [upNumber, keeper] of [
+      [0, 'c'],
+      [3, 'a'],
+    ] as const) {
+      node.change('c', { upNumber })
+      node.emit(type, { member: member('c') })
+      await settled()
+      expect(node.calls.at(-1)?.uid).toBe(uidOf(keeper))
+    }
+  })
+
+  test.each(['memberUp', 'reachable', 'recovered'])(
+    'may bring a missing state along with %s',
+    async (type) => {
+      const { node, work, store } = working()
+      store.beforeClaim = () => Promise.reject(failure('ERR_SKEIN_STORAGE'))
+      host(work, 'job', KEPT)
+      await settled()
+      node.emit(type, { member: member('b') })
+      await settled()
+      expect(store.claims).toHaveLength(2)
+    },
+  )
+
+  test.each(['memberDowned', 'memberRemoved'])('hold up no claim any more after %s', async (type) => {
+    const { node, work, store } = working()
+    store.beforeClaim = () => Promise.reject(failure('ERR_SKEIN_STORAGE'))
+    host(work, 'job', KEPT)
+    await settled()
+    node.emit(type, { type, member: member('b'), cause: 'downed' })
+    await settled()
+    expect(store.claims).toHaveLength(2)
+  })
+
+  test('are answered by a node that offers nothing; strangers and nonsense do not wake it', async () => {
+    const { node } = working('ab', 'b')
+    await say(node, { type: 'ask', term }, 'f')
+    await node.hear('a', 'skein:work', Uint8Array.of(1))
+    expect(node.handlers.has('skein:unit')).toBe(false)
+    node.emit('memberRemoved', { type: 'memberRemoved', member: member('c'), cause: 'downed' })
+    await settled()
+    await say(node, { type: 'ask', term })
+    expect(said(node)).toMatchObject({ type: 'report', mourned: [{ nodeId: 'c' }] })
+    expect(node.calls).toMatchObject([{ timeoutMs: WORK_LIMITS.repeatMs }])
+  })
+
+  test.each([
+    ['unreachable', 0],
+    ['stalled', 1],
+  ] as const)('that are %s get %i messages', (reachability, count) => {
+    const { node, work } = working('ab', 'b')
+    node.change('a', { reachability })
+    singleton(work, 'job', nothing)
+    expect(node.calls).toHaveLength(count)
+  })
+
+  test.each([
+    ['ERR_SKEIN_NO_HANDLER', true],
+    ['ERR_SKEIN_TIMEOUT', false],
+  ] as const)('that answer with %s hold nothing: %s', async (code, isRunning) => {
+    const { node, work } = working('ab')
+    const job = singleton(work, 'job', nothing)
+    node.calls[0]?.fail(failure(code))
+    await settled()
+    expect(job.isRunning).toBe(isRunning)
+  })
+
+  test('are said to refuse connections until there is silence; a failed handshake says nothing', async () => {
+    const { node } = await ordered()
+    node.change('c', { reachability: 'unreachable' })
+    node.emit('unreachable')
+    await settled()
+    for (const reason of ['refused', 'handshake', 'timeout']) {
+      node.emit('gated', { address: member('c').address, reason })
+      expect(said(node)).toMatchObject({ refusals: reason === 'timeout' ? [] : [{ uid: uidOf('c') }] })
+    }
+  })
+
+  test('count as copies while they are members', async () => {
+    const { work } = await ordered()
+    expect(work.life('job')?.copies()).toEqual(['a'])
+  })
+})
+
+describe('a node that is not sure to be a member', () => {
+  test('holds answers back from the removal margin and a while more on, and stops its units', async () => {
+    const { node, ask, stops } = await ordered({ handle: (bytes) => bytes }, { removalMarginMs: 1000 })
+    await expect(ask('other')).rejects.toBeInstanceOf(NotTaken)
+    node.stalledMs = 6499
+    expect(await outcome(ask('job', Buffer.of(7)))).toEqual(Buffer.of(7))
+    node.stalledMs = 9000
+    const answer = ask('job')
+    expect(await outcome(answer)).toBe('pending')
+    await node.pass(3500)
+    expect(await outcome(answer)).toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(stops()).toEqual(['fenced'])
+  })
+
+  test('claims nothing until it is', async () => {
+    const { node, work, store } = working('ab', 'b')
+    host(work, 'job', KEPT)
+    node.fenced = true
+    await say(node, { type: 'ask', term })
+    await say(node, orders(1, ['job']))
+    await settled()
+    expect(store.claims).toEqual([])
+    node.fenced = false
+    node.emit('selfConfirmed')
+    await settled()
+    expect(store.claims).toEqual([uidOf('b')])
+  })
+
+  test.each([false, true])(
+    'tells no save and no answer that it was downed under (has rejoined: %s)',
+    async (hasRejoined) => {
+      const { node, work, store, ask } = working()
+      const write = gate()
+      store.beforeSave = () => write.passed
+      const job = host(work, 'job', { ...KEPT, handle: nothing })
+      await settled()
+      const saved = job.save()
+      await settled()
+      node.fenced = true
+      const answer = ask('job')
+      await settled()
+      void work.stop()
+      node.fenced = false
+      if (hasRejoined) rejoin(node)
+      write.open()
+      expect(await Promise.all([saved, answer].map(outcome))).toMatchObject(
+        Array(2).fill({ code: 'ERR_SKEIN_FENCED' }),
+      )
+    },
+  )
+})
+
+describe('a node that ends', () => {
+  test('stops all when it is downed, begins nothing, leaves no timer, and may exit', async () => {
+    const { node, stops, fences } = await ordered()
+    node.emit('memberDowned', { member: node.self })
+    await settled()
+    await say(node, orders(2, []))
+    await say(node, orders(3, ['job']))
+    expect(await outcome(node.exit())).toBeUndefined()
+    expect([stops(), fences().length, node.waitMs]).toEqual([['closed'], 1, undefined])
+  })
+
+  test('waits only so long for what does not stop', async () => {
+    const { node, work } = await ordered({ stop: () => gate().passed })
+    const stopped = work.stop()
+    await node.pass(WORK_LIMITS.turnMs - 1)
+    expect(await outcome(stopped)).toBe('pending')
+    await node.pass(1)
+    expect(await outcome(stopped)).toBeUndefined()
+  })
+
+  test('lets go of all who wait for a withdrawal, takes no offer, and says no more', async () => {
+    const { node, work, job } = await ordered({ stop: () => gate().passed })
+    const before = job.close()
+    node.emit('closed')
+    expect(await outcome(Promise.all([before, job.close()]))).toEqual([undefined, undefined])
+    expect(() => singleton(work, 'x', nothing)).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_CLOSED' }))
+    node.calls.length = 0
+    await node.pass(1000)
+    expect(node.calls).toEqual([])
+  })
+
+  test.each(['heard', 'closed'])('exits when it is %s', async (how) => {
+    const { node, stops } = await ordered()
+    const exit = node.exit()
+    await node.pass(500)
+    expect([await outcome(exit), stops()]).toEqual(['pending', ['withdrawn']])
+    if (how === 'closed') node.emit('closed')
+    else await say(node, orders(1, []))
+    expect(await outcome(exit)).toBeUndefined()
+  })
+
+  test('hands its copies over after the last write, and waits for that', async () => {
+    const [handed, writes] = [gate(), [] as number[]]
+    const handOver = () => {
+      writes.push(store.kept.length)
+      return handed.passed
+    }
+    const { node, work, store } = working('a', 'a', { handOver })
+    host(work, 'job', KEPT)
+    await settled()
+    const exit = node.exit()
+    expect([await outcome(exit), writes]).toEqual(['pending', [1]])
+    handed.open()
+    expect(await outcome(exit)).toBeUndefined()
+  })
+})
+
+describe('the next incarnation', () => {
+  test.each([false, true])(
+    'runs a unit when it has stopped, unless it was withdrawn: %s',
+    async (isWithdrawn) => {
+      const { node, work, store } = working()
+      const stop = gate()
+      const job = host(work, 'job', { ...KEPT, stop: () => stop.passed })
+      await settled()
+      void work.stop()
+      if (isWithdrawn) void job.close()
+      rejoin(node)
+      await settled()
+      expect(store.claims).toHaveLength(1)
+      stop.open()
+      await node.pass(1000)
+      expect(store.claims.slice(1)).toEqual(isWithdrawn ? [] : [uidOf('e')])
+    },
+  )
+
+  test('hears nothing that was meant for the last one', async () => {
+    const { node, work, fences } = working()
+    singleton(work, 'job', nothing)
+    await settled()
+    node.emit('selfFenced', { cause: 'tooFew' })
+    await settled()
+    node.emit('memberRemoved', { type: 'memberRemoved', member: member('c'), cause: 'downed' })
+    rejoin(node)
+    await settled()
+    singleton(work, 'other', nothing)
+    await node.pass(WORK_LIMITS.fencedMs)
+    expect(fences()).toHaveLength(3)
+  })
+})

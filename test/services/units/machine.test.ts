@@ -1,0 +1,365 @@
+/** One member's machine, with the test in the place of all others. */
+import { describe, expect, test } from 'vitest'
+import { makeUid } from '../../../src/core/model/address.js'
+import type { Member } from '../../../src/core/model/model.js'
+import { fenceOf } from '../../../src/services/units/allocation/fencing-token.js'
+import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
+import type { Mourned, WorkInput, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import type { Offer } from '../../../src/services/units/allocation/offer.js'
+import { decodeWork } from '../../../src/services/units/io/codec.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { lower, member, ScriptedNode, uidOf } from './scripted-node.js'
+
+type Message<T> = Extract<WorkMessage, { type: T }>
+const JOB: Offer = { group: 'job', placement: 'oldest', shards: 0, standBy: undefined }
+const NEVER = Number.POSITIVE_INFINITY
+const term = { number: 5, keeper: uidOf('a') }
+
+function machineOf(self: string, offers = [JOB]) {
+  const node = new ScriptedNode('abc', self)
+  const machine = new WorkMachine(uidOf(self), 0)
+  const tell = (...inputs: WorkInput[]) => machine.handle(inputs, node.clock.nowMs())
+  const hear = (message: WorkMessage, from = 'a') => tell({ type: 'message', from: uidOf(from), message })
+  const see = (nodeIds = '', changes: Partial<Member> = {}) => {
+    for (const nodeId of nodeIds) node.change(nodeId, changes)
+    return tell({ type: 'state', state: node.state })
+  }
+  const pass = (ms: number) => {
+    node.clock.runFor(ms)
+    return tell({ type: 'deadline' })
+  }
+  const ask = () => hear({ type: 'ask', term })
+  const order = (number: number, units: string[], given: Partial<Message<'orders'>> = {}) =>
+    hear({ type: 'orders', term, number, report: 99, units, gifts: [], unlike: [], ...given }).filter(
+      ({ type }) => type !== 'send',
+    )
+  const report = (mourned: Mourned[] = []) =>
+    hear({ type: 'report', term, number: 1, order: 0, offers: [], holds: [], mourned }, 'c')
+  const remove = (nodeId: string, cause: 'downed' | 'left' = 'downed', mayRunOn = cause === 'downed') =>
+    tell({
+      type: 'event',
+      event: {
+        type: 'memberRemoved',
+        member: member(nodeId),
+        cause,
+        ...(mayRunOn && { downRemovalMarginMs: 1000 }),
+      },
+    })
+  const told = () => (ask()[0] as { message: Message<'report'> }).message
+  tell(...offers.map((offer) => ({ type: 'offer', offer }) as const))
+  const first = see()
+  return { node, machine, first, tell, hear, see, pass, ask, order, report, remove, told }
+}
+const asks = (number: number) => Array(2).fill({ message: { type: 'ask', term: { number } } })
+
+describe('a member', () => {
+  test('reports until it is heard; a late word does not take that back', () => {
+    const { machine, pass, ask, order } = machineOf('b')
+    ask()
+    expect([499, 1, 499, 1].map((ms) => pass(ms).length)).toEqual([0, 1, 0, 1])
+    expect(machine.isReleased).toBe(false)
+    order(0, [])
+    order(0, [], { report: 0 })
+    expect([machine.isReleased, machine.nextDeadline()]).toEqual([true, NEVER])
+  })
+
+  test('answers whoever asks once, and then the oldest again', () => {
+    const { hear, pass } = machineOf('b')
+    expect(hear({ type: 'ask', term: { number: 1, keeper: uidOf('c') } }, 'c')).toMatchObject([
+      { to: uidOf('c') },
+    ])
+    expect(pass(500)).toMatchObject([{ to: uidOf('a') }])
+  })
+
+  test.each([
+    [2, 5],
+    [5, 6],
+  ])('tells another keeper of term %i that there is term %i', (number, later) => {
+    const { ask, hear } = machineOf('b')
+    ask()
+    expect(hear({ type: 'ask', term: { number, keeper: uidOf('c') } }, 'c')).toMatchObject([
+      { to: uidOf('c'), message: { type: 'stale', term: { number: later } } },
+    ])
+  })
+
+  test.each([
+    ['joining', 0],
+    ['down', 0],
+    ['leaving', 1],
+    ['exiting', 1],
+  ] as const)('that is %s follows %i orders', (status, count) => {
+    const { ask, see, order } = machineOf('b')
+    ask()
+    see('b', { status })
+    expect([ask().length, order(1, ['job']).length]).toEqual([count, count])
+  })
+
+  test('does not answer a stranger', () => {
+    expect(machineOf('b').hear({ type: 'ask', term }, 'f')).toEqual([])
+  })
+
+  test('follows only later orders of its term, which are counted anew in the next one', () => {
+    const { ask, order, hear } = machineOf('b')
+    const next = { ...term, number: 6 }
+    ask()
+    expect(order(2, ['other', 'job'], { gifts: [1, 3] })).toEqual([
+      { type: 'start', unit: 'job', group: 'job', fence: fenceOf(5, 3) },
+    ])
+    ask()
+    expect(
+      [
+        order(2, []),
+        order(3, [], { term: next }),
+        order(3, [], { term: { ...term, keeper: uidOf('c') } }),
+      ].flat(),
+    ).toEqual([])
+    hear({ type: 'ask', term: next })
+    expect(order(1, [], { term: next })).toEqual([{ type: 'stop', unit: 'job', reason: 'handedOver' }])
+    expect(order(2, [], { term: next })).toEqual([])
+  })
+
+  test('does not take a unit for one of a group whose name is a letter shorter', () => {
+    const { ask, order } = machineOf('b')
+    ask()
+    expect(order(1, ['jobs'])).toEqual([])
+  })
+
+  test('stops what it withdraws once, and starts it no more', () => {
+    const { ask, order, tell, machine } = machineOf('b')
+    ask()
+    for (const [at, units] of [['job'], [], ['job']].entries()) order(at + 1, units)
+    order(3, [])
+    expect(machine.isReleased).toBe(false)
+    expect(tell({ type: 'withdraw', group: 'job' })).toMatchObject([
+      { message: { offers: [], holds: ['job'] } },
+    ])
+    expect(tell({ type: 'stopped', unit: 'job' })).toMatchObject([{ message: { holds: [] } }])
+    expect(tell({ type: 'stopped', unit: 'job' }, { type: 'withdraw', group: 'job' })).toEqual([])
+  })
+
+  test('tells of an unlike offer once each time that it becomes so', () => {
+    const { ask, order } = machineOf('b')
+    ask()
+    expect(
+      [['job', 'other'], ['job'], [], ['job']].map((unlike, at) => order(at + 1, [], { unlike }).length),
+    ).toEqual([1, 0, 0, 1])
+  })
+
+  test.each(['offers', 'holds', 'nothing'])('with %s tells a new keeper of that', (what) => {
+    const { see, tell } = machineOf('c', what === 'offers' ? [JOB] : [])
+    if (what === 'holds') expect(tell({ type: 'held', unit: 'job' })).toHaveLength(1)
+    expect(see()).toEqual([])
+    expect(see('a', { status: 'leaving' })).toMatchObject(what === 'nothing' ? [] : [{ to: uidOf('b') }])
+  })
+
+  test('without any keeper waits for nobody but its own units', () => {
+    const { see, machine, tell } = machineOf('b')
+    see('abc', { status: 'leaving' })
+    expect([machine.isReleased, machine.nextDeadline()]).toEqual([true, NEVER])
+    tell({ type: 'held', unit: 'job' })
+    expect(machine.isReleased).toBe(false)
+  })
+})
+
+describe('a term', () => {
+  test('begins only when somebody wants it', () => {
+    const { first, report } = machineOf('a', [])
+    expect(first).toEqual([])
+    expect(report()).toMatchObject(asks(6))
+  })
+
+  test('outbids another one of its number, after a pause', () => {
+    const { hear, pass } = machineOf('a')
+    expect(hear({ type: 'stale', term: { number: 1, keeper: uidOf('b') } }, 'b')).toEqual([])
+    hear({ type: 'stale', term: { number: 0, keeper: '' } }, 'b')
+    expect([pass(499), pass(1)]).toMatchObject([[], asks(2)])
+  })
+
+  test('ends for a later one that units have run in, and not for itself', () => {
+    const { node, see, tell, machine } = machineOf('a')
+    node.members = [node.self]
+    see()
+    tell({ type: 'termSeen', number: 1 })
+    expect(machine.nextDeadline()).toBe(NEVER)
+    tell({ type: 'termSeen', number: 2 })
+    expect(machine.nextDeadline()).toBe(500)
+  })
+
+  test('ends while its keeper is fenced; the next one is of the latest date of any member', () => {
+    const { node, see, machine, pass } = machineOf('a')
+    node.fenced = true
+    pass(2000)
+    see('b', { uid: makeUid(70_000, 0) })
+    expect(machine.nextDeadline()).toBe(NEVER)
+    pass(3000)
+    node.fenced = false
+    expect(see()).toMatchObject(asks(73))
+  })
+})
+
+describe('fences of the last cluster', () => {
+  function founder() {
+    const made = machineOf('a', [])
+    const { node, see, tell } = made
+    const all = node.members
+    node.members = [node.self]
+    see()
+    tell({ type: 'event', event: { type: 'clusterFounded', why: '', returning: ['b'] } })
+    expect(tell({ type: 'offer', offer: JOB })).toEqual([])
+    return { ...made, all }
+  }
+
+  test('are waited for until whoever comes back is up', () => {
+    const { node, see, all } = founder()
+    node.members = all
+    expect(see('b', { status: 'joining' })).toEqual([])
+    expect(see('b', { status: 'up' })).toMatchObject(asks(1))
+  })
+
+  test('are not waited for where it does not come', () => {
+    const { machine, pass } = founder()
+    expect(pass(WORK_LIMITS.returningMs - 1)).toEqual([])
+    expect(machine.nextDeadline()).toBe(WORK_LIMITS.returningMs)
+    expect(pass(1)).toMatchObject([{ type: 'start', unit: 'job' }])
+  })
+
+  test('are told to a keeper that would stay below them', () => {
+    const { tell, ask } = machineOf('b')
+    tell({ type: 'termSeen', number: 9 })
+    expect(ask()).toMatchObject([{ message: { type: 'stale', term: { number: 9 } } }])
+  })
+})
+
+describe('mourning', () => {
+  test('is also for whoever fell silent while it left', () => {
+    const { remove, told } = machineOf('b')
+    remove('e', 'left', true)
+    expect(told().mourned).toMatchObject([{ nodeId: 'e', forMs: 11_000 }])
+  })
+
+  test('is for the downed, counts only time that was lived through, and leaves no deadline', () => {
+    const { remove, pass, told, order, machine } = machineOf('b')
+    remove('e', 'left')
+    remove('f')
+    pass(2000)
+    expect(told().mourned).toEqual([{ uid: uidOf('f'), nodeId: 'f', host: 'f', forMs: 9000 }])
+    pass(2001)
+    pass(0.5)
+    expect(told().mourned).toMatchObject([{ forMs: 8000 }])
+    order(0, [])
+    expect(machine.nextDeadline()).toBe(5001.5)
+    for (const ms of [2000, 2000, 2000, 1999.5]) pass(ms)
+    expect([machine.nextDeadline(), told().mourned]).toEqual([NEVER, []])
+  })
+
+  test('is learnt from others, but not of members, nor again until it is long forgotten', () => {
+    const { remove, pass, told, report } = machineOf('b')
+    const reminded = () => {
+      remove('e', 'left')
+      report([...'cf'].map((nodeId) => ({ uid: uidOf(nodeId), nodeId, host: 'h', forMs: 100 })))
+      return told().mourned
+    }
+    expect(reminded()).toMatchObject([{ nodeId: 'f', host: 'h', forMs: 100 }])
+    pass(100)
+    pass(10_000)
+    expect(reminded()).toEqual([])
+    pass(1)
+    expect(reminded()).toHaveLength(1)
+  })
+
+  test.each<Partial<Member>>([{ status: 'down' }, { reachability: 'unreachable' }])(
+    'knows since when a member with %j refuses, until it is heard',
+    (changes) => {
+      const { see, tell, pass, told } = machineOf('b')
+      const refused = (nodeId: string) =>
+        tell({ type: 'dialFailed', address: member(nodeId).address, isRefused: true }).length
+      see('c', changes)
+      expect([refused('a'), refused('c')]).toEqual([0, 1])
+      pass(100.5)
+      expect([refused('c'), see(), told().refusals]).toEqual([0, [], [{ uid: uidOf('c'), forMs: 100 }]])
+      pass(WORK_LIMITS.mournedMsMax)
+      expect(told().refusals).toMatchObject([{ forMs: WORK_LIMITS.mournedMsMax }])
+      expect(see('c', member('c'))).toMatchObject([{ message: { refusals: [] } }])
+    },
+  )
+
+  test('tells of no more refusals than others read: the last ones', () => {
+    lower(WORK_LIMITS, { mournedMax: 1 })
+    const { see, tell, told } = machineOf('b')
+    see('ac', { reachability: 'unreachable' })
+    for (const nodeId of 'ac') tell({ type: 'dialFailed', address: member(nodeId).address, isRefused: true })
+    expect(told().refusals).toMatchObject([{ uid: uidOf('c') }])
+  })
+})
+
+describe('a message', () => {
+  const gone = { uid: uidOf('f'), forMs: WORK_LIMITS.mournedMsMax }
+  const [dead, standBy] = [
+    { ...gone, nodeId: 'f' },
+    { afterMs: 0, handsBack: false },
+  ]
+  const offer = { ...JOB, shards: 4096, standBy }
+  const report = {
+    type: 'report',
+    term: { ...term, number: 2 ** 40 },
+    number: 1,
+    order: 0,
+    offers: [offer],
+    holds: ['x'.repeat(136)],
+    mourned: [dead],
+    refusals: [gone],
+  }
+  const orders = { type: 'orders', term, number: 0, report: 0, units: ['x'], gifts: [0], unlike: ['y'] }
+  const read = (value: unknown) => {
+    lower(WORK_LIMITS, { unitsMax: 1, offersMax: 1, mournedMax: 1 })
+    return decodeWork(Buffer.from(JSON.stringify(value)))
+  }
+
+  test.each([report, orders])('$type is read at all its limits', (message) => {
+    expect(read(message)).toEqual(message)
+  })
+
+  test('of an earlier keeper has no gifts', () => {
+    expect(read({ ...orders, gifts: undefined })).toEqual({ ...orders, gifts: [] })
+  })
+  const wrongGone = [{ uid: 'f' }, { forMs: -1 }, { forMs: gone.forMs + 1 }]
+  test.each<object>([
+    { type: 'other' },
+    { number: 0 },
+    { number: 1.5 },
+    { order: -1 },
+    ...[
+      null,
+      { ...term, number: 2 ** 40 + 1 },
+      { ...term, number: -1 },
+      { number: 1, keeper: '' },
+      { number: 0, keeper: 'x' },
+    ].map((wrong) => ({ term: wrong })),
+    ...['', 1, 'x'.repeat(137)].map((name) => ({ holds: [name] })),
+    ...(['offers', 'holds', 'mourned', 'refusals'] as const).flatMap((key) => [
+      { [key]: [null] },
+      { [key]: 'x' },
+      { [key]: [...report[key], ...report[key]] },
+    ]),
+    ...[
+      { group: '' },
+      { placement: 'x' },
+      { shards: -1 },
+      { shards: 4097 },
+      { standBy: null },
+      { standBy: { afterMs: 0 } },
+      { standBy: { handsBack: true } },
+    ].map((wrong) => ({ offers: [{ ...offer, ...wrong }] })),
+    ...[...wrongGone, { nodeId: 1 }].map((wrong) => ({ mourned: [{ ...dead, ...wrong }] })),
+    ...wrongGone.map((wrong) => ({ refusals: [{ ...gone, ...wrong }] })),
+    ...[
+      { report: -1 },
+      { units: ['x', 'y'] },
+      { gifts: [-1] },
+      { gifts: [1, 1] },
+      { unlike: ['x', 'y'] },
+    ].map((wrong) => ({ ...orders, ...wrong })),
+  ])('is none with %j', (wrong) => {
+    expect(read({ ...report, ...wrong })).toBeUndefined()
+  })
+})

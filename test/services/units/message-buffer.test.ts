@@ -1,0 +1,356 @@
+/** The waiting room alone, in virtual time: single cases at their edges, then everything at random. */
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { TOOLS_LIMITS } from '../../../src/services/topics/limits.js'
+import {
+  type Place,
+  type RoomInput,
+  type UnitMessage,
+  WaitingRoom,
+} from '../../../src/services/units/delivery/message-buffer.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+
+const at = (uid: string, mark = 1): Place => ({ isOpen: true, uid, mark })
+const away = (uid: string, mark = 1): Place => ({ isOpen: false, obstacle: 'unreachable', uid, mark })
+
+function roomOf() {
+  const room = new WaitingRoom()
+  let nowMs = 0
+  const told = (inputs: readonly RoomInput[] = []) =>
+    room.handle(inputs, nowMs).map((effect) => {
+      if (effect.type === 'send') return `${effect.id} to ${effect.uid}`
+      return `${effect.id} ${effect.type}${effect.type === 'expired' ? ` ${effect.obstacle}` : ''}`
+    })
+  let lastId = 0
+  const handOver = (place: Place, rest: Partial<UnitMessage> = {}) => {
+    lastId += 1
+    const message = { id: lastId, unit: 'u', bytes: 1, deadlineMs: 60_000, idempotent: false, ...rest }
+    return told([{ type: 'handedOver', message, place }])
+  }
+  const pass = (ms: number) => {
+    nowMs += ms
+    return told()
+  }
+  return { room, told, handOver, pass }
+}
+
+describe('a message to a unit', () => {
+  it('goes at once to an owner that can be reached, and leaves no timer behind', () => {
+    const { room, told, handOver } = roomOf()
+    expect(handOver(at('a'))).toEqual(['1 to a'])
+    expect(room.nextDeadline()).toBeUndefined()
+    expect(told([{ type: 'answered', id: 1 }])).toEqual([])
+    expect([room.size, [...room.units()]]).toEqual([0, []])
+  })
+
+  it('waits while its owner is unreachable, then goes on in order, to whoever has the unit', () => {
+    const { told, handOver } = roomOf()
+    expect([handOver(away('a')), handOver(away('a')), handOver(away('a'))]).toEqual([[], [], []])
+    expect(told([{ type: 'moved', unit: 'other', place: at('b', 2) }])).toEqual([])
+    expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['1 to b', '2 to b', '3 to b'])
+  })
+
+  it('fails at its deadline, and says for what it waited', () => {
+    const { room, handOver, pass } = roomOf()
+    handOver(away('a'), { deadlineMs: 500 })
+    handOver({ isOpen: false, obstacle: 'start', uid: undefined, mark: 0 }, { deadlineMs: 400, unit: 'v' })
+    expect(room.nextDeadline()).toBe(400)
+    expect(pass(399)).toEqual([])
+    expect(pass(1)).toEqual(['2 expired start'])
+    expect(room.nextDeadline()).toBe(500)
+    expect(pass(100)).toEqual(['1 expired unreachable'])
+    expect([room.size, room.nextDeadline()]).toEqual([0, undefined])
+  })
+
+  it('that may have been handled is sent again only if it is idempotent', () => {
+    const { room, told, handOver } = roomOf()
+    handOver(at('a'))
+    handOver(at('a'), { idempotent: true })
+    const broken = [1, 2].map((id) => ({ type: 'broken', id }) as const)
+    expect(told([{ type: 'moved', unit: 'u', place: away('a') }, ...broken])).toEqual(['1 broken'])
+    expect(room.nextDeadline()).toBe(60_000)
+    expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['2 to b'])
+  })
+
+  it('refused by the old owner goes to the new one at once', () => {
+    const { told, handOver } = roomOf()
+    handOver(at('a'))
+    expect(told([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual([])
+    expect(told([{ type: 'refused', id: 1 }])).toEqual(['1 to b'])
+  })
+
+  it('refused by the owner is tried again alone, later each time, and the others follow once it is taken', () => {
+    const { told, handOver, pass } = roomOf()
+    for (let count = 0; count < 3; count += 1) handOver(at('a'))
+    expect(told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))).toEqual([])
+    expect(handOver(at('a'))).toEqual([])
+    expect([pass(99), pass(1)]).toEqual([[], ['1 to a']])
+    expect(told([{ type: 'refused', id: 1 }])).toEqual([])
+    expect([pass(199), pass(1)]).toEqual([[], ['1 to a']])
+    expect(told([{ type: 'answered', id: 1 }])).toEqual(['2 to a', '3 to a', '4 to a'])
+  })
+
+  it('on trial that is neither refused nor answered lets the others follow', () => {
+    const { told, handOver, pass } = roomOf()
+    handOver(at('a'))
+    handOver(at('a'))
+    told([
+      { type: 'refused', id: 1 },
+      { type: 'refused', id: 2 },
+    ])
+    expect(pass(TOOLS_LIMITS.retryMinMs)).toEqual(['1 to a'])
+    expect([pass(TOOLS_LIMITS.trialMs - 1), pass(1)]).toEqual([[], ['2 to a']])
+  })
+
+  it('on trial that is given up is followed by the next trial', () => {
+    const { told, handOver, pass } = roomOf()
+    for (let count = 0; count < 3; count += 1) handOver(at('a'))
+    told([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))
+    pass(TOOLS_LIMITS.retryMinMs)
+    expect(told([{ type: 'givenUp', id: 1 }])).toEqual(['2 to a'])
+  })
+})
+
+describe('room', () => {
+  const { unitMessagesMax, unitBytesMax, heldMessagesMax, heldBytesMax } = TOOLS_LIMITS
+
+  it('for one unit ends with so many messages, under way or waiting, and is there again once one is answered', () => {
+    const { told, handOver } = roomOf()
+    const sent = Array.from({ length: unitMessagesMax }, () => handOver(at('a'))).flat()
+    expect(sent.at(-1)).toBe(`${unitMessagesMax} to a`)
+    expect(handOver(at('a'))).toEqual([`${unitMessagesMax + 1} full`])
+    expect(handOver(at('a'), { unit: 'v' })).toEqual([`${unitMessagesMax + 2} to a`])
+    told([{ type: 'answered', id: 1 }])
+    expect(handOver(at('a'))).toEqual([`${unitMessagesMax + 3} to a`])
+  })
+
+  it('for one unit ends with so many bytes', () => {
+    const { handOver } = roomOf()
+    expect(handOver(away('a'), { bytes: unitBytesMax })).toEqual([])
+    expect(handOver(away('a'), { bytes: 1 })).toEqual(['2 full'])
+    expect(handOver(away('a'), { bytes: unitBytesMax + 1, unit: 'v' })).toEqual(['3 full'])
+  })
+
+  it('for all together ends with so many messages, and with so many bytes', () => {
+    const many = roomOf()
+    for (let id = 0; id < heldMessagesMax; id += 1)
+      many.handOver(away('a'), { unit: `${id % (heldMessagesMax / unitMessagesMax)}` })
+    expect(many.handOver(away('a'), { unit: 'v' })).toEqual([`${heldMessagesMax + 1} full`])
+    const large = roomOf()
+    for (let id = 0; id < heldBytesMax / unitBytesMax; id += 1)
+      large.handOver(away('a'), { unit: `${id}`, bytes: unitBytesMax })
+    expect(large.handOver(away('a'), { unit: 'v' })).toEqual([expect.stringContaining('full')])
+  })
+})
+
+describe('entities of one shard', () => {
+  const { unitMessagesMax } = TOOLS_LIMITS
+  const { ownerMessagesMax, ownerShareMin } = WORK_LIMITS
+
+  it('have their own room and their own order, and move together', () => {
+    const { told, handOver } = roomOf()
+    for (let count = 0; count < unitMessagesMax; count += 1) handOver(away('a'), { entity: 'slow' })
+    expect(handOver(away('a'), { entity: 'slow' })).toEqual([`${unitMessagesMax + 1} full`])
+    expect(handOver(away('a'), { entity: 'quick' })).toEqual([])
+    const moved = told([{ type: 'moved', unit: 'u', place: at('b', 2) }])
+    expect([moved.length, moved.at(-1)]).toEqual([unitMessagesMax + 1, `${unitMessagesMax + 2} to b`])
+  })
+
+  it('have room however many of the others are slow, and take none from units', () => {
+    const { handOver } = roomOf()
+    const { heldMessagesMax, heldBytesMax, unitBytesMax } = TOOLS_LIMITS
+    let taken = 0
+    for (let id = 0; id < 2 * heldMessagesMax; id += 1)
+      if (handOver(away('a'), { entity: `slow-${id % 16}` }).length === 0) taken += 1
+    expect(taken).toBeGreaterThan(heldMessagesMax)
+    expect(taken).toBeLessThan(heldMessagesMax + unitMessagesMax)
+    for (let count = 0; count < 1000; count += 1) expect(handOver(away('a'), { entity: 'quick' })).toEqual([])
+    expect(handOver(away('a'), { unit: 'v' })).toEqual([])
+    const large = roomOf()
+    for (let id = 0; id < 32; id += 1)
+      large.handOver(away('a'), { entity: `${id % 8}`, bytes: unitBytesMax / 4 })
+    expect(large.handOver(away('a'), { entity: 'quick', bytes: heldBytesMax / 16 })).toEqual([])
+  })
+
+  it('refused alone leave the others be', () => {
+    const { told, handOver } = roomOf()
+    handOver(at('a'), { entity: 'full' })
+    told([{ type: 'refused', id: 1 }])
+    expect(handOver(at('a'), { entity: 'full' })).toEqual([])
+    expect(handOver(at('a'), { entity: 'quick' })).toEqual(['3 to a'])
+  })
+
+  it('leave each other a share of what an owner handles at once, every time', () => {
+    const { room, told, handOver } = roomOf()
+    let lastId = 0
+    for (let round = 0; round < 2; round += 1) {
+      const under: number[] = []
+      for (const entity of ['a', 'b', 'c', 'd'])
+        for (let count = 0; count < unitMessagesMax; count += 1) {
+          lastId += 1
+          if (handOver(at('x'), { entity }).length > 0) under.push(lastId)
+        }
+      expect(under.length).toBeGreaterThan(ownerMessagesMax * 0.75)
+      expect(under.length).toBeLessThan(ownerMessagesMax + 4 * ownerShareMin)
+      lastId += 1
+      expect(handOver(at('x'), { entity: 'fresh' })).toEqual([`${lastId} to x`])
+      // Each answer makes room for the next message, until all have had theirs.
+      const answered = [lastId, ...under]
+      for (const id of answered)
+        for (const effect of told([{ type: 'answered', id }])) answered.push(Number.parseInt(effect, 10))
+      expect(answered).toHaveLength(4 * unitMessagesMax + 1)
+      expect([room.size, room.nextDeadline()]).toEqual([0, undefined])
+    }
+  })
+})
+
+interface Step {
+  readonly afterMs: number
+  readonly what: 'message' | 'idempotent' | 'move' | 'cut' | 'heal' | 'stop' | 'start' | 'giveUp'
+  readonly unit: number
+  readonly node: number
+}
+
+const STEP: fc.Arbitrary<Step> = fc.record({
+  afterMs: fc.nat(400),
+  what: fc.constantFrom('message', 'message', 'idempotent', 'move', 'cut', 'heal', 'stop', 'start', 'giveUp'),
+  unit: fc.nat(1),
+  node: fc.nat(2),
+})
+
+const TIMEOUT_MS = 5000
+const TRIP_MS = 5
+const NEWS_MS = 300
+
+/** Units that move among nodes, stop and start, over links that break; the room learns of it later. */
+class RoomWorld {
+  readonly clock = new VirtualClock()
+  readonly room = new WaitingRoom()
+  readonly ends = new Map<number, string>()
+  readonly handled = new Map<number, number>()
+  readonly messages = new Map<number, UnitMessage>()
+  readonly faults: string[] = []
+  readonly #cut = new Set<number>()
+  readonly #units = [0, 1].map(() => ({ node: 0, isRunning: true, mark: 1 }))
+  /** As this node knows it. */
+  readonly #places = [at('0'), at('0')]
+  #timer: { cancel(): void } | undefined
+
+  take({ what, unit, node }: Step): void {
+    const runs = this.#units[unit]!
+    if (what === 'message' || what === 'idempotent') return this.#handOver(`${unit}`, what === 'idempotent')
+    if (what === 'giveUp') {
+      const id = [...this.messages.keys()].find((candidate) => !this.ends.has(candidate))
+      if (id !== undefined) this.#end(id, 'givenUp')
+      if (id !== undefined) this.run([{ type: 'givenUp', id }])
+      return
+    }
+    if (what === 'cut') this.#cut.add(node)
+    else if (what === 'heal') this.#cut.delete(node)
+    else if (what === 'stop') runs.isRunning = false
+    else {
+      // A unit that starts where it was says nothing new to the directory in half of the cases.
+      if (what === 'move' || node > 0) runs.mark += 1
+      if (what === 'move') runs.node = node
+      runs.isRunning = true
+    }
+    const places = [0, 1].map((unit) => this.#placeOf(unit))
+    this.clock.schedule(NEWS_MS, () => this.#learn(places))
+  }
+
+  #learn(places: readonly Place[]): void {
+    this.#places.splice(0, 2, ...places)
+    this.run(places.map((place, unit) => ({ type: 'moved', unit: `${unit}`, place })))
+  }
+
+  run(inputs: readonly RoomInput[]): void {
+    let last = 0
+    for (const effect of this.room.handle(inputs, this.clock.nowMs())) {
+      if (effect.type !== 'send') {
+        this.#end(effect.id, effect.type)
+        continue
+      }
+      const message = this.messages.get(effect.id)!
+      if (this.ends.has(effect.id)) this.faults.push(`${effect.id} sent after its end`)
+      if (message.unit === '0') {
+        if (effect.id < last) this.faults.push(`${effect.id} sent after ${last}`)
+        last = effect.id
+      }
+      if (effect.timeoutMs > message.deadlineMs - this.clock.nowMs() && effect.timeoutMs > 1)
+        this.faults.push(`${effect.id} may take longer than its deadline`)
+      this.clock.schedule(TRIP_MS, () => this.#arrive(message, Number(effect.uid)))
+    }
+    this.#timer?.cancel()
+    const dueMs = this.room.nextDeadline()
+    this.#timer =
+      dueMs === undefined ? undefined : this.clock.schedule(dueMs - this.clock.nowMs(), () => this.run([]))
+  }
+
+  heal(): void {
+    this.#cut.clear()
+    for (const unit of this.#units) unit.isRunning = true
+    const places = [0, 1].map((unit) => this.#placeOf(unit))
+    this.clock.schedule(NEWS_MS, () => this.#learn(places))
+  }
+
+  #handOver(unit: string, idempotent: boolean): void {
+    const id = this.messages.size + 1
+    const deadlineMs = this.clock.nowMs() + TIMEOUT_MS
+    const message = { id, unit, bytes: 1, deadlineMs, idempotent }
+    this.messages.set(id, message)
+    this.run([{ type: 'handedOver', message, place: this.#places[Number(unit)]! }])
+  }
+
+  #placeOf(unit: number): Place {
+    const { node, mark } = this.#units[unit]!
+    return this.#cut.has(node) ? away(`${node}`, mark) : at(`${node}`, mark)
+  }
+
+  #arrive(message: UnitMessage, node: number): void {
+    const { id } = message
+    const runs = this.#units[Number(message.unit)]!
+    const isLost = this.#cut.has(node)
+    const isHere = runs.node === node && runs.isRunning
+    // A broken way leaves open whether it was handled: every second one was.
+    if (isHere && (!isLost || id % 2 === 0)) this.handled.set(id, (this.handled.get(id) ?? 0) + 1)
+    this.clock.schedule(TRIP_MS, () => {
+      if (this.ends.has(id)) return
+      if (!isLost && isHere) this.#end(id, 'answered')
+      this.run([{ type: isLost ? 'broken' : isHere ? 'answered' : 'refused', id }])
+    })
+  }
+
+  #end(id: number, how: string): void {
+    if (this.ends.has(id)) this.faults.push(`${id} ended twice: ${this.ends.get(id)}, ${how}`)
+    this.ends.set(id, how)
+    if (this.clock.nowMs() > this.messages.get(id)!.deadlineMs + 2 * TRIP_MS)
+      this.faults.push(`${id} ended too late`)
+  }
+}
+
+describe('under random moves, cuts, stops and starts', () => {
+  it('every message ends once and in time, and none is repeated that must not be', () => {
+    const property = fc.property(fc.array(STEP, { minLength: 10, maxLength: 80 }), (steps) => {
+      const world = new RoomWorld()
+      for (const step of steps) {
+        world.clock.runFor(step.afterMs)
+        world.take(step)
+      }
+      // Once all is well whatever still has time for it is answered.
+      const late = [...world.messages.values()].filter(
+        ({ id, deadlineMs }) =>
+          !world.ends.has(id) && deadlineMs > world.clock.nowMs() + 2 * TOOLS_LIMITS.retryMaxMs,
+      )
+      world.heal()
+      world.clock.runFor(TIMEOUT_MS + 100)
+      expect(world.faults).toEqual([])
+      expect([...world.ends.keys()].sort((a, b) => a - b)).toEqual([...world.messages.keys()])
+      expect(late.filter(({ id }) => !['answered', 'broken'].includes(world.ends.get(id)!))).toEqual([])
+      for (const [id, times] of world.handled)
+        if (times > 1) expect(world.messages.get(id)!.idempotent).toBe(true)
+      expect([world.room.size, world.room.nextDeadline()]).toEqual([0, undefined])
+    })
+    fc.assert(property, { numRuns: 500 })
+  })
+})

@@ -1,0 +1,84 @@
+/** What the keeper believes of a member: never that it has let go of something that it may yet be told to run. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { Term, WorkEffect, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { KnownMember } from '../../../src/services/units/allocation/member-record.js'
+import { Runner } from '../../../src/services/units/allocation/runner.js'
+
+const TERM: Term = { number: 1, keeper: '00000000000000aa' }
+const UNITS = ['a', 'b', 'c']
+
+/** One member and what the keeper knows of it, with messages both ways that are lost, doubled and late. */
+class Pair {
+  readonly runner = new Runner((effect) => this.effects.push(effect), false)
+  readonly peer = new KnownMember('00000000000000bb', 'b')
+  readonly effects: WorkEffect[] = []
+  readonly wire: WorkMessage[] = []
+  nowMs = 0
+
+  constructor() {
+    for (const group of UNITS) this.runner.offer({ group, placement: 'home', shards: 0, standBy: undefined })
+    this.runner.asked(TERM, 0)
+    this.talk()
+  }
+
+  talk(): void {
+    this.nowMs += 1000
+    this.runner.settle(TERM.keeper, () => ({ mourned: [], refusals: [] }), this.nowMs)
+    for (const effect of this.effects.splice(0)) {
+      if (effect.type === 'send') this.wire.push(effect.message)
+      if (effect.type === 'stop') this.runner.stopped(effect.unit)
+    }
+    const orders = this.peer.orders(TERM, this.nowMs, 500)
+    if (orders !== undefined) this.wire.push(orders)
+  }
+
+  arrive(at: number, stays: boolean): void {
+    if (this.wire.length === 0) return
+    const index = at % this.wire.length
+    const message = this.wire[index] as WorkMessage
+    if (!stays) this.wire.splice(index, 1)
+    if (message.type === 'report') this.peer.hear(message, this.nowMs)
+    if (message.type === 'orders') this.runner.ordered(message)
+  }
+}
+
+test('whatever is lost, doubled or late, it knows of all that runs there, and in the end of nothing else', () => {
+  const step = fc.oneof(
+    fc.record({ do: fc.constant('give' as const), unit: fc.nat(2), at: fc.nat(20) }),
+    fc.record({ do: fc.constant('take' as const), unit: fc.nat(2), at: fc.nat(20) }),
+    fc.record({ do: fc.constant('fail' as const), unit: fc.nat(2), at: fc.nat(20) }),
+    fc.record({
+      do: fc.constantFrom('arrive' as const, 'double' as const, 'lose' as const),
+      unit: fc.nat(2),
+      at: fc.nat(20),
+    }),
+  )
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+      const pair = new Pair()
+      const { peer, runner } = pair
+      const check = () => {
+        for (const unit of runner.holds) expect(peer.hasAnswered && !peer.mayHold(unit)).toBe(false)
+      }
+      for (const { do: what, unit, at } of steps) {
+        const name = UNITS[unit] as string
+        if (what === 'give' && peer.hasAnswered && !peer.mayHold(name)) peer.give(name, 1)
+        else if (what === 'take' && peer.ordered.has(name)) peer.take(name)
+        else if (what === 'fail') runner.stopped(name)
+        else if (what === 'lose') pair.wire.splice(at, 1)
+        else pair.arrive(at, what === 'double')
+        check()
+        pair.talk()
+        check()
+      }
+      for (let i = 0; i < 40; i++) {
+        pair.talk()
+        while (pair.wire.length > 0) pair.arrive(0, false)
+      }
+      expect([...peer.claims].sort()).toEqual([...runner.holds].sort())
+      expect([...peer.ordered.keys()].sort()).toEqual([...runner.holds].sort())
+    }),
+    { numRuns: 300 },
+  )
+})

@@ -1,0 +1,64 @@
+/** The entities of one shard, with a clock that the test moves and a store that takes everything. */
+import { framed } from '../../../src/services/topics/framed.js'
+import { entityHead, shardQuery } from '../../../src/services/units/delivery/protocol.js'
+import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
+import type { Entity, EntityFactory } from '../../../src/services/units/sharding/entity.js'
+import { Entities } from '../../../src/services/units/sharding/shard.js'
+import type { UnitContext } from '../../../src/services/units/unit.js'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+
+export const INTERVAL_MS = 1000
+
+export function shard(
+  factory: EntityFactory,
+  kept?: Uint8Array,
+  passivateAfterMs?: number,
+  snapshotIdle = true,
+) {
+  const clock = new VirtualClock()
+  const failures: string[] = []
+  const control = new AbortController()
+  const context = { name: 'carts#0', fence: 1, signal: control.signal } as UnitContext
+  let written = new Uint8Array(kept ?? [])
+  let version = 0
+  const save = async (bytes: Uint8Array) => {
+    written = new Uint8Array(bytes)
+    version += 1
+    return version
+  }
+  const writer = new StateWriter({ fence: 1, snapshot: undefined, save, discard: async () => {} })
+  const entities = new Entities(factory, context, kept, {
+    clock,
+    keep: (state) => writer.write(state),
+    intervalMs: INTERVAL_MS,
+    passivateAfterMs,
+    snapshotIdle,
+    copies: () => [],
+    isHere: (id) => !id.startsWith('elsewhere'),
+    failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
+  })
+  const ask = (id: string, refuseLate?: () => void) =>
+    entities.handle(framed(entityHead(id), Uint8Array.of(1)), refuseLate)
+  const add = async (id: string) => ((await ask(id)) as Uint8Array | undefined)?.[0]
+  /** What is kept of all of them now. */
+  const keep = async () => {
+    await entities.save()
+    return written
+  }
+  const list = async (part = 0, parts = 1) => {
+    const answer = await entities.handle(shardQuery(JSON.stringify({ part, parts })))
+    return JSON.parse(Buffer.from(answer!).toString())
+  }
+  return { entities, clock, control, failures, ask, add, keep, list, written: () => written }
+}
+
+/** Counts its messages. */
+export function counter(kept: Uint8Array | undefined): { handle: Entity['handle']; snapshot(): Uint8Array } {
+  let count = kept?.[0] ?? 0
+  return { handle: () => Uint8Array.of(++count), snapshot: () => Uint8Array.of(count) }
+}
+
+export const counterOnly: EntityFactory = (_id, _context, kept) => counter(kept)
+
+/** Promises that are settled by now have been heard of. */
+export const settled = () => new Promise((resolve) => void setImmediate(resolve))

@@ -1,0 +1,35 @@
+/** How many shards are taken and given within one look at a group. */
+import { expect, test } from 'vitest'
+import { unitsOf } from '../../../src/services/units/allocation/offer.js'
+import { Shares } from '../../../src/services/units/allocation/shard-allocation.js'
+
+const offer = { group: 'job', placement: 'spread', shards: 12, standBy: undefined } as const
+
+function sharing(loads: number[], free: number, versions = '') {
+  const all = loads.map((_, at) => ({
+    uid: `${at}`,
+    nodeId: `${at}`,
+    host: '',
+    appVersion: versions[at] ?? '',
+    upNumber: at,
+    offer,
+  }))
+  return { all, shares: new Shares(all, new Map(loads.map((load, at) => [`${at}`, load])), free) }
+}
+
+test.each([
+  [[3, 3, 2], 0, ''],
+  [[3, 3, 1], 0, '0'],
+  [[3, 3, 0], 2, ''],
+  [[2, 4, 2], 0, '1'],
+  [[5, 4, 0], 0, '001'],
+])('of %j with %i free ones these let go: %j', (loads, free, from) => {
+  const { shares } = sharing(loads, free)
+  expect([1, 2, 3, 4].map(() => shares.take(() => ['job#0'])?.[0]).join('')).toBe(from)
+})
+
+test('the first member of a new version gets twice its share, and no more', () => {
+  const { shares, all } = sharing([0, 0, 0, 0], 12, '1121')
+  const places = unitsOf(offer).map((shard) => shares.give(shard, all)?.uid)
+  expect(places.sort().join('')).toBe('001122222233')
+})

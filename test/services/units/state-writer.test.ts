@@ -1,0 +1,68 @@
+/** What is written, and when, where several ask for it at once. */
+import { expect, test } from 'vitest'
+import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
+import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
+
+/** A store that writes when the test says so. */
+function storeOf() {
+  const written: string[] = []
+  const waiting: ((error?: Error) => void)[] = []
+  const save = (bytes: Uint8Array) =>
+    new Promise<number>((resolve, reject) =>
+      waiting.push((error) => (error ? reject(error) : resolve(written.push(`${Buffer.from(bytes)}`)))),
+    )
+  const claim = { fence: 1, snapshot: undefined, save, discard: async () => {} } satisfies SnapshotClaim
+  const next = async (error?: Error) => {
+    while (waiting.length === 0) await new Promise(setImmediate)
+    waiting.shift()!(error)
+  }
+  return { written, writer: new StateWriter(claim), next }
+}
+
+/** One state that changes, as that of a shard does. */
+function stateOf() {
+  const state = { revision: 0, bytes: () => Buffer.from(`${state.revision}`) }
+  return state
+}
+
+test('all that is asked for in one turn is one write, with the last state', async () => {
+  const { written, writer, next } = storeOf()
+  const state = stateOf()
+  for (const round of [1, 2]) {
+    const saves = [1, 2, 3].map(async () => {
+      state.revision += 1
+      return writer.write(state)
+    })
+    await next()
+    expect(await Promise.all(saves)).toEqual([round, round, round])
+  }
+  expect(written).toEqual(['3', '6'])
+})
+
+test('what is asked for during a write is kept by the next one', async () => {
+  const { written, writer, next } = storeOf()
+  const state = stateOf()
+  state.revision = 1
+  const first = writer.write(state)
+  await new Promise(setImmediate)
+  await new Promise(setImmediate)
+  state.revision = 2
+  const second = writer.write(state)
+  await next()
+  expect([await first, written]).toEqual([1, ['1']])
+  await next()
+  expect([await second, written]).toEqual([2, ['1', '2']])
+  expect(await writer.write(state)).toBeUndefined()
+})
+
+test('a write that fails is told to all that it was for, and what it had is in the next one', async () => {
+  const { written, writer, next } = storeOf()
+  const state = stateOf()
+  state.revision = 1
+  const both = Promise.allSettled([writer.write(state), writer.write(state)])
+  await next(new Error('no room'))
+  expect((await both).map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+  const again = writer.write(state)
+  await next()
+  expect([await again, written]).toEqual([1, ['1']])
+})

@@ -1,0 +1,133 @@
+/** What a member has promised a keeper outlives its process. */
+import { describe, expect, test } from 'vitest'
+import { termOf } from '../../../src/services/units/allocation/fencing-token.js'
+import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
+import type { Term, WorkInput, WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import type { Offer } from '../../../src/services/units/allocation/offer.js'
+import { decodeWork, encodeWork } from '../../../src/services/units/io/codec.js'
+import { TermStore } from '../../../src/services/units/io/term-store.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { MemoryPart } from '../sessions/world.js'
+import { gate, ScriptedNode, settled, uidOf } from './scripted-node.js'
+import { working } from './working-node.js'
+
+const JOB: Offer = { group: 'job', placement: 'oldest', shards: 0, standBy: undefined }
+const termBy = (keeper: string, number: number): Term => ({ number, keeper: uidOf(keeper) })
+
+function machineOf(self: string, ...first: WorkInput[]) {
+  const machine = new WorkMachine(uidOf(self), 0, true)
+  const tell = (...inputs: WorkInput[]) => machine.handle(inputs, 0)
+  const hear = (from: string, message: WorkMessage) => tell({ type: 'message', from: uidOf(from), message })
+  tell(...first, { type: 'state', state: new ScriptedNode('abc', self).state })
+  return { machine, tell, hear, ask: (term: Term) => hear('a', { type: 'ask', term }) }
+}
+
+describe('a member with a disk', () => {
+  test('answers when that very term is stored', () => {
+    const { tell, ask } = machineOf('b')
+    for (const number of [5, 6]) {
+      const term = termBy('a', number)
+      expect(ask(term)).toEqual([{ type: 'storeTerm', term }])
+      expect(ask(term)).toEqual([])
+      expect(tell({ type: 'termStored', term: termBy('a', number - 1) })).toEqual([])
+      expect(tell({ type: 'termStored', term })).toMatchObject([{ message: { type: 'report', term } }])
+    }
+  })
+
+  test('answers all the same where its disk hangs', () => {
+    const { machine, ask } = machineOf('b')
+    ask(termBy('a', 5))
+    expect(machine.nextDeadline()).toBe(WORK_LIMITS.storeTermMs)
+    expect(machine.handle([], WORK_LIMITS.storeTermMs)).toMatchObject([{ message: { type: 'report' } }])
+  })
+
+  test('follows the same keeper again after a restart', () => {
+    const term = termBy('a', 5)
+    expect(machineOf('b', { type: 'termRestored', term }).ask(term)).toEqual([{ type: 'storeTerm', term }])
+  })
+
+  test.each<[string, WorkInput, number]>([
+    ['has followed a later term', { type: 'termRestored', term: termBy('f', 9) }, 10],
+    ['has followed another of that number', { type: 'termRestored', term: termBy('f', 1) }, 3],
+    ['has followed none, and knows of a later fence', { type: 'termSeen', number: 9 }, 10],
+  ])('makes the keeper go on above, where it %s', (_, known, number) => {
+    const keeper = machineOf('a', { type: 'offer', offer: JOB })
+    for (const effect of machineOf('b', known).ask(keeper.machine.term))
+      if (effect.type === 'send') keeper.hear('b', decodeWork(Buffer.from(encodeWork(effect.message)))!)
+    keeper.machine.handle([], WORK_LIMITS.repeatMs)
+    expect(keeper.machine.term).toEqual(termBy('a', number))
+  })
+
+  test('judges no offers as the keeper before it has heard its own', () => {
+    const shardsOf = (shards: number): Offer => ({ ...JOB, placement: 'spread', shards })
+    const { machine, tell, hear } = machineOf('a', { type: 'offer', offer: shardsOf(8) })
+    const { term } = machine
+    const report = { type: 'report', term, number: 1, order: 0, holds: [], mourned: [] } as const
+    const refused = [
+      ...hear('b', { ...report, offers: [shardsOf(16)] }),
+      ...hear('c', { ...report, offers: [shardsOf(8)] }),
+      ...tell({ type: 'termStored', term }),
+    ].filter((one) => one.type === 'send' && one.message.type === 'orders' && one.message.unlike.length > 0)
+    expect(refused).toMatchObject([{ to: uidOf('b') }])
+  })
+})
+
+test('each process on one disk begins in a later term, with no record and the same clock', async () => {
+  const disk = new MemoryPart()
+  for (const number of [1, 2, 3]) {
+    const { work, fences } = working('a', 'a', { disk })
+    await work.load()
+    work.offer(JOB, { isKept: false, intervalMs: 1000, start: async () => ({}) })
+    await settled()
+    expect(fences().map(termOf)).toEqual([number])
+    await work.close()
+  }
+})
+
+describe('the store', () => {
+  function opened() {
+    const [node, part, told] = [new ScriptedNode(), new MemoryPart(), [] as number[]]
+    return { node, part, told, store: new TermStore(part, node.runtime, ({ number }) => told.push(number)) }
+  }
+
+  test('writes the last of those that come during a write', async () => {
+    const { part, told, store } = opened()
+    const { passed, open } = gate()
+    part.delay = () => passed
+    for (const number of [1, 2, 3]) store.store(termBy('a', number))
+    open()
+    await store.close()
+    expect([told, await store.load()]).toEqual([[1, 3], termBy('a', 3)])
+  })
+
+  test('holds nobody up on a full disk, says so once, and writes when there is room', async () => {
+    const { node, part, told, store } = opened()
+    for (const number of [1, 2]) {
+      part.fault = new Error('full')
+      store.store(termBy('a', number))
+      await settled()
+      expect(told).toContain(number)
+      await node.pass(20_000)
+      part.fault = undefined
+      await node.pass(5000)
+      expect(await store.load()).toEqual(termBy('a', number))
+      expect([node.warnings.length, node.waitMs]).toEqual([number, undefined])
+    }
+  })
+
+  test.each([true, false])('tries once more at its end, and leaves no timer (room: %s)', async (hasRoom) => {
+    const { node, part, store } = opened()
+    part.fault = new Error('full')
+    store.store(termBy('a', 1))
+    await settled()
+    if (hasRoom) part.fault = undefined
+    await store.close()
+    expect([await store.load(), node.waitMs]).toEqual([hasRoom ? termBy('a', 1) : undefined, undefined])
+  })
+
+  test('tells of what is no term', async () => {
+    const { node, part, store } = opened()
+    part.records.set('term', Buffer.from('{"number":-1}'))
+    expect([await store.load(), node.warnings.length]).toEqual([undefined, 1])
+  })
+})

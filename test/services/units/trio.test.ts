@@ -1,0 +1,159 @@
+/** One node among three: what it runs when others go, and when they offer something else under the same name. */
+import { EventEmitter } from 'node:events'
+import { expect, test } from 'vitest'
+import type { ClusterState } from '../../../src/core/model/model.js'
+import { WorkMachine } from '../../../src/services/units/allocation/machine.js'
+import type { WorkInput } from '../../../src/services/units/allocation/machine-io.js'
+import { unitsOf } from '../../../src/services/units/allocation/offer.js'
+import { decodeWork, encodeWork } from '../../../src/services/units/io/codec.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import { LiveWork, type WorkRuntime } from '../../../src/services/units/unit-service.js'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+
+const MARGIN_MS = 2000
+const OFFER = { group: 'shards', placement: 'spread', shards: 12, standBy: undefined } as const
+
+const members = ['a', 'b', 'c'].map((nodeId, index) => ({
+  nodeId,
+  uid: `00000000000000a${index}`,
+  address: { host: nodeId, port: 7000 },
+  status: 'up',
+  reachability: 'reachable',
+  upNumber: index + 1,
+}))
+
+function stateOf(nodeIds: string): ClusterState {
+  const left = members.filter(({ nodeId }) => nodeIds.includes(nodeId))
+  return { members: left, self: left[0], fenced: false } as unknown as ClusterState
+}
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+/** Node `a`, whose work is under test, with two others that answer by their own machines. */
+class Trio extends EventEmitter {
+  readonly clock = new VirtualClock()
+  readonly others = new Map(members.slice(1).map(({ uid }) => [uid, new WorkMachine(uid, 0)]))
+  readonly work: LiveWork
+  readonly differing: string[] = []
+  /** As node `a` has told others last. */
+  holds: readonly string[] = []
+  state = stateOf('abc')
+  #hear: ((bytes: Uint8Array, context: object) => void) | undefined
+
+  constructor(stop: () => Promise<void> = async () => {}) {
+    super()
+    const logger = { debug() {}, info() {}, warn() {}, error() {} }
+    const runtime = { cluster: this, clock: this.clock, logger, publish() {} }
+    const directory = { get() {}, put() {}, list: () => [], onChange() {} }
+    const { nodeId, uid } = members[0] as (typeof members)[0]
+    this.work = new LiveWork({ runtime, directory } as unknown as WorkRuntime, { nodeId, uid })
+    this.work.offer(OFFER, { isKept: false, intervalMs: 1000, start: () => ({ stop }) })
+    for (const uid of this.others.keys())
+      this.tell(uid, [
+        { type: 'offer', offer: OFFER },
+        { type: 'state', state: this.state },
+      ])
+  }
+
+  handle(topic: string, hear: (bytes: Uint8Array, context: object) => void): void {
+    if (topic === 'skein:work') this.#hear = hear
+  }
+
+  beforeExit(): void {}
+
+  async request({ uid }: { uid: string }, _topic: string, bytes: Uint8Array): Promise<void> {
+    const message = decodeWork(bytes)
+    if (message?.type === 'report') this.holds = message.holds
+    const from = members[0]?.uid ?? ''
+    if (message !== undefined) queueMicrotask(() => this.tell(uid, [{ type: 'message', from, message }]))
+  }
+
+  tell(uid: string, inputs: readonly WorkInput[]): void {
+    for (const effect of this.others.get(uid)?.handle(inputs, this.clock.nowMs()) ?? []) {
+      if (effect.type === 'send') this.#hear?.(encodeWork(effect.message), { from: { uid } })
+      if (effect.type === 'differs') this.differing.push(effect.group)
+      if (effect.type === 'stop')
+        queueMicrotask(() => this.tell(uid, [{ type: 'stopped', unit: effect.unit }]))
+    }
+  }
+
+  async pass(ms: number): Promise<void> {
+    for (let passedMs = 0; passedMs < ms; passedMs += 500) {
+      this.clock.runFor(500)
+      await turn()
+    }
+  }
+}
+
+test('whoever has left and still runs something is waited for', async () => {
+  const trio = new Trio()
+  await trio.pass(10_000)
+  const held = trio.work.countOf('shards')
+  const [, member] = members
+  trio.state = stateOf('ac')
+  trio.emit('memberRemoved', { type: 'memberRemoved', member, cause: 'left' })
+  await trio.pass(WORK_LIMITS.laterMs - 500)
+  expect(trio.work.countOf('shards')).toBe(held)
+  await trio.pass(2000)
+  expect(trio.work.countOf('shards')).toBeGreaterThan(held)
+})
+
+test('whoever offers a name otherwise gets nothing of it, and is told', async () => {
+  const trio = new Trio()
+  const [, , { uid }] = members as [object, object, { uid: string }]
+  trio.tell(uid, [{ type: 'offer', offer: { ...OFFER, shards: 4 } }])
+  await trio.pass(10_000)
+  expect(trio.others.get(uid)?.holds).toEqual([])
+  expect(trio.differing).toEqual(['shards'])
+})
+
+test('of members that go together all are mourned before anything is given away', async () => {
+  const trio = new Trio()
+  await trio.pass(10_000)
+  const held = trio.work.countOf('shards')
+  const others = [...trio.others.values()].map(({ holds }) => holds.length)
+  expect(others.every((count) => count > 0)).toBe(true)
+  expect(held + others.reduce((sum, count) => sum + count, 0)).toBe(unitsOf(OFFER).length)
+
+  trio.state = stateOf('a')
+  for (const member of members.slice(1))
+    trio.emit('memberRemoved', {
+      type: 'memberRemoved',
+      member,
+      cause: 'downed',
+      downRemovalMarginMs: MARGIN_MS,
+    })
+  await trio.pass(MARGIN_MS + WORK_LIMITS.laterMs - 500)
+  expect(trio.work.countOf('shards')).toBe(held)
+  await trio.pass(1000)
+  expect(trio.work.countOf('shards')).toBe(unitsOf(OFFER).length)
+})
+
+test('the next incarnation says what still stops since the last one', async () => {
+  let stopped = (): void => {}
+  const trio = new Trio(() => new Promise((resolve) => (stopped = resolve)))
+  await trio.pass(10_000)
+  const held = trio.work.countOf('shards')
+  expect(held).toBeGreaterThan(0)
+  const stop = trio.work.stop()
+  await turn()
+  trio.emit('rejoining', { uid: '00000000000000b0' })
+  await trio.pass(1000)
+  expect(trio.holds).toHaveLength(held)
+  stopped()
+  await trio.pass(1000)
+  expect(trio.holds).toHaveLength(held - 1)
+  await trio.pass(WORK_LIMITS.turnMs)
+  await stop
+})
+
+test('a node that runs nothing any more does nothing', async () => {
+  const trio = new Trio()
+  await trio.pass(10_000)
+  const done = trio.work.withdraw('shards')
+  await trio.pass(5000)
+  await done
+  const { eventCount } = trio.clock
+  await trio.pass(60_000)
+  expect(trio.clock.eventCount).toBe(eventCount)
+})

@@ -1,0 +1,316 @@
+/** How a unit pauses, stops and fails, and what is left of it then. */
+import { describe, expect, test, vi } from 'vitest'
+import { NotTaken } from '../../../src/messaging/failures.js'
+import { UnitLife, type UnitPorts } from '../../../src/services/units/lifecycle/supervisor.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import type { RunningUnit, UnitContext, UnitProgram } from '../../../src/services/units/unit.js'
+import { failure, gate, outcome, ScriptedNode, settled } from './scripted-node.js'
+
+const boom = new Error('boom')
+const fail = () => Promise.reject(boom)
+const snapshot = () => Uint8Array.of(1)
+
+async function live(start: UnitProgram['start'], given: Partial<UnitPorts> = {}) {
+  const node = new ScriptedNode()
+  const log: string[] = []
+  const disk = { save: async (_bytes: Uint8Array) => log.push('saved') }
+  const life = new UnitLife(
+    'job',
+    { isKept: true, intervalMs: 1000, start },
+    {
+      runtime: node.runtime,
+      claim: async (fence) => ({
+        fence: Math.max(fence, 5),
+        snapshot: undefined,
+        save: (bytes) => disk.save(bytes),
+        discard: fail,
+      }),
+      fence: 1,
+      started: (fence) => void log.push(`started ${fence}`),
+      stopped: (reason) => void log.push(reason),
+      ready: async (signal) => signal.throwIfAborted(),
+      ...given,
+    },
+  )
+  await settled()
+  return { node, life, log, disk }
+}
+
+describe('a unit that is stopped', () => {
+  test.each([
+    ['handedOver', ['saved']],
+    ['withdrawn', ['saved']],
+    ['closed', []],
+    ['fenced', []],
+  ] as const)('as %s does %j, keeps its first reason, and leaves no timer', async (reason, last) => {
+    let context!: UnitContext
+    const { node, life, log } = await live((given) => {
+      context = given
+      return { snapshot }
+    })
+    life.stop(reason)
+    life.stop('withdrawn')
+    expect(life.isRunning).toBe(false)
+    await settled()
+    expect(context).toMatchObject({ name: 'job', fence: 5 })
+    await expect(context.ready()).rejects.toMatchObject({ code: 'ERR_SKEIN_ABORTED' })
+    expect(log).toEqual(['started 5', ...last, reason])
+    expect(node.events).toEqual([
+      { type: 'unitStarted', unit: 'job', fence: 5 },
+      { type: 'unitStopped', unit: 'job', reason },
+    ])
+    expect(node.waitMs).toBeUndefined()
+  })
+
+  test('while it is claimed never starts', async () => {
+    const claim = gate<undefined>()
+    const { life, log } = await live(() => ({}), { claim: () => claim.passed })
+    life.stop('withdrawn')
+    claim.open(undefined)
+    await settled()
+    expect(log).toEqual(['withdrawn'])
+  })
+
+  test('while it starts ends as soon as it has', async () => {
+    const start = gate<RunningUnit>()
+    const { life } = await live(() => start.passed)
+    life.stop('closed')
+    start.open({})
+    expect(await outcome(life.ended)).toBeUndefined()
+  })
+
+  test('and then fails to start is not said to be here', async () => {
+    const start = gate<RunningUnit>()
+    const { life, log, node } = await live(() => start.passed)
+    life.stop('closed')
+    start.fail(boom)
+    await settled()
+    expect([log, node.warnings, node.events.length]).toEqual([
+      ['closed'],
+      ['job: failed while it stopped'],
+      1,
+    ])
+  })
+
+  test('in a pause ends at once', async () => {
+    const { life, node } = await live(fail)
+    life.stop('closed')
+    await settled()
+    expect([await outcome(life.ended), node.waitMs]).toEqual([undefined, undefined])
+  })
+
+  test('is warned of while its work goes on, and kept after that, whatever it throws', async () => {
+    const work = gate()
+    const { life, node, log, disk } = await live(() => ({
+      work: work.passed,
+      stop: fail,
+      snapshot: () => Uint8Array.of(log.length),
+    }))
+    const save = vi.spyOn(disk, 'save')
+    life.stop('handedOver')
+    await node.pass(WORK_LIMITS.turnMs)
+    expect(save).toHaveBeenCalledTimes(1)
+    work.fail(boom)
+    await life.ended
+    expect(save).toHaveBeenCalledTimes(2)
+    expect(node.warnings).toEqual([expect.stringContaining('still runs'), 'job: failed while it stopped'])
+  })
+
+  test.each(['closed', 'handedOver'] as const)(
+    'as %s finishes its message first, and refuses those that wait',
+    async (reason) => {
+      const answer = gate<Uint8Array>()
+      const { life, log } = await live(() => ({ snapshot, handle: () => answer.passed }))
+      const [first, second] = [life.handle(snapshot()), life.handle(snapshot())]
+      life.stop(reason)
+      expect(await outcome(life.handle(snapshot()))).toBeInstanceOf(NotTaken)
+      await settled()
+      expect(log).toEqual(['started 5'])
+      answer.open(snapshot())
+      expect(await Promise.all([first, second].map(outcome))).toEqual([snapshot(), expect.any(NotTaken)])
+    },
+  )
+
+  test('waits for a write that is under way', async () => {
+    const write = gate<number>()
+    const { life, disk } = await live(() => ({ snapshot }))
+    disk.save = () => write.passed
+    await outcome(life.save())
+    life.stop('closed')
+    expect(await outcome(life.ended)).toBe('pending')
+    write.open(1)
+    expect(await outcome(life.ended)).toBeUndefined()
+  })
+
+  test('may ask to be saved where nothing is kept', async () => {
+    const start = vi.fn<UnitProgram['start']>(() => ({ snapshot }))
+    const { life } = await live(start, { claim: async () => undefined })
+    life.stop('closed')
+    expect(await start.mock.calls[0]![0].save()).toBeUndefined()
+  })
+})
+
+describe('a unit that fails', () => {
+  test('pauses twice as long each time up to a limit, whoever comes, and counts on from the fence of its claim', async () => {
+    const { node, life, log } = await live(fail)
+    for (const pauseMs of [500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000]) {
+      life.claimAgain()
+      expect(node.waitMs).toBe(pauseMs)
+      await node.pass(pauseMs)
+    }
+    expect(log.slice(0, 3)).toEqual(['started 5', 'started 6', 'started 7'])
+    expect(node.events[0]).toEqual({ type: 'unitFailed', unit: 'job', error: boom })
+  })
+
+  test('to be claimed again tries at once, and with short pauses, when somebody comes', async () => {
+    const claim = vi.fn<UnitPorts['claim']>(fail).mockResolvedValueOnce(undefined)
+    const { node, life } = await live(fail, { claim })
+    await node.pass(1500)
+    life.claimAgain()
+    await settled()
+    expect([claim.mock.calls.length, node.waitMs]).toEqual([4, 500])
+  })
+
+  test('to be claimed since another node has it stops', async () => {
+    const { log } = await live(fail, { claim: () => Promise.reject(failure('ERR_SKEIN_FENCED')) })
+    expect(log).toEqual(['fenced'])
+  })
+
+  test('to start says so no more once it has started', async () => {
+    const { node, life } = await live(vi.fn<UnitProgram['start']>(() => ({})).mockRejectedValueOnce(boom))
+    await expect(life.handle(snapshot())).rejects.toThrow('could not be started')
+    await node.pass(500)
+    await expect(life.handle(snapshot())).rejects.toMatchObject({
+      topic: 'skein:unit/job',
+      thrown: { message: 'job takes no messages' },
+    })
+    life.stop('closed')
+    await expect(life.handle(snapshot())).rejects.toMatchObject({ message: '' })
+  })
+
+  test('is told to end its work, and begins anew only after that', async () => {
+    const work = gate()
+    const start = vi.fn<UnitProgram['start']>(() => ({ snapshot: fail, work: work.passed }))
+    const { node, life } = await live(start)
+    const reasons = () => start.mock.calls.map(([{ signal }]) => signal.reason)
+    await node.pass(5000)
+    expect(reasons()).toEqual([boom])
+    work.open()
+    await node.pass(500)
+    expect([reasons(), life.isRunning]).toEqual([[boom, undefined], true])
+  })
+})
+
+describe('snapshots', () => {
+  test.each(['ERR_SKEIN_STORAGE', 'ERR_SKEIN_TIMEOUT'] as const)(
+    'that fail with %s are warned of, and go on',
+    async (code) => {
+      const { node, disk } = await live(() => ({ snapshot }))
+      disk.save = () => Promise.reject(failure(code))
+      await node.pass(2000)
+      expect([node.warnings.length, node.events.length]).toEqual([2, 1])
+    },
+  )
+
+  test('come earlier after a slow one, by half of the interval at most, and less so each time', async () => {
+    const write = gate<number>()
+    const { node, disk } = await live(() => ({ snapshot }))
+    disk.save = () => write.passed
+    await node.pass(1300)
+    write.open(1)
+    await settled()
+    for (const waitMs of [200, 500, 514]) {
+      expect(node.waitMs).toBeCloseTo(waitMs)
+      await node.pass(waitMs)
+    }
+  })
+
+  test('may be asked for by work that has only just begun', async () => {
+    const { log } = await live(({ save }) => ({ snapshot, work: save().then(() => {}) }))
+    expect(log).toEqual(['started 5', 'saved'])
+  })
+
+  test('of a unit that keeps them itself stop it when they are fenced, and are refused from then on', async () => {
+    const start = vi.fn<UnitProgram['start']>(() => ({}))
+    const { disk, life } = await live(start)
+    const keep = () => start.mock.calls[0]![2]!({ revision: 1, bytes: snapshot })
+    vi.spyOn(disk, 'save').mockRejectedValueOnce(failure('ERR_SKEIN_FENCED'))
+    await expect(keep()).rejects.toThrow()
+    expect(life.isRunning).toBe(false)
+    await expect(keep()).rejects.toMatchObject({
+      code: 'ERR_SKEIN_FENCED',
+      cause: { code: 'ERR_SKEIN_ABORTED' },
+    })
+  })
+})
+
+describe('a unit with a backlog', () => {
+  async function busy(savesAt?: number) {
+    const gates = [gate(), gate()] as const
+    const state = Uint8Array.of(0)
+    const unit = await live(({ save }) => ({
+      snapshot: () => (savesAt === undefined ? state : state.slice()),
+      handle: async (bytes) => {
+        state.set(bytes)
+        if (bytes[0] === savesAt) await save()
+        await gates[bytes[0]! - 1]?.passed
+        return undefined
+      },
+    }))
+    const kept: number[] = []
+    unit.disk.save = async (bytes) => kept.push(bytes[0]!)
+    for (const number of [1, 2, 3]) void unit.life.handle(Uint8Array.of(number)).catch(() => {})
+    return { ...unit, gates, kept }
+  }
+
+  test('is kept at its interval after the message in hand, and by save() after all', async () => {
+    const { node, life, gates, kept } = await busy()
+    const saved = life.save()
+    await node.pass(1000)
+    gates[0].open()
+    await node.pass(1)
+    expect(kept).toEqual([1])
+    gates[1].open()
+    await saved
+    expect(kept).toEqual([1, 3])
+  })
+
+  test('does not lose what the next message saves to the snapshot before it', async () => {
+    const { node, gates, kept } = await busy(2)
+    await node.pass(1000)
+    gates[0].open()
+    await node.pass(1)
+    expect(kept).toEqual([2])
+  })
+
+  test('writes no snapshot that was given up', async () => {
+    const { node, life, gates, kept } = await busy()
+    const saved = life.save().catch((error) => error.code)
+    life.stop('closed')
+    await node.pass(WORK_LIMITS.turnMs)
+    gates[0].open()
+    await life.ended
+    await node.pass(1)
+    expect([await saved, kept]).toEqual(['ERR_SKEIN_TIMEOUT', []])
+  })
+})
+
+test.each([false, true])(
+  'a fenced owner does not answer the message in hand; it was handing over: %s',
+  async (isGoing) => {
+    const { life, disk } = await live(({ save }) => ({
+      snapshot,
+      handle: () => save().then(snapshot, snapshot),
+    }))
+    disk.save = () => Promise.reject(failure('ERR_SKEIN_FENCED'))
+    const answer = life.handle(snapshot())
+    if (isGoing) life.stop('handedOver')
+    await expect(answer).rejects.toMatchObject({ topic: 'skein:unit/job', code: 'ERR_SKEIN_FENCED' })
+  },
+)
+
+test('a unit that cannot be claimed says why, and is not said to be here', async () => {
+  const { life, log } = await live(() => ({}), { claim: fail })
+  await expect(life.handle(snapshot())).rejects.toThrow(/could not be claimed: .*boom/)
+  expect(log).toEqual([])
+})

@@ -1,0 +1,345 @@
+/** One unit, its store and its clock in the test's hands. */
+import { describe, expect, test } from 'vitest'
+import type { ShellEvent } from '../../../src/cluster/events/events.js'
+import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
+import { SkeinError } from '../../../src/errors.js'
+import { NotTaken } from '../../../src/messaging/failures.js'
+import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
+import { UnitLife } from '../../../src/services/units/lifecycle/supervisor.js'
+import { WORK_LIMITS } from '../../../src/services/units/limits.js'
+import type { RunningUnit, UnitContext } from '../../../src/services/units/unit.js'
+import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { waitFor } from '../../cluster/support.js'
+
+/** A unit whose store takes one snapshot at a time, as the real ones do. */
+function live(
+  start: (context: UnitContext, snapshot: Uint8Array | undefined) => RunningUnit,
+  fault?: () => void,
+) {
+  const clock = new VirtualClock()
+  const events: ShellEvent[] = []
+  const kept: string[] = []
+  const owned: number[] = []
+  let isWriting = false
+  const logger = { debug() {}, info() {}, warn() {}, error() {} }
+  const runtime = { clock, logger, publish: (event: ShellEvent) => void events.push(event) }
+  const life = new UnitLife(
+    'unit',
+    { isKept: true, intervalMs: 1000, start },
+    {
+      runtime: runtime as unknown as ServiceRuntime,
+      claim: async (fence) => ({
+        fence,
+        snapshot: snapshotOf(kept),
+        save: async (bytes) => {
+          fault?.()
+          expect(isWriting).toBe(false)
+          isWriting = true
+          await new Promise(setImmediate)
+          isWriting = false
+          return kept.push(Buffer.from(bytes).toString())
+        },
+        discard: async () => {},
+      }),
+      fence: 1,
+      started: (fence) => void owned.push(fence),
+      stopped: () => {},
+      ready: async () => {},
+    },
+  )
+  return { life, clock, events, kept, owned }
+}
+
+function snapshotOf(kept: readonly string[]): Snapshot | undefined {
+  const last = kept.at(-1)
+  if (last === undefined) return undefined
+  const owner = { nodeId: 'a', uid: '1' }
+  return { unit: 'unit', fence: 1, version: kept.length, owner, savedAtMs: 0, bytes: Buffer.from(last) }
+}
+
+describe('a unit that keeps its state', () => {
+  test('from within a message does not wait for that message', async () => {
+    const { life, kept } = live((context) => ({
+      snapshot: () => Buffer.from('in the middle'),
+      handle: async () => Uint8Array.of((await context.save()) ?? 0),
+    }))
+    await waitFor(() => life.isRunning)
+    expect(await life.handle(Uint8Array.of())).toEqual(Uint8Array.of(1))
+    expect(kept).toEqual(['in the middle'])
+  })
+
+  test('from without, while a message waits for just that, is told so', async () => {
+    const { life, clock } = live(() => ({
+      snapshot: () => Buffer.from('never'),
+      handle: async () => void (await life.save()),
+    }))
+    await waitFor(() => life.isRunning)
+    const handled = life.handle(Uint8Array.of())
+    await new Promise(setImmediate)
+    clock.runFor(WORK_LIMITS.turnMs)
+    await expect(handled).rejects.toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
+  })
+
+  test('keeps it as it was then, one write after another', async () => {
+    const state = Buffer.from('a')
+    const { life, kept } = live(() => ({ snapshot: () => state }))
+    await waitFor(() => life.isRunning)
+    const first = life.save()
+    const second = life.save()
+    await new Promise<void>((resolve) => queueMicrotask(resolve))
+    await new Promise<void>((resolve) => process.nextTick(resolve))
+    state.write('b')
+    expect(await first).toBe(1)
+    expect(await second).toBeUndefined()
+    expect(await life.save()).toBe(2)
+    expect(kept).toEqual(['a', 'b'])
+  })
+
+  test('writes once what is asked for in one turn, and once more what is asked for meanwhile', async () => {
+    let state = 0
+    const { life, kept } = live((context) => ({
+      snapshot: () => Buffer.from(`${state}`),
+      work: (async () => {
+        for (let round = 0; round < 2; round += 1) {
+          const saves = Array.from({ length: 5 }, () => {
+            state += 1
+            return context.save()
+          })
+          await Promise.all(saves)
+        }
+      })(),
+    }))
+    await waitFor(() => kept.length === 2)
+    await life.save()
+    expect(kept).toEqual(['5', '10'])
+  })
+
+  test('has the next one kept within the interval, the time that this takes included', async () => {
+    const spans: [takenMs: number, keptMs: number][] = []
+    const { life, clock } = live(() => ({
+      save: async () => {
+        const takenMs = clock.nowMs()
+        await new Promise<void>((resolve) => void clock.schedule(200, resolve))
+        return spans.push([takenMs, clock.nowMs()])
+      },
+    }))
+    while (spans.length < 4) {
+      await new Promise(setImmediate)
+      clock.runFor(100)
+    }
+    life.stop('closed')
+    expect(spans.slice(1).map(([, keptMs], i) => keptMs - spans[i]![0])).toEqual([800, 800, 800])
+  })
+
+  test.each(['fenced', 'closed', 'failed'] as const)(
+    'is not told that it is kept once it has ended as %s',
+    async (how) => {
+      let fail = (_error: Error) => {}
+      const { life, kept } = live((context) => ({
+        snapshot: () => Buffer.from('late'),
+        work:
+          how === 'failed'
+            ? new Promise((_resolve, reject) => {
+                fail = reject
+              })
+            : undefined,
+        handle: async () => {
+          if (how === 'failed') fail(new Error('its run has thrown'))
+          else life.stop(how)
+          await new Promise(setImmediate)
+          await context.save()
+        },
+      }))
+      await waitFor(() => life.isRunning)
+      await expect(life.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+      expect(kept).toEqual([])
+    },
+  )
+
+  test('keeps what it saves while it is handed over, and is refused afterwards', async () => {
+    let state = 'working'
+    let save = async (): Promise<unknown> => undefined
+    const { life, kept } = live((context) => {
+      save = context.save
+      const stop = async () => {
+        state = 'stopping'
+        await save()
+      }
+      return { snapshot: () => Buffer.from(state), stop }
+    })
+    await waitFor(() => life.isRunning)
+    life.stop('handedOver')
+    await life.ended
+    state = 'late'
+    // Nobody waits for this one, and nothing is left unhandled.
+    void save()
+    await expect(save()).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(kept).toEqual(['working', 'stopping'])
+  })
+
+  test('lets no slow snapshot replace a later one', async () => {
+    const asked: ((bytes: Uint8Array) => void)[] = []
+    let save = async (): Promise<unknown> => undefined
+    const { life, kept } = live((context) => {
+      save = context.save
+      return { snapshot: () => new Promise((resolve) => void asked.push(resolve)) }
+    })
+    await waitFor(() => life.isRunning)
+    const [slow, quick] = [save(), save()]
+    asked[1]?.(Buffer.from('later'))
+    await quick
+    asked[0]?.(Buffer.from('earlier'))
+    await slow
+    expect(kept).toEqual(['later'])
+  })
+
+  test('tries again what could not be kept', async () => {
+    let isFull = true
+    const { life, kept } = live(
+      () => ({ snapshot: () => Buffer.from('a') }),
+      () => {
+        if (isFull) throw new SkeinError('ERR_SKEIN_STORAGE', 'the disk is full')
+      },
+    )
+    await waitFor(() => life.isRunning)
+    const both = await Promise.allSettled([life.save(), life.save()])
+    expect(both.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+    isFull = false
+    expect(await life.save()).toBe(1)
+    expect(kept).toEqual(['a'])
+  })
+
+  test('stops as soon as it hears that another node has it', async () => {
+    const { life, events } = live(
+      (context) => ({ snapshot: () => Buffer.from('a'), handle: async () => void (await context.save()) }),
+      () => {
+        throw new SkeinError('ERR_SKEIN_FENCED', 'it is theirs')
+      },
+    )
+    await waitFor(() => life.isRunning)
+    await expect(life.handle(Uint8Array.of())).rejects.toMatchObject({ code: 'ERR_SKEIN_FENCED' })
+    expect(life.isRunning).toBe(false)
+    await life.ended
+    expect(events.at(-1)).toEqual({ type: 'unitStopped', unit: 'unit', reason: 'fenced' })
+  })
+})
+
+test('a snapshot that is no bytes is a failure, and never kept', async () => {
+  const { life, clock, events, kept } = live(() => ({ snapshot: () => 'text' as unknown as Uint8Array }))
+  await waitFor(() => life.isRunning)
+  await expect(life.save()).rejects.toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION' })
+  clock.runFor(1000)
+  await waitFor(() => events.some(({ type }) => type === 'unitFailed'))
+  expect(kept).toEqual([])
+})
+
+describe('a unit that fails', () => {
+  test('again and again waits longer each time, until it has run well for long', async () => {
+    let starts = 0
+    let fail: ((error: Error) => void) | undefined
+    const { life, clock, events } = live(() => {
+      starts += 1
+      return { work: new Promise((_resolve, reject) => (fail = reject)) }
+    })
+    /** How long it is paused after it failed at that age. */
+    const pauseAfter = async (ageMs: number): Promise<number> => {
+      await waitFor(() => life.isRunning)
+      const before = starts
+      clock.runFor(ageMs)
+      fail?.(new Error('broken'))
+      await waitFor(() => events.filter(({ type }) => type === 'unitFailed').length === before)
+      const failedMs = clock.nowMs()
+      for (let steps = 0; starts === before && steps < 100; steps++) {
+        await new Promise(setImmediate)
+        clock.runFor(WORK_LIMITS.retryMs)
+        await new Promise(setImmediate)
+      }
+      return clock.nowMs() - failedMs
+    }
+    const { retryMs, retryMaxMs } = WORK_LIMITS
+    expect(await pauseAfter(0)).toBe(retryMs)
+    expect(await pauseAfter(0)).toBe(2 * retryMs)
+    expect(await pauseAfter(retryMaxMs + 1)).toBe(retryMs)
+  })
+
+  test('takes no more messages, also of those that wait, and the next one goes on from the last state', async () => {
+    const fail: ((error: Error) => void)[] = []
+    const finish: (() => void)[] = []
+    const { life, clock, kept } = live((_context, snapshot) => {
+      let state = Number(Buffer.from(snapshot ?? [48]))
+      return {
+        handle: async () => {
+          state += 1
+          await new Promise<void>((resolve) => void finish.push(resolve))
+          return Buffer.from(`${state}`)
+        },
+        snapshot: () => Buffer.from(`${state}`),
+        work: new Promise((_resolve, reject) => void fail.push(reject)),
+      }
+    })
+    for (const number of [0, 1]) {
+      await waitFor(() => life.isRunning && fail.length === number + 1)
+      const first = life.handle(Uint8Array.of())
+      finish.pop()!()
+      expect(`${await first}`).toBe(`${number + 1}`)
+      await life.save()
+      const [late, waiting] = [life.handle(Uint8Array.of()), life.handle(Uint8Array.of())]
+      const refused = expect(waiting).rejects.toBeInstanceOf(NotTaken)
+      fail[number]!(new Error('broken'))
+      await waitFor(() => !life.isRunning)
+      finish.pop()!()
+      await Promise.all([late, refused])
+      await expect(life.handle(Uint8Array.of())).rejects.toBeInstanceOf(NotTaken)
+      expect(finish).toEqual([])
+      clock.runFor(WORK_LIMITS.retryMs * 2 ** number)
+    }
+    expect(kept).toEqual(['1', '2'])
+  })
+
+  test('asks for no more snapshots: the next one tells its own, once in each interval', async () => {
+    const fail: ((error: Error) => void)[] = []
+    let asked = 0
+    const { life, clock } = live(() => ({
+      snapshot: () => {
+        asked += 1
+        return Buffer.from('a')
+      },
+      work: new Promise((_resolve, reject) => void fail.push(reject)),
+    }))
+    await waitFor(() => life.isRunning)
+    fail[0]!(new Error('broken'))
+    await waitFor(() => !life.isRunning)
+    clock.runFor(WORK_LIMITS.retryMs)
+    await waitFor(() => life.isRunning)
+    for (let interval = 0; interval < 3; interval += 1) {
+      clock.runFor(1000)
+      // To take it, to write it, and to wait for the next one.
+      for (let turn = 0; turn < 5; turn += 1) await new Promise(setImmediate)
+    }
+    expect(asked).toBe(3)
+  })
+
+  test('to start says so to whoever sends it messages, as its owner', async () => {
+    let isBroken = true
+    let fail: ((error: Error) => void) | undefined
+    const { life, clock, owned } = live((_context, snapshot) => {
+      if (isBroken && snapshot !== undefined) throw new Error('bad bytes')
+      return { snapshot: () => Buffer.from('a'), work: new Promise((_resolve, reject) => (fail = reject)) }
+    })
+    await waitFor(() => life.isRunning)
+    expect(await life.save()).toBe(1)
+    fail?.(new Error('broken'))
+    await waitFor(() => !life.isRunning)
+    clock.runFor(WORK_LIMITS.retryMs)
+    await waitFor(() => owned.length === 2)
+    await expect(life.handle(Uint8Array.of())).rejects.toThrow(
+      'it could not be restored from its snapshot 1: bad bytes',
+    )
+    isBroken = false
+    await waitFor(() => {
+      clock.runFor(WORK_LIMITS.retryMs)
+      return life.isRunning
+    })
+    expect(owned).toHaveLength(3)
+  })
+})

@@ -1,0 +1,45 @@
+/** What keeper and runners repeat, on its way to a member that is slow. */
+import { expect, test } from 'vitest'
+import type { WorkMessage } from '../../../src/services/units/allocation/machine-io.js'
+import { WorkPost } from '../../../src/services/units/io/channel.js'
+import { failure, ScriptedNode, settled, uidOf } from './scripted-node.js'
+
+const term = { number: 1, keeper: uidOf('a') }
+const ASK: WorkMessage = { type: 'ask', term }
+const orders = (number: number): WorkMessage => ({
+  type: 'orders',
+  term,
+  number,
+  report: 1,
+  units: [],
+  gifts: [],
+  unlike: [],
+})
+
+function among(nodeIds: string) {
+  const node = new ScriptedNode(nodeIds)
+  return { calls: node.calls, post: new WorkPost(node.runtime.cluster, () => {}) }
+}
+
+test('among few members each repetition is sent', () => {
+  const { calls, post } = among('abcdefghij')
+  for (const _ of [1, 2]) post.send(uidOf('b'), ASK)
+  expect(calls.map(({ timeoutMs }) => timeoutMs)).toEqual([500, 500])
+})
+
+test('among many it is sent only when the one before has arrived or failed, and news at once', async () => {
+  const { calls, post } = among('abcdefghijk')
+  const sayAll = () => {
+    for (const message of [ASK, ASK, orders(1), orders(2), orders(2)]) post.send(uidOf('b'), message)
+    post.send(uidOf('c'), ASK)
+  }
+  for (const hasFailed of [false, true, false]) {
+    sayAll()
+    sayAll()
+    expect(calls.map(({ timeoutMs }) => timeoutMs)).toEqual([1000, 1000, 1000, 1000])
+    for (const { open, fail } of calls.splice(0))
+      if (hasFailed) fail(failure('ERR_SKEIN_TIMEOUT'))
+      else open(new Uint8Array())
+    await settled()
+  }
+})

@@ -1,0 +1,39 @@
+/** The units of one node, over a store that takes everything. */
+import type { SnapshotStore } from '../../../src/services/snapshots/snapshot-store.js'
+import { unitHead } from '../../../src/services/units/delivery/protocol.js'
+import { LiveWork, type WorkRuntime } from '../../../src/services/units/unit-service.js'
+import { ScriptedNode, uidOf } from './scripted-node.js'
+
+export function working(nodeIds = 'a', self = 'a', given: Partial<WorkRuntime> = {}) {
+  const node = new ScriptedNode(nodeIds, self)
+  const store = {
+    claims: [] as string[],
+    kept: [] as Uint8Array[],
+    beforeClaim: async () => {},
+    beforeSave: async () => {},
+  }
+  const snapshots: SnapshotStore = {
+    claim: async (unit, owner, fence = 0) => {
+      store.claims.push(owner.uid)
+      await store.beforeClaim()
+      const bytes = store.kept.at(-1)
+      return {
+        fence,
+        snapshot: bytes && { unit, fence, owner, version: store.kept.length, savedAtMs: 0, bytes },
+        save: (state) => store.beforeSave().then(() => store.kept.push(state)),
+        discard: async () => {},
+      }
+    },
+    holders: () => ['a', 'b', 'f'],
+    history: async () => [],
+    close: async () => {},
+  }
+  const { runtime, directory } = node
+  const work = new LiveWork({ runtime, directory, snapshots, ...given }, { nodeId: self, uid: uidOf(self) })
+  const ask = (unit: string, ...parts: Uint8Array[]) =>
+    node.hear('a', 'skein:unit', Buffer.concat([unitHead(unit), ...parts]))
+  const fences = () => node.events.flatMap((event) => (event.type === 'unitStarted' ? [event.fence] : []))
+  const stops = () => node.events.flatMap((event) => (event.type === 'unitStopped' ? [event.reason] : []))
+  const failures = () => node.events.filter((event) => event.type === 'unitFailed')
+  return { node, work, store, ask, fences, stops, failures }
+}

@@ -1,0 +1,125 @@
+import { describe, expect, it } from 'vitest'
+import type { Effect, Input } from '../../../src/transport/control/io.js'
+import { CONTROL_LINK_LIMITS, NATIVE_LIMITS, TRANSPORT_LIMITS } from '../../../src/transport/limits.js'
+import { loadAddon } from '../../../src/transport/native/load.js'
+import { NativePlane } from '../../../src/transport/native/native-plane.js'
+import { encodeFrame, FrameKind } from '../../../src/wire/frame.js'
+import { encodeHello } from '../../../src/wire/hello.js'
+import { NATIVE_MISSING } from '../../cluster/support.js'
+import { OWN_ADDRESS, OWN_UID, PEER_ADDRESS, PEER_UID, RIG_OPTIONS } from '../plane-rig.js'
+
+const START: Input = { type: 'started', bind: OWN_ADDRESS, advertised: OWN_ADDRESS }
+
+function makePlane(): NativePlane {
+  return new NativePlane({ ...RIG_OPTIONS, random: () => 0.5, loopAgeMs: () => 0 })
+}
+
+function hello(): Uint8Array {
+  const address = { bind: PEER_ADDRESS, advertised: PEER_ADDRESS, dialed: OWN_ADDRESS }
+  const identity = { uid: PEER_UID, cluster: 'test', nodeId: 'peer' }
+  return encodeHello(FrameKind.hello, { versionMin: 1, versionMax: 1, dial: 1, ...identity, ...address })
+}
+
+/** A link that came in. */
+function accept(plane: NativePlane, nowMs: number): number {
+  const connection = plane.newConnectionId()
+  plane.handle({ type: 'accepted', connection, remote: 'peer:1' }, nowMs)
+  plane.handle({ type: 'data', connection, bytes: hello() }, nowMs)
+  plane.handle({ type: 'data', connection, bytes: encodeFrame(FrameKind.ready) }, nowMs)
+  return connection
+}
+
+const typesOf = (effects: readonly Effect[]) =>
+  effects.map((effect) => (effect.type === 'event' ? effect.event.type : effect.type))
+
+describe.skipIf(NATIVE_MISSING)('the C++ control plane without sockets', () => {
+  it('does when it starts what was asked of it before, in order', () => {
+    const plane = makePlane()
+    expect(plane.nextDeadline()).toBeUndefined()
+    expect(plane.handle({ type: 'connect', address: PEER_ADDRESS }, 0)).toEqual([])
+    expect(plane.handle({ type: 'probe', uid: PEER_UID, address: { host: '', port: 1 } }, 0)).toEqual([])
+    expect(plane.send(PEER_UID, new Uint8Array(1))).toBe('noLink')
+    const effects = [...plane.handle(START, 0), ...plane.handle({ type: 'deadline' }, plane.nextDeadline()!)]
+    expect(effects).toEqual([
+      { type: 'event', event: { type: 'probed', uid: PEER_UID, outcome: 'unknown' } },
+      { type: 'dial', connection: 1, address: PEER_ADDRESS },
+    ])
+  })
+
+  it('begins at a time of zero like at any other', () => {
+    const runFrom = (startMs: number) => {
+      const plane = makePlane()
+      const told: string[] = typesOf(plane.handle(START, startMs))
+      plane.handle({ type: 'watch', uid: PEER_UID, address: PEER_ADDRESS }, startMs)
+      for (let nowMs = startMs; nowMs < startMs + 20_000; nowMs = plane.nextDeadline()!) {
+        const effects = plane.handle({ type: 'deadline' }, nowMs)
+        told.push(...typesOf(effects).map((type) => `${Math.round(nowMs - startMs)} ${type}`))
+      }
+      return told
+    }
+    expect(runFrom(0)).toEqual(runFrom(123_456))
+    expect(runFrom(0).length).toBeGreaterThan(10)
+  })
+
+  it('is asked again at least once a tick, so that a pause shows; then deadlines wait for one turn', () => {
+    const plane = makePlane()
+    plane.handle(START, 1000)
+    accept(plane, 1000)
+    expect(plane.nextDeadline()).toBe(1000 + CONTROL_LINK_LIMITS.tickMs)
+    const nowMs = 1000 + TRANSPORT_LIMITS.handshakeTimeoutMs + 5000
+    const pending = plane.newConnectionId()
+    plane.handle({ type: 'accepted', connection: pending, remote: 'peer:2' }, 1001)
+    expect(plane.handle({ type: 'deadline' }, nowMs)).toEqual([
+      { type: 'event', event: { type: 'paused', gapMs: nowMs - 1001 } },
+    ])
+    expect(plane.nextDeadline()).toBe(nowMs)
+    expect(typesOf(plane.handle({ type: 'deadline' }, nowMs))).toEqual(['badInput', 'closeGracefully'])
+  })
+
+  it('destroys a socket more than may be in a handshake, under the name it was given', () => {
+    const plane = makePlane()
+    plane.handle(START, 0)
+    const acceptNext = () => {
+      const connection = plane.newConnectionId()
+      return { connection, effects: plane.handle({ type: 'accepted', connection, remote: 'peer:1' }, 0) }
+    }
+    for (let index = 0; index < TRANSPORT_LIMITS.pendingHandshakesMax; index += 1) {
+      expect(acceptNext().effects).toEqual([])
+    }
+    const { connection, effects } = acceptNext()
+    expect(typesOf(effects)).toEqual(['badInput', 'destroy'])
+    expect(effects[1]).toMatchObject({ connection })
+    expect(plane.connectionCount).toBe(TRANSPORT_LIMITS.pendingHandshakesMax)
+  })
+
+  it('tells of a message that is longer than the memory for its log', () => {
+    const plane = makePlane()
+    plane.handle(START, 0)
+    const connection = accept(plane, 0)
+    const body = Uint8Array.from({ length: 2 * NATIVE_LIMITS.planeLogBytes }, (_, index) => index)
+    const bytes = new Uint8Array(
+      Buffer.concat(
+        [1, 2].map(() => encodeFrame(FrameKind.message, body)).concat(encodeFrame(FrameKind.ready)),
+      ),
+    )
+    const effects = plane.handle({ type: 'data', connection, bytes }, 0)
+    const message = { type: 'event', event: { type: 'message', uid: PEER_UID, session: 1, bytes: body } }
+    expect(effects.slice(0, 2)).toEqual([message, message])
+    expect(typesOf(effects).slice(2)).toEqual(['badInput', 'linkDown', 'closeGracefully'])
+  })
+
+  it('cannot be made of anything else than options, memory and a time', () => {
+    const { ControlPlane } = loadAddon().core
+    const make = (...given: unknown[]) => Reflect.construct(ControlPlane, given)
+    for (const given of [[], [{}], [{}, new ArrayBuffer(7), 1], [{}, new Uint8Array(64), 1]]) {
+      expect(() => make(...given)).toThrow(TypeError)
+    }
+  })
+
+  it('is the one incarnation that its options name', () => {
+    const plane = makePlane()
+    plane.handle(START, 0)
+    plane.handle({ type: 'watch', uid: OWN_UID, address: OWN_ADDRESS }, 0)
+    expect(plane.peers(0)).toEqual([])
+  })
+})
