@@ -27,6 +27,8 @@ import { VirtualCluster } from '../test-cluster/virtual-cluster.js'
 import { RealClock } from '../time/virtual-clock.js'
 import type { End, LatencyRange, WayOptions } from '../transport/memory/ways.js'
 
+export type { Arbiter } from '../cluster/lease/arbiter.js'
+export { memoryArbiter } from '../cluster/lease/memory-arbiter.js'
 export type {
   AdvanceOptions,
   End,
