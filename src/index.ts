@@ -82,34 +82,35 @@ export type { AggregationPolicy } from './core/model/settings.js'
 export { type Zone, zonesOf } from './core/model/zones.js'
 export type { DetectionSetting, DetectionTargets } from './detectors/quality/configurator.js'
 export { isSkeinError, SkeinError, type SkeinErrorCode } from './errors.js'
-export { json, type Payload, text } from './messaging/bytes.js'
-export { type Codec, CodecError } from './messaging/codec.js'
-export { type FlatbuffersCodecOptions, flatbuffersCodec } from './messaging/codec-flatbuffers.js'
-export { type JsonCodecOptions, jsonCodec } from './messaging/codec-json.js'
-export {
-  type TypedHandler,
-  type TypedMessaging,
-  type TypedStream,
-  type TypedStreamHandler,
-  withCodec,
-} from './messaging/codec-messaging.js'
-export type { MessagingEvent } from './messaging/endpoint.js'
 export type {
   Answer,
   Answers,
   RequestAllOptions,
   Silence,
   SilenceReason,
-} from './messaging/everybody/answers.js'
-export type { MessageHeaders } from './messaging/headers.js'
-export type { Call, Interceptor } from './messaging/interceptors.js'
-export { InvalidMessageError, type MessageIssue } from './messaging/invalid-message.js'
+} from './messaging/broadcast/answers.js'
+export { json, type Payload, text } from './messaging/bytes.js'
+export { type Codec, CodecError } from './messaging/codecs/codec.js'
+export {
+  type TypedHandler,
+  type TypedMessaging,
+  type TypedStream,
+  type TypedStreamHandler,
+  withCodec,
+} from './messaging/codecs/codec-messaging.js'
+export { type FlatbuffersCodecOptions, flatbuffersCodec } from './messaging/codecs/flatbuffers.js'
+export { InvalidMessageError, type MessageIssue } from './messaging/codecs/invalid-message.js'
+export { type JsonCodecOptions, jsonCodec } from './messaging/codecs/json.js'
 export {
   type MessageHandler,
   type MessageOptions,
   type MessageType,
   message,
-} from './messaging/message-type.js'
+} from './messaging/codecs/message-type.js'
+export type { Shape, StandardSchema } from './messaging/codecs/shape.js'
+export type { Call, Interceptor } from './messaging/dispatch/interceptors.js'
+export type { MessagingEvent } from './messaging/endpoint.js'
+export type { MessageHeaders } from './messaging/headers.js'
 export type {
   BorrowedBytes,
   ByteContext,
@@ -134,7 +135,7 @@ export type {
 export { copyBytes } from './messaging/messaging.js'
 export type { MessagingOptions } from './messaging/options.js'
 export type { ListenOptions, Registration } from './messaging/registration.js'
-export type { RequestTrace } from './messaging/request-tracing.js'
+export type { RequestTrace } from './messaging/requests/request-tracing.js'
 export type { Router, RouterCounters } from './messaging/routing/router.js'
 export type {
   RouterOptions,
@@ -142,7 +143,6 @@ export type {
   RouterSendOptions,
 } from './messaging/routing/router-options.js'
 export type { RoutingStrategyName } from './messaging/routing/strategy.js'
-export type { Shape, StandardSchema } from './messaging/shape.js'
 export {
   createTransport,
   type MessageTransport,

@@ -2,7 +2,7 @@
 import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ToldDate } from '../core/model/model.js'
 import type { Handler } from '../messaging/messaging.js'
-import type { Reach } from '../messaging/reach.js'
+import type { Reach } from '../messaging/peers/local-reachability.js'
 import type { Logger } from '../options/types.js'
 import type { ShellClock } from '../time/clock.js'
 import type { ShellEvent } from './events/events.js'

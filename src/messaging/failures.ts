@@ -4,9 +4,9 @@ import { formatAddress } from '../core/model/address.js'
 import { isSkeinError, SkeinError } from '../errors.js'
 import type { AssociationEnd } from '../transport/data/association.js'
 import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'
-import { decodeIssues, encodeIssues, InvalidMessageError, refusedIssues } from './invalid-message.js'
+import { decodeIssues, encodeIssues, InvalidMessageError, refusedIssues } from './codecs/invalid-message.js'
+import { InboundContext } from './dispatch/message-context.js'
 import { MESSAGING_LIMITS } from './limits.js'
-import { InboundContext } from './message-context.js'
 import type { MessageContext, Sender } from './messaging.js'
 
 /** Thrown by a handler that does not take a request after all: whoever asks is told that there is none. Nothing has failed here. */

@@ -4,9 +4,9 @@ import { OneTimer, type ShellClock } from '../time/clock.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { LoopSocket } from '../transport/data/loop-socket.js'
 import type { PeerHello } from '../transport/transport.js'
+import type { TopicTable } from './dispatch/topics.js'
 import { MessagingEndpoint, type MessagingEvent } from './endpoint.js'
 import type { ResolvedMessagingOptions } from './options.js'
-import type { TopicTable } from './topics.js'
 
 export interface EndpointEnvironment {
   readonly clock: ShellClock

@@ -9,8 +9,8 @@
 import type { Address, Uid } from '../core/model/address.js'
 import type { DataLane } from '../transport/transport.js'
 import type { Payload } from './bytes.js'
+import type { Fixed, Handleable, MessageHandler, Sendable } from './codecs/message-type.js'
 import type { MessageHeaders } from './headers.js'
-import type { Fixed, Handleable, MessageHandler, Sendable } from './message-type.js'
 import type { ListenOptions, Registration } from './registration.js'
 
 declare const borrowed: unique symbol

@@ -1,9 +1,16 @@
 /** The messaging API over one endpoint: names are turned into peers and values into bytes, the rest is theirs. */
 import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream } from './call-options.js'
+import {
+  type AnyMessageType,
+  askTyped,
+  handlerOf,
+  type MessageHandler,
+  typeOf,
+} from './codecs/message-type.js'
+import type { Interceptor } from './dispatch/interceptors.js'
+import type { TopicTable } from './dispatch/topics.js'
 import { about } from './failures.js'
-import type { Interceptor } from './interceptors.js'
-import { type AnyMessageType, askTyped, handlerOf, type MessageHandler, typeOf } from './message-type.js'
 import type {
   Handler,
   MessageStream,
@@ -14,9 +21,8 @@ import type {
   StreamHandler,
   StreamOptions,
 } from './messaging.js'
-import type { PeerLink } from './peer-link.js'
+import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
-import type { TopicTable } from './topics.js'
 
 /** What each overload of the public types is: they say which values go with which topic. */
 export type AnyTopic = string | AnyMessageType

@@ -33,16 +33,16 @@ import type {
   TransportIdentity,
   TransportKind,
 } from '../transport/transport.js'
-import { Callees } from './callees.js'
 import { readMessaging } from './check-options.js'
+import type { Interceptor } from './dispatch/interceptors.js'
 import type { MessagingEndpoint, MessagingEvent } from './endpoint.js'
-import type { Interceptor } from './interceptors.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import { LiveEndpoint } from './live-endpoint.js'
 import type { Messaging, Sender } from './messaging.js'
 import { Messenger } from './messenger.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
-import type { PeerLink } from './peer-link.js'
+import { Callees } from './peers/dial-on-demand.js'
+import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 
 export interface MessageTransportOptions {

@@ -1,7 +1,7 @@
 /** When requests begin to wait, and how many of them a turn takes. */
 
 import { describe, expect, it } from 'vitest'
-import { Backlog } from '../../src/messaging/backlog.js'
+import { Backlog } from '../../src/messaging/requests/backlog.js'
 
 function paced() {
   const time = { nowMs: 1000, idleMs: 500 }

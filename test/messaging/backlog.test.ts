@@ -1,7 +1,7 @@
 /** Requests for handlers that are slower than they come: what waits is read, so that what is given up is known. */
 import { describe, expect, it } from 'vitest'
-import { Backlog, type WaitingRequest } from '../../src/messaging/backlog.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
+import { Backlog, type WaitingRequest } from '../../src/messaging/requests/backlog.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, bytesOf, eventsOf, textOf } from './endpoint-world.js'
 

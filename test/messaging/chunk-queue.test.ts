@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { ChunkQueue } from '../../src/messaging/chunk-queue.js'
+import { ChunkQueue } from '../../src/messaging/streams/chunk-queue.js'
 import { pattern } from './endpoint-world.js'
 
 const size = fc.oneof(fc.integer({ min: 1, max: 20 }), fc.constantFrom(4095, 4096, 4097), fc.nat(9000))

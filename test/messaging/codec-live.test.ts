@@ -1,8 +1,8 @@
 /** Codecs over two real ends, with lent memory overwritten as soon as its loan ends. */
 import { afterEach, expect, test } from 'vitest'
-import { CodecError } from '../../src/messaging/codec.js'
-import { jsonCodec } from '../../src/messaging/codec-json.js'
-import { withCodec } from '../../src/messaging/codec-messaging.js'
+import { CodecError } from '../../src/messaging/codecs/codec.js'
+import { withCodec } from '../../src/messaging/codecs/codec-messaging.js'
+import { jsonCodec } from '../../src/messaging/codecs/json.js'
 import { createTransport, type MessageTransport } from '../../src/messaging/standalone.js'
 import { all, errorOf, stream } from './codec-support.js'
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { Codec } from '../../src/messaging/codec.js'
-import { jsonCodec } from '../../src/messaging/codec-json.js'
-import { withCodec } from '../../src/messaging/codec-messaging.js'
-import { decodeStream, encodeStream } from '../../src/messaging/codec-stream.js'
+import type { Codec } from '../../src/messaging/codecs/codec.js'
+import { withCodec } from '../../src/messaging/codecs/codec-messaging.js'
+import { jsonCodec } from '../../src/messaging/codecs/json.js'
+import { decodeStream, encodeStream } from '../../src/messaging/codecs/value-stream.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { all, errorOf, Loopback, stream } from './codec-support.js'
 

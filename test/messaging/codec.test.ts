@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Codec, CodecError } from '../../src/messaging/codec.js'
-import { jsonCodec } from '../../src/messaging/codec-json.js'
-import { withCodec } from '../../src/messaging/codec-messaging.js'
+import { type Codec, CodecError } from '../../src/messaging/codecs/codec.js'
+import { withCodec } from '../../src/messaging/codecs/codec-messaging.js'
+import { jsonCodec } from '../../src/messaging/codecs/json.js'
 import { errorOf, Loopback } from './codec-support.js'
 
 interface Order {

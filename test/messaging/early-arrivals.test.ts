@@ -1,7 +1,7 @@
 /** What comes before the program of a new member has said what it handles. */
 import { describe, expect, it } from 'vitest'
+import { TopicTable } from '../../src/messaging/dispatch/topics.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { TopicTable } from '../../src/messaging/topics.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, bytesOf, type EndpointNode, eventsOf, textOf } from './endpoint-world.js'
 

@@ -1,9 +1,10 @@
 /** Messaging endpoints on simulated nodes, see `LaneWorld`. */
+
+import type { TopicTable } from '../../src/messaging/dispatch/topics.js'
 import { MessagingEndpoint, type MessagingEvent } from '../../src/messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
-import type { PeerLink } from '../../src/messaging/peer-link.js'
-import type { TopicTable } from '../../src/messaging/topics.js'
+import type { PeerLink } from '../../src/messaging/peers/peer-link.js'
 import type { EventLoop } from '../../src/time/clock.js'
 import type { FakeNode, LaneWorld } from '../transport/data/lane-world.js'
 

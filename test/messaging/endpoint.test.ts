@@ -1,10 +1,10 @@
 /** What is asked of all peers together, and of a node that leaves. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest'
+import { TopicTable, UNIT_TOPIC } from '../../src/messaging/dispatch/topics.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { LiveEndpoint } from '../../src/messaging/live-endpoint.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
-import { TopicTable, UNIT_TOPIC } from '../../src/messaging/topics.js'
 import { DataKind, encodePatience } from '../../src/wire/data-frame.js'
 import { LaneWorld, turn } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode, OPTIONS } from './endpoint-world.js'

@@ -1,8 +1,8 @@
 /** A process that is late itself does not blame its peers for that, and a process among slow ones makes nobody more work. */
 import { expect, it } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
-import { Detours } from '../../src/messaging/detours/detours.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
+import { Detours } from '../../src/messaging/relay/relayed-peers.js'
 import type { Logger } from '../../src/options/types.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode, eventsOf, pattern, textOf } from './endpoint-world.js'

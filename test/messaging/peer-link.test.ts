@@ -1,11 +1,11 @@
 /** What waits for one peer, and how it is let go of. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest'
-import { DeadLetterBox } from '../../src/messaging/dead-letters.js'
 import { peerText } from '../../src/messaging/failures.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { Messenger } from '../../src/messaging/messenger.js'
 import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
+import { DeadLetterBox } from '../../src/messaging/peers/dead-letters.js'
 import { DATA_OVERHEAD_BYTES, DataKind, FailureCode } from '../../src/wire/data-frame.js'
 import { LaneWorld, turn } from '../transport/data/lane-world.js'
 import { addEndpoint, type EndpointNode } from './endpoint-world.js'

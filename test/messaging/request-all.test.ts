@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { type Answers, type Cluster, type MessageContext, manual, message, text } from '../../src/index.js'
-import { pack, packReplies, unpack, unpackReplies } from '../../src/messaging/everybody/words.js'
-import { ASK_TOPIC, type TopicTable } from '../../src/messaging/topics.js'
+import { pack, packReplies, unpack, unpackReplies } from '../../src/messaging/broadcast/protocol.js'
+import { ASK_TOPIC, type TopicTable } from '../../src/messaging/dispatch/topics.js'
 import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/subpaths/testing.js'
 
 const COUNT = 10

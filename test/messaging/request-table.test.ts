@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MessagingEndpoint } from '../../src/messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { type PendingRequest, RequestTable } from '../../src/messaging/request-table.js'
+import { type PendingRequest, RequestTable } from '../../src/messaging/requests/request-table.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { OPTIONS } from './endpoint-world.js'
 

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { formatAddress } from '../../src/core/model/address.js'
 import { copyBytes } from '../../src/messaging/messaging.js'
-import { requestChannel } from '../../src/messaging/request-tracing.js'
+import { requestChannel } from '../../src/messaging/requests/request-tracing.js'
 import {
   createTransport,
   type MessageTransport,

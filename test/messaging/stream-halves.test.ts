@@ -2,8 +2,8 @@
 
 import { describe, expect, it, vi } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { IncomingHalf } from '../../src/messaging/stream-incoming.js'
-import { OutgoingHalf } from '../../src/messaging/stream-outgoing.js'
+import { IncomingHalf } from '../../src/messaging/streams/incoming.js'
+import { OutgoingHalf } from '../../src/messaging/streams/outgoing.js'
 import { turn } from '../transport/data/lane-world.js'
 import { addEndpoint, bytesOf } from './endpoint-world.js'
 import { collect, failure, handle, pair, Source, source } from './stream-support.js'

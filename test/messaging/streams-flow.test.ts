@@ -1,8 +1,8 @@
 /** How much streams may have under way, and what becomes of peers that do not keep to it. */
 import { describe, expect, it } from 'vitest'
-import { JOINED_BYTES } from '../../src/messaging/chunk-queue.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { MessageStream } from '../../src/messaging/messaging.js'
+import { JOINED_BYTES } from '../../src/messaging/streams/chunk-queue.js'
 import { DATA_LIMITS } from '../../src/transport/limits.js'
 import { DataFlag, DataKind, FailureCode } from '../../src/wire/data-frame.js'
 import { LaneWorld } from '../transport/data/lane-world.js'

@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import type { PeerLink } from '../../src/messaging/peer-link.js'
+import type { PeerLink } from '../../src/messaging/peers/peer-link.js'
 import { CHUNK_HEAD_BYTES, DataFlag, DataKind, writeChunkHead } from '../../src/wire/data-frame.js'
 import { addEndpoint } from './endpoint-world.js'
 import { pair } from './stream-support.js'

@@ -4,12 +4,16 @@ import * as v from 'valibot'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { z } from 'zod'
 import { json, text } from '../../src/messaging/bytes.js'
-import type { Codec } from '../../src/messaging/codec.js'
-import { jsonCodec } from '../../src/messaging/codec-json.js'
-import { decodeIssues, encodeIssues, InvalidMessageError } from '../../src/messaging/invalid-message.js'
+import type { Codec } from '../../src/messaging/codecs/codec.js'
+import {
+  decodeIssues,
+  encodeIssues,
+  InvalidMessageError,
+} from '../../src/messaging/codecs/invalid-message.js'
+import { jsonCodec } from '../../src/messaging/codecs/json.js'
+import { message } from '../../src/messaging/codecs/message-type.js'
+import type { Shape } from '../../src/messaging/codecs/shape.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { message } from '../../src/messaging/message-type.js'
-import type { Shape } from '../../src/messaging/shape.js'
 import { Nodes } from '../cluster/support.js'
 import { errorOf } from './codec-support.js'
 import { ends, gate, nextEvent, WAYS } from './live-ends.js'

@@ -1,6 +1,6 @@
 /** A member as one router sees it: whom it may choose, and what it has learned of it by sending. */
 import type { Member } from '../../core/model/model.js'
-import { DISTANCE, type Distance } from '../reach.js'
+import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import { hashText } from './hash.js'
 
 export class Routee {

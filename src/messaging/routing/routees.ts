@@ -5,7 +5,7 @@
  */
 import { formatAddress, type Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
-import { DISTANCE, nearestOf, type Reach } from '../reach.js'
+import { DISTANCE, nearestOf, type Reach } from '../peers/local-reachability.js'
 import { ROUTING_LIMITS } from './limits.js'
 import { Routee } from './routee.js'
 

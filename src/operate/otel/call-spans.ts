@@ -9,7 +9,7 @@ import {
   trace,
 } from '@opentelemetry/api'
 import { isThenable } from '../../messaging/bytes.js'
-import { type Call, FOR_NEW_NODES, type Interceptor } from '../../messaging/interceptors.js'
+import { type Call, FOR_NEW_NODES, type Interceptor } from '../../messaging/dispatch/interceptors.js'
 import type { Conventions } from './conventions.js'
 import { OpenSpans } from './open-spans.js'
 import { headersOf } from './trace-headers.js'

@@ -1,9 +1,9 @@
 /** Hands the messages of one session to their handlers, one after another, and says how far it has come. */
 
 import { isThenable } from '../../messaging/bytes.js'
+import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
 import { NotTaken } from '../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../messaging/headers.js'
-import { refusedIssues } from '../../messaging/invalid-message.js'
 import type { BorrowedBytes, MessageContext, Sender } from '../../messaging/messaging.js'
 import { ViewMaker } from '../../messaging/view-maker.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'

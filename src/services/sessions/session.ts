@@ -1,9 +1,14 @@
 /** A session as its user holds it: messages go into an outbox, and the machine sees to the rest. */
 import { SkeinError } from '../../errors.js'
 import { bytesFor, type Payload } from '../../messaging/bytes.js'
-import { type AnyMessageType, type Fixed, type Sendable, typeOf } from '../../messaging/message-type.js'
+import {
+  type AnyMessageType,
+  type Fixed,
+  type Sendable,
+  typeOf,
+} from '../../messaging/codecs/message-type.js'
+import { checkTopic } from '../../messaging/dispatch/topics.js'
 import type { Sender } from '../../messaging/messaging.js'
-import { checkTopic } from '../../messaging/topics.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Deadline } from '../../time/deadlines.js'
 import { copiedError, endedError } from './end-errors.js'

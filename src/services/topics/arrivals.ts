@@ -1,7 +1,7 @@
 /** The values of one subscriber, read from their bytes in the order in which they came. */
 import { SkeinError } from '../../errors.js'
-import { refusedInput } from '../../messaging/invalid-message.js'
-import type { Coding, Refuse } from '../../messaging/shape.js'
+import { refusedInput } from '../../messaging/codecs/invalid-message.js'
+import type { Coding, Refuse } from '../../messaging/codecs/shape.js'
 import { TOOLS_LIMITS } from './limits.js'
 
 export class ArrivingValues {

@@ -1,7 +1,7 @@
 /** Topics, the registry and messages to units of one node. Each is made when it is first asked for: who does not use it pays nothing. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { AnyMessageType } from '../../messaging/message-type.js'
-import type { Shape } from '../../messaging/shape.js'
+import type { AnyMessageType } from '../../messaging/codecs/message-type.js'
+import type { Shape } from '../../messaging/codecs/shape.js'
 import type { Directory } from '../directory/directory.js'
 import { type Unit, UnitMessages } from '../units/delivery/unit-proxy.js'
 import { type ServiceRegistry, Services } from './registry.js'

@@ -1,8 +1,9 @@
 /** What this node subscribes to, and what comes for it: handed out here, each subscriber by itself. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
+import { refusedIssues } from '../../messaging/codecs/invalid-message.js'
+import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { NotTaken } from '../../messaging/failures.js'
-import { refusedIssues } from '../../messaging/invalid-message.js'
 import type {
   BorrowedBytes,
   DeadLetter,
@@ -10,7 +11,6 @@ import type {
   MessageContext,
   Sender,
 } from '../../messaging/messaging.js'
-import { PUBLISHED_TOPIC } from '../../messaging/topics.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { TOOLS_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'

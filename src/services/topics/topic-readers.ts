@@ -1,9 +1,9 @@
 /** The loops over topics on one node: each is a subscriber that keeps what comes, until it is read. */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../errors.js'
+import type { Coding } from '../../messaging/codecs/shape.js'
 import { NotTaken } from '../../messaging/failures.js'
 import { copyBytes } from '../../messaging/messaging.js'
-import type { Coding } from '../../messaging/shape.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { ArrivingValues } from './arrivals.js'
 import type { TopicContext, TopicHandler } from './subscribers.js'

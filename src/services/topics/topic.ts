@@ -1,10 +1,10 @@
 /** A topic as its users hold it. */
 import type { Member } from '../../core/model/model.js'
 import type { Payload } from '../../messaging/bytes.js'
+import type { MessageType } from '../../messaging/codecs/message-type.js'
+import type { Shape } from '../../messaging/codecs/shape.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
-import type { MessageType } from '../../messaging/message-type.js'
 import type { ListenOptions, Registration } from '../../messaging/registration.js'
-import type { Shape } from '../../messaging/shape.js'
 import type { TopicHandler } from './subscribers.js'
 
 /** How `publish` sends. */

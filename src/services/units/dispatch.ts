@@ -1,6 +1,6 @@
 /** The one `handle` of a unit or entity, made of a handler for each `message()` type. */
 import { isBytes } from '../../messaging/bytes.js'
-import { refusedInput } from '../../messaging/invalid-message.js'
+import { refusedInput } from '../../messaging/codecs/invalid-message.js'
 import {
   answerOf,
   type Fixed,
@@ -8,8 +8,8 @@ import {
   type MessageType,
   typeOf,
   withInput,
-} from '../../messaging/message-type.js'
-import { UNIT_TOPIC } from '../../messaging/topics.js'
+} from '../../messaging/codecs/message-type.js'
+import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { callable } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { readTyped } from './delivery/protocol.js'

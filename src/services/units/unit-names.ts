@@ -1,5 +1,5 @@
 /** Units and entities as people read them: in errors, and in events. */
-import { UNIT_TOPIC } from '../../messaging/topics.js'
+import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { SHARD_SIGN } from './allocation/offer.js'
 
 /** Whom a message is for. */

@@ -12,7 +12,7 @@ import {
   manual,
   text,
 } from '../../../src/index.js'
-import { pack } from '../../../src/messaging/everybody/words.js'
+import { pack } from '../../../src/messaging/broadcast/protocol.js'
 import { memoryNetwork } from '../../../src/subpaths/testing.js'
 import { Authority } from '../../transport/tls-certificates.js'
 

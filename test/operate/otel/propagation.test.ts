@@ -4,7 +4,7 @@ import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-ho
 import { CompositePropagator, W3CBaggagePropagator, W3CTraceContextPropagator } from '@opentelemetry/core'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest'
 import { text } from '../../../src/messaging/bytes.js'
-import { FOR_NEW_NODES } from '../../../src/messaging/interceptors.js'
+import { FOR_NEW_NODES } from '../../../src/messaging/dispatch/interceptors.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { type Traced, traceClusters } from '../../../src/operate/otel/index.js'
 import { Deferred } from '../../../src/time/deferred.js'

@@ -4,8 +4,8 @@ import { vi } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { ServiceRuntime } from '../../../src/cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../../src/core/model/model.js'
+import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
 import type { BorrowedBytes, Handler, MessageContext } from '../../../src/messaging/messaging.js'
-import { TopicTable } from '../../../src/messaging/topics.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 
 export const uidOf = (number: number): string => number.toString(16).padStart(16, '0')

@@ -1,7 +1,7 @@
 /** Locks and elections on whole nodes, in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, type Lock, manual, type Tenure } from '../../../src/index.js'
-import type { TopicTable } from '../../../src/messaging/topics.js'
+import type { TopicTable } from '../../../src/messaging/dispatch/topics.js'
 import { type TestCluster, testCluster } from '../../../src/subpaths/testing.js'
 import { createRandom } from '../../../src/time/random.js'
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { z } from 'zod'
 import { text } from '../../../src/messaging/bytes.js'
-import { message } from '../../../src/messaging/message-type.js'
+import { message } from '../../../src/messaging/codecs/message-type.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import { ToolNodes } from '../topics/support.js'
 

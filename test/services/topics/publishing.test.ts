@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from 'vitest'
 import type { Member } from '../../../src/core/model/model.js'
 import { SkeinError } from '../../../src/errors.js'
-import { PUBLISHED_TOPIC } from '../../../src/messaging/topics.js'
+import { PUBLISHED_TOPIC } from '../../../src/messaging/dispatch/topics.js'
 import { framed } from '../../../src/services/topics/framed.js'
 import { type TopicAudience, topicHead } from '../../../src/services/topics/topic-frame.js'
 import { memberOf, throwing } from '../directory/staged-node.js'

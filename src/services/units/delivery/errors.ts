@@ -1,8 +1,8 @@
 /** What becomes of a message to a unit that nobody answers, as errors. */
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.js'
+import { InvalidMessageError } from '../../../messaging/codecs/invalid-message.js'
+import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { CutOffError, UnsentError } from '../../../messaging/failures.js'
-import { InvalidMessageError } from '../../../messaging/invalid-message.js'
-import { UNIT_TOPIC } from '../../../messaging/topics.js'
 import { TOOLS_LIMITS } from '../../topics/limits.js'
 import { STARTING } from '../lifecycle/errors.js'
 import { type Addressee, textOfAddressee } from '../unit-names.js'

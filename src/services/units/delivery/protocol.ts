@@ -1,8 +1,8 @@
 /** What is said to whoever runs a unit, and of what did not reach it. */
 import { type Address, NO_UID, type Uid } from '../../../core/model/address.js'
 import { isSkeinError, type SkeinErrorCode } from '../../../errors.js'
+import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import type { DeadLetter, DeadLetterReason } from '../../../messaging/messaging.js'
-import { UNIT_TOPIC } from '../../../messaging/topics.js'
 import { WORK_LIMITS } from '../limits.js'
 import { type Addressee, topicOf } from '../unit-names.js'
 

@@ -4,15 +4,15 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../core/model/address.js'
 import { isSkeinError } from '../../../errors.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
-import { about } from '../../../messaging/failures.js'
-import { checkHeaders, encodeHeaders, type MessageHeaders } from '../../../messaging/headers.js'
 import {
   type AnyMessageType,
   askTyped,
   type Fixed,
   type Sendable,
   typeOf,
-} from '../../../messaging/message-type.js'
+} from '../../../messaging/codecs/message-type.js'
+import { about } from '../../../messaging/failures.js'
+import { checkHeaders, encodeHeaders, type MessageHeaders } from '../../../messaging/headers.js'
 import type { Sender } from '../../../messaging/messaging.js'
 import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { timeoutCheck } from '../../../messaging/routing/router-options.js'

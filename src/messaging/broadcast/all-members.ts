@@ -1,0 +1,169 @@
+/** Asks all members at once; on a member it also answers, and passes on, what others ask of all. */
+import type { Uid } from '../../core/model/address.js'
+import { CORE_LIMITS } from '../../core/model/limits.js'
+import type { Member } from '../../core/model/model.js'
+import { abortSignal, callable, flag, integer, text } from '../../options/checks.js'
+import { spellingOf } from '../../options/spelling.js'
+import { bytesFor, type Payload } from '../bytes.js'
+import { readAnswer, typeOf } from '../codecs/message-type.js'
+import { callOf } from '../dispatch/interceptors.js'
+import { ASK_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
+import { encodeHeaders, type MessageHeaders } from '../headers.js'
+import type { Handler } from '../messaging.js'
+import type { AnyTopic } from '../messenger.js'
+import { type RequestTrace, requestChannel } from '../requests/request-tracing.js'
+import type { Answers, RequestAllOptions } from './answers.js'
+import { Gathering } from './collector.js'
+import { Delegate } from './delegate.js'
+import { type Asked, Delegation, Numbering } from './delegation.js'
+import { ASKING_LIMITS } from './limits.js'
+import { type AskingPorts, linkTo, memberOf } from './ports.js'
+import { unpack } from './protocol.js'
+import { Respondent } from './responder.js'
+
+const checkNames = spellingOf<RequestAllOptions>({
+  role: true,
+  zone: true,
+  where: true,
+  includeSelf: true,
+  timeoutMs: true,
+  signal: true,
+  headers: true,
+  directMax: true,
+})
+
+export class AllMembers {
+  private readonly gatherings = new Set<Gathering<unknown>>()
+  private readonly numbering = new Numbering()
+  private readonly respondent: Respondent
+  private readonly delegate: Delegate
+  private readonly takeBack: (() => void) | undefined
+
+  /** Whoever is no member asks each member itself: none speaks for a stranger. */
+  constructor(
+    private readonly ports: AskingPorts,
+    private readonly isMember: boolean,
+  ) {
+    this.respondent = new Respondent(ports)
+    this.delegate = new Delegate(ports)
+    this.takeBack = isMember ? ports.endpoint.topics.handle(ASK_TOPIC, this.hear) : undefined
+  }
+
+  /** The topics outlive an incarnation. */
+  close(): void {
+    this.takeBack?.()
+  }
+
+  /** This node is no member any more: handlers are told that nobody waits for them. */
+  stop(): void {
+    this.respondent.close()
+  }
+
+  onUnreachable(members: readonly Member[]): void {
+    for (const gathering of [...this.gatherings]) for (const { uid } of members) gathering.giveUp(uid)
+  }
+
+  /** It is no member any more. */
+  forget(uid: Uid): void {
+    this.numbering.earlier.delete(uid)
+    this.respondent.forget(uid)
+    this.delegate.forget(uid)
+  }
+
+  /** Throws for what nobody could be asked; then nobody was. */
+  ask(given: AnyTopic, value: unknown, options: RequestAllOptions): Answers<unknown> {
+    const { endpoint } = this.ports
+    const type = typeof given === 'string' ? undefined : typeOf(given)
+    const topic = type?.topic ?? (given as string)
+    const bytes = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
+    checkNames(options)
+    const { headers, signal, directMax = ASKING_LIMITS.directMax } = options
+    encodeHeaders(headers)
+    integer(0, CORE_LIMITS.membersMax)(directMax, 'directMax')
+    const timeoutMs = endpoint.timeoutOf(options.timeoutMs)
+    const members = this.meant(options)
+    const controller = new AbortController()
+    const gathering = new Gathering<unknown>(members, {
+      topic,
+      signal: signal === undefined ? undefined : abortSignal(signal, 'signal'),
+      isStalled: (uid) => memberOf(this.ports, uid)?.reachability === 'stalled',
+      ended: () => {
+        this.gatherings.delete(gathering)
+        controller.abort(null)
+      },
+    })
+    const untilMs = endpoint.plane.nowMs() + timeoutMs
+    const asked = { topic, bytes, untilMs, signal: controller.signal }
+    const delegation = members.length > directMax ? this.delegationOf(asked, members.length) : undefined
+    const direct = { timeoutMs, headers, signal: controller.signal }
+    this.gatherings.add(gathering)
+    gathering.begin(async (member) => {
+      const answer = await (delegation !== undefined && this.mayDelegate(member.uid)
+        ? this.askByDelegate(delegation, member, asked, headers)
+        : linkTo(this.ports, member).request(topic, bytes, direct))
+      return type === undefined ? answer : readAnswer(type, answer)
+    })
+    return gathering
+  }
+
+  private meant({ role, zone, where, includeSelf = true }: RequestAllOptions): readonly Member[] {
+    if (role !== undefined) text(CORE_LIMITS.roleBytesMax)(role, 'role')
+    if (zone !== undefined) text(CORE_LIMITS.siteNameBytesMax)(zone, 'zone')
+    if (where !== undefined) callable()(where, 'where')
+    const left = flag(includeSelf, 'includeSelf') ? undefined : this.ports.endpoint.self?.uid
+    return this.ports.state().members.filter((member) => {
+      if ((member.status !== 'up' && member.status !== 'weaklyUp') || member.uid === left) return false
+      if (zone !== undefined && member.zone !== zone) return false
+      return (role === undefined || member.roles.includes(role)) && (where === undefined || where(member))
+    })
+  }
+
+  /** Undefined where this question cannot go by way of others. */
+  private delegationOf(asked: Asked, count: number): Delegation | undefined {
+    const { relay, messageBytesMax } = this.ports.endpoint.options
+    const fits = asked.bytes.length <= messageBytesMax / 2
+    if (!this.isMember || !relay || !fits || asked.topic.startsWith(RESERVED_TOPICS)) return undefined
+    return new Delegation(this.ports, this.numbering, { ...asked, bytes: new Uint8Array(asked.bytes) }, count)
+  }
+
+  private mayDelegate(uid: Uid): boolean {
+    if (uid === this.ports.endpoint.self?.uid || this.numbering.earlier.has(uid)) return false
+    return this.ports.state().quarantined.every((node) => node.uid !== uid)
+  }
+
+  /** Interceptors and tracers see a request to this member, as if it went there directly. */
+  private async askByDelegate(
+    delegation: Delegation,
+    member: Member,
+    { topic, bytes }: Asked,
+    given: MessageHeaders | undefined,
+  ): Promise<Uint8Array> {
+    const { self, topics } = this.ports.endpoint
+    const to = { uid: member.uid, nodeId: member.nodeId, address: member.address }
+    const ask = (headers: MessageHeaders | undefined) => {
+      if (!requestChannel.hasSubscribers) return delegation.ask(member, headers)
+      const trace: RequestTrace = { from: self!, to, topic, headers }
+      return requestChannel.tracePromise(() => delegation.ask(member, trace.headers), trace)
+    }
+    if (!topics.interceptors.isOn) return ask(given)
+    const call = callOf('out', 'request', topic, to, given)
+    return bytesFor(topic, await topics.interceptors.request(call, bytes, () => ask(call.headers)))
+  }
+
+  private readonly hear: Handler = (whole, context) => {
+    const { head, bytes } = unpack(whole)
+    const { from } = context
+    switch (head.kind) {
+      case 'question':
+        return this.respondent.answer(head, bytes, context)
+      case 'cancel':
+        return this.respondent.cancel(head.asker, head.number, from)
+      case 'pass':
+        return this.delegate.pass(from.uid, head, bytes)
+      case 'more':
+        return this.delegate.more(from.uid, head.id)
+      case 'end':
+        return this.delegate.end(from.uid, head.id)
+    }
+  }
+}

@@ -1,0 +1,150 @@
+/** Asks a group of members for another one, and keeps their replies until that one fetches them: it gets no more at once than it asks for. */
+import type { Uid } from '../../core/model/address.js'
+import { Deadline } from '../../time/deadlines.js'
+import { ASK_TOPIC } from '../dispatch/topics.js'
+import { NotTaken } from '../failures.js'
+import type { PeerLink } from '../peers/peer-link.js'
+import { ASKING_LIMITS as LIMITS } from './limits.js'
+import { type AskingPorts, memberOf } from './ports.js'
+import { type Head, type Pass, type PlacedReply, pack, packReplies, REPLY, reply } from './protocol.js'
+
+/** What only spares the other end some work, which else ends by its deadline. A request, since a message that is lost is a dead letter. */
+export function tell(link: PeerLink, head: Head): void {
+  link.request(ASK_TOPIC, pack(head)).catch(() => {})
+}
+
+export class Delegate {
+  private readonly groups = new Map<string, Group>()
+
+  constructor(private readonly ports: AskingPorts) {}
+
+  /** `bytes` are lent. Throws `NotTaken`; then nobody was asked. */
+  pass(asker: Uid, pass: Pass, bytes: Uint8Array): Promise<Uint8Array> {
+    const { options, isParting } = this.ports.endpoint
+    const key = `${asker} ${pass.id}`
+    const hasRoom = this.groups.size < LIMITS.groupsMax && !this.groups.has(key)
+    if (!options.relay || isParting || !hasRoom || memberOf(this.ports, asker) === undefined)
+      throw new NotTaken()
+    const group = new Group(this.ports, asker, pass, () => this.groups.delete(key))
+    this.groups.set(key, group)
+    group.ask(bytes)
+    return group.fetch()
+  }
+
+  more(asker: Uid, id: number): Promise<Uint8Array> {
+    const group = this.groups.get(`${asker} ${id}`)
+    // A node that leaves does not stay for the handlers of others.
+    if (group === undefined || this.ports.endpoint.isParting) throw new NotTaken()
+    return group.fetch()
+  }
+
+  end(asker: Uid, id: number): void {
+    this.groups.get(`${asker} ${id}`)?.cancel()
+  }
+
+  /** It is no member any more. */
+  forget(asker: Uid): void {
+    for (const group of [...this.groups.values()]) if (group.asker === asker) group.cancel()
+  }
+}
+
+class Group {
+  private readonly replies: PlacedReply[] = []
+  /** Those that have not replied, by their place. */
+  private readonly awaited = new Map<number, PeerLink>()
+  private readonly controller = new AbortController()
+  private readonly expiry = new Deadline(() => this.end())
+  private readonly due = new Deadline(() => this.deliver())
+  private fetching: ((replies: Uint8Array) => void) | undefined
+
+  constructor(
+    private readonly ports: AskingPorts,
+    readonly asker: Uid,
+    private readonly pass: Pass,
+    private readonly ended: () => void,
+  ) {}
+
+  ask(bytes: Uint8Array): void {
+    const { asker, ports } = this
+    const { to, topic, timeoutMs, floor, headers } = this.pass
+    const { plane } = ports.endpoint
+    const options = { timeoutMs, signal: this.controller.signal }
+    plane.set(this.expiry, plane.nowMs() + timeoutMs)
+    for (const [place, [uid, number, at]] of to.entries()) {
+      const member = memberOf(ports, uid)
+      const link = member && plane.ensureIfRoom(uid, member.address, member.nodeId)?.client
+      if (link === undefined) {
+        this.replies.push([place, reply(REPLY.askYourself)])
+        continue
+      }
+      this.awaited.set(place, link)
+      const question = {
+        kind: 'question',
+        asker,
+        number,
+        topic,
+        timeoutMs,
+        floor,
+        headers: headers[at]!,
+      } as const
+      link.request(ASK_TOPIC, pack(question, bytes), options).then(
+        (bytes) => this.take(place, bytes),
+        () => this.take(place, reply(REPLY.askYourself)),
+      )
+    }
+  }
+
+  fetch(): Promise<Uint8Array> {
+    this.fetching?.(packReplies([]))
+    return new Promise((resolve) => {
+      this.fetching = resolve
+      if (this.replies.length > 0) this.deliver()
+      else this.deliverWithin(LIMITS.holdMs)
+    })
+  }
+
+  cancel(): void {
+    const { asker, pass } = this
+    for (const [place, link] of this.awaited)
+      tell(link, { kind: 'cancel', asker, number: pass.to[place]![1] })
+    this.end()
+  }
+
+  private take(place: number, bytes: Uint8Array): void {
+    if (!this.awaited.delete(place)) return
+    this.replies.push([place, bytes])
+    if (this.fetching === undefined) return
+    if (this.awaited.size === 0) this.deliver()
+    else this.deliverWithin(LIMITS.gatherMs)
+  }
+
+  private deliverWithin(ms: number): void {
+    const { plane } = this.ports.endpoint
+    const atMs = plane.nowMs() + ms
+    if (atMs < this.due.atMs) plane.set(this.due, atMs)
+  }
+
+  private deliver(): void {
+    this.ports.endpoint.plane.clear(this.due)
+    let bytes = 0
+    const fits = this.replies.findIndex(([, { length }]) => {
+      bytes += length
+      return bytes > LIMITS.batchBytesMax
+    })
+    const batch = this.replies.splice(0, fits < 0 ? this.replies.length : Math.max(1, fits))
+    this.fetching?.(packReplies(batch))
+    this.fetching = undefined
+    if (this.awaited.size === 0 && this.replies.length === 0) this.end()
+  }
+
+  private end(): void {
+    const { plane } = this.ports.endpoint
+    plane.clear(this.expiry)
+    plane.clear(this.due)
+    this.fetching?.(packReplies([]))
+    this.fetching = undefined
+    if (this.awaited.size > 0) this.controller.abort()
+    this.awaited.clear()
+    this.ended()
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * Answers questions that may come by way of delegates. Where a delegate fails, the same question comes again by another way: so each is
+ * remembered with its reply, and its handler is called once.
+ */
+import type { Uid } from '../../core/model/address.js'
+import { Deadline } from '../../time/deadlines.js'
+import { FailureCode } from '../../wire/data-frame.js'
+import { bytesFor, isThenable, type Payload } from '../bytes.js'
+import { InboundContext } from '../dispatch/message-context.js'
+import { RESERVED_TOPICS } from '../dispatch/topics.js'
+import { failureBody, failureText } from '../failures.js'
+import { decodeHeaders } from '../headers.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+import type { BorrowedBytes, MessageContext, Sender } from '../messaging.js'
+import { ASKING_LIMITS as LIMITS } from './limits.js'
+import { type AskingPorts, memberOf } from './ports.js'
+import { NO_BYTES, type Question, REPLY, reply } from './protocol.js'
+
+interface Asker {
+  /** What comes with a lower number is late: it is not handled. */
+  floor: number
+  readonly questions: Map<number, Remembered>
+}
+
+interface Remembered {
+  readonly asker: Asker
+  readonly number: number
+  readonly context: InboundContext
+  readonly deadline: Deadline
+  /** A promise while its handler runs; undefined once the reply is given up. */
+  reply: Uint8Array | Promise<Uint8Array> | undefined
+}
+
+const failed = (code: FailureCode, why: string) => reply(REPLY.failed, failureBody(code, why))
+
+export class Respondent {
+  private readonly askers = new Map<Uid, Asker>()
+  /** The oldest first. */
+  private readonly remembered = new Set<Remembered>()
+  private rememberedBytes = 0
+  private handling = 0
+
+  constructor(private readonly ports: AskingPorts) {}
+
+  /** `bytes` are lent. */
+  answer(question: Question, bytes: Uint8Array, carrier: MessageContext): Uint8Array | Promise<Uint8Array> {
+    const from = this.senderOf(question, carrier.from)
+    if (from === undefined) return reply(REPLY.askYourself)
+    const asker = this.askerOf(from.uid)
+    this.raiseFloor(asker, question.floor)
+    const known = asker.questions.get(question.number)
+    if (known?.reply !== undefined) return known.reply
+    if (known !== undefined || question.number < asker.floor)
+      return failed(FailureCode.remoteError, 'it may have been handled, but the answer was lost on its way')
+    const { plane } = this.ports.endpoint
+    const untilMs = plane.nowMs() + question.timeoutMs
+    const headers = decodeHeaders(Buffer.from(question.headers))
+    const context = new InboundContext(from, question.topic, carrier.lane, true, headers, untilMs)
+    const deadline = new Deadline(() => this.giveUp(one))
+    const one: Remembered = { asker, number: question.number, context, deadline, reply: undefined }
+    this.remember(one)
+    plane.set(deadline, untilMs)
+    return this.keep(one, this.handle(bytes, context))
+  }
+
+  cancel(asker: Uid, number: number, from: Sender): void {
+    const one = this.askers.get(asker)?.questions.get(number)
+    if (one !== undefined && this.senderOf({ asker }, from) !== undefined) this.giveUp(one)
+  }
+
+  /** It is no member any more. */
+  forget(uid: Uid): void {
+    for (const one of this.askers.get(uid)?.questions.values() ?? []) this.drop(one)
+    this.askers.delete(uid)
+  }
+
+  close(): void {
+    for (const uid of [...this.askers.keys()]) this.forget(uid)
+  }
+
+  /** Only a member may speak for another, and only for a member. */
+  private senderOf({ asker }: Pick<Question, 'asker'>, carrier: Sender): Sender | undefined {
+    if (asker === carrier.uid) return carrier
+    if (!this.ports.endpoint.options.relay || memberOf(this.ports, carrier.uid) === undefined)
+      return undefined
+    const member = memberOf(this.ports, asker)
+    return member && { uid: member.uid, nodeId: member.nodeId, address: member.address }
+  }
+
+  private askerOf(uid: Uid): Asker {
+    const asker = this.askers.get(uid) ?? { floor: 0, questions: new Map() }
+    this.askers.delete(uid)
+    this.askers.set(uid, asker)
+    // No removal tells of the end of those that never were members.
+    if (this.askers.size > LIMITS.rememberedMax) this.forget(this.askers.keys().next().value!)
+    return asker
+  }
+
+  private raiseFloor(asker: Asker, floor: number): void {
+    asker.floor = Math.max(asker.floor, floor)
+    for (const one of asker.questions.values()) {
+      if (one.number >= floor) break
+      this.drop(one)
+    }
+  }
+
+  private remember(one: Remembered): void {
+    one.asker.questions.set(one.number, one)
+    this.remembered.add(one)
+    if (this.remembered.size <= LIMITS.rememberedMax) return
+    // Its handler goes on, and whoever waits for it gets the reply. Only a repetition is refused.
+    const oldest = this.remembered.values().next().value!
+    oldest.asker.floor = Math.max(oldest.asker.floor, oldest.number + 1)
+    if (oldest.reply instanceof Promise) oldest.reply = undefined
+    this.drop(oldest)
+  }
+
+  private handle(bytes: Uint8Array, context: InboundContext): Uint8Array | Promise<Uint8Array> {
+    const { endpoint } = this.ports
+    const { topics } = endpoint
+    const { topic } = context
+    const handler = topic.startsWith(RESERVED_TOPICS)
+      ? undefined
+      : topics.handlerOf(topics.named(topic), bytes.length)
+    if (handler === undefined) return failed(FailureCode.noHandler, '')
+    if (endpoint.isParting) return failed(FailureCode.noHandler, 'it leaves the cluster')
+    if (this.handling >= MESSAGING_LIMITS.inboundRequestsMax)
+      return failed(FailureCode.busy, 'too many requests are being handled')
+    const answered = (answer: Payload | undefined | void) =>
+      reply(REPLY.answered, bytesFor(topic, answer ?? NO_BYTES))
+    const threw = (error: unknown) => failed(endpoint.handlerFailed(error, context), failureText(error))
+    try {
+      const result = handler(bytes as BorrowedBytes, context)
+      if (!isThenable(result)) return answered(result)
+      this.handling += 1
+      return Promise.resolve(result)
+        .then(answered)
+        .catch(threw)
+        .finally(() => {
+          this.handling -= 1
+        })
+    } catch (error) {
+      return threw(error)
+    }
+  }
+
+  private keep(one: Remembered, outcome: Uint8Array | Promise<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+    one.reply = outcome
+    if (outcome instanceof Promise) void outcome.then((late) => one.reply === outcome && this.keep(one, late))
+    else if (this.rememberedBytes + outcome.length > LIMITS.rememberedBytesMax) one.reply = undefined
+    else this.rememberedBytes += outcome.length
+    return outcome
+  }
+
+  /** Its number stays, so that a delegate that wakes up late has it not handled again. */
+  private giveUp(one: Remembered): void {
+    const { reply: kept } = one
+    one.reply = undefined
+    this.ports.endpoint.plane.clear(one.deadline)
+    if (kept instanceof Promise) one.context.abort()
+    else this.rememberedBytes -= kept?.length ?? 0
+  }
+
+  private drop(one: Remembered): void {
+    this.giveUp(one)
+    one.asker.questions.delete(one.number)
+    this.remembered.delete(one)
+  }
+}

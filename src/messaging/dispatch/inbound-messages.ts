@@ -1,0 +1,63 @@
+/** Messages of one peer, for which nobody waits: handed to the handlers of their topics. */
+import type { DataLane } from '../../transport/transport.js'
+import { isThenable } from '../bytes.js'
+import type { MessageHeaders } from '../headers.js'
+import type { BorrowedBytes } from '../messaging.js'
+import type { PeerLink } from '../peers/peer-link.js'
+import { POISON } from '../requests/inbound-requests.js'
+import { InboundContext } from './message-context.js'
+import { RESERVED_TOPICS, type Topic } from './topics.js'
+
+export class InboundMessages {
+  private lastContext: InboundContext | undefined
+  private lastContextOf: Topic | undefined
+
+  constructor(private readonly link: PeerLink) {}
+
+  /** `lent`: the bytes lie in a receive buffer, and go back to it when the handler returns. */
+  onMessage(
+    lane: DataLane,
+    named: Topic | undefined,
+    bytes: Uint8Array,
+    from: number,
+    to: number,
+    lent: boolean,
+    headers: MessageHeaders | undefined,
+  ): void {
+    const { link } = this
+    const { endpoint } = link
+    endpoint.counters.messagesIn += 1
+    const handler =
+      named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
+    if (handler === undefined)
+      return endpoint.notTaken('noHandler', link.sender, named?.name ?? '', to - from)
+    if (endpoint.backlog.isOpen && !named!.name.startsWith(RESERVED_TOPICS)) link.beginWaiting()
+    const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
+    const context =
+      headers === undefined
+        ? this.contextOf(named!, lane)
+        : new InboundContext(link.sender, named!.name, lane, false, headers)
+    try {
+      const result = handler(view, context)
+      if (result !== undefined && isThenable(result)) this.hearOut(result, context, to - from)
+    } catch (error) {
+      endpoint.handlerFailed(error, context)
+    }
+    if (lent && endpoint.options.debugPoison) view.fill(POISON)
+  }
+
+  /** Apart from the above, where a closure would cost every message something. */
+  private hearOut(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
+    Promise.resolve(result).catch((error) => this.link.endpoint.messageFailed(error, context, bytes))
+  }
+
+  /** Of messages there is nothing to tell apart but where they came by: those of one topic share it. */
+  private contextOf(topic: Topic, lane: DataLane): InboundContext {
+    const last = this.lastContext
+    if (last !== undefined && this.lastContextOf === topic && last.lane === lane) return last
+    const context = new InboundContext(this.link.sender, topic.name, lane, false)
+    this.lastContext = context
+    this.lastContextOf = topic
+    return context
+  }
+}

@@ -1,0 +1,53 @@
+/** What goes out to one peer, by way of the interceptors. */
+import { bytesFor, bytesOfText, isBytes, type Payload } from '../bytes.js'
+import type { MessageStream, RequestOptions, SendOptions, StreamOptions } from '../messaging.js'
+import type { PeerLink } from '../peers/peer-link.js'
+import { callOf } from './interceptors.js'
+
+export function interceptSend(
+  link: PeerLink,
+  topic: string,
+  payload: Payload,
+  options: SendOptions | undefined,
+): boolean {
+  const { endpoint } = link
+  const call = callOf('out', 'message', topic, link.sender, options?.headers)
+  return endpoint.topics.interceptors.send(
+    call,
+    bytesFor(topic, payload),
+    (bytes) => link.sendNow(topic, bytes, { ...options, headers: call.headers }),
+    (error) => endpoint.interceptorFailed(error, topic),
+  )
+}
+
+export async function interceptRequest(
+  link: PeerLink,
+  topic: string,
+  payload: Payload,
+  options: RequestOptions | undefined,
+): Promise<Uint8Array> {
+  const call = callOf('out', 'request', topic, link.sender, options?.headers)
+  const answer = await link.endpoint.topics.interceptors.request(call, bytesFor(topic, payload), (bytes) =>
+    link.requests.ask(topic, bytes, { ...options, headers: call.headers }),
+  )
+  if (isBytes(answer)) return answer
+  return bytesOfText(
+    answer,
+    `what an interceptor has answered to ${JSON.stringify(topic)} in place of next()`,
+  )
+}
+
+export function interceptStream(
+  link: PeerLink,
+  topic: string,
+  source: AsyncIterable<Payload> | undefined,
+  options: StreamOptions | undefined,
+): MessageStream {
+  const { endpoint } = link
+  const call = callOf('out', 'stream', topic, link.sender, options?.headers)
+  return endpoint.topics.interceptors.stream(
+    call,
+    () => link.streamNow(topic, source, { ...options, headers: call.headers }),
+    (error) => endpoint.interceptorFailed(error, topic),
+  )
+}

@@ -1,0 +1,42 @@
+/** Requests that came too late to be handled: counted one by one, told as one dead letter a second for each peer and topic. */
+import { Deadline } from '../../time/deadlines.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+import type { DeadLetter, Sender } from '../messaging.js'
+
+interface Sum {
+  readonly peer: Sender
+  readonly topic: string
+  bytes: number
+  count: number
+}
+
+export interface ExpiredRequestsPorts {
+  nowMs(): number
+  set(deadline: Deadline, atMs: number): void
+  deadLetter(letter: DeadLetter): void
+}
+
+export class ExpiredRequests {
+  private readonly sums = new Map<string, Sum>()
+  private readonly next = new Deadline(() => this.tell())
+
+  constructor(private readonly ports: ExpiredRequestsPorts) {}
+
+  add(peer: Sender, topic: string, bytes: number): void {
+    const key = `${peer.uid} ${topic}`
+    const sum = this.sums.get(key) ?? { peer, topic, bytes: 0, count: 0 }
+    sum.bytes += bytes
+    sum.count += 1
+    this.sums.set(key, sum)
+    if (this.sums.size >= MESSAGING_LIMITS.deadLettersEventsMax) return this.tell()
+    if (this.next.index < 0) this.ports.set(this.next, this.ports.nowMs() + MESSAGING_LIMITS.expiredToldMs)
+  }
+
+  /** Also at the end, so that none is missing. */
+  tell(): void {
+    const sums = [...this.sums.values()]
+    this.sums.clear()
+    for (const sum of sums)
+      this.ports.deadLetter({ type: 'deadLetter', reason: 'expired', ...sum, maybeDelivered: false })
+  }
+}

@@ -1,0 +1,240 @@
+/** Requests to one peer, from when they are made until they are answered or given up. */
+import { SkeinError } from '../../errors.js'
+import { whenAborted } from '../../options/signals.js'
+import { Deadline } from '../../time/deadlines.js'
+import { DataKind, encodePatience, FailureCode } from '../../wire/data-frame.js'
+import type { Payload } from '../bytes.js'
+import { RELAY_TOPIC } from '../dispatch/topics.js'
+import {
+  abortedError,
+  about,
+  CutOffError,
+  forLackOfDescriptors,
+  isRefusal,
+  NoDescriptorsError,
+  peerText,
+  readFailure,
+  remoteFailure,
+  timeoutError,
+  tooManyRequests,
+  UnsentError,
+} from '../failures.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+import type { RequestOptions } from '../messaging.js'
+import type { PeerLink } from '../peers/peer-link.js'
+import { type PendingRequest, RequestTable } from './request-table.js'
+import { type RequestTrace, requestChannel } from './request-tracing.js'
+
+export class OutboundRequests {
+  private readonly table: RequestTable
+  private sweepMade: Deadline | undefined
+
+  /** `origin`: see `RequestTable`. */
+  constructor(
+    private readonly link: PeerLink,
+    origin: number,
+  ) {
+    this.table = new RequestTable(origin)
+  }
+
+  /** Those that wait. */
+  get size(): number {
+    return this.table.size
+  }
+
+  /** Made on first use: most peers are never asked. */
+  private get sweep(): Deadline {
+    this.sweepMade ??= new Deadline(() => this.giveUpDue())
+    return this.sweepMade
+  }
+
+  ask(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
+    // A search for a way is no request of the application, and fails as a matter of course.
+    if (requestChannel.hasSubscribers && topic !== RELAY_TOPIC) return this.askTraced(topic, bytes, options)
+    return this.askNow(topic, bytes, options)
+  }
+
+  private askNow(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      try {
+        this.begin(topic, bytes, options, resolve, reject)
+      } catch (error) {
+        reject(about(error, this.link.sender, topic, false))
+      }
+    })
+  }
+
+  private askTraced(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
+    const { endpoint, sender } = this.link
+    const trace: RequestTrace = { from: endpoint.self!, to: sender, topic, headers: options?.headers }
+    return requestChannel.tracePromise(
+      () => this.askNow(topic, bytes, { ...options, headers: trace.headers }),
+      trace,
+    )
+  }
+
+  private begin(
+    topic: string,
+    bytes: Payload,
+    options: RequestOptions | undefined,
+    resolve: (bytes: Uint8Array) => void,
+    reject: (error: unknown) => void,
+  ): void {
+    this.refuseIfUnreachable(topic)
+    const { plane } = this.link.endpoint
+    const timeoutMs = this.link.endpoint.timeoutOf(options?.timeoutMs)
+    const deadlineMs = plane.nowMs() + timeoutMs
+    const signal = options?.signal
+    if (signal?.aborted === true) throw abortedError(topic)
+    const pending: PendingRequest = {
+      topic,
+      deadlineMs,
+      resolve,
+      reject,
+      signal,
+      onAbort: undefined,
+      isLarge: false,
+    }
+    const correlation = this.table.add(pending)
+    if (correlation === undefined) throw tooManyRequests(this.link.sender)
+    try {
+      const patience = encodePatience(timeoutMs)
+      pending.isLarge =
+        this.link.post(DataKind.request, topic, correlation, bytes, options, patience) === 'large'
+    } catch (error) {
+      this.table.take(correlation)
+      throw error
+    }
+    if (signal !== undefined) {
+      pending.onAbort = () => this.giveUp(correlation, abortedError(topic))
+      whenAborted(signal, pending.onAbort)
+    }
+    this.link.endpoint.counters.requestsOut += 1
+    if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
+  }
+
+  /** It waits no longer here, and is not told so: another link takes it over. */
+  take(correlation: number): PendingRequest | undefined {
+    return this.table.take(correlation)
+  }
+
+  /** Asks what has never left another link, in the time that is left of it. */
+  takeOver(pending: PendingRequest, bytes: Uint8Array, options: RequestOptions): void {
+    const { topic, deadlineMs, signal, resolve, reject } = pending
+    const { plane, counters } = this.link.endpoint
+    const timeoutMs = Math.max(1, Math.ceil(deadlineMs - plane.nowMs()))
+    try {
+      this.begin(topic, bytes, { ...options, timeoutMs, signal }, resolve, reject)
+      counters.requestsOut -= 1
+    } catch (error) {
+      reject(about(error, this.link.sender, topic, false))
+    }
+  }
+
+  private giveUp(correlation: number, error: SkeinError): void {
+    const pending = this.table.take(correlation)
+    if (pending === undefined) return
+    this.sayCancel(correlation, pending)
+    this.fail(pending, error)
+  }
+
+  private fail(
+    { topic, reject }: PendingRequest,
+    error: SkeinError,
+    maybeHandled = !(error instanceof UnsentError),
+  ): void {
+    const { association, sender } = this.link
+    const told = association.lacksDescriptors ? forLackOfDescriptors(error, sender, whatOf({ topic })) : error
+    reject(about(told, sender, topic, maybeHandled))
+  }
+
+  private sayCancel(correlation: number, { isLarge }: PendingRequest): void {
+    if (isLarge === true) {
+      this.link.transfers.cancel(correlation)
+      return this.link.releaseIfLow()
+    }
+    const lane = this.link.association.ordinary
+    if (lane !== undefined) this.link.writeCancel(lane, correlation)
+  }
+
+  private giveUpDue(): void {
+    const nowMs = this.link.endpoint.plane.nowMs()
+    const earliest = this.table.takeDue(nowMs, (correlation, pending) => {
+      if (pending.topic !== RELAY_TOPIC) this.link.endpoint.counters.requestsTimedOut += 1
+      this.sayCancel(correlation, pending)
+      this.fail(pending, timeoutError(this.link.sender, pending.topic))
+    })
+    if (earliest === Number.POSITIVE_INFINITY) return
+    this.link.endpoint.plane.set(this.sweep, Math.max(earliest, nowMs + MESSAGING_LIMITS.sweepMs))
+  }
+
+  private refuseIfUnreachable(topic: string): void {
+    this.link.refuseIfClosing('request')
+    const { association } = this.link
+    if (this.link.isCutOff) throw new CutOffError(this.link.sender, whatOf({ topic }))
+    if (association.linked || association.gatedUntilMs === undefined || association.hasSocket) return
+    if (this.link.endpoint.plane.keeper?.mayFindWay(this.link) === true) return
+    if (association.lacksDescriptors) throw new NoDescriptorsError(this.link.sender, whatOf({ topic }))
+    const leftMs = Math.max(0, Math.round(association.gatedUntilMs - this.link.endpoint.plane.nowMs()))
+    throw new UnsentError(
+      this.link.sender,
+      `dials to ${peerText(this.link.sender)} fail; the next follows in ${leftMs} ms`,
+    )
+  }
+
+  onResponse(correlation: number, bytes: Uint8Array, from: number, to: number): void {
+    const pending = this.table.take(correlation)
+    if (pending === undefined) this.link.endpoint.counters.answersLate += 1
+    else pending.resolve(this.link.endpoint.slab.copy(bytes, from, to))
+  }
+
+  /** An answer that came in parts lies in memory of its own already. */
+  onWholeResponse(correlation: number, bytes: Uint8Array): void {
+    const pending = this.table.take(correlation)
+    if (pending === undefined) this.link.endpoint.counters.answersLate += 1
+    else pending.resolve(bytes)
+  }
+
+  onFailure(correlation: number, bytes: Uint8Array, from: number, to: number): void {
+    const pending = this.table.take(correlation)
+    if (pending === undefined) {
+      this.link.endpoint.counters.answersLate += 1
+      return
+    }
+    const { code, text } = readFailure(bytes, from, to)
+    this.fail(pending, remoteFailure(this.link.sender, pending.topic, code, text), !isRefusal(code))
+  }
+
+  /** It was handled, and its answer, which came in parts, was not taken. */
+  onRefused(correlation: number, code: FailureCode, why: string): void {
+    const pending = this.table.take(correlation)
+    if (pending === undefined) return
+    this.fail(
+      pending,
+      new SkeinError(
+        'ERR_SKEIN_REMOTE_ERROR',
+        `${peerText(this.link.sender)} has handled ${JSON.stringify(pending.topic)}, but its answer was not taken: ${why}`,
+        { retryable: code === FailureCode.busy },
+      ),
+    )
+  }
+
+  reject(correlation: number, error: (what: string) => SkeinError): void {
+    const pending = this.table.take(correlation)
+    if (pending !== undefined) this.fail(pending, error(whatOf(pending)))
+  }
+
+  rejectAll(error: (what: string) => SkeinError): void {
+    this.table.takeAll((pending) => this.fail(pending, error(whatOf(pending))))
+  }
+
+  /** There is nobody to ask any more. */
+  end(error: (what: string) => SkeinError): void {
+    if (this.sweepMade !== undefined) this.link.endpoint.plane.clear(this.sweepMade)
+    this.rejectAll(error)
+  }
+}
+
+function whatOf({ topic }: Pick<PendingRequest, 'topic'>): string {
+  return `request ${JSON.stringify(topic)}`
+}
