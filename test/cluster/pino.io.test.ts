@@ -44,7 +44,11 @@ it('writes the stacks of errors that handlers and listeners throw', async () => 
     throw new RangeError('no such order')
   })
   await expect(a.request(b.self, 'order', new Uint8Array(0))).rejects.toThrow('no such order')
-  const thrown = { type: 'RangeError', message: 'no such order', stack: expect.stringContaining('pino.test') }
+  const thrown = {
+    type: 'RangeError',
+    message: 'no such order',
+    stack: expect.stringContaining('pino.io.test'),
+  }
   expect(find('the handler of "order" failed')).toMatchObject({ level: 40, err: thrown })
 
   a.once('broadcast', () => {
@@ -55,6 +59,6 @@ it('writes the stacks of errors that handlers and listeners throw', async () => 
   await uncaught
   expect(find('a listener of broadcast threw')).toMatchObject({
     level: 50,
-    err: { type: 'TypeError', message: 'a bug', stack: expect.stringContaining('pino.test') },
+    err: { type: 'TypeError', message: 'a bug', stack: expect.stringContaining('pino.io.test') },
   })
 })
