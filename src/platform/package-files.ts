@@ -34,7 +34,7 @@ export const NOT_FOUND = `skein is part of the bundle ${THIS_FILE}, and its pack
 function findFolder(): string | undefined {
   // In dist/entries it is one folder further down.
   const beside = dirname(THIS_FILE)
-  const folder = [beside, dirname(beside)].find((path) => isSkein(join(path, '../../package.json')))
+  const folder = [beside, dirname(beside)].find((path) => isSkein(join(path, '../package.json')))
   if (folder !== undefined) return folder
   try {
     return join(dirname(requireHere.resolve('skein/package.json')), 'dist')
