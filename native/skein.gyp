@@ -1,4 +1,4 @@
-# The sources are the folders of native/, each as one file, which scripts/native-paths.mjs writes.
+# The sources are the folders of native/, each as one file, which scripts/native/paths.mjs writes.
 {
   'variables': {
     # 1 builds the C++ unit tests too; their sources are not in the published package.

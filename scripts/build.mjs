@@ -14,9 +14,9 @@ import {
 } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isOfDashboard } from './build-dashboard.mjs'
-import { buildEntries, ENTRIES_FOLDER, entryOutputs } from './build-entries.mjs'
-import { buildPages, isOfPage, pageOutputsOf } from './build-pages.mjs'
+import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isOfDashboard } from './build/dashboard.mjs'
+import { buildEntries, ENTRIES_FOLDER, entryOutputs } from './build/entries.mjs'
+import { buildPages, isOfPage, pageOutputsOf } from './build/pages.mjs'
 import { dropComments } from './drop-comments.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
@@ -34,7 +34,7 @@ if (half !== undefined && half !== 'native' && half !== 'ts') {
   console.error(`build: unknown half "${half}"; use native, ts or nothing for both`)
   process.exit(2)
 }
-if (half !== 'ts') run(process.execPath, [join(root, 'scripts/build-native.mjs'), '--if-possible'])
+if (half !== 'ts') run(process.execPath, [join(root, 'scripts/native/build.mjs'), '--if-possible'])
 if (half !== 'native') await buildTypeScript()
 
 async function buildTypeScript() {
@@ -74,7 +74,7 @@ function stampOf(sources) {
     'tsconfig.json',
     'tsconfig.build.json',
     'package.json',
-    'scripts/build-entries.mjs',
+    'scripts/build/entries.mjs',
     'scripts/drop-comments.mjs',
     'node_modules/typescript-7/package.json',
   ]

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { realpathSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { binaryPath, prebuildPath } from './native-paths.mjs'
+import { binaryPath, prebuildPath } from './native/paths.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 /** Where the package manager was called. */
@@ -17,7 +17,7 @@ if (isInstalled || process.argv.includes('--pack')) await prepare()
 async function prepare() {
   // Side by side: each half ends with a part that keeps one core busy.
   const [hasNative, hasTypeScript] = await Promise.all([
-    run('build-native.mjs', '--if-possible', '--without-tests'),
+    run('native/build.mjs', '--if-possible', '--without-tests'),
     run('build.mjs', 'ts', ...(isInstalled ? ['--no-check'] : [])),
   ])
   if (!hasNative) {
@@ -26,7 +26,7 @@ async function prepare() {
     for (const path of [binaryPath(root), prebuildPath(root)]) rmSync(path, { force: true })
     console.error('prepare: the package has no native binary; the net transport serves without it')
   }
-  if (!hasTypeScript || !(await run('prebuild.mjs', '--if-built'))) process.exit(1)
+  if (!hasTypeScript || !(await run('native/stage-binary.mjs', '--if-built'))) process.exit(1)
 }
 
 async function run(script, ...args) {

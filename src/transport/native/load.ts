@@ -75,7 +75,7 @@ function quoted(path: string): string {
   return /[^\w@%+=:,./\\-]/.test(path) ? JSON.stringify(path) : path
 }
 
-/** As in `scripts/native-paths.mjs`: glibc and musl binaries are not interchangeable. */
+/** As in `scripts/native/paths.mjs`: glibc and musl binaries are not interchangeable. */
 function platformName(): string {
   const { platform, arch, report } = process
   if (platform !== 'linux') return `${platform}-${arch}`

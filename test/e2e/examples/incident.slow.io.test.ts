@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 
-const SCRIPT = fileURLToPath(new URL('../../../scripts/run-example.mjs', import.meta.url))
+const SCRIPT = fileURLToPath(new URL('../../../scripts/dev/run-example.mjs', import.meta.url))
 
 interface Outcome {
   readonly downing: string

@@ -46,7 +46,7 @@ it('is the same on every machine', () => {
 })
 
 it('has the same result though an agent is killed and another one stands still, and nobody else waits for them', () => {
-  const script = fileURLToPath(new URL('../../../scripts/run-example.mjs', import.meta.url))
+  const script = fileURLToPath(new URL('../../../scripts/dev/run-example.mjs', import.meta.url))
   const args = [script, 'long-job', '--json', '--steps', '250']
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 55_000 })
   expect(status, stderr).toBe(0)

@@ -1,4 +1,4 @@
-/** A sample of what `node bench/accuracy/reference-curves.mjs` compares in full. */
+/** A sample of what `node bench/membership/accuracy/reference-curves.mjs` compares in full. */
 import { expect, test } from 'vitest'
 import { type DetectorSettings, detectorNamed } from '../../../src/detectors/catalogue.js'
 import { prepareCourse } from '../../../src/lab/accuracy/replay/course.js'

@@ -24,7 +24,7 @@ interface Row {
   readonly ratio: number | null
 }
 
-const FOLDER = fileURLToPath(new URL('../../../bench/cluster', import.meta.url))
+const FOLDER = fileURLToPath(new URL('../../../bench/membership/vs-serf', import.meta.url))
 const { Views } = (await import(join(FOLDER, 'views.mjs'))) as { Views: new () => Views }
 const { pack } = (await import(join(FOLDER, 'serf-agent.mjs'))) as { pack(value: unknown): Buffer }
 const { rowsOf, barsOf } = (await import(join(FOLDER, 'figures.mjs'))) as {

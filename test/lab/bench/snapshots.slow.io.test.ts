@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 
-const MAIN = fileURLToPath(new URL('../../../bench/snapshots/main.mjs', import.meta.url))
+const MAIN = fileURLToPath(new URL('../../../bench/services/snapshots/main.mjs', import.meta.url))
 /** Nothing here is about how fast a disk syncs. */
 const FOLDER = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
 

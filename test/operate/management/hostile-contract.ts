@@ -8,7 +8,7 @@ import type { ManagementServer } from '../../../src/operate/management/server.js
 import { Nodes } from '../../cluster/support.js'
 import { type HostChoice, requester, Servers, TOKEN } from './support.js'
 
-const ATTACKER = fileURLToPath(new URL('../../../bench/management/attack.mjs', import.meta.url))
+const ATTACKER = fileURLToPath(new URL('../../../bench/operate/management/attack.mjs', import.meta.url))
 
 export function describeHostile(host: HostChoice): void {
   const nodes = new Nodes('memory')

@@ -22,7 +22,7 @@ import {
   withNative,
 } from './support.js'
 
-/** Without binaries. With all six, scripts/cross/check.mjs holds it below twice as much. */
+/** Without binaries. With all six, scripts/native/cross/check.mjs holds it below twice as much. */
 const TARBALL_BYTES_MAX = 2 * 1024 * 1024
 
 let scratch: string
@@ -54,7 +54,7 @@ describe('the tarball', () => {
       'dist/cli/main.js',
       'README.md',
       'package.json',
-      'scripts/build-native.mjs',
+      'scripts/native/build.mjs',
     ]) {
       expect(paths).toContain(path)
     }

@@ -1,4 +1,4 @@
-/** Which binaries go into the package: `scripts/prebuild.mjs` on a small tree, in which each binary is its own name. */
+/** Which binaries go into the package: `scripts/native/stage-binary.mjs` on a small tree, in which each binary is its own name. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -29,7 +29,7 @@ function crossBuild(names: readonly string[]): void {
 }
 
 function prebuild(...args: string[]) {
-  return attempt(process.execPath, ['scripts/prebuild.mjs', ...args], tree, {})
+  return attempt(process.execPath, ['scripts/native/stage-binary.mjs', ...args], tree, {})
 }
 
 function shipped(): string[] {

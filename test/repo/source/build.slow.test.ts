@@ -23,12 +23,12 @@ beforeEach(() => {
   tree = mkdtempSync(join(tmpdir(), 'skein-build-'))
   for (const path of [
     'scripts/build.mjs',
-    'scripts/build-pages.mjs',
-    'scripts/build-dashboard.mjs',
-    'scripts/build-native.mjs',
-    'scripts/build-entries.mjs',
+    'scripts/build/pages.mjs',
+    'scripts/build/dashboard.mjs',
+    'scripts/native/build.mjs',
+    'scripts/build/entries.mjs',
     'scripts/drop-comments.mjs',
-    'scripts/native-paths.mjs',
+    'scripts/native/paths.mjs',
     'tsconfig.json',
     'tsconfig.build.json',
     'package.json',

@@ -6,10 +6,14 @@ import { ROOT } from './tree.js'
 const EXIT_FLATC_MISSING = 3
 
 test('src/wire/generated is up to date', ({ skip }) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, ['scripts/generate-wire.mjs', '--check'], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  })
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    ['scripts/build/generate-wire.mjs', '--check'],
+    {
+      cwd: ROOT,
+      encoding: 'utf8',
+    },
+  )
   const required = process.env['CI'] === 'true' || process.env['SKEIN_CI'] === '1'
   skip(
     status === EXIT_FLATC_MISSING && !required,

@@ -25,7 +25,7 @@ describe('the loader', () => {
       const compilerOptions = { module: typescript.ModuleKind.ESNext, target: typescript.ScriptTarget.ES2023 }
       put(`dist/${name}.js`, typescript.transpileModule(source, { compilerOptions }).outputText)
     }
-    const { prebuildPath } = (await import(join(ROOT, 'scripts/native-paths.mjs'))) as {
+    const { prebuildPath } = (await import(join(ROOT, 'scripts/native/paths.mjs'))) as {
       prebuildPath(root: string): string
     }
     prebuild = prebuildPath('')
@@ -84,7 +84,7 @@ describe('the loader', () => {
     process.report.getReport = () => ({ header: ${JSON.stringify({ glibcVersionRuntime: glibc })} })`
 
   it('looks for each binary that is published where it is put', async () => {
-    const { TARGETS } = (await import(join(ROOT, 'scripts/cross/targets.mjs'))) as {
+    const { TARGETS } = (await import(join(ROOT, 'scripts/native/cross/targets.mjs'))) as {
       TARGETS: readonly { name: string; system: string; arch: string }[]
     }
     for (const { name, system, arch } of TARGETS) {

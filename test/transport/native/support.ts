@@ -10,7 +10,7 @@ import { type Harness, type Node, WAIT_MS_MAX } from '../contract/harness.js'
 import { realHarness } from '../contract/real-harness.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-const paths = (await import(join(ROOT, 'scripts/native-paths.mjs'))) as Record<
+const paths = (await import(join(ROOT, 'scripts/native/paths.mjs'))) as Record<
   'binaryPath' | 'prebuildPath',
   (root: string) => string
 >

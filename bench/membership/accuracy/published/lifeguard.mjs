@@ -1,0 +1,42 @@
+// False positives of Lifeguard against those of SWIM (Dadgar, Phillips, Currey 2018): 128 agents at the paper's pace, some of which are
+// blocked and run in turns for two minutes. node bench/membership/accuracy/published/lifeguard.mjs [--runs 1] [--seed 1]
+import { parseArgs } from 'node:util'
+import { playOut } from '../../../../dist/lab/accuracy/protocols/play.js'
+import { starvation } from '../../../../dist/lab/accuracy/protocols/plays/stalls.js'
+import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'
+
+const PUBLISHED = { mistakes: 1.53, mistakesAtHealthy: 1.89, messages: 110.59 }
+/** The cells of S7 last a minute, which is less than Lifeguard's longest suspicion. */
+const LONGER_MS = 60_000
+
+const { values } = parseArgs({
+  options: { runs: { type: 'string', default: '1' }, seed: { type: 'string', default: '1' } },
+})
+
+const [swim, lifeguard] = ['swim', 'swim-lifeguard'].map((name) => {
+  const protocol = PROTOCOLS.find((one) => one.name === name)
+  const setting = { protocol, intervalMs: protocol.intervalMs, runs: Number(values.runs) }
+  const sums = { mistakes: 0, mistakesAtHealthy: 0, messages: 0 }
+  for (const [cell, play] of starvation(false).entries()) {
+    const happen = (arena, random) => {
+      play.happen(arena, random)
+      arena.clock.runFor(LONGER_MS)
+    }
+    const [result] = playOut({ ...play, happen }, setting, 1000 * Number(values.seed) + cell, () => {})
+    sums.mistakes += result.mistakes
+    sums.mistakesAtHealthy += result.mistakesAtHealthy
+    sums.messages += Math.round(result.messagesPerNodeSecond * result.nodeDays * 86_400)
+  }
+  return sums
+})
+
+console.log('                         SWIM  Lifeguard       here  published')
+for (const [name, published] of Object.entries(PUBLISHED)) {
+  const cells = [
+    swim[name],
+    lifeguard[name],
+    `${((100 * lifeguard[name]) / swim[name]).toFixed(2)} %`,
+    `${published} %`,
+  ]
+  console.log(name.padEnd(18) + cells.map((cell) => String(cell).padStart(11)).join(''))
+}

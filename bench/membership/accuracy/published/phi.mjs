@@ -1,0 +1,46 @@
+// The experiments of the paper on the phi detector (Hayashibara et al. 2004): mistakes and detection time by phi and by the window, and
+// Chen's and Bertier's detectors beside it. On a model of the paper's link, or on traces: node bench/membership/accuracy/published/phi.mjs [files]
+import { detectorNamed } from '../../../../dist/detectors/catalogue.js'
+import { prepareCourse } from '../../../../dist/lab/accuracy/replay/course.js'
+import { qualityAt, REFERENCE_CURVES } from '../../../../dist/lab/accuracy/replay/reference-curves.js'
+import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
+import { synthesise } from '../../../../dist/lab/accuracy/trace/synthesise.js'
+import { readTraceFile } from '../../../../dist/lab/accuracy/trace/trace-file.js'
+import { createRandom } from '../../../../dist/time/random.js'
+
+const HOUR_MS = 3_600_000
+/** As in the paper, the window learns every interval. */
+const PAPER = { learnOutages: true }
+
+const files = process.argv.slice(2)
+if (files.length === 0)
+  report('a model of the link from JAIST to EPFL', [synthesise(REFERENCE_CURVES[0].plan, createRandom(1))])
+for (const file of files) report(file, (await readTraceFile(file)).links)
+
+function report(title, links) {
+  const course = prepareCourse(links, () => undefined)
+  const [phi, chen, bertier] = ['phi-normal', 'chen', 'bertier'].map(detectorNamed)
+  const headings = ['T_D ms', 'mistakes/h', 'P_A %', 'Chen: m./h', 'P_A %']
+  const line = (name, cells) => console.log(name.padEnd(22) + cells.map((cell) => cell.padStart(12)).join(''))
+  console.log(title)
+  line('', headings)
+  // Few mistakes are no merit of a detector that suspects all the time: its P_A tells.
+  const figures = ({ mistakes, watchedMs, queryAccuracy }) => [
+    (mistakes * HOUR_MS) / watchedMs,
+    100 * queryAccuracy,
+  ]
+  const row = (name, quality, withChen) => {
+    const { meanMs } = quality.detection
+    const beside = withChen ? figures(qualityAt(course, chen, meanMs)) : []
+    line(
+      name,
+      [meanMs, ...figures(quality), ...beside].map((value) => value.toFixed(1)),
+    )
+  }
+  for (const threshold of [0.5, 1, 2, 4, 8, 12, 16])
+    row(`phi ${threshold}`, qualityOf(course, phi, threshold, PAPER), true)
+  for (const windowSize of [20, 100, 1000, 10_000])
+    row(`phi 3, window ${windowSize}`, qualityOf(course, phi, 3, { ...PAPER, windowSize }), false)
+  row('Bertier', qualityOf(course, bertier, 4), true)
+  console.log()
+}

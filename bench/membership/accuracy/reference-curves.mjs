@@ -1,0 +1,31 @@
+// The replay engine beside curves that another program has computed: node bench/membership/accuracy/reference-curves.mjs [--times 5] [--seed 1]
+import { parseArgs } from 'node:util'
+import { compareWithReference, REFERENCE_CURVES } from '../../../dist/lab/accuracy/replay/reference-curves.js'
+
+const { values } = parseArgs({
+  options: { times: { type: 'string', default: '2' }, seed: { type: 'string', default: '1' } },
+})
+
+console.log('curve       detector          point         there/day  here/day    ratio  by chance')
+for (const curve of REFERENCE_CURVES) {
+  for (const point of compareWithReference(curve, Number(values.times), Number(values.seed))) {
+    const ratio = point.measuredPerDay / point.mistakesPerDay
+    const where =
+      point.tdMs === undefined
+        ? `${point.learnOutages ? 'raw ' : ''}at ${point.threshold}`
+        : `${point.tdMs} ms`
+    const isOff = Math.abs(ratio - 1) > 0.1 + 2 * point.chance
+    console.log(
+      [
+        curve.name.padEnd(11),
+        point.detector.padEnd(17),
+        where.padEnd(11),
+        point.mistakesPerDay.toFixed(1).padStart(11),
+        point.measuredPerDay.toFixed(1).padStart(9),
+        ratio.toFixed(3).padStart(8),
+        `+-${(100 * point.chance).toFixed(0)} %`.padStart(10),
+        isOff ? 'OFF' : '',
+      ].join(' '),
+    )
+  }
+}

@@ -1,0 +1,41 @@
+// Machines that are network namespaces: each with a monotonic clock of its own, and with a delay on all that it sends to the others.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { HostNetwork } from '../../../dist/lab/live/host-network.js'
+import { buildDelayLine } from '../../messaging/transport/raw/build.mjs'
+
+/** How far the clock of a machine is ahead of that of the first. */
+export const aheadSeconds = (machine) => 1000 * machine
+
+/** Everything ends with this process. */
+export async function openMachines(count, delayMs) {
+  const delayLine = buildDelayLine()
+  const network = await HostNetwork.open(count)
+  const all = Array.from({ length: count }, (_, machine) => machine)
+  const on = (machine, words, options) => {
+    const [program, ...args] = network.command(machine, words)
+    return spawn(program, args, options)
+  }
+  for (const machine of all) {
+    const line = on(machine, [delayLine, `${Math.round(1000 * delayMs)}`], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
+    const [said] = await Promise.race([once(line.stdout, 'data'), once(line, 'exit')])
+    if (!Buffer.isBuffer(said)) throw new Error('no delay can be had here: it takes /dev/net/tun')
+    const routes = all
+      .filter((other) => other !== machine)
+      .map((other) => `ip route add ${network.address(other)} dev slow src ${network.address(machine)}`)
+    // Answers come by another device than the one that questions leave by.
+    const loose = 'echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter'
+    const script = [loose, 'ip link set slow txqueuelen 10000 up', ...routes].join(' && ')
+    const [code] = await once(on(machine, ['sh', '-c', script], { stdio: 'inherit' }), 'exit')
+    if (code !== 0) throw new Error('the routes of a machine could not be set')
+  }
+  return {
+    address: (machine) => network.address(machine),
+    run: (machine, words, options) => {
+      const clock = ['unshare', '--time', `--monotonic=${aheadSeconds(machine)}`, '--fork', '--kill-child']
+      return on(machine, ['setpriv', '--pdeathsig', 'KILL', ...clock, ...words], options)
+    },
+  }
+}

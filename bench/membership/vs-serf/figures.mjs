@@ -1,0 +1,76 @@
+// From runs to figures: medians with their spread, serf's best profile for each, and what skein must show beside it.
+import { bar } from '../../lib/target.mjs'
+import { median, rounded } from '../../messaging/transport/statistics.mjs'
+
+/** Less is better in all of them. */
+export const MEASURES = [
+  { name: 'formSeconds', title: 'form, s', of: ({ form }) => seconds(form) },
+  { name: 'crashSeconds', title: 'crash seen by all, s', of: ({ crash }) => seconds(crash) },
+  { name: 'silentSeconds', title: 'silence seen by all, s', of: ({ silent }) => seconds(silent) },
+  {
+    name: 'cpuMsPerNodeSecond',
+    title: 'CPU of a node, ms/s',
+    of: ({ quiet }) => quiet?.cpuMsPerNodeSecond,
+  },
+  {
+    name: 'wireBytesPerNodeSecond',
+    title: 'traffic of a node, B/s',
+    of: ({ quiet }) => quiet?.wireBytesPerNodeSecond,
+  },
+  { name: 'rssKiBPerNode', title: 'memory of a node, KiB', of: ({ quiet }) => quiet?.rssKiBPerNode },
+  {
+    name: 'falseUnreachable',
+    title: 'false unreachables',
+    of: (run) => Object.values(run).reduce((sum, { falseUnreachable }) => sum + falseUnreachable, 0),
+  },
+]
+
+/** Infinite when it never came to an end; undefined when it was not played. */
+function seconds(result) {
+  if (result === undefined) return undefined
+  return result.lastMs === null ? Number.POSITIVE_INFINITY : result.lastMs / 1000
+}
+
+/**
+ * `runs`: for each peer by its name, what `runPeer` returned. One row for each measure: `{measure, peers, ratio}`, where `peers` has
+ * `{median, min, max, runs}` by name, and `ratio` is how many times skein's median goes into that of serf's best profile.
+ */
+export function rowsOf(runs) {
+  return MEASURES.map(({ name, of }) => {
+    const peers = Object.fromEntries(
+      Object.entries(runs).flatMap(([peer, results]) => {
+        const values = results.map(of).filter((value) => value !== undefined)
+        return values.length === 0 ? [] : [[peer, spreadOf(values)]]
+      }),
+    )
+    const [best, skein] = [bestOfSerf(peers), peers.skein]
+    const ratio = best !== undefined && skein?.median > 0 ? rounded(best.median / skein.median) : null
+    return { measure: name, peers, ratio }
+  })
+}
+
+/** They are for 100 nodes, and for 50 with a process each. */
+export function barsOf(rows, nodes, isOneProcessPerNode) {
+  const applies = nodes === 100 || (nodes === 50 && isOneProcessPerNode)
+  const of = (measure) => rows.find((row) => row.measure === measure)
+  const { peers, ratio } = of('formSeconds')
+  const bestRun = bestOfSerf(peers)?.min
+  const toBestRun = bestRun === undefined ? undefined : peers.skein && peers.skein.median / bestRun
+  const cpu = of('cpuMsPerNodeSecond').ratio
+  return [
+    bar(`${nodes} nodes: form, to the best run of serf`, '<= 1x', toBestRun, applies),
+    bar(`${nodes} nodes: form, times faster than the median of serf`, '>= 20x', ratio, applies),
+    bar(`${nodes} nodes: crash seen by all, times faster`, '>= 15x', of('crashSeconds').ratio, applies),
+    bar(`${nodes} nodes: CPU of a node, to serf`, '<= 1x', cpu && 1 / cpu, applies),
+  ].filter((entry) => entry !== undefined)
+}
+
+function bestOfSerf(peers) {
+  const profiles = Object.entries(peers).filter(([name]) => name !== 'skein')
+  return profiles.map(([, spread]) => spread).sort((a, b) => (a.median < b.median ? -1 : 1))[0]
+}
+
+function spreadOf(values) {
+  const [min, max] = [Math.min(...values), Math.max(...values)]
+  return { median: rounded(median(values)), min: rounded(min), max: rounded(max), runs: values.map(rounded) }
+}

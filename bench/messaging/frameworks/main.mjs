@@ -1,0 +1,35 @@
+// Socket.IO, NestJS and moleculer on skein, beside what they run on otherwise: speed in interleaved rounds, and a process killed under load.
+import { list, number, readFlags } from '../../lib/flags.mjs'
+import { install } from '../../lib/install.mjs'
+
+const FRAMEWORKS = ['socket.io', 'nestjs', 'moleculer']
+const flags = readFlags(
+  process.argv.slice(2),
+  {
+    only: { type: 'string', default: FRAMEWORKS.join() },
+    rounds: { type: 'string', default: '5' },
+    'turn-ms': { type: 'string', default: '500' },
+  },
+  `npm run bench:frameworks -- [--only ${FRAMEWORKS.join()}] [--rounds 5] [--turn-ms 500]
+Compares with Redis and NATS where redis-server and nats-server are on the PATH. Exits with 1 where skein misses a bar.
+`,
+)
+const plan = {
+  rounds: number('rounds', flags.rounds, 1, 100, true),
+  turnMs: number('turn-ms', flags['turn-ms'], 50, 10_000, true),
+}
+const chosen = list('only', flags.only, FRAMEWORKS)
+
+install()
+const { runSocketIo } = await import('./socket-io.mjs')
+const { runMoleculer, runNest } = await import('./services.mjs')
+const RUNS = { 'socket.io': runSocketIo, nestjs: runNest, moleculer: runMoleculer }
+let isMet = true
+for (const name of chosen) {
+  console.log(`\n## ${name}`)
+  for (const [what, met] of await RUNS[name](plan)) {
+    console.log(`${met ? 'met   ' : 'MISSED'} ${what}`)
+    isMet &&= met
+  }
+}
+process.exit(isMet ? 0 : 1)

@@ -1,0 +1,63 @@
+// What the workers measure with.
+import { setTimeout as sleep } from 'node:timers/promises'
+
+export const PAYLOAD = { text: 'x'.repeat(100) }
+
+/** A package of the checkout is imported by its name here; skein is not, since bench/ is a package of its own. */
+export const skein = (entry = 'index') =>
+  import(new URL(`../../../dist/entries/${entry}.js`, import.meta.url))
+
+/** Options for a node that joins the one at the first of `ports`. */
+export async function nodeOptions(ports, index) {
+  const { keepMajority } = await skein()
+  const [seed, listen] = [ports[0], ports[index]].map((port) => `127.0.0.1:${port}`)
+  return { name: 'bench', listen, seeds: [seed], downing: keepMajority(), unixSockets: false }
+}
+
+/** One after the other; the median in µs. */
+export async function latencyOf(call, forMs) {
+  const taken = []
+  for (const endMs = performance.now() + forMs; performance.now() < endMs; ) {
+    const startMs = performance.now()
+    await call()
+    taken.push(performance.now() - startMs)
+  }
+  return 1000 * taken.sort((a, b) => a - b)[taken.length >> 1]
+}
+
+/** `atOnce` calls at a time. */
+export async function rateOf(call, forMs, atOnce) {
+  const startMs = performance.now()
+  let count = 0
+  const loop = async () => {
+    for (; performance.now() < startMs + forMs; count += 1) await call()
+  }
+  await Promise.all(Array.from({ length: atOnce }, loop))
+  return { count, perSecond: (1000 * count) / (performance.now() - startMs) }
+}
+
+/** Begins calls at a pace, whatever becomes of earlier ones. Each must settle by itself. */
+export async function paced(call, perSecond, forMs) {
+  const outcome = { calls: 0, failed: 0, slow: 0, longestMs: 0 }
+  const one = async () => {
+    const startMs = performance.now()
+    await call().catch(() => outcome.failed++)
+    const tookMs = performance.now() - startMs
+    outcome.longestMs = Math.max(outcome.longestMs, Math.round(tookMs))
+    if (tookMs > 1000) outcome.slow += 1
+  }
+  const calls = []
+  for (const startMs = performance.now(); calls.length < (perSecond * forMs) / 1000; await sleep(1))
+    while (calls.length < (perSecond * Math.min(forMs, performance.now() - startMs)) / 1000) calls.push(one())
+  await Promise.all(calls)
+  return { ...outcome, calls: calls.length }
+}
+
+export async function until(holds, what) {
+  for (const endMs = performance.now() + 60_000; !(await holds()); await sleep(50))
+    if (performance.now() > endMs) throw new Error(`waited in vain for ${what}`)
+}
+
+export function block(forMs) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs)
+}

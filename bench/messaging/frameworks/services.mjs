@@ -1,0 +1,97 @@
+// NestJS and moleculer: a caller and an instance of a service for each transport; then a second instance, which is blocked and then killed.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { freePort } from '../../lib/free-port.mjs'
+import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './crew.mjs'
+import { compare, outcomeText, printTable } from './tables.mjs'
+
+const PER_SECOND = 500
+const BLOCK_MS = 8000
+const KILL_MS = 4000
+const FAULT_AT_MS = 500
+const CROWDS = [12, 24, 48]
+
+async function setUp(module, kind) {
+  const before = processesSince()
+  const setup = { kind, brokerPort: await startBroker(kind), ports: [] }
+  while (setup.ports.length < 3) setup.ports.push(await freePort())
+  const start = async (index) => {
+    const worker = await startWorker(module)
+    await worker.ask(index === 0 ? 'startCaller' : 'startInstance', { ...setup, index })
+    return worker
+  }
+  const caller = await start(0)
+  await start(1)
+  await caller.ask('awaitInstances', 1)
+  return { kind, caller, start, processes: processesSince(before) }
+}
+
+async function faults({ kind, caller, start }) {
+  const second = await start(2)
+  const under = async (forMs, fault) => {
+    await caller.ask('awaitInstances', 2)
+    const load = caller.ask('load', PER_SECOND, FAULT_AT_MS + forMs)
+    await sleep(FAULT_AT_MS)
+    await fault()
+    return load
+  }
+  const blocked = await under(BLOCK_MS, () => second.ask('block', BLOCK_MS))
+  return { kind, blocked, killed: await under(KILL_MS, second.kill) }
+}
+
+async function run(module, kinds, { rounds, turnMs }) {
+  const setups = []
+  for (const kind of kinds) setups.push(await setUp(module, kind))
+  const measures = {
+    'a call and its answer, µs': ({ caller }) => caller.ask('latency', turnMs),
+    'calls a second, 64 at once': async ({ caller }) => (await caller.ask('rate', turnMs)).perSecond,
+    'processor time of all for one of these, µs': ({ caller, processes }) =>
+      processorTimeOf(processes, () => caller.ask('rate', turnMs)),
+  }
+  await compare(setups, measures, rounds)
+  const outcomes = []
+  for (const setup of setups) outcomes.push(await faults(setup))
+  await endAll()
+  const text = (outcome) => `${outcomeText(outcome)}${outcome.dropped ? ', dropped' : ''}`
+  printTable(
+    [`one of two instances, ${PER_SECOND} calls a second`, ...kinds],
+    [
+      [`blocked for ${BLOCK_MS / 1000} s`, ...outcomes.map(({ blocked }) => text(blocked))],
+      ['killed', ...outcomes.map(({ killed }) => text(killed))],
+    ],
+  )
+  return outcomes[0]
+}
+
+export async function runNest(plan) {
+  const { blocked, killed } = await run('nestjs.mjs', available(['skein', 'tcp', 'redis']), plan)
+  return [
+    ['a blocked instance fails no call', blocked.failed === 0],
+    ['it gets no call once it is known to be stalled', blocked.sentToStalled === 0],
+    ['after a kill every call ends within 1 s', killed.slow === 0],
+  ]
+}
+
+export async function runMoleculer(plan) {
+  // Not its TCP transporter, which cannot be kept to 127.0.0.1.
+  const kinds = available(['skein', 'redis', 'nats'])
+  const { blocked, killed } = await run('moleculer.mjs', kinds, plan)
+  const beats = []
+  for (const kind of kinds) {
+    const { ask } = await startWorker('moleculer.mjs')
+    const setup = { kind, brokerPort: await startBroker(kind), seedPort: await freePort() }
+    const counts = []
+    for (const size of CROWDS) counts.push(await ask('heartbeatsOf', size, setup))
+    beats.push([kind, ...counts])
+    await endAll()
+  }
+  printTable(
+    ['heartbeats that arrive in a second, at an interval of 1 s', ...CROWDS.map((n) => `${n} nodes`)],
+    beats,
+  )
+  const [, , middle, largest] = beats[0]
+  return [
+    ['a blocked node stays, and fails no call', !blocked.dropped && blocked.failed === 0],
+    ['after a kill every call ends within 1 s', killed.slow === 0],
+    ['twice the nodes are less than three times the heartbeats', largest < 3 * middle],
+  ]
+}

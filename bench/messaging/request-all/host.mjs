@@ -1,0 +1,28 @@
+// A process with many members, each with sockets and a state of its own, that answer with their names. As in the load test, no services stand on them.
+import { joinAsMember } from '../../../dist/cluster/join-as-member.js'
+import { manual } from '../../../dist/index.js'
+import { obey } from '../../../dist/lab/live/obey.js'
+
+const nodes = []
+function setUp(node) {
+  const { nodeId } = node.self
+  node.handle('who', () => nodeId)
+  return node
+}
+
+obey(async ({ cmd, places, options, count }) => {
+  if (cmd === 'start')
+    nodes.push(
+      ...(await Promise.all(
+        places.map((place) => joinAsMember({ ...options, ...place, downing: manual() }).then(setUp)),
+      )),
+    )
+  if (cmd === 'agree') {
+    const isWhole = ({ members }) =>
+      members.length === count &&
+      members.every(({ status, reachability }) => status === 'up' && reachability === 'reachable')
+    for (const node of nodes) await node.until(isWhole, { timeoutMs: 300_000 })
+  }
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
+})

@@ -1,0 +1,126 @@
+// `requestAll` to a thousand live members, of which ten were killed a moment before.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { joinAsMember } from '../../../dist/cluster/join-as-member.js'
+import { manual, text } from '../../../dist/index.js'
+import { HostProcess } from '../../../dist/lab/live/host-process.js'
+import { Places } from '../../../dist/lab/load/places.js'
+import { number, readFlags } from '../../lib/flags.mjs'
+
+const HELP = `node bench/messaging/request-all/main.mjs [--nodes 1000] [--killed 10] [--after-ms 20] [--rounds 3] [--direct] [--tcp]
+
+The asker has a process of its own, the others share two, and those that are killed a third. Each round starts that one, waits until the
+cluster is whole and quiet, asks all, kills it, and asks all again --after-ms later. The very first request has to open its connections.
+--direct asks without delegates; --tcp keeps messages off Unix sockets, as between hosts.
+`
+const flags = readFlags(
+  process.argv.slice(2),
+  {
+    nodes: { type: 'string', default: '1000' },
+    killed: { type: 'string', default: '10' },
+    'after-ms': { type: 'string', default: '20' },
+    rounds: { type: 'string', default: '3' },
+    direct: { type: 'boolean' },
+    tcp: { type: 'boolean' },
+  },
+  HELP,
+)
+const count = number('nodes', flags.nodes, 8, 1500, true)
+const killed = number('killed', flags.killed, 1, Math.floor(count / 4), true)
+const afterMs = number('after-ms', flags['after-ms'], 0, 60_000)
+const rounds = number('rounds', flags.rounds, 1, 20, true)
+const WAIT_MS = 300_000
+const BAR_MS = 1000
+
+const places = await Places.open(undefined, count)
+const [own] = places.take(0, 1)
+const options = { name: 'request-all', seeds: [own.listen], joinTimeoutMs: WAIT_MS, unixSockets: !flags.tcp }
+const asker = await joinAsMember({ ...options, ...own, downing: manual() })
+asker.handle('who', () => own.nodeId)
+const started = []
+
+async function start(name, nodes) {
+  const host = new HostProcess(name, new URL('host.mjs', import.meta.url))
+  started.push(host)
+  await host.ask({ cmd: 'start', places: nodes, options }, WAIT_MS)
+  return host
+}
+
+/** Whole everywhere, and done with it: the hosts take less than a core together, or ten seconds have passed. */
+async function settle(hosts) {
+  const all = async (cmd) =>
+    (await Promise.all(hosts.map((host) => host.ask({ cmd, count }, WAIT_MS)))).reduce((a, b) => a + b)
+  let usedMs = await all('agree')
+  await asker.until(({ members, unreachable }) => members.length === count && unreachable.length === 0, {
+    timeoutMs: WAIT_MS,
+  })
+  for (let second = 0; second < 10; second++) {
+    await sleep(1000)
+    const before = usedMs
+    usedMs = await all('look')
+    if (usedMs - before < 1000) return
+  }
+}
+
+/** Processor time of these processes so far. */
+async function usedBy(hosts) {
+  const each = await Promise.all(hosts.map((host) => host.ask({ cmd: 'look' }, WAIT_MS)))
+  return each.reduce((a, b) => a + b)
+}
+
+/** `usedMs`: by the hosts until a moment before. */
+async function ask(what, hosts, usedMs) {
+  const [startedMs, usage] = [performance.now(), process.cpuUsage()]
+  const answers = asker.requestAll('who', '', {
+    timeoutMs: 30_000,
+    ...(flags.direct && { directMax: count }),
+  })
+  const times = []
+  for await (const { member, value } of answers) {
+    if (text(value) !== member.nodeId) throw new Error(`the answer of ${member.nodeId} is ${text(value)}`)
+    times.push(performance.now() - startedMs)
+  }
+  const endMs = performance.now() - startedMs
+  const { user, system } = process.cpuUsage(usage)
+  const othersMs = (await usedBy(hosts)) - usedMs
+  const reasons = answers.silent.map(({ reason }) => reason)
+  const told = [...new Set(reasons)].map(
+    (reason) => `${reasons.filter((one) => one === reason).length} ${reason}`,
+  )
+  const lanes = asker.peers().filter((peer) => peer.lanes?.length > 0).length
+  const ms = (value) => `${Math.round(value)} ms`
+  console.log(
+    `${what.padEnd(16)} ${times.length} answers, half after ${ms(times[times.length >> 1])}, all after ${ms(times.at(-1))}; ` +
+      `silent: ${told.join(', ') || 'none'}; ended after ${ms(endMs)}; asker: ${ms((user + system) / 1000)} of processor, lanes to ${lanes}; others: ${ms(othersMs)} of processor`,
+  )
+  return (
+    times.length === count - killed &&
+    times.at(-1) <= BAR_MS &&
+    reasons.filter((one) => one === 'unreachable').length === killed
+  )
+}
+
+try {
+  const steady = count - killed - 1
+  const halves = [places.take(0, steady >> 1), places.take(0, steady - (steady >> 1))]
+  const doomed = places.take(0, killed)
+  const forming = Promise.all(halves.map((nodes, index) => start(`host ${index}`, nodes)))
+  let met = 0
+  for (let round = 0; round < rounds; round++) {
+    const [hosts, victim] = await Promise.all([forming, start('victim', doomed)])
+    await settle([...hosts, victim])
+    await ask(round === 0 ? 'first ever' : 'all alive', hosts, await usedBy(hosts))
+    await settle([...hosts, victim])
+    const usedMs = await usedBy(hosts)
+    victim.signal('SIGKILL')
+    await victim.ended
+    await sleep(afterMs)
+    if (await ask(`${killed} killed`, hosts, usedMs)) met += 1
+  }
+  console.log(
+    `${count - killed} answers within ${BAR_MS} ms, and ${killed} reasons: in ${met} of ${rounds} rounds`,
+  )
+  process.exitCode = met === rounds ? 0 : 1
+} finally {
+  for (const host of started) host.signal('SIGKILL')
+  await asker.close()
+}

@@ -1,0 +1,62 @@
+// Members of a cluster in one process: `members.mjs plain|tls`. Lines on stdin, each answered by one line on stdout:
+//   start SEEDS PORTS   begins a member for each port, 0 for any; both are lists with commas
+//   seen COUNT          whether each of them sees so many up, and what they have suspected and told so far
+import { createInterface } from 'node:readline'
+import { joinCluster, manual } from '../../../../dist/index.js'
+import { createNativeTransport } from '../../../../dist/transport/native/native-transport.js'
+import { certificates } from '../certificates.mjs'
+
+const tls = process.argv[2] === 'tls' ? certificates() : undefined
+const nodes = []
+const told = { suspicions: 0, unreachable: 0, stalled: 0, linkDegraded: 0 }
+let started = 0
+let failure
+
+const commands = {
+  start: (seeds, ports) => {
+    for (const port of ports.split(',')) {
+      started += 1
+      const place = { name: 'bench', listen: `127.0.0.1:${port}`, seeds: seeds.split(',') }
+      joinCluster({ ...place, tls, transport: overheard, downing: manual(), setup }).catch((error) => {
+        failure = error.message
+      })
+    }
+    return {}
+  },
+  seen: (count) => {
+    const seesAll = ({ state }) =>
+      state.members.filter(({ status }) => status === 'up').length === Number(count)
+    const { user, system } = process.cpuUsage()
+    const isFormed = nodes.length === started && nodes.every(seesAll)
+    return { isFormed, failure, ...told, cpuSeconds: (user + system) / 1e6 }
+  },
+}
+
+process.stdout.write('{"ready":true}\n')
+for await (const line of createInterface({ input: process.stdin })) {
+  const [command, ...words] = line.split(' ')
+  if (commands[command] === undefined) break
+  process.stdout.write(`${JSON.stringify(commands[command](...words))}\n`)
+}
+process.exit(0)
+
+function setup(node) {
+  nodes.push(node)
+  for (const type of ['unreachable', 'stalled', 'linkDegraded']) {
+    node.on(type, () => {
+      told[type] += 1
+    })
+  }
+}
+
+/** A suspicion of one observer counts, also where the others outvote it and no event tells of it. */
+function overheard(options) {
+  const transport = createNativeTransport(options)
+  const start = transport.start.bind(transport)
+  transport.start = (sink) =>
+    start((batch) => {
+      for (const event of batch) if (event.type === 'suspicion' && event.suspected) told.suspicions += 1
+      sink(batch)
+    })
+  return transport
+}

@@ -1,0 +1,73 @@
+// A hundred nodes that are started at once, with TLS and without in turns: whether the handshakes make anybody suspect anybody.
+
+import { freePort } from '../../../lib/free-port.mjs'
+import { certificates } from '../certificates.mjs'
+import { median } from '../statistics.mjs'
+import { readArguments, report, runProgram, sleep, startMembers } from './program.mjs'
+
+const SEEDS = 3
+const LOOK_MS = 100
+const FORM_TIMEOUT_MS = 60_000
+
+runProgram('tls-crowd', async (argv) => {
+  // `seconds`: a beat that the last handshakes have held back is missed after some 3.5 s.
+  const options = readArguments(argv, { nodes: 100, processes: 2, rounds: 5, seconds: 5 })
+  certificates()
+  const runs = { plain: [], tls: [] }
+  for (let round = 0; round < options.rounds; round += 1)
+    for (const way of ['plain', 'tls']) runs[way].push(await form(way, options))
+  const sum = (way, field) => runs[way].reduce((all, run) => all + run[field], 0)
+  const middle = (way, field) => median(runs[way].map((run) => run[field])).toFixed(1)
+  const took = (way) => `${middle(way, 'formSeconds')} s, ${middle(way, 'cpuSeconds')} s of processor`
+  const counted = (what, field) => ({
+    what,
+    value: sum('tls', field),
+    unit: `(without: ${sum('plain', field)})`,
+    max: 0,
+  })
+  report('tls-crowd', options.json, { ...options, runs }, [
+    {
+      ...counted(`clusters of ${options.nodes} with TLS that did not form`, 'failed'),
+      unit: `(formed in ${took('tls')}; without: ${took('plain')})`,
+    },
+    counted('suspicions, by any observer', 'suspicions'),
+    counted('events unreachable', 'unreachable'),
+  ])
+})
+
+async function form(way, { nodes, processes, seconds }) {
+  const hosts = await Promise.all(Array.from({ length: Math.min(processes, nodes) }, () => startMembers(way)))
+  const seedPorts = new Set()
+  while (seedPorts.size < Math.min(SEEDS, nodes)) seedPorts.add(await freePort())
+  const ports = Array.from({ length: nodes }, (_, index) => [...seedPorts][index] ?? 0)
+  const seeds = [...seedPorts].map((port) => `127.0.0.1:${port}`)
+  const look = () => Promise.all(hosts.map((host) => host.ask(`seen ${nodes}`, FORM_TIMEOUT_MS)))
+  const total = (seen, field) => seen.reduce((sum, each) => sum + each[field], 0)
+  const before = await look()
+  const beganMs = performance.now()
+  await Promise.all(
+    hosts.map((host, at) =>
+      host.ask(`start ${seeds} ${ports.filter((_, index) => index % hosts.length === at)}`),
+    ),
+  )
+  let seen = await look()
+  const isFormed = () => seen.every((each) => each.isFormed)
+  const failure = () => seen.find((each) => each.failure !== undefined)?.failure
+  while (!isFormed() && failure() === undefined && performance.now() - beganMs < FORM_TIMEOUT_MS) {
+    await sleep(LOOK_MS)
+    seen = await look()
+  }
+  const formSeconds = (performance.now() - beganMs) / 1000
+  if (failure() !== undefined) process.stderr.write(`tls-crowd: ${way}: ${failure()}\n`)
+  await sleep(seconds * 1000)
+  const after = await look()
+  await Promise.all(hosts.map((host) => host.stop()))
+  return {
+    failed: isFormed() ? 0 : 1,
+    formSeconds,
+    cpuSeconds: total(seen, 'cpuSeconds') - total(before, 'cpuSeconds'),
+    ...Object.fromEntries(
+      ['suspicions', 'unreachable', 'stalled', 'linkDegraded'].map((field) => [field, total(after, field)]),
+    ),
+  }
+}

@@ -1,0 +1,125 @@
+// What `import 'skein'` costs whoever embeds it, beside `ws` and `undici`: time, processor time and memory of whole processes that import
+// one of them and end, in interleaved rounds. `node bench/micro/import.mjs [--rounds 21] [--json]`. Packs this checkout and installs all three in an empty folder.
+// With `--against COMMIT` (or the folder of a checkout) beside that one instead; it ends with 1 where this one costs more.
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { parseArgs } from 'node:util'
+
+const PACKAGES = ['ws@8.23.3', 'undici@7.28.0']
+const { values } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '21' },
+    json: { type: 'boolean' },
+    against: { type: 'string' },
+  },
+})
+const root = fileURLToPath(new URL('..', import.meta.url))
+const folder = mkdtempSync(join(tmpdir(), 'skein-import-'))
+
+try {
+  writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }\n')
+  const programs = values.against === undefined ? besideOthers() : besideEarlier(values.against)
+  const taken = measure({ nothing: '', ...programs }, Number(values.rounds))
+  report(taken)
+  if (values.against !== undefined) judge(taken)
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}
+
+function besideOthers() {
+  const listing = run('npm', ['pack', '--json', '--pack-destination', folder], root)
+  const [{ filename }] = JSON.parse(listing.slice(listing.search(/^\[\s*$/m)))
+  run(
+    'npm',
+    ['install', '--ignore-scripts', '--no-audit', '--no-fund', `../${filename}`, ...PACKAGES],
+    folder,
+  )
+  return { ws: `import 'ws'`, undici: `import 'undici'`, skein: `import 'skein'` }
+}
+
+/** Both are built with the packages that are installed here, and lie side by side. */
+function besideEarlier(commit) {
+  const build = (checkout) => run(process.execPath, ['scripts/build.mjs', 'ts', '--no-check'], checkout)
+  const earlier = existsSync(join(commit, 'package.json')) ? resolve(commit) : join(folder, 'checkout')
+  if (!existsSync(earlier)) {
+    mkdirSync(earlier)
+    run('git', ['archive', '--output', join(folder, 'checkout.tar'), commit], root)
+    run('tar', ['-xf', join(folder, 'checkout.tar')], earlier)
+    symlinkSync(join(root, 'node_modules'), join(earlier, 'node_modules'))
+  }
+  mkdirSync(join(folder, 'node_modules'))
+  symlinkSync(join(root, 'node_modules', 'flatbuffers'), join(folder, 'node_modules', 'flatbuffers'))
+  for (const [name, checkout] of [
+    ['before', earlier],
+    ['now', root],
+  ]) {
+    build(checkout)
+    for (const path of ['package.json', 'dist/entries'])
+      cpSync(join(checkout, path), join(folder, 'node_modules', name, path), { recursive: true })
+  }
+  return { before: `import 'before'`, now: `import 'now'` }
+}
+
+/** Each difference is taken within a round. */
+function judge({ before, now }) {
+  for (const [unit, words] of [
+    ['ms', 'ms'],
+    ['cpuMs', 'ms of processor'],
+    ['mib', 'MiB'],
+  ]) {
+    const more = now.map((sample, round) => sample[unit] - before[round][unit]).sort((a, b) => a - b)
+    const [low, middle, high] = [0.25, 0.5, 0.75].map((share) => more[Math.floor(more.length * share)])
+    if (middle > 0) process.exitCode = 1
+    if (!values.json)
+      console.log(
+        `now - before: ${middle.toFixed(1)} ${words} (quartiles ${low.toFixed(1)} and ${high.toFixed(1)})`,
+      )
+  }
+}
+
+/** The first round warms the caches of the disk and does not count. */
+function measure(programs, rounds) {
+  const taken = Object.fromEntries(Object.keys(programs).map((name) => [name, []]))
+  for (const [name, text] of Object.entries(programs)) {
+    writeFileSync(
+      join(folder, `${name}.js`),
+      `${text}\nconsole.log(JSON.stringify(process.resourceUsage()))\n`,
+    )
+  }
+  for (let round = 0; round <= rounds; round++) {
+    for (const name of Object.keys(programs)) {
+      const startedMs = performance.now()
+      const used = JSON.parse(run(process.execPath, [`${name}.js`], folder))
+      const ms = performance.now() - startedMs
+      const cpuMs = (used.userCPUTime + used.systemCPUTime) / 1000
+      if (round > 0) taken[name].push({ ms, cpuMs, mib: used.maxRSS / 1024 })
+    }
+  }
+  return taken
+}
+
+/** Each figure is what a process took above one that imports nothing, in the same round. */
+function report(taken) {
+  for (const [name, samples] of Object.entries(taken)) {
+    if (name === 'nothing') continue
+    const over = (unit) => median(samples.map((sample, round) => sample[unit] - taken.nothing[round][unit]))
+    const row = { name, ms: over('ms'), cpuMs: over('cpuMs'), mib: over('mib') }
+    const [ms, cpuMs, mib] = [row.ms, row.cpuMs, row.mib].map((value) => value.toFixed(0).padStart(4))
+    console.log(
+      values.json ? JSON.stringify(row) : `${name.padEnd(6)} ${ms} ms ${cpuMs} ms of processor ${mib} MiB`,
+    )
+  }
+}
+
+function median(numbers) {
+  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)]
+}
+
+function run(command, args, cwd) {
+  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, encoding: 'utf8' })
+  if (error !== undefined || status !== 0) throw new Error(`${command} ${args.join(' ')}: ${error ?? stderr}`)
+  return stdout
+}

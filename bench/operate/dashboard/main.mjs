@@ -1,0 +1,160 @@
+// What the dashboard costs a browser: 1,000 members, some of them in trouble, and 100 events a second, in headless Chromium.
+//   npm run bench:dashboard [-- --seconds 20] [--json] [--screenshots folder]
+// With --screenshots the page is also pictured at 5, 50 and 1,000 members. The clusters are simulated; the server and its answers are real.
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { chromium } from 'playwright-core'
+import { number, readFlags, wrong } from '../../lib/flags.mjs'
+import { describeMachine } from '../../lib/machine.mjs'
+import { bar } from '../../lib/target.mjs'
+
+const HELP = `What the dashboard costs a browser: frames a second and memory, with 1,000 members and 100 events a second.
+
+  --seconds <n>           how long to look (default 20)
+  --screenshots <folder>  also picture it at 5, 50 and 1,000 members
+  --json                  one object for programs
+`
+const BROWSERS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
+const SERVER = fileURLToPath(new URL('serve.mjs', import.meta.url))
+/** Of a picture, for the documentation. */
+const PICTURE_BYTES_MAX = 120_000
+const VIEW = { width: 1440, height: 900 }
+/** What is shown of each size: a theme, and what is pressed first. */
+const PICTURES = {
+  5: { colorScheme: 'light', press: [] },
+  50: { colorScheme: 'dark', press: ['#legend >> text=unreachable'] },
+  1000: { colorScheme: 'light', press: ['#tab-downing'] },
+}
+
+const flags = readFlags(
+  process.argv.slice(2),
+  { seconds: { type: 'string', default: '20' }, screenshots: { type: 'string' }, json: { type: 'boolean' } },
+  HELP,
+)
+const seconds = number('seconds', flags.seconds, 1, 3600)
+const executablePath =
+  BROWSERS.find(existsSync) ?? wrong(`no Chromium here; looked for ${BROWSERS.join(', ')}`)
+
+const browser = await chromium.launch({
+  executablePath,
+  args: ['--no-sandbox', '--enable-precise-memory-info'],
+})
+try {
+  if (flags.screenshots !== undefined) {
+    mkdirSync(flags.screenshots, { recursive: true })
+    for (const size of [5, 50]) await withScene(size, (page) => picture(page, size))
+  }
+  await withScene(1000, async (page, server) => {
+    if (flags.screenshots !== undefined) await picture(page, 1000)
+    await page.click('#tab-events')
+    await ask(server, 'talk')
+    report(await measure(page))
+  })
+} finally {
+  await browser.close()
+}
+
+/** `use` is given the page, when there is trouble to see, and the process that serves it. */
+async function withScene(size, use) {
+  const server = fork(SERVER, [String(size)])
+  try {
+    const [{ url }] = await once(server, 'message')
+    const page = await browser.newPage({ viewport: VIEW, colorScheme: PICTURES[size].colorScheme })
+    await page.goto(url)
+    await page.locator('#headline', { hasText: 'up' }).waitFor()
+    await ask(server, 'trouble')
+    await page.locator('#findings', { hasText: 'unreachable' }).waitFor()
+    await use(page, server)
+    await page.close()
+  } finally {
+    server.disconnect()
+  }
+}
+
+async function ask(server, wish) {
+  server.send(wish)
+  await once(server, 'message')
+}
+
+async function picture(page, size) {
+  for (const pressed of PICTURES[size].press) await page.click(pressed)
+  await page.mouse.move(0, 0)
+  await page.waitForTimeout(1000)
+  const session = await page.context().newCDPSession(page)
+  let picture
+  for (let quality = 90; picture === undefined || picture.length > PICTURE_BYTES_MAX; quality -= 5) {
+    const { data } = await session.send('Page.captureScreenshot', { format: 'webp', quality })
+    picture = Buffer.from(data, 'base64')
+  }
+  await session.detach()
+  writeFileSync(join(flags.screenshots, `${size}-members.webp`), picture)
+}
+
+/** Processor time of all that draws the page, in seconds: unlike frames it does not depend on who else needs the machine. */
+async function cpuSeconds(session) {
+  const { processInfo } = await session.send('SystemInfo.getProcessInfo')
+  const drawing = processInfo.filter(({ type }) => type === 'renderer' || type === 'GPU')
+  return drawing.reduce((sum, { cpuTime }) => sum + cpuTime, 0)
+}
+
+/** Frames are counted by the page itself; memory is the most that was in use at any second. */
+async function measure(page) {
+  const ofBrowser = await browser.newBrowserCDPSession()
+  const cpuBefore = await cpuSeconds(ofBrowser)
+  const session = await page.context().newCDPSession(page)
+  await session.send('Performance.enable')
+  const events = () => page.textContent('.events .muted').then((text) => Number(text.split(' of ')[1]))
+  const frames = page.evaluate(
+    `new Promise((resolve) => {
+      const [startedMs, gaps] = [performance.now(), []]
+      let lastMs = startedMs
+      const count = (nowMs) => {
+        gaps.push(nowMs - lastMs)
+        lastMs = nowMs
+        if (nowMs - startedMs < ${1000 * seconds}) return requestAnimationFrame(count)
+        gaps.sort((a, b) => a - b)
+        resolve({ perSecond: (1000 * gaps.length) / (nowMs - startedMs), p99GapMs: gaps[Math.floor(gaps.length * 0.99)] })
+      }
+      requestAnimationFrame(count)
+    })`,
+  )
+  let heapBytes = 0
+  let isOver = false
+  void frames.finally(() => {
+    isOver = true
+  })
+  while (!isOver) {
+    const { metrics } = await session.send('Performance.getMetrics')
+    heapBytes = Math.max(heapBytes, metrics.find(({ name }) => name === 'JSHeapUsedSize').value)
+    await page.waitForTimeout(1000)
+  }
+  const cpuShare = ((await cpuSeconds(ofBrowser)) - cpuBefore) / seconds
+  return { ...(await frames), heapMegabytes: heapBytes / 1e6, cpuShare, events: await events() }
+}
+
+function report({ perSecond, p99GapMs, heapMegabytes, cpuShare, events }) {
+  const bars = [
+    bar('frames a second', '>= 30/s', perSecond),
+    bar('memory of the page', '<= 150MB', heapMegabytes),
+  ]
+  const figures = {
+    members: 1000,
+    eventsPerSecond: 100,
+    seconds,
+    eventsKept: events,
+    framesPerSecond: perSecond,
+    p99GapMs,
+    heapMegabytes,
+    cpuShare,
+  }
+  if (flags.json) return console.log(JSON.stringify({ machine: describeMachine(), ...figures, bars }))
+  console.log(
+    `1,000 members, 100 events a second, ${seconds} s: ${(100 * cpuShare).toFixed(0)} % of a core to draw them; ` +
+      `99 of 100 frames come within ${p99GapMs.toFixed(0)} ms`,
+  )
+  for (const { what, bar: limit, value, met } of bars)
+    console.log(`${what.padEnd(20)} ${value.padStart(8)}  ${limit.padEnd(9)} ${met ? 'met' : 'NOT MET'}`)
+}

@@ -1,0 +1,51 @@
+// The process that is measured: one node and its management server. Told by its parent what to do, it answers with what that cost.
+import { joinCluster } from '../../../dist/index.js'
+import { serveManagement } from '../../../dist/operate/management/index.js'
+
+const { host, token } = JSON.parse(process.argv[2])
+const cluster = await joinCluster({ name: 'bench', nodeId: 'served', listen: '127.0.0.1:0' })
+const server = await serveManagement(cluster, { listen: '127.0.0.1:0', host, token })
+process.send({ port: server.port, host: server.host })
+
+process.on('message', async ({ id, ask, ...what }) => {
+  process.send({ id, ...(await answers[ask](what)) })
+})
+process.on('disconnect', () => process.exit())
+
+function usedSince(before) {
+  const { user, system } = process.cpuUsage(before)
+  return user + system
+}
+
+const answers = {
+  /** Changes of metadata, `perSecond` of them spread over each second: every one is an event of its own. */
+  async tell({ perSecond, seconds }) {
+    const startedMs = performance.now()
+    const cpu = process.cpuUsage()
+    let changes = 0
+    let makingUs = 0
+    await new Promise((over) => {
+      const timer = setInterval(() => {
+        const elapsedMs = performance.now() - startedMs
+        const making = process.cpuUsage()
+        for (; changes < (Math.min(elapsedMs, 1000 * seconds) * perSecond) / 1000; changes++)
+          cluster.setMetadata({ change: String(changes), zone: 'eu-west-1a', version: '2.14.0' })
+        makingUs += usedSince(making)
+        if (elapsedMs < 1000 * seconds) return
+        clearInterval(timer)
+        // The last of them are told within the interval of the server.
+        setTimeout(over, 110)
+      }, 10)
+    })
+    const usedUs = usedSince(cpu)
+    const shareOf = (us) => us / (1e6 * seconds)
+    return { changes, coreShare: shareOf(usedUs), tellingShare: shareOf(usedUs - makingUs) }
+  },
+
+  /** After a collection, where the process was started with `--expose-gc`. */
+  state() {
+    globalThis.gc?.()
+    const { rss, heapUsed, external } = process.memoryUsage()
+    return { rss, heapUsed, external, members: cluster.state.members.length, counters: server.counters() }
+  },
+}

@@ -1,0 +1,52 @@
+// One process of the auction: has its share of the lots, and passes the bids of its clients on to them. SIGTERM lets it leave.
+import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+
+const { stableAfterMs, intervalMs, ...options } = JSON.parse(process.argv[2])
+/** The same for all processes of a host. */
+const nowMs = () => Number(process.hrtime.bigint()) / 1e6
+const node = await joinCluster({
+  name: 'auction',
+  downing: keepMajority({ stableAfterMs }),
+  rejoin: true,
+  ...options,
+})
+
+// A lot is the list of its bids. One that is sent twice counts once; without a bid it tells them all.
+const lots = (name, saves) =>
+  node.sharded(name, {
+    shards: 16,
+    remember: true,
+    intervalMs,
+    factory: (lot, context, kept) => {
+      const { fence } = context
+      const bids = new Set(kept === undefined ? [] : JSON.parse(Buffer.from(kept)))
+      const snapshot = () => Buffer.from(JSON.stringify([...bids]))
+      process.send({ made: { lot, fence, atMs: nowMs() } })
+      const handle = async (bytes) => {
+        if (bytes.length === 0) return snapshot()
+        bids.add(Number(Buffer.from(bytes)))
+        if (saves) await context.save()
+        return Buffer.from(JSON.stringify({ fence, by: node.self.nodeId, atMs: nowMs() }))
+      }
+      return { handle, snapshot }
+    },
+  })
+const kinds = { saved: lots('saved', true), timed: lots('timed', false) }
+
+process.on('message', async ({ id, lot, bid = '' }) => {
+  try {
+    const entity = kinds[lot.split('-')[0]].entity(lot)
+    const answer = await entity.request(Buffer.from(`${bid}`), { idempotent: true, timeoutMs: 120_000 })
+    process.send({ id, answer: JSON.parse(Buffer.from(answer)) })
+  } catch (error) {
+    process.send({ id, error: `${error.code}: ${error.message}` })
+  }
+})
+node.on('unitFailed', ({ unit, error }) =>
+  process.stderr.write(`${options.nodeId}: ${unit}: ${error.message}\n`),
+)
+process.on('disconnect', () => process.exit(1))
+process.on('SIGTERM', () => void node.leave())
+process.send({ isUp: true })
+const { reason } = await node.closed
+process.exit(reason === 'left' ? 0 : 1)

@@ -1,0 +1,133 @@
+// `npm run bench:bootstrap [-- options]`: nodes that know nothing but where to look for each other, each a process with an address of its
+// own on loopback. A line a case: whether they became one cluster, how fast, and what it took of sockets.
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
+import { list, number, readFlags } from '../../lib/flags.mjs'
+import { Crew } from './crew.mjs'
+
+const STABLE_MARGIN_MS = 5000
+/** How long two halves know nothing of each other. */
+const APART_MS = 30_000
+/** Beyond the time it may take, so that a cluster that is late is told from one that never comes. */
+const GRACE_MS = 240_000
+
+const CASES = {
+  unformed: { present: 18, listed: 20, required: 20, intervalMs: 1000 },
+  '1s': { present: 22, listed: 22, required: 20, intervalMs: 1000 },
+  '5s': { present: 22, listed: 22, required: 20, intervalMs: 5000 },
+  '10s': { present: 22, listed: 22, required: 20, intervalMs: 10_000 },
+  halves: { present: 22, listed: 22, required: 12, intervalMs: 1000, isApart: true },
+  many: { present: 100, listed: 100, required: 51, intervalMs: 1000 },
+}
+
+const HELP = `usage: npm run bench:bootstrap [-- options]
+
+  --cases <list>    comma-separated, of ${Object.keys(CASES).join(', ')} (default: all)
+  --runs <n>        of each case that forms a cluster (default: 1, and 20 of many)
+  --hold <seconds>  how long nodes that cannot form one are looked at (default: 120)
+  --json            one JSON object a line
+
+${CASES.many.present} processes take 6 GiB and, on two cores, a minute for each run: all cases take 25 minutes there.
+`
+const flags = readFlags(
+  process.argv.slice(2),
+  {
+    cases: { type: 'string', default: Object.keys(CASES).join() },
+    runs: { type: 'string' },
+    hold: { type: 'string', default: '120' },
+    json: { type: 'boolean', default: false },
+  },
+  HELP,
+)
+const names = list('cases', flags.cases, Object.keys(CASES))
+const holdMs = 1000 * number('hold', flags.hold, 5, 3600)
+const runsOf = (name) =>
+  name === 'unformed' ? 1 : number('runs', flags.runs ?? (name === 'many' ? 20 : 1), 1, 1000, true)
+
+/** Each crew has addresses of its own, by chance: what the last one left in TIME_WAIT is not counted again. */
+let net = process.pid % 250
+const folder = mkdtempSync(join(tmpdir(), 'skein-bootstrap-'))
+process.on('exit', () => rmSync(folder, { recursive: true }))
+if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
+for (const name of names)
+  for (let run = 1; run <= runsOf(name); run += 1) {
+    const result = await measure(CASES[name])
+    process.stdout.write(`${flags.json ? JSON.stringify(result) : lineOf(result)}\n`)
+    if (!result.met) process.exitCode = 1
+  }
+
+async function measure({ present, listed, required, intervalMs, isApart = false }) {
+  net = (net % 250) + 1
+  const points = Array.from({ length: listed }, (_, node) => `127.0.${net}.${node + 1}:7626`)
+  const half = isApart ? present / 2 : present
+  const files = [join(folder, 'first'), join(folder, 'second')]
+  write(files[0], points.slice(0, isApart ? half : listed))
+  write(files[1], points.slice(half))
+  const crew = new Crew(
+    net,
+    points.slice(0, present).map((point, node) => ({
+      host: point.split(':')[0],
+      file: files[node < half ? 0 : 1],
+      requiredContactPoints: required,
+      probeIntervalMs: intervalMs,
+      stableMarginMs: STABLE_MARGIN_MS,
+    })),
+  )
+  const shouldForm = present >= required
+  const limitMs = STABLE_MARGIN_MS + 2 * intervalMs
+  try {
+    let sinceMs = await crew.listening()
+    let foundedApart = 0
+    if (isApart) {
+      await crew.watch(APART_MS)
+      foundedApart = crew.founders
+      sinceMs = Date.now()
+      for (const file of files) write(file, points)
+    }
+    if (shouldForm) await crew.watch(limitMs + GRACE_MS, () => crew.isWhole)
+    else {
+      await crew.watch(holdMs / 2)
+      crew.beginHalf()
+      await crew.watch(holdMs / 2)
+    }
+    // What was closed on the way is still counted.
+    if (shouldForm) await crew.watch(3000)
+    const formMs = crew.isWhole ? crew.wholeAtMs - sinceMs : null
+    const figures = crew.figures()
+    const { founders } = crew
+    return {
+      case: `${present}of${listed}@${intervalMs / 1000}s${isApart ? ' in halves' : ''}`,
+      shouldForm,
+      formed: formMs !== null,
+      formMs,
+      foundMs: crew.founders > 0 ? crew.foundedAtMs - sinceMs : null,
+      ...figures,
+      founders,
+      foundedApart,
+      met:
+        founders === (shouldForm ? 1 : 0) &&
+        foundedApart === 0 &&
+        (formMs !== null) === shouldForm &&
+        // Of a hundred processes on few cores no more is asked than that they come together.
+        (present > 22 || ((formMs === null || formMs <= limitMs) && figures.socketsPerPeerMax <= 2)) &&
+        figures.oldestToYoungest <= 2,
+    }
+  } finally {
+    await crew.end()
+  }
+}
+
+/** At once, as whoever keeps such a file should. */
+function write(file, points) {
+  writeFileSync(`${file}.new`, `${points.join('\n')}\n`)
+  renameSync(`${file}.new`, file)
+}
+
+function lineOf(result) {
+  const { formMs, socketsPerPeerMax, timeWaitMax, oldestToYoungest, socketsMax, socketsMaxLate } = result
+  const form = formMs === null ? `no cluster` : `one cluster after ${(formMs / 1000).toFixed(1)} s`
+  const growth = formMs === null ? `, ${socketsMaxLate} in the second half of the time` : ''
+  return `${result.met ? 'met    ' : 'not met'} ${result.case.padEnd(20)} ${form}; sockets: ${socketsMax} a node at most${growth}, ${socketsPerPeerMax} to one peer, ${timeWaitMax} in TIME_WAIT, oldest to youngest ${oldestToYoungest} in the end`
+}

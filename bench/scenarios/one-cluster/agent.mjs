@@ -1,0 +1,43 @@
+// One node of bench:one-cluster: `node agent.mjs '{"nodeId":..}'`. Says in lines of JSON whom it sees as members, and when it owns the singleton.
+import { staticDiscovery } from '../../../dist/discovery/static.js'
+import { joinCluster, keepMajority } from '../../../dist/index.js'
+
+const { contactPoints, ...options } = JSON.parse(process.argv[2])
+const say = (type, facts = {}) =>
+  process.stdout.write(`${JSON.stringify({ atMs: Date.now(), type, ...facts })}\n`)
+
+const cluster = await joinCluster({
+  name: 'one',
+  downing: keepMajority(),
+  rejoin: true,
+  bootstrap: contactPoints && {
+    discovery: staticDiscovery(contactPoints),
+    requiredContactPoints: 3,
+    contactAllPoints: false,
+  },
+  ...options,
+})
+let seen = ''
+const tell = () => {
+  const members = cluster.state.members.map(({ nodeId, uid, status, reachability }) => ({
+    nodeId,
+    uid,
+    isWell: status === 'up' && reachability === 'reachable',
+  }))
+  const now = JSON.stringify(members)
+  if (now === seen) return
+  seen = now
+  say('sees', { members })
+}
+setInterval(tell, 50)
+cluster.on('otherCluster', ({ outcome, why }) => say('otherCluster', { outcome, why }))
+cluster.singleton('owner', ({ fence }) => {
+  say('owns', { fence })
+  return { stop: () => say('rests', { fence }) }
+})
+// An operator's word.
+process.on('SIGUSR2', () => cluster.goOnWithout(cluster.state.unreachable))
+process.on('SIGTERM', () => void cluster.leave().catch(() => process.exit(1)))
+const { reason } = await cluster.closed
+say('closed', { reason })
+process.exit(reason === 'left' ? 0 : 3)

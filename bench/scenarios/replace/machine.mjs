@@ -1,0 +1,69 @@
+// One machine: a node with a disk, a unit of its own and its share of the entities. It does what its parent asks.
+import { joinCluster, keepMajority } from '../../../dist/index.js'
+
+const [nodeId, listen, seeds, dataDir] = process.argv.slice(2)
+const node = await joinCluster({
+  name: 'machines',
+  nodeId,
+  listen,
+  seeds: seeds.split(','),
+  dataDir,
+  downing: keepMajority(),
+})
+node.on('snapshotMissing', ({ unit, at }) => process.stderr.write(`${nodeId}: ${unit} waits for ${at}\n`))
+
+const intervalMs = 200
+const SHARDS = 8
+// A message of one byte is added; an empty one only asks. What is kept says of itself whose it is.
+const thing = (name, kept) => {
+  let count = kept === undefined ? 0 : Number(/=(\d+)/.exec(Buffer.from(kept).toString())[1])
+  return {
+    handle: ([more = 0]) => {
+      count += more
+      return Uint8Array.of(count)
+    },
+    snapshot: () => Buffer.from(`<${name}=${count}>`),
+  }
+}
+const own = `ledger-${nodeId}`
+node.host(own, {
+  create: () => thing(own),
+  restore: (kept) => thing(own, kept),
+  snapshot: (state) => state.snapshot(),
+  handle: (state, bytes) => state.handle(bytes),
+  intervalMs,
+})
+const carts = node.sharded('carts', {
+  shards: SHARDS,
+  remember: true,
+  intervalMs,
+  factory: (id, _context, kept) => thing(id, kept),
+})
+
+const orders = {
+  ask: async ({ name, more }) => {
+    const to = name.startsWith('ledger') ? node.unit(name) : carts.entity(name)
+    return (await to.request(Uint8Array.from(more), { timeoutMs: 90_000 }))[0]
+  },
+  // What is kept of all units, as text.
+  kept: async () => {
+    const units = [
+      ...['a', 'b', 'c'].map((id) => `ledger-${id}`),
+      ...Array.from({ length: SHARDS }, (_, shard) => `carts#${shard}`),
+    ]
+    const newest = await Promise.all(units.map(async (unit) => (await node.snapshots.history(unit))[0]))
+    return newest.map((snapshot) => Buffer.from(snapshot?.bytes ?? []).toString('latin1')).join('')
+  },
+  up: () => node.state.members.filter((m) => m.status === 'up' && m.reachability === 'reachable').length,
+  leave: () => node.leave({ timeoutMs: 60_000 }),
+}
+process.on('message', async ({ id, order, ...given }) => {
+  try {
+    process.send({ id, answer: await orders[order](given) })
+  } catch (error) {
+    process.send({ id, error: `${error.code}: ${error.message}` })
+  }
+  if (order === 'leave') process.exit()
+})
+process.on('disconnect', () => process.exit())
+process.send({ id: 0 })

@@ -1,0 +1,45 @@
+// A worker of bench:rolling: answers after a moment, in each of the ways that the benchmark asks. SIGTERM lets it leave.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { joinCluster, keepMajority } from '../../../dist/index.js'
+import { CARTS } from './carts.mjs'
+
+const { workMs, ...options } = JSON.parse(process.argv[2])
+let noted = 0
+/** The numbers of the requests that were handled here. */
+const handled = []
+const note = (bytes) => void handled.push(Number(Buffer.from(bytes).toString()))
+const done = new TextEncoder().encode('done')
+const work = async (bytes) => {
+  note(bytes)
+  await sleep(workMs)
+  return done
+}
+const cluster = await joinCluster({
+  name: 'rolling',
+  roles: ['worker'],
+  downing: keepMajority(),
+  ...options,
+  messaging: {
+    handlers: {
+      work,
+      note: () => {
+        noted += 1
+      },
+    },
+  },
+})
+const router = cluster.router('worker', { includeSelf: false })
+// What a node has taken may need others, also while it leaves.
+cluster.handle('chain', (bytes) => router.request('work', new Uint8Array(bytes)))
+cluster.handleStream('feed', async function* (incoming) {
+  for await (const chunk of incoming) {
+    await sleep(workMs)
+    yield chunk
+  }
+})
+cluster.sharded('carts', CARTS(workMs, note))
+process.on('disconnect', () => process.exit(1))
+process.on('SIGTERM', () => void cluster.leave().catch(() => cluster.close()))
+process.send({ uid: cluster.self.uid })
+const { reason } = await cluster.closed
+process.send({ reason, noted, handled }, () => process.exit())

@@ -1,0 +1,53 @@
+// Two hosts with four nodes each. Units and entities are written to; then all processes of one host are killed at once, and its disks deleted.
+// Every node has an address of its own, as pods have, so that only the option `host` tells who shares a machine.
+import { freePorts } from '../../../dist/lab/live/free-ports.js'
+import { Nodes } from './nodes.mjs'
+
+const ENTITIES = 42
+
+export async function hostLost(run) {
+  const nodes = new Nodes()
+  try {
+    const ports = await freePorts(8)
+    const addresses = ports.map((port, i) => `127.0.0.${i + 1}:${port}`)
+    const ledgers = addresses.map((_, i) => `n${i}`)
+    for (const [i, listen] of addresses.entries())
+      nodes.start({
+        nodeId: ledgers[i],
+        host: `host-${i >> 2}`,
+        listen,
+        seeds: addresses,
+        minMembers: 4,
+        ledgers,
+        stableAfterMs: 7000,
+      })
+    await nodes.settle()
+    const names = [
+      ...ledgers.map((owner) => `ledger-${owner}`),
+      ...Array.from({ length: ENTITIES }, (_, i) => `cart-${i}`),
+    ]
+    const words = (name) => `<${name} of run ${run}>`
+    await Promise.all(names.map((name) => nodes.all[0].order('ask', { name, words: words(name) })))
+    // By turns. Half a cluster goes on where it has the lowest address; else it ends itself, and founds the next one.
+    const lost = `host-${run % 2}`
+    const startMs = performance.now()
+    await Promise.all(nodes.all.filter(({ host }) => host === lost).map((node) => node.destroy()))
+    const survivor = nodes.all.find(({ host }) => host !== lost)
+    const askAll = () => Promise.all(names.map((name) => survivor.order('ask', { name }).catch(String)))
+    // Twice: what answered at once may have been stopped and restored since.
+    const found = await askAll().then(askAll)
+    const wrong = names.flatMap((name, i) =>
+      found[i] === words(name) ? [] : `${name}: ${JSON.stringify(found[i])}`,
+    )
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
+    const text = `${lost} lost: ${names.length - wrong.length} of ${names.length} units and entities restored after ${seconds} s`
+    return {
+      met: wrong.length === 0,
+      text: [text, ...wrong.slice(0, 3), ...(wrong.length > 0 ? [nodes.troubles()] : [])].join('; '),
+    }
+  } catch (error) {
+    return { met: false, text: `before the host was lost: ${error.message}; ${nodes.troubles()}` }
+  } finally {
+    await nodes.close()
+  }
+}

@@ -1,0 +1,50 @@
+// `npm run bench:zones [-- options]`: a host that is lost with its disks, and a zone that is cut off, with real processes. A line a run.
+// Exit code 1 when a bar is not met.
+import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
+import { list, number, readFlags } from '../../lib/flags.mjs'
+import { hostLost } from './host-lost.mjs'
+import { distance, zoneCut } from './zone-cut.mjs'
+
+const CASES = {
+  'host-lost': hostLost,
+  'cut-30s': () => zoneCut(30_000),
+  'cut-60s': () => zoneCut(60_000),
+  distance,
+}
+
+const HELP = `usage: npm run bench:zones [-- options]
+
+  --cases <list>  ${Object.keys(CASES).join(', ')}
+  --runs <n>      of each (default: 1); host-lost takes the two hosts by turns
+  --at-once <n>   runs side by side: they mostly wait (default: 1)
+`
+const flags = readFlags(
+  process.argv.slice(2),
+  {
+    cases: { type: 'string', default: Object.keys(CASES).join() },
+    runs: { type: 'string', default: '1' },
+    'at-once': { type: 'string', default: '1' },
+  },
+  HELP,
+)
+const runs = number('runs', flags.runs, 1, 1000, true)
+const atOnce = number('at-once', flags['at-once'], 1, 16, true)
+
+process.stdout.write(`${machineText(describeMachine())}\n`)
+let isMet = true
+for (const name of list('cases', flags.cases, Object.keys(CASES))) {
+  let [begun, good] = [0, 0]
+  const work = async () => {
+    while (begun < runs) {
+      begun += 1
+      const run = begun
+      const { met, text } = await CASES[name](run)
+      good += Number(met)
+      process.stdout.write(`${name} ${run}: ${text}: ${met ? 'met' : 'NOT MET'}\n`)
+    }
+  }
+  await Promise.all(Array.from({ length: atOnce }, work))
+  if (runs > 1) process.stdout.write(`${name}: ${good} of ${runs}\n`)
+  isMet &&= good === runs
+}
+process.exit(isMet ? 0 : 1)

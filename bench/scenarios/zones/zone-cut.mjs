@@ -1,0 +1,144 @@
+// Three zones of four nodes, each zone in a network namespace, 80 ms apart by round trip. Zone c is cut off, under keepMajority with its default times.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { HostNetwork, noHostNetwork } from '../../../dist/lab/live/host-network.js'
+import { Nodes } from './nodes.mjs'
+
+const DELAY = fileURLToPath(new URL('delay.py', import.meta.url))
+const ZONES = ['a', 'b', 'c']
+const ONE_WAY_MS = 40
+/** A zone is told as reachable within 2.5 s of its first member. */
+const TOLD_MS = 3000
+
+export function zoneCut(cutMs) {
+  return inZones(ONE_WAY_MS, async (nodes, network) => {
+    const [first] = nodes.all
+    const roundTripMs = await first.order('roundTripMs', { to: 'c0' })
+    const names = Array.from({ length: 50 }, (_, i) => `cart-${i}`)
+    await Promise.all(names.map((name) => first.order('ask', { name, words: name })))
+    const staying = nodes.all.filter(({ zone }) => zone !== 'c')
+    for (const node of staying)
+      await node.order('pingMate', { mate: `${node.zone}${(Number(node.nodeId[1]) + 1) % 4}` })
+    const shards = ZONES.map((zone) => shardsIn(nodes.all.filter((node) => node.zone === zone)))
+    for (const node of nodes.all) node.events.length = 0
+    const cutAtMs = Date.now()
+    network.cut([0, 1], [2])
+    await sleep(cutMs)
+    const stopped = staying.flatMap(({ events }) => events.filter(({ type }) => type === 'unitStopped'))
+    network.heal()
+    const wholeMs = await nodes.whole(90_000)
+    await sleep(TOLD_MS)
+    const found = await Promise.all(names.map((name) => first.order('ask', { name }).catch(String)))
+    const pings = await Promise.all(staying.map((node) => node.order('pings')))
+    const sent = pings.reduce((sum, one) => sum + one.sent, 0)
+    const failed = pings.flatMap((one) => one.failed)
+    const faults = [
+      ...nodes.all.flatMap(faultsOf),
+      ...(stopped.length === 0 ? [] : [`${stopped.length} units stopped in a or b`]),
+      ...(wholeMs === undefined ? ['not whole again'] : []),
+      ...failed.map(({ atMs, code }) => `${code} ${seconds(atMs - cutAtMs)} after the cut began`),
+      ...names.flatMap((name, i) => (found[i] === name ? [] : `${name} is ${found[i]}`)),
+    ]
+    const lastOf = (type) =>
+      Math.max(...staying.map(({ events }) => events.find((event) => event.type === type)?.atMs))
+    const text =
+      `round trip ${roundTripMs.toFixed(0)} ms, shards ${shards.join('/')}; told after ${seconds(lastOf('zoneUnreachable') - cutAtMs)}, ` +
+      `c removed after ${seconds(lastOf('memberRemoved') - cutAtMs)}, whole ${seconds(wholeMs)} after the cut's end; ` +
+      `${failed.length} of ${sent} requests within a and b failed`
+    return { met: faults.length === 0, text: [text, ...faults.slice(0, 5)].join('; ') }
+  })
+}
+
+/** A process is killed: how long until the others of its zone have it as unreachable, with the zones side by side and far apart? */
+export async function distance() {
+  const foundMs = (oneWayMs) =>
+    inZones(oneWayMs, async (nodes) => {
+      const times = []
+      for (const victim of nodes.all.filter(({ nodeId }) => nodeId.endsWith('3'))) {
+        const mates = nodes.all.filter((node) => node.zone === victim.zone && node !== victim)
+        const startMs = Date.now()
+        await victim.destroy()
+        await sleep(2000)
+        const toldMs = ({ events }) =>
+          events.find(({ type, of }) => type === 'unreachable' && of.includes(victim.nodeId))?.atMs
+        times.push(...mates.map((mate) => (toldMs(mate) ?? Number.POSITIVE_INFINITY) - startMs))
+      }
+      return times.sort((a, b) => a - b)[times.length >> 1]
+    })
+  const [near, far] = [await foundMs(0), await foundMs(ONE_WAY_MS)]
+  // Any word from another zone would take a round trip more.
+  return {
+    met: far < near + 2 * ONE_WAY_MS,
+    text: `a kill is told in its zone after ${near} ms side by side, ${far} ms at 80 ms (medians of 9)`,
+  }
+}
+
+/** One event for the cut, one for its end; nobody is missed within a zone, and nobody is downed but the members of c. */
+function faultsOf({ nodeId, zone, events }) {
+  const told = events
+    .filter(({ type }) => type.startsWith('zone'))
+    .map(({ type, zones }) => `${type} ${zones}`)
+  // The next incarnations in c have missed nobody.
+  const expected = zone === 'c' ? ['zoneUnreachable a,b'] : ['zoneUnreachable c', 'zoneReachable c']
+  const endMs =
+    events.find(({ type }) => type === 'memberDowned' && zone === 'c')?.atMs ?? Number.POSITIVE_INFINITY
+  const isWrong = ({ type, of, atMs }) =>
+    (type === 'unreachable' && atMs < endMs && of.some((one) => (one[0] === 'c') === (zone === 'c'))) ||
+    (type === 'memberDowned' && of.some((one) => one[0] !== 'c')) ||
+    (type === 'rejoining' && zone !== 'c') ||
+    type.startsWith('snapshot')
+  return [
+    ...(told.join() === expected.join() ? [] : [`${nodeId} told ${told.join(', ') || 'nothing'}`]),
+    ...events.filter(isWrong).map(({ type, of }) => `${nodeId} told ${type} ${of}`),
+  ]
+}
+
+function shardsIn(nodes) {
+  const count = (type) => nodes.flatMap(({ events }) => events.filter((event) => event.type === type)).length
+  return count('unitStarted') - count('unitStopped')
+}
+
+async function inZones(oneWayMs, run) {
+  const missing = noHostNetwork()
+  if (missing !== undefined) throw new Error(missing)
+  const network = await HostNetwork.open(ZONES.length)
+  const nodes = new Nodes()
+  const lines = []
+  try {
+    for (const host of oneWayMs === 0 ? [] : ZONES.keys()) await delay(network, host, oneWayMs, lines)
+    const seeds = ZONES.map((_, host) => `${network.address(host)}:7355`)
+    for (const [host, zone] of ZONES.entries())
+      for (let i = 0; i < 4; i += 1) {
+        const listen = `${network.address(host, i)}:7355`
+        nodes.start({ nodeId: `${zone}${i}`, zone, listen, seeds, minMembers: 12, ledgers: [] }, (words) =>
+          network.command(host, words),
+        )
+      }
+    await nodes.settle()
+    return await run(nodes, network)
+  } finally {
+    await nodes.close()
+    for (const line of lines) line.kill()
+    network.close()
+  }
+}
+
+async function delay(network, host, ms, lines) {
+  const others = [...ZONES.keys()]
+    .filter((other) => other !== host)
+    .map((other) => `${network.address(other, -1)}/16`)
+  const [command, ...args] = network.command(host, ['python3', DELAY, String(ms), ...others])
+  const line = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] })
+  lines.push(line)
+  const isReady = await Promise.race([
+    once(line.stdout, 'data').then(() => true),
+    once(line, 'exit').then(() => false),
+  ])
+  if (!isReady) throw new Error('packets cannot be delayed here: that takes python3 and /dev/net/tun')
+}
+
+function seconds(ms) {
+  return `${(ms / 1000).toFixed(1)} s`
+}

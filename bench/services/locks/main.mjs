@@ -1,0 +1,144 @@
+// The locks of skein beside a lock in Redis: speed, fairness, and a holder that is killed under load.
+import { spawn } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { freePorts } from '../../../dist/lab/live/free-ports.js'
+import { HostProcess } from '../../../dist/lab/live/host-process.js'
+import { number, readFlags } from '../../lib/flags.mjs'
+
+const HELP = `node bench/services/locks/main.mjs [--rounds 5] [--turn-ms 400] [--patience-ms 4000]
+
+Six processes, all over TCP, and a redis-server without persistence. Who waits for a lock in Redis asks each millisecond.
+--patience-ms is the stableAfterMs of the cluster, and the expiry of a lock in Redis.
+`
+const option = (value) => ({ type: 'string', default: value })
+const flags = readFlags(
+  process.argv.slice(2),
+  { rounds: option('5'), 'turn-ms': option('400'), 'patience-ms': option('4000') },
+  HELP,
+)
+const rounds = number('rounds', flags.rounds, 1, 100, true)
+const ms = number('turn-ms', flags['turn-ms'], 50, 60_000)
+const patienceMs = number('patience-ms', flags['patience-ms'], 4000, 20_000, true)
+const WAIT_MS = 120_000
+const PEERS = ['skein', 'redis']
+
+const folder = mkdtempSync(join(tmpdir(), 'skein-locks-'))
+const [port] = await freePorts(1)
+const redis = spawn('redis-server', [
+  '--bind',
+  '127.0.0.1',
+  '--port',
+  `${port}`,
+  '--save',
+  '',
+  '--dir',
+  folder,
+])
+const workers = []
+const ask = (worker, command) => worker.ask(command, WAIT_MS)
+const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1]
+
+async function compare(what, unit, who, terms, figure) {
+  const taken = { skein: [], redis: [] }
+  // The first round warms up.
+  for (let round = 0; round <= rounds; round++)
+    for (const peer of PEERS) {
+      const results = await Promise.all(
+        who.map((worker) => ask(worker, { cmd: 'cycle', peer, ms, ...terms })),
+      )
+      if (round > 0) taken[peer].push(results)
+    }
+  for (const [index, of] of figure.entries()) {
+    const told = PEERS.map((peer) => {
+      const all = taken[peer].map(of)
+      const [middle, low, high] = [median(all), Math.min(...all), Math.max(...all)].map((n) =>
+        Number(n.toPrecision(3)),
+      )
+      return `${peer} ${middle} (${low} to ${high})`
+    })
+    console.log(`${what}, ${unit[index]}: ${told.join(', ')}`)
+  }
+}
+
+/** All contend for one lock, and `victim` is killed while it holds it. */
+async function kill(what, peer, victim) {
+  const file = join(folder, `${workers.length}.log`)
+  workers.splice(workers.indexOf(victim), 1)
+  const working = Promise.all(workers.map((worker) => ask(worker, { cmd: 'work', peer, file })))
+  ask(victim, { cmd: 'work', peer, file }).catch(() => {})
+  await sleep(1500)
+  await ask(victim, { cmd: 'die' }).catch(() => {})
+  await victim.ended
+  for (
+    let waitedMs = 0;
+    waitedMs < WAIT_MS && !/killed.*\nin /s.test(readFileSync(file, 'utf8'));
+    waitedMs += 200
+  )
+    await sleep(200)
+  await sleep(1500)
+  await Promise.all([...workers.map((worker) => ask(worker, { cmd: 'stop' })), working])
+  const lines = readFileSync(file, 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => line.split(' '))
+  const holds = lines.filter(([word]) => word !== 'run')
+  const ins = holds.filter(([word]) => word === 'in')
+  const overlaps = holds.filter(([word], at) => word === 'in' && holds[at - 1]?.[0] === 'in').length
+  const falls = ins.filter(([, fence], at) => at > 0 && Number(fence) <= Number(ins[at - 1][1])).length
+  const gapMs = ins.reduce((most, [, , atMs], at) => Math.max(most, atMs - (ins[at - 1]?.[2] ?? atMs)), 0)
+  const runs = lines.filter(([word]) => word === 'run').map(([, atMs]) => Number(atMs))
+  const times = new Set(runs).size
+  const missed = (Math.max(...runs) - Math.min(...runs)) / 1000 + 1 - times
+  const ofCron =
+    peer === 'skein'
+      ? `; node-cron ran ${times} times, ${runs.length - times} twice, and missed ${missed}`
+      : ''
+  console.log(
+    `${what}: ${ins.length} holders, ${overlaps} at once, ${falls} fences that fell; nobody had it for ${(gapMs / 1000).toFixed(1)} s${ofCron}`,
+  )
+  if (overlaps + falls + runs.length - times > 0) process.exitCode = 1
+}
+
+try {
+  await new Promise((resolve, reject) => {
+    createInterface(redis.stdout).on('line', (line) => line.includes('Ready to accept') && resolve())
+    redis.on('error', reject).on('exit', () => reject(new Error('redis-server has ended')))
+  })
+  let seeds
+  for (let index = 0; index < 6; index++) {
+    workers.push(new HostProcess(`worker ${index}`, new URL('worker.mjs', import.meta.url)))
+    const address = await ask(workers[index], {
+      cmd: 'start',
+      seeds,
+      url: `redis://127.0.0.1:${port}`,
+      patienceMs,
+    })
+    seeds ??= [address]
+  }
+  // The first one has the table, and takes no lock while speed is measured: so each lock crosses a socket, as with Redis.
+  const three = workers.slice(1, 4)
+  const rate = (results) => (results.reduce((sum, { count }) => sum + count, 0) * 1000) / ms
+  const worst = (results) => Math.max(...results.map(({ worstMs }) => worstMs))
+  await compare('one alone', ['µs to take a lock'], [workers[1]], { loops: 1 }, [
+    ([{ medianMs }]) => 1000 * medianMs,
+  ])
+  await compare('3 x 32 on locks of their own', ['locks a second'], three, { loops: 32 }, [rate])
+  await compare(
+    '3 x 4 on one lock',
+    ['locks a second', 'longest wait in ms'],
+    three,
+    { loops: 4, isShared: true },
+    [rate, worst],
+  )
+  await kill('skein, the holder is killed', 'skein', workers.at(-1))
+  await kill('skein, the holder with the table is killed', 'skein', workers[0])
+  await kill('redis, the holder is killed', 'redis', workers.at(-1))
+} finally {
+  for (const worker of workers) worker.signal('SIGKILL')
+  redis.kill('SIGKILL')
+  rmSync(folder, { recursive: true, force: true })
+}

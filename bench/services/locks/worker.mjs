@@ -1,0 +1,86 @@
+// One process that takes locks: of skein, or of a Redis server, by SET NX PX with a counter for the fence.
+import { appendFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import cron from 'node-cron'
+import { createClient } from 'redis'
+import { joinCluster, keepMajority } from '../../../dist/index.js'
+import { obey } from '../../../dist/lab/live/obey.js'
+import { sharedClockMs } from '../../../dist/lab/live/shared-clock.js'
+import { cronCoordinator } from '../../../dist/services/locks/index.js'
+
+const TAKE = `if redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return redis.call('incr', 'fence') end return 0`
+const RELEASE = `if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end`
+const takers = {}
+let cluster
+let isDoomed = false
+let isOn = false
+
+async function redisTaker(url, ttlMs) {
+  const redis = await createClient({ url }).connect()
+  const [take, release] = [await redis.scriptLoad(TAKE), await redis.scriptLoad(RELEASE)]
+  let count = 0
+  return async (name) => {
+    const [keys, token] = [[name], `${process.pid}.${++count}`]
+    for (;;) {
+      const fence = await redis.evalSha(take, { keys, arguments: [token, `${ttlMs}`] })
+      if (fence > 0) return { fence, release: () => redis.evalSha(release, { keys, arguments: [token] }) }
+      await sleep(1)
+    }
+  }
+}
+
+/** How long each lock was waited for. */
+async function cycle({ peer, ms, loops, isShared }) {
+  const untilMs = performance.now() + ms
+  const waits = []
+  const loop = async (_, index) => {
+    while (performance.now() < untilMs) {
+      const askedMs = performance.now()
+      const lock = await takers[peer](isShared ? 'shared' : `${process.pid}.${index}`)
+      waits.push(performance.now() - askedMs)
+      await lock.release()
+    }
+  }
+  await Promise.all(Array.from({ length: loops }, loop))
+  waits.sort((a, b) => a - b)
+  return { count: waits.length, medianMs: waits[waits.length >> 1], worstMs: waits.at(-1) }
+}
+
+/** Writes down when it holds the one lock, and which times of a task it runs. */
+async function work({ peer, file }) {
+  const task =
+    peer === 'skein' &&
+    cron.schedule('* * * * * *', ({ date }) => appendFileSync(file, `run ${date.getTime()}\n`), {
+      name: 'tick',
+      distributed: true,
+      runCoordinator: cronCoordinator(cluster),
+      suppressMissedWarning: true,
+    })
+  for (isOn = true; isOn; ) {
+    const lock = await takers[peer]('work')
+    appendFileSync(file, `in ${lock.fence} ${sharedClockMs()}\n`)
+    if (isDoomed) {
+      appendFileSync(file, 'killed\n')
+      process.kill(process.pid, 'SIGKILL')
+    }
+    await sleep(1)
+    appendFileSync(file, `out ${lock.fence}\n`)
+    await lock.release()
+  }
+  if (task) await task.destroy()
+}
+
+obey(async (command) => {
+  const { cmd, seeds, url, patienceMs } = command
+  if (cmd === 'cycle') return cycle(command)
+  if (cmd === 'work') return work(command)
+  if (cmd === 'die') isDoomed = true
+  if (cmd === 'stop') isOn = false
+  if (cmd !== 'start') return undefined
+  const downing = keepMajority({ stableAfterMs: patienceMs })
+  cluster = await joinCluster({ name: 'locks', listen: '127.0.0.1:0', seeds, downing, unixSockets: false })
+  takers.skein = (name) => cluster.lock(name)
+  takers.redis = await redisTaker(url, patienceMs)
+  await (await cluster.lock('first')).release()
+  return cluster.self.address
+})

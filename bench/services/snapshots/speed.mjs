@@ -1,0 +1,34 @@
+// How long a snapshot takes as a file, and as a value of the database that keeps the rest.
+import { join } from 'node:path'
+import { performance } from 'node:perf_hooks'
+import { ClassicLevel } from 'classic-level'
+import { diskSnapshots } from '../../../dist/services/snapshots/disk-snapshots.js'
+import { payloadOf } from './payload.mjs'
+
+const SIZES = { '1KB': [1e3, 100], '1MB': [1e6, 20], '100MB': [1e8, 3] }
+
+/** Medians, in milliseconds. */
+export async function measureSpeed(folder) {
+  const store = diskSnapshots(join(folder, 'files'))
+  const level = new ClassicLevel(join(folder, 'level'), { valueEncoding: 'view', compression: false })
+  const claim = await store.claim('job', { nodeId: 'writer', uid: '0000000000000001' })
+  const result = {}
+  for (const [name, [bytes, runs]] of Object.entries(SIZES)) {
+    const payload = payloadOf(1, bytes)
+    result[`${name}FileMs`] = await median(runs, () => claim.save(payload))
+    result[`${name}LevelMs`] = await median(runs, () => level.put('job', payload, { sync: true }))
+  }
+  await store.close()
+  await level.close()
+  return result
+}
+
+async function median(runs, task) {
+  const times = []
+  for (let run = 0; run < runs; run += 1) {
+    const startedAt = performance.now()
+    await task()
+    times.push(performance.now() - startedAt)
+  }
+  return Number(times.sort((a, b) => a - b)[runs >> 1].toFixed(2))
+}

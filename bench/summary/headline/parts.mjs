@@ -1,0 +1,106 @@
+// What is measured, and by which of the other benchmarks. `run` gives one sample, or undefined when the program failed; `rows` makes figures of all samples.
+import { spawnSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
+const CLI = 'dist/cli/main.js'
+/** A part that takes longer has hung. */
+const TIMEOUT_MS = 900_000
+
+const TRANSPORT = ['--peers', 'raw,net,skein', '--pin', 'same', '--rounds', '1', '--json']
+
+const DEMO = [
+  ['all are up after the last one has started', (s) => s.formMs],
+  ['a killed process is unreachable for all others', (s) => s.detectKillMs],
+  ['it is a member again after its restart', (s) => s.rejoinMs],
+  ['a stopped process is unreachable for all others', (s) => s.pauseDetectMs],
+  ['it is reachable for all after it goes on', (s) => s.pauseHealMs],
+  ['a member that leaves is removed everywhere', (s) => s.leaveMs],
+]
+
+const MESSAGES = [
+  ['round trip, median', 'rtt', 100, 'p50Us', 'us'],
+  ['requests, 1,000 in flight', 'window', 100, 'msgsPerSecond', '/s'],
+  ['one way', 'oneway', 100, 'msgsPerSecond', '/s'],
+  ['requests of 64 KiB, 64 in flight', 'window', 65_536, 'msgsPerSecond', '/s'],
+]
+
+export const PARTS = {
+  demo: {
+    title: () => '**Five processes** (`npm start`)',
+    run: () => linesOf([CLI, 'demo', '--json'])?.find(({ step }) => step === 'summary'),
+    rows: (samples) => DEMO.map(([what, of]) => ({ what, unit: 'ms', ...spreadOf(samples.map(of)) })),
+  },
+  messages: {
+    title: () =>
+      '**Messages**, both ends on one core, beside `node:net` by hand and a C++ program (`npm run bench:transport -- --pin same --peers raw,net,skein`)',
+    columns: ['beside net', 'beside raw'],
+    run: () => {
+      const small = linesOf([
+        'bench/messaging/transport/main.mjs',
+        ...TRANSPORT,
+        '--kinds',
+        'rtt,window,oneway',
+        '--bytes',
+        '100',
+      ])
+      const large = linesOf([
+        'bench/messaging/transport/main.mjs',
+        ...TRANSPORT,
+        '--kinds',
+        'window',
+        '--bytes',
+        '65536',
+      ])
+      return small && large && [...small, ...large].filter(({ peer }) => peer === 'skein')
+    },
+    rows: (samples) =>
+      MESSAGES.map(([what, kind, bytes, field, unit]) => {
+        const rows = samples.map((sample) => sample.find((row) => row.kind === kind && row.bytes === bytes))
+        const ratios = ['ratioNet', 'ratioRaw'].map((ratio) => spreadOf(rows.map((row) => row[ratio])).median)
+        return { what, unit, ...spreadOf(rows.map((row) => row[field])), ratios }
+      }),
+  },
+  load: {
+    title: ({ nodes }) =>
+      `**${nodes.toLocaleString('en')} nodes**, known to all (\`npx skein load --nodes ${nodes} --scenario form,add:20,crash:10\`)`,
+    run: ({ nodes }) =>
+      linesOf([CLI, 'load', '--nodes', `${nodes}`, '--scenario', 'form,add:20,crash:10', '--json'])?.filter(
+        ({ scenario }) => scenario !== undefined,
+      ),
+    rows: (samples) =>
+      [
+        ['formed', 'form'],
+        ['20 more', 'add'],
+        ['10 killed', 'crash'],
+      ].map(([what, name]) => ({
+        what,
+        unit: 'ms',
+        ...spreadOf(samples.map((sample) => sample.find(({ scenario }) => scenario.startsWith(name)).lastMs)),
+      })),
+  },
+}
+
+/** What a program prints, one JSON object a line; undefined when it fails. */
+function linesOf(words) {
+  const { status, stdout, stderr } = spawnSync(process.execPath, words, {
+    cwd: ROOT,
+    encoding: 'utf8',
+    timeout: TIMEOUT_MS,
+    maxBuffer: 2 ** 28,
+  })
+  if (status === 0)
+    return stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+  process.stderr.write(`bench: node ${words.join(' ')} ended with ${status}\n${stderr.slice(-2000)}\n`)
+  return undefined
+}
+
+/** A figure that is missing in a round, as of a cluster that never formed, makes the worst one unknown. */
+export function spreadOf(values) {
+  const sorted = values.filter((value) => typeof value === 'number').sort((a, b) => a - b)
+  const at = (share) => sorted[Math.floor(share * (sorted.length - 1))] ?? null
+  return { median: at(0.5), min: at(0), max: sorted.length === values.length ? at(1) : null }
+}

@@ -1,0 +1,152 @@
+// Builds the addon into build/Release when an input changed: sources, native/skein.gyp, the Node that runs, the compiler flags.
+// It does so in a checkout and in an installed package, where `npm run` says which node-gyp there is: npm's own.
+// Headers beside the running Node are used when they are there, so that nothing is downloaded. SKEIN_WERROR=1 makes
+// warnings errors. In a checkout, which has native/test, the C++ unit tests are built as well, but for --without-tests.
+// With --if-possible a machine without the tools goes on without the addon, unless SKEIN_REQUIRE_NATIVE=1.
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import {
+  accessSync,
+  constants,
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { availableParallelism } from 'node:os'
+import { delimiter, dirname, join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { binaryPath, prebuildPath, writeWhole } from './paths.mjs'
+
+const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
+const stampFile = join(root, 'build/.skein-native')
+const testBinary = join(root, 'build/Release/skein_native_test')
+const withTests = existsSync(join(root, 'native/test')) && !process.argv.includes('--without-tests')
+const werror = process.env.SKEIN_WERROR === '1'
+const nodeGyp = [
+  join(root, 'node_modules/node-gyp/bin/node-gyp.js'),
+  process.env.npm_config_node_gyp ?? '',
+].find((path) => existsSync(path))
+
+const obstacle = whatIsInTheWay()
+if (obstacle === undefined) {
+  const stamp = stampOfInputs()
+  const outputs = withTests ? [binaryPath(root), testBinary] : [binaryPath(root)]
+  const fresh =
+    outputs.every((path) => existsSync(path)) &&
+    existsSync(stampFile) &&
+    readFileSync(stampFile, 'utf8') === stamp
+  if (!fresh && build()) writeFileSync(stampFile, stamp)
+  if (process.exitCode !== 1) removeOlderPrebuild()
+} else {
+  const optional = process.argv.includes('--if-possible') && process.env.SKEIN_REQUIRE_NATIVE !== '1'
+  const consequence = existsSync(prebuildPath(root))
+    ? 'the prebuilt binary is used as it is, changes under native/ are not'
+    : "transport 'auto' will take 'net': heartbeats then leave from the JavaScript thread and stalls are not reported"
+  console.error(`build: native half ${optional ? 'skipped' : 'cannot be built'}, ${obstacle}; ${consequence}`)
+  process.exitCode = optional ? 0 : 1
+}
+
+function build() {
+  writeWhole(root)
+  if (withTests) writeWhole(root, ['test'])
+  // It would be taken for one of these sources.
+  else rmSync(testBinary, { force: true })
+  const given = { skein_tests: withTests, skein_werror: werror }
+  const options = Object.entries(given).map(([name, isOn]) => `-D${name}=${isOn ? 1 : 0}`)
+  // node-gyp reads no other name. It does not lie there for good: pnpm and yarn compile whatever package has such a file.
+  const gypFile = join(root, 'binding.gyp')
+  copyFileSync(join(root, 'native/skein.gyp'), gypFile)
+  try {
+    // make itself skips what is up to date, so a changed file costs its folder and a link.
+    runGyp('configure', [...nodedir(), '--', ...options])
+    runGyp('build', ['--jobs', String(availableParallelism()), ...nodedir()])
+  } catch (error) {
+    console.error(`build: ${error.message}`)
+    process.exitCode = 1
+    return false
+  } finally {
+    rmSync(gypFile, { force: true })
+  }
+  return true
+}
+
+function nodedir() {
+  const prefix = dirname(dirname(process.execPath))
+  return existsSync(join(prefix, 'include/node/node_api.h')) ? [`--nodedir=${prefix}`] : []
+}
+
+function runGyp(command, args) {
+  const loud = process.env.SKEIN_VERBOSE === '1' ? [] : ['--loglevel=error']
+  const { status, error } = spawnSync(process.execPath, [nodeGyp, command, ...loud, ...args], {
+    cwd: root,
+    stdio: ['ignore', process.env.SKEIN_VERBOSE === '1' ? 'inherit' : 'ignore', 'inherit'],
+  })
+  if (error !== undefined) throw error
+  if (status !== 0) {
+    throw new Error(`node-gyp ${command} failed; SKEIN_VERBOSE=1 shows its whole output`)
+  }
+}
+
+/** The loader takes a prebuilt binary first: one that is older than the sources must not shadow what was just built. */
+function removeOlderPrebuild() {
+  const shipped = prebuildPath(root)
+  if (existsSync(shipped) && statSync(shipped).mtimeMs < statSync(binaryPath(root)).mtimeMs) rmSync(shipped)
+}
+
+function whatIsInTheWay() {
+  if (process.platform === 'win32') return 'it is not made for Windows'
+  const missing = missingTools()
+  return missing.length === 0 ? undefined : `not found: ${missing.join(', ')}`
+}
+
+/** node-gyp needs a C++ compiler, make and Python; the environment may name others than the usual ones. */
+function missingTools() {
+  const wanted = [
+    ['a C++ compiler (g++)', [process.env.CXX, 'g++', 'c++', 'clang++']],
+    ['make', [process.env.MAKE, 'make', 'gmake']],
+    ['python3', [process.env.PYTHON, 'python3', 'python']],
+  ]
+  const tools = wanted.filter(([, names]) => !names.some(isExecutable)).map(([label]) => label)
+  return nodeGyp === undefined ? [...tools, 'node-gyp (`npm run build:native` brings it)'] : tools
+}
+
+function isExecutable(name) {
+  if (name === undefined || name === '') return false
+  const candidates = name.includes('/')
+    ? [name]
+    : (process.env.PATH ?? '').split(delimiter).map((dir) => join(dir, name))
+  return candidates.some((path) => {
+    try {
+      accessSync(path, constants.X_OK)
+      return true
+    } catch {
+      return false
+    }
+  })
+}
+
+/** Names, sizes and times of all inputs, and what else decides the outcome. */
+function stampOfInputs() {
+  const hash = createHash('sha256')
+  for (const path of filesBelow(join(root, 'native'))) {
+    const { size, mtimeMs } = statSync(path)
+    hash.update(`${relative(root, path)} ${size} ${mtimeMs}\n`)
+  }
+  const { CC = '', CXX = '', CFLAGS = '', CXXFLAGS = '', LDFLAGS = '' } = process.env
+  const { version, arch, platform, execPath } = process
+  hash.update(
+    JSON.stringify({ version, arch, platform, execPath, CC, CXX, CFLAGS, CXXFLAGS, LDFLAGS, werror }),
+  )
+  return hash.digest('hex')
+}
+
+function filesBelow(dir) {
+  return readdirSync(dir, { recursive: true })
+    .map((name) => join(dir, name))
+    .filter((path) => statSync(path).isFile())
+    .sort()
+}

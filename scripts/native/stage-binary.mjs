@@ -1,0 +1,128 @@
+// Fills prebuilds/, which the package ships, with the binaries that `npm run build:cross` has made of the sources as they are.
+// Without --if-built all platforms must be there: so it is for publishing. With it, this machine's own build stands in for its platform,
+// stripped: so it is for `npm pack`, where a git URL is installed, and before `build`, where npm runs the script of this name too.
+import { spawnSync } from 'node:child_process'
+import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { crossBinary, currentTargets, TARGETS } from './cross/targets.mjs'
+import { binaryPath, prebuildPath } from './paths.mjs'
+
+/** The glibc of the oldest systems that a binary built here is meant for: RHEL 9; Ubuntu 22.04 has a newer one. */
+const GLIBC_MAX = [2, 34]
+/** What every glibc system with Node has: Node itself links these. */
+const LIBRARIES_ALLOWED = new Set([
+  'libc.so.6',
+  'libgcc_s.so.1',
+  'libm.so.6',
+  'libpthread.so.0',
+  'libdl.so.2',
+  'ld-linux-x86-64.so.2',
+  'ld-linux-aarch64.so.1',
+])
+
+const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
+const built = binaryPath(root)
+const shipped = prebuildPath(root)
+
+const current = currentTargets()
+const missing = TARGETS.filter((target) => !current.includes(target))
+if (missing.length > 0 && !process.argv.includes('--if-built')) {
+  const names = missing.map(({ name }) => name).join(', ')
+  console.error(`prebuild: no binary of these sources for ${names}; run: npm run build:cross`)
+  process.exit(1)
+}
+for (const target of current) ship(target)
+// What an earlier run has left is of other sources.
+for (const path of missing.map(placeOf)) if (path !== shipped) rmSync(path, { force: true })
+if (current.length > 0) console.log(`prebuild: ${current.map(({ name }) => name).join(', ')}`)
+if (!current.map(placeOf).includes(shipped)) shipOwnBuild()
+
+function placeOf({ name }) {
+  return join(root, 'prebuilds', name, 'skein.node')
+}
+
+function ship(target) {
+  const fresh = `${crossBinary(target)}.${process.pid}`
+  copyFileSync(crossBinary(target), fresh)
+  mkdirSync(dirname(placeOf(target)), { recursive: true })
+  renameSync(fresh, placeOf(target))
+}
+
+function shipOwnBuild() {
+  const optional = process.env.SKEIN_REQUIRE_NATIVE !== '1'
+  if (optional && !existsSync(built)) {
+    console.log(
+      'prebuild: no native binary was built here, none is shipped; the net transport serves without it',
+    )
+    return
+  }
+  try {
+    prebuild()
+  } catch (error) {
+    console.error(`prebuild: ${error.message}`)
+    if (optional) keepForThisMachine()
+    else process.exitCode = 1
+  }
+}
+
+function keepForThisMachine() {
+  mkdirSync(dirname(shipped), { recursive: true })
+  copyFileSync(built, shipped)
+  console.error(`prebuild: ${relative(root, shipped)} is for machines like this one, and not to be published`)
+}
+
+function prebuild() {
+  if (!existsSync(built)) throw new Error(`${relative(root, built)} is missing; run: npm run build:native`)
+  // What it needs of the system is looked at only where there is a glibc to compare with.
+  if (!basename(dirname(shipped)).startsWith('linux-')) return keepForThisMachine()
+  mkdirSync(dirname(shipped), { recursive: true })
+  // Written beside and renamed: a process that loads the binary meanwhile sees the old one or the new one, whole.
+  // Not in the same folder: `npm pack` may be reading it.
+  const fresh = `${built}.${process.pid}`
+  try {
+    output('strip', ['--strip-unneeded', '-o', fresh, built])
+    const report = inspect(fresh)
+    renameSync(fresh, shipped)
+    console.log(
+      `prebuild: ${relative(root, shipped)}, ${(statSync(shipped).size / 1024).toFixed(0)} KiB, ${report}`,
+    )
+  } finally {
+    rmSync(fresh, { force: true })
+  }
+}
+
+/** Says what the binary needs of the system; throws when that is too much. */
+function inspect(binary) {
+  const libraries = [...output('readelf', ['-d', binary]).matchAll(/\(NEEDED\).*\[(.+)\]/g)].map(
+    ([, name]) => name,
+  )
+  const foreign = libraries.filter((name) => !LIBRARIES_ALLOWED.has(name))
+  if (foreign.length > 0) throw new Error(`needs ${foreign.join(', ')}, which must be linked statically`)
+  const glibc = highestGlibc(output('objdump', ['-T', binary]))
+  if (compareVersions(glibc, GLIBC_MAX) > 0) {
+    throw new Error(`needs glibc ${glibc.join('.')}, at most ${GLIBC_MAX.join('.')} is allowed`)
+  }
+  return `needs glibc ${glibc.join('.')} or later, links ${libraries.join(', ')}`
+}
+
+/** The highest GLIBC_x.y among the versions of dynamic symbols. */
+function highestGlibc(symbols) {
+  const versions = [...symbols.matchAll(/GLIBC_(\d+)\.(\d+)/g)].map(([, major, minor]) => [
+    Number(major),
+    Number(minor),
+  ])
+  if (versions.length === 0) throw new Error('names no glibc version: not a glibc binary')
+  return versions.sort(compareVersions).at(-1)
+}
+
+function compareVersions(a, b) {
+  return a[0] - b[0] || a[1] - b[1]
+}
+
+function output(command, args) {
+  const { status, stdout, stderr, error } = spawnSync(command, args, { encoding: 'utf8' })
+  if (error !== undefined) throw new Error(`${command} cannot be run (${error.message}); install binutils`)
+  if (status !== 0) throw new Error(`${command} ${args.join(' ')}: ${stderr.trim()}`)
+  return stdout
+}
