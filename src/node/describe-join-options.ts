@@ -1,4 +1,4 @@
-/** The options of `joinCluster` as a table: those of the member, and of what stands around it. */
+/** Lists the effective options of `joinCluster`, including management, bootstrap and storage. */
 import { resolveBootstrapOptions } from '../bootstrap/options.js'
 import { describeOptions as describeMember, type OptionDescription } from '../cluster/options/describe.js'
 import { formatAddress } from '../core/model/address.js'
@@ -6,10 +6,11 @@ import { resolveManagementOptions } from '../operate/management/options.js'
 import { checkAround, type JoinOptions } from './join-options.js'
 
 /**
- * Every option by its dotted path (`heartbeat.intervalMs`), with its value and origin; of `management`, `bootstrap`, `dataDir`, `snapshots` and `setup` only
- * where they are given. Addresses are texts, the downing strategy is its name, its settings and its times; secrets are not shown. Nothing is started.
+ * Returns the value and origin of each option, by dotted path (`heartbeat.intervalMs`), without starting a
+ * node. Addresses are strings, and secrets are hidden. `management`, `bootstrap`, `dataDir`, `snapshots` and
+ * `setup` appear only if they are set.
  *
- * Throws `ERR_SKEIN_INVALID_OPTION` for what `joinCluster` would reject.
+ * Throws `ERR_SKEIN_INVALID_OPTION` if `joinCluster` would reject the options.
  */
 export function describeOptions(options: JoinOptions): Readonly<Record<string, OptionDescription>> {
   const described = { ...describeMember(options) }

@@ -1,7 +1,4 @@
-/**
- * `joinCluster`: a member, with what may stand around it. The management server answers from before the node has joined until it
- * has closed; the bootstrap finds the seeds where none are known.
- */
+/** `joinCluster`: assembles a node from a member, its storage and an optional management server. */
 
 import { systemGauges } from '../cluster/diagnostics/os-resources.js'
 import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
@@ -21,10 +18,11 @@ import { type Cluster, type Keeping, SkeinNode } from './skein-node.js'
 export type { JoinOptions }
 
 /**
- * Starts a node and resolves once it is a member: up, or weakly up while somebody is unreachable.
+ * Starts a node and resolves once it is a member: up, or weakly up while another member is unreachable.
  *
  * Rejects with `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_ADDON_LOAD`, `ERR_SKEIN_STORAGE`, `ERR_SKEIN_BIND`, `ERR_SKEIN_MANAGEMENT`,
- * `ERR_SKEIN_BOOTSTRAP_TIMEOUT`, `ERR_SKEIN_JOIN_TIMEOUT`, `ERR_SKEIN_JOIN_REFUSED`, `ERR_SKEIN_DUPLICATE_NODE_ID` or `ERR_SKEIN_ABORTED`; whatever it had started is closed by then.
+ * `ERR_SKEIN_BOOTSTRAP_TIMEOUT`, `ERR_SKEIN_JOIN_TIMEOUT`, `ERR_SKEIN_JOIN_REFUSED`,
+ * `ERR_SKEIN_DUPLICATE_NODE_ID` or `ERR_SKEIN_ABORTED`. All resources are released before it rejects.
  *
  * ```ts
  * await using cluster = await joinCluster({ name: 'orders', listen: '127.0.0.1:7355', onDispose: 'leave' })
@@ -35,8 +33,8 @@ export function joinCluster(options: JoinOptions): Promise<Cluster> {
 }
 
 /**
- * The same for who keeps the members of the last cluster elsewhere than in a `dataDir`. `made` is given the node before it joins. A test cluster has its own `clock`,
- * and a `storage` in place of that of a `dataDir`.
+ * `joinCluster` with injected dependencies, for the agent and the test cluster. `keeper` stores the last
+ * known members, `made` receives the node before it joins, and `storage` replaces that of a `dataDir`.
  */
 export async function joinRemembering(
   options: JoinOptions,
@@ -49,7 +47,7 @@ export async function joinRemembering(
   const { dataDir, snapshots, acceptOlderSnapshots = false } = options ?? {}
   const join = (kept: Keeping) => joinWith({ ...kept, snapshots, acceptOlderSnapshots }, options, made, clock)
   if (dataDir === undefined) return join({ storage, lastMembers: keeper })
-  // What is wrong with the others is told before anything is on disk.
+  // Validate all options before writing to disk.
   describeOptions(options)
   const faults = new FaultFeed()
   const opened = await openStorage(dataDir, faults.note)
@@ -57,13 +55,13 @@ export async function joinRemembering(
   try {
     const node = await join({ storage: opened, lastMembers: keeper ?? file })
     node.on('shortageOver', () => file.catchUp())
-    // A task later, so that a listener added as soon as the join resolves hears of it.
+    // Defer by one task, so that a listener added right after the join receives the faults.
     setImmediate(() => faults.listen((fault) => node.tellOf(fault)))
     return node
   } catch (error) {
     await opened.close()
     faults.listen((fault) =>
-      options.logger?.error(fault, 'the data of this node are damaged, or cannot be written'),
+      options.logger?.error(fault, 'the stored data of this node is corrupt or cannot be written'),
     )
     throw error
   }
@@ -76,7 +74,7 @@ async function joinWith(
   clock: ShellClock | undefined,
 ): Promise<SkeinNode> {
   const { management, setup } = options ?? {}
-  // HTTP is loaded only where it is wanted.
+  // Load the HTTP modules only if they are needed.
   const server =
     management === undefined
       ? undefined

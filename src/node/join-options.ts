@@ -1,4 +1,4 @@
-/** What `joinCluster` takes beside the options of a member. */
+/** The options that `joinCluster` adds to those of a member, and their validation. */
 import type { BootstrapOptions } from '../bootstrap/options.js'
 import type { MemberOptions } from '../cluster/options/member-options.js'
 import type { ManagementOptions } from '../operate/management/options.js'
@@ -8,35 +8,42 @@ import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import type { Cluster } from './skein-node.js'
 
-/** Times are in milliseconds. What is left out, or undefined, takes its default. */
+/** Times are in milliseconds. An option that is omitted or undefined takes its default. */
 export interface JoinOptions extends MemberOptions {
-  /** Serves this node's management endpoints from before it joins until it has closed. Default: there is no such server. */
+  /**
+   * Starts an HTTP management server, which runs from before the join until the node closes. Default: none.
+   */
   readonly management?: ManagementOptions | undefined
   /**
-   * Finds the cluster, or founds it, by asking the management servers of other nodes: instead of `seeds`, where no address is known
-   * beforehand. Takes `management` with an address that the others reach, and an explicit `downing`.
+   * Joins or forms the cluster through service discovery, instead of fixed `seeds`. Requires an explicit
+   * `downing`, and `management` on an address that the other nodes can reach.
    */
   readonly bootstrap?: BootstrapOptions | undefined
   /**
-   * A folder for what this node must still know after a restart; made where it is missing, for one process at a time. Default: nothing is
-   * kept on disk.
+   * A directory for state that must survive a restart. It is created if missing, and only one process can use
+   * it at a time. Default: nothing is persisted.
    */
   readonly dataDir?: string | undefined
-  /** Where units keep their state: a store of `skein/snapshots`, which stays open. Default: on the disk of the `dataDir`, and on those of two other members. */
+  /**
+   * A store from `skein/snapshots` for the state of units. The node does not close it. By default, snapshots
+   * are stored in `dataDir` and replicated to two other members.
+   */
   readonly snapshots?: SnapshotStore | undefined
   /**
-   * Units go on from an older snapshot, or begin anew, where no member can be reached that has the last one. For disks that are lost for good. Default false: they
-   * wait, and the event `snapshotMissing` says for whom.
+   * If no reachable member has a unit's latest snapshot, start the unit from an older one, or empty. This
+   * loses data, so use it only after a permanent disk loss. Default: false, so the unit waits and the node
+   * emits `snapshotMissing`.
    */
   readonly acceptOlderSnapshots?: boolean | undefined
   /**
-   * Called once, when the node is bound and before it joins: listeners added here hear every event, and handlers are there for the first request. A promise is
-   * awaited, for at most `joinTimeoutMs`; it must not wait for the cluster. What it throws ends the join.
+   * Called once, after the node starts listening and before it joins. Register listeners and handlers here,
+   * so that they miss no event or request. A returned promise is awaited for at most `joinTimeoutMs`, and
+   * must not wait for the cluster. If `setup` throws, the join fails.
    */
   readonly setup?: ((cluster: Cluster) => unknown) | undefined
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. Those of `management` and `bootstrap` are checked by who reads them. */
+/** Throws `ERR_SKEIN_INVALID_OPTION`. The fields of `management` and `bootstrap` are validated elsewhere. */
 export function checkAround(options: JoinOptions): void {
   const { dataDir, snapshots, acceptOlderSnapshots, bootstrap, setup } = options ?? {}
   if (snapshots !== undefined) snapshotStore(snapshots, 'snapshots')
@@ -51,7 +58,7 @@ export function checkAround(options: JoinOptions): void {
 const snapshotStore: Check<SnapshotStore> = (value, path) => {
   const { claim, history } = (value ?? {}) as Partial<SnapshotStore>
   if (typeof claim === 'function' && typeof history === 'function') return value as SnapshotStore
-  throw new InvalidOptionError(path, value, 'a store of skein/snapshots, as diskSnapshots(folder) makes one')
+  throw new InvalidOptionError(path, value, 'a store of skein/snapshots, such as diskSnapshots(folder)')
 }
 
 function refuseContradictions({ management, seeds, downing }: JoinOptions): void {
@@ -62,11 +69,11 @@ function refuseContradictions({ management, seeds, downing }: JoinOptions): void
       '{ listen } with bootstrap: nodes find each other by their management servers',
     )
   if (seeds !== undefined)
-    throw new InvalidOptionError('seeds', seeds, 'nothing with bootstrap, which finds them')
+    throw new InvalidOptionError('seeds', seeds, 'no seeds, because bootstrap discovers them')
   if (downing === undefined)
     throw new InvalidOptionError(
       'downing',
       undefined,
-      'an explicit choice with bootstrap, since others will join: keepMajority(), manual(), or another of docs/downing.md',
+      'an explicit choice with bootstrap, since others will join: keepMajority(), manual(), or another downing strategy',
     )
 }

@@ -1,4 +1,4 @@
-/** The management server of a node, opened between listening and joining, and the bootstrap that finds its seeds there. */
+/** Runs a node's management server, which opens before the join, and the bootstrap that depends on it. */
 import { Bootstrap, type BootstrapExplanation } from '../bootstrap/bootstrap.js'
 import { type ContactAnswer, contactJson, memberContact } from '../bootstrap/contact.js'
 import { Credentials } from '../bootstrap/credentials.js'
@@ -37,16 +37,16 @@ export class NodeManagement {
   readonly #checked: ResolvedManagementOptions
   readonly #bootstrap: ResolvedBootstrapOptions | undefined
   readonly #credentials: Credentials
-  /** Those that were given last. */
+  /** The server's current certificates. */
   #tls: TlsOptions | undefined
   #server: ManagementServer | undefined
   #opening: Promise<ManagementServer> | undefined
   #isOver = false
-  /** Of the present incarnation of the node. */
+  /** The address of the current incarnation. */
   #self: UniqueAddress | undefined
   #search: SeedSearch | undefined
   #lookout: Lookout | undefined
-  /** The hosts that discovery named last: other nodes ask this one by one of them. */
+  /** The hosts from the latest discovery lookup. Other nodes may use one of them to address this server. */
   #named: readonly string[] = []
 
   /** Throws `ERR_SKEIN_INVALID_OPTION` before anything is started. */
@@ -55,18 +55,18 @@ export class NodeManagement {
     this.#management = management
     this.#checked = resolveManagementOptions(management, 'management.')
     const bootstrap = options.bootstrap && resolveBootstrapOptions(options.bootstrap)
-    this.#bootstrap = bootstrap && { ...bootstrap, discovery: this.#overheard(bootstrap.discovery) }
+    this.#bootstrap = bootstrap && { ...bootstrap, discovery: this.#recordingHosts(bootstrap.discovery) }
     const { tls, readTokens } = this.#checked
     this.#credentials = new Credentials(readTokens, bootstrap?.allowPlainHttp)
     if (tls !== undefined) this.#use(tls === true ? tlsOption(options.tls, 'tls') : tls)
   }
 
-  /** The node has new ones. */
+  /** Applies the node's new certificates, if the server shares them. */
   followTls(tls: CertificateOptions): void {
     if (this.#checked.tls === true) this.#use(plainTls(tls))
   }
 
-  /** For the server alone. */
+  /** Replaces only the server's certificates. */
   setTls(tls: CertificateOptions): void {
     if (this.#tls === undefined) throw withoutTls()
     this.#use(serverTls(tls, 'management.tls'))
@@ -78,7 +78,7 @@ export class NodeManagement {
     if (this.#bootstrap !== undefined) this.#credentials.trust(secureContextOptions(tls))
   }
 
-  #overheard(discovery: Discovery): Discovery {
+  #recordingHosts(discovery: Discovery): Discovery {
     return {
       name: discovery.name,
       lookup: async (signal) => {
@@ -94,7 +94,7 @@ export class NodeManagement {
     return this.#bootstrap !== undefined
   }
 
-  /** The server is opened for the first incarnation, and stays; the seeds are looked for by each. */
+  /** Called for each incarnation. Only the first call opens the server. */
   readonly findSeeds: FindSeeds = async (node, self, publish, lookFor, seeker) => {
     if (this.#bootstrap !== undefined) this.#refuseHiddenServer(self.address)
     const isFirst = this.#opening === undefined
@@ -105,7 +105,7 @@ export class NodeManagement {
     this.#search = search
     this.#opening ??= this.#open(node)
     const server = await this.#opening
-    // Given up meanwhile: whoever does that also closes the server.
+    // The join was abandoned in the meantime. The server closes with the node.
     if (this.#isOver || this.#search !== search) return undefined
     if (isFirst) publish({ type: 'managementListening', url: server.url, host: server.host })
     const seeds = await search?.seeds(server.port, node, seeker)
@@ -164,27 +164,29 @@ export class NodeManagement {
       },
     )
     this.#server = server
-    // New ones may have come while it was opened.
+    // The certificates may have changed while the server was opening.
     if (this.#tls !== tls) await catchUp(server, this.#tls!)
     return server
   }
 
-  /** Resolves once there is no server any more; of a node that has closed. */
+  /** Closes the server. Called once the node has closed. */
   async closed(): Promise<void> {
     const server = await this.#opening?.catch(() => undefined)
     await server?.close()
   }
 
-  /** Nodes of one machine may find each other on loopback; others would wait for each other until they give up. */
+  /**
+   * Rejects a loopback-only server on a node that advertises a remote address: bootstrap could not finish.
+   */
   #refuseHiddenServer(advertised: Address): void {
     const { listen } = this.#checked
     if (!isLoopback(listen.host) || isLoopback(advertised.host)) return
-    const expected = `an address that other machines reach, since bootstrap lets them ask there, and this node is advertised as ${formatAddress(advertised)}`
+    const expected = `an address that other machines reach, because bootstrap connects to it and this node is advertised as ${formatAddress(advertised)}`
     throw new InvalidOptionError('management.listen', formatAddress(listen), expected)
   }
 }
 
-/** Nobody else could close a server that has failed before it was handed out. */
+/** Applies certificates to a new server. Closes it on failure, because no caller holds it yet. */
 async function catchUp(server: ManagementServer, tls: TlsOptions): Promise<void> {
   try {
     server.setTls(tls)
@@ -194,7 +196,9 @@ async function catchUp(server: ManagementServer, tls: TlsOptions): Promise<void>
   }
 }
 
-/** Told of from the moment at which it has been let in, or has founded a cluster: its first members may wait for more. */
+/**
+ * Exposes the node to operators as soon as it is in the member list, even while it waits for `minMembers`.
+ */
 function controlled(cluster: string, node: Membership): Controlled {
   const outsider = new Outsider(node, { hasStarted: true })
   const isMember = (): boolean => node.state.members.includes(node.self)
@@ -207,7 +211,7 @@ function controlled(cluster: string, node: Membership): Controlled {
     name: { cluster, nodeId: node.self.nodeId },
     cluster: joinedNode,
     outsider: () => outsider,
-    // Whoever asked reads the state, and the end of the connection.
+    // Errors are ignored: the operator sees the outcome in the state, and when the connection closes.
     leave: () => void (joinedNode() === undefined ? node.close() : node.leave()).catch(() => {}),
   }
 }

@@ -95,7 +95,7 @@ describe('an operator', () => {
     expect(why.code).toBe(0)
     expect(why.out).toMatch(/^convergence {2}has waited .* for n3 \(unreachable\)/m)
     expect(why.out).toMatch(/^downing .*manual never decides by itself: down n3/m)
-    expect(why.out).toMatch(/n3 \(.*\): up for .*unreachable for .*: not heard by .*n1/)
+    expect(why.out).toMatch(/n3 \(.*\): up for .*unreachable for .*: suspected by .*n1/)
     const one = await json<{ nodeId: string; accusers: readonly unknown[]; why: string }>(
       'explain',
       'n3',
@@ -117,7 +117,7 @@ describe('an operator', () => {
     expect(downed).toMatchObject({ code: 0, out: '1 of 1 declared down' })
     await until('n3 is removed', async () => (await seenFrom('n2')) === 'n1:up:reachable n2:up:reachable')
     expect((await skein('explain', '--agent', 'n2')).out).toMatch(
-      /^quarantined {2}n3 .*comes back as a new incarnation/m,
+      /^quarantined {2}n3 .*can return only as a new incarnation/m,
     )
 
     expect(await skein('leave', 'n2', '--agent', 'n1')).toMatchObject({
@@ -132,7 +132,7 @@ describe('an operator', () => {
     expect(readdirSync(join(home, folder!)).filter((name) => !name.startsWith('n3'))).toEqual([])
   })
 
-  it('downs a living member by name: it comes back as a new incarnation', async () => {
+  it('downs a living member by name: it can return only as a new incarnation', async () => {
     const [, , third] = await three()
     const { members } = await json<Members>('members', '--agent', 'n1')
     const { uid } = members.find((m) => m.nodeId === 'n3')!

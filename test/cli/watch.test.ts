@@ -132,7 +132,7 @@ describe('the page', () => {
 
 it('an event of a later release is told by its name, and a broken one as well', () => {
   const told = (event: object) => toldText({ at: 0, ...event } as never).text
-  expect(told({ type: 'shutdownReady' })).toMatch(/all may leave/)
+  expect(told({ type: 'shutdownReady' })).toMatch(/acknowledged the shutdown and may leave/)
   expect(told({ type: 'broadcast', from: member(1), name: 'a', bytes: 'AQI=' })).toContain('2 bytes')
   expect(told({ type: 'moonRise' })).toBe('moonRise')
   expect(told({ type: 'unreachable' })).toBe('unreachable')

@@ -55,7 +55,7 @@ describe('an explanation', () => {
   it('keeps the facts and adds a sentence to each', () => {
     const explanation = explanationOf(facts())
     expect(explanation).toMatchObject(facts())
-    expect(explanation.leadership.why).toBe('n1 leads, by the lowest address of those who can')
+    expect(explanation.leadership.why).toBe('n1 leads as the eligible member with the lowest address')
     expect(explanation.members[1]?.why).toBe('up for 60 s; reachable')
   })
 
@@ -67,7 +67,7 @@ describe('an explanation', () => {
       }),
     )
     expect(convergence.why).toBe(
-      'has waited 12 s for n3 (unreachable). Until then nobody comes up or is removed. Bring back who is unreachable, or down it',
+      'has waited 12 s for n3 (unreachable). Until then no member comes up or is removed. Restore the unreachable members, or down them',
     )
     expect(members[1]?.why).toMatch(
       /^joining for 60 s, waits for convergence, blocked by n3 \(unreachable\); reachable$/,
@@ -79,17 +79,17 @@ describe('an explanation', () => {
     const why = (change: Partial<MemberFacts>) =>
       explanationOf(facts({ members: [member(1), member(2), member(3, change)] })).members[2]?.why
     expect(why({ reachability: 'unreachable', accusers, seenHere: 'gone' })).toContain(
-      'unreachable for 5.0 s: not heard by n2, of 2 who watch it; its process is gone, as seen from here',
+      'unreachable for 5.0 s: suspected by n2 (observers: 2); this node detected that its process has exited',
     )
     expect(why({ reachability: 'unreachable', rollCall: 'unheard', confirmed: false })).toContain(
-      'it has not answered the roll call, and nobody who has hears it',
+      'it has not answered the roll call, and no responding member can reach it',
     )
     const refusing = [{ ...accusers[0], quarantine: 'deathWatch' }] as const
     expect(why({ reachability: 'unreachable', accusers: refusing })).toContain(
-      'unreachable for 5.0 s: quarantined by n2, so it comes back as a new incarnation only: by itself with `rejoin`, else when its process is restarted',
+      'unreachable for 5.0 s: quarantined by n2, so it can return only as a new incarnation: restart its process, or enable `rejoin`',
     )
-    expect(why({ reachability: 'stalled' })).toContain('its JavaScript loop does not turn')
-    expect(why({ accusers })).toContain('reachable, though not heard by n2')
+    expect(why({ reachability: 'stalled' })).toContain('its event loop is blocked')
+    expect(why({ accusers })).toContain('reachable, though suspected by n2')
   })
 
   it('says what holds the whole cluster up', () => {
@@ -97,10 +97,10 @@ describe('an explanation', () => {
       explanationOf(facts({ phase: { ...facts().phase, ...change } })).phase.why
     expect(why({})).toBe('formed')
     expect(why({ formed: false, minMembers: 3, minMembersByRole: { api: 2 } })).toBe(
-      'not formed: 3 member(s) and 2 of role api must be there before the first one comes up',
+      'not formed: 3 member(s) and 2 of role api must join before the first one comes up',
     )
     expect(why({ shutdown: 'preparing' })).toMatch(/being shut down, and not all members know it yet/)
-    expect(why({ fenced: true })).toMatch(/^formed. This process stood still/)
+    expect(why({ fenced: true })).toMatch(/^formed. This process was paused/)
   })
 
   it('says what the strategy waits for, and who asks it', () => {
@@ -110,13 +110,13 @@ describe('an explanation', () => {
       'keepMajority decides in 7.3 s about n3, unless something changes; n1 is responsible',
     )
     expect(downing({ decidesInMs: 0, responsible: undefined })).toMatch(
-      /may decide now.*nobody is responsible/,
+      /may decide now.*no member is responsible/,
     )
     expect(downing({ decidesInMs: 1, downsAllInMs: 30_000 })).toMatch(
-      /If that has settled nothing in 30 s, everybody goes down$/,
+      /If the cluster is still unstable in 30 s, all members are downed$/,
     )
     expect(downing({ strategy: 'leaseMajority', decidesInMs: 1, downsAllInMs: 30_000 })).toMatch(
-      /everybody goes down but the holder of the lease$/,
+      /all members are downed except the lease holder$/,
     )
     expect(downing({ decidesInMs: 0, awaitsLease: true })).toMatch(/waits for its lease/)
     expect(downing({ strategy: 'manual', stableAfterMs: 0 })).toMatch(
@@ -144,7 +144,7 @@ describe('an explanation', () => {
       }),
     )
     expect(quarantined.map((q) => q.why)).toEqual([
-      'it was removed after having been down; it comes back as a new incarnation only: by itself with `rejoin`, else when its process is restarted',
+      'it was removed after having been down; it can return only as a new incarnation: restart its process, or enable `rejoin`',
       `it was removed after having been down; it is back as uid ${UID3}`,
     ])
   })

@@ -138,7 +138,7 @@ it('a description shows no secret', () => {
     'a:1',
     BASE.listen,
   ])
-  expect(() => describeOptions({ ...BASE, nodeSecret: secret })).toThrow('an explicit one')
+  expect(() => describeOptions({ ...BASE, nodeSecret: secret })).toThrow('an explicit ID')
 })
 
 it('what members compare is in order, with the settings of the strategy, and bounded in bytes', () => {

@@ -82,8 +82,8 @@ it('there is no other advice while all that answer want another secret', () => {
 })
 
 it.each([
-  ['clusterFull', 'ERR_SKEIN_JOIN_REFUSED', true, 'bound of members'],
-  ['notTheOwner', 'ERR_SKEIN_IDENTITY', false, 'of its own'],
+  ['clusterFull', 'ERR_SKEIN_JOIN_REFUSED', true, 'member limit'],
+  ['notTheOwner', 'ERR_SKEIN_IDENTITY', false, 'different nodeId'],
   ['constructor', 'ERR_SKEIN_JOIN_REFUSED', false, ': constructor'],
 ])('a refusal as %s is %s', (detail, code, retryable, end) => {
   const error = joinFailure(attempt, 'joinRefused', detail)

@@ -15,8 +15,8 @@ afterEach(async () => {
 })
 
 const CASES: [string, string | undefined, string | undefined, SecretMismatch, RegExp][] = [
-  ['none where there is one', SECRET, undefined, 'onlyHere', /who knows the secret of its cluster/],
-  ['a wrong one', SECRET, `${SECRET}!`, 'differ', /its secret is not that of this node/],
+  ['none where there is one', SECRET, undefined, 'onlyHere', /requires the cluster secret/],
+  ['a wrong one', SECRET, `${SECRET}!`, 'differ', /its secret differs from that of this node/],
   ['one where there is none', undefined, SECRET, 'onlyThere', /it has no secret, and this node has one/],
 ]
 

@@ -47,15 +47,15 @@ it.each<[ShellEvent, RegExp]>([
   [gated, /^info .*attempt 1.* 5 ms$/],
   [{ ...gated, attempts: 2 }, /^debug/],
   [refused, /^warn .*busy$/],
-  [{ ...refused, isUnproven: true }, /nothing is concluded/],
+  [{ ...refused, isUnproven: true }, /does not affect membership/],
   [{ ...refused, reason: 'unauthenticated' }, /set `secret`/],
   [{ type: 'connectionRejected', remote: 'r', reason: 'badCrc' }, /^warn .*from r was closed: badCrc/],
-  [{ type: 'connectionRejected', remote: 'r', reason: 'badMagic' }, /all need `tls`, or none/],
+  [{ type: 'connectionRejected', remote: 'r', reason: 'badMagic' }, /enable `tls` on all nodes or on none/],
   [letter, /^warn a message \("t", 3 bytes\) to n1.*unreachable$/],
   [{ ...letter, reason: 'closed', count: 2 }, /^debug 2 messages/],
   [{ ...letter, maybeDelivered: true }, /may have been/],
   [{ ...letter, reason: 'noHandler' }, /from n1.*no handler/],
-  [{ ...letter, peer: { ...a, nodeId: '', address: { host: '', port: 0 } } }, /nobody runs/],
+  [{ ...letter, peer: { ...a, nodeId: '', address: { host: '', port: 0 } } }, /without an owner/],
   [rejoining, /^warn .*\(downed\).*again as uid u/],
   [{ ...rejoining, detail: 'd', delayMs: 1001 }, /\(downed, d\).*in 2 s/],
   [{ type: 'closed', reason: 'left', detail: '' }, /^info closed: left$/],
@@ -67,10 +67,10 @@ it.each<[ShellEvent, RegExp]>([
   [{ type: 'storageFault', path: 'p', fault: 'f', setAside: 'q' }, /kept as q/],
   [
     { type: 'snapshotConflict', unit: 'u', kept: last, other: older },
-    /^warn .*4 of incarnation 3 is gone on with, 2 of incarnation 1/,
+    /^warn .*using version 4 \(fencing token 3\); version 2 \(fencing token 1\)/,
   ],
   [missing, /^warn .*snapshot 4.*n2.*from snapshot 2/],
-  [{ ...missing, found: undefined }, /from the beginning/],
+  [{ ...missing, found: undefined }, /with empty state/],
   [{ ...missing, isAccepted: false }, /waits/],
   [{ type: 'unitFailed', unit: 'u', error: 'e' }, /^warn u failed.*: e/],
   [{ ...other, outcome: 'stays' }, /^error .*older/],
@@ -85,7 +85,7 @@ it.each<[ShellEvent, RegExp]>([
     { ...waits, heard: Array(6).fill(b.address), foundsInMs: 1 },
     /in 1 s \(also waiting: (\S+ ){5}and 1 more/,
   ],
-  [{ ...decision, down: [], evidence: {} }, /^warn .*nobody$/],
+  [{ ...decision, down: [], evidence: {} }, /^warn .*no members$/],
   [{ ...decision, down: [a], evidence: { why: 'w' } }, /n1.*\(w\)$/],
   [{ type: 'memberDowned', member: a, reason: 'operator' }, /^warn n1.*operator/],
   [{ type: 'unreachable', members: [a, b] }, /^warn .*n1.*n2/],
@@ -93,7 +93,7 @@ it.each<[ShellEvent, RegExp]>([
   [{ type: 'linkDegraded', observer: a, subject: b }, /^warn .*n1.*-> n2/],
   [{ type: 'linkRestored', observer: a, subject: b }, /^info .*n1.*-> n2/],
   [{ type: 'leaderChanged', leader: undefined }, /no leader/],
-  [{ type: 'roleLeaderChanged', role: 'r', leader: undefined }, /nobody leads/],
+  [{ type: 'roleLeaderChanged', role: 'r', leader: undefined }, /role r has no leader/],
   [{ type: 'configurationDiffers', by: a, here: ['x'], there: ['y'] }, /^warn .*here x; there y/],
   [{ type: 'thisNodeQuarantined', by: a, reason: 'operator' }, /^error n1.*an operator/],
   [{ type: 'selfFenced', gapMs: 7, cause: 'tooFew' }, /^warn .*too few members for 7/],
@@ -120,9 +120,9 @@ describe('an explanation says', () => {
   it.each<[Partial<ClusterFacts['downing']>, RegExp]>([
     [{ undecided: [] }, /nothing to decide/],
     [{}, /decided to keep n2/],
-    [{ notEnough }, /^s: nobody is removed: 1 of 3/],
-    [{ notEnough, undecided: [], decidesInMs: 1 }, /^s: nobody is removed/],
-    [{ notEnough, decidesInMs: 1 }, /this side ends then/],
+    [{ notEnough }, /^s: no member is removed: 1 of 3/],
+    [{ notEnough, undecided: [], decidesInMs: 1 }, /^s: no member is removed/],
+    [{ notEnough, decidesInMs: 1 }, /this side will shut down/],
     [
       {
         undecided: some(5)
@@ -147,7 +147,7 @@ describe('an explanation says', () => {
     [{ waitsFor: 'itsEnd' }, 'process to end'],
     [{ waitsFor: 'firstMembers' }, 'enough members'],
     [{ waitsFor: 'shutdown' }, 'never comes up'],
-    [{ waitsFor: 'itsConfirmation' }, 'own word'],
+    [{ waitsFor: 'itsConfirmation' }, 'exit confirmation'],
     [
       { accusers: [{ observer: b.uid, status: 'stalled', quarantine: 'none' }], rollCall: 'unheard' },
       'roll call is unheard',
@@ -162,20 +162,20 @@ describe('an explanation says', () => {
       (member, i) => ({ ...member, reason: i === 1 ? 'stalled' : 'unseen' }) as const,
     )
     expect(text.convergence({ ...open, converged: true })).toMatch(/^all members/)
-    expect(text.convergence(open)).toMatch(/^under way/)
+    expect(text.convergence(open)).toMatch(/^in progress/)
     expect(textOf('other').convergence(open)).toMatch(/not a member/)
     expect(text.convergence({ ...open, blockers })).toMatch(
       /^waits for n1, n3 \(unseen\); n2 \(stalled\)\..*removed$/,
     )
     expect(text.leadership({ leader: undefined, skipped: [{ uid: a.uid, reason: 'unreachable' }] })).toBe(
-      'nobody can lead, passed over: n1 (unreachable)',
+      'no member is eligible to lead; skipped: n1 (unreachable)',
     )
     expect(text.badLink({ observer: a.uid, subject: b.uid, forMs: 5 })).toMatch(
-      /^n1 has not heard n2 for 5 ms/,
+      /^n1 has had no heartbeat from n2 for 5 ms/,
     )
     expect(text.admission({ ...a, heldBy: [b.uid], forMs: 5 })).toMatch(/^n1.*held by n2/)
     expect(
       text.phase({ formed: true, minMembers: 1, minMembersByRole: {}, shutdown: 'ready', fenced: true }),
-    ).toMatch(/may leave.*holds its work/)
+    ).toMatch(/may leave.*suspends its work/)
   })
 })

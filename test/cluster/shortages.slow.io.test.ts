@@ -61,7 +61,7 @@ describe('the watch', () => {
     const free = (mib: number) => ({ disk: { freeBytes: mib * MIB, hasInodes: true } })
     expect(await logIn(10, free(3))).toMatch(/^warn the disk under \/data is nearly full, 3.0 MiB.*$/)
     expect(await logIn(10, { fault: 'No space left' })).toMatch(/^error .* is full.*Free at least 16 MiB.*$/)
-    expect(await logIn(20, free(50))).toBe('info the disk takes writes again')
+    expect(await logIn(20, free(50))).toBe('info the disk is writable again')
   })
 
   it.each([

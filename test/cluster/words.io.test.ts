@@ -85,7 +85,7 @@ describe('broadcasts', () => {
       expect.objectContaining({
         code: 'ERR_SKEIN_BROADCASTS_FULL',
         retryable: true,
-        message: expect.stringMatching(/nothing was sent. There is room in \d+ ms/),
+        message: expect.stringMatching(/nothing was sent. Retry in \d+ ms/),
       }),
     )
     expect(heard).toEqual(Array.from({ length: CORE_LIMITS.broadcastsMax }, (_, i) => i))

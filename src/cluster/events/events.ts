@@ -1,4 +1,4 @@
-/** What a node tells its users: the core's events, and those of the shell around it. */
+/** The public events of a node: those of the membership core and those of the runtime. */
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../../core/model/model.js'
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
@@ -12,27 +12,34 @@ import type {
   TransportKind,
 } from '../../transport/transport.js'
 
-/** How a node ended. `closed`: by `close()`. */
+/** Why a node stopped. The reason is `closed` after a call to `close()`. */
 export interface Closed {
   readonly reason: TerminationReason | 'closed'
-  /** What led to it, for people. */
+  /** A human-readable description of the cause. */
   readonly detail: string
 }
 
-/** Which snapshot of a unit: `fence` rises with every owner, `version` with every snapshot. */
+/**
+ * Identifies a snapshot. The fencing token `fence` increases with each owner, `version` with each snapshot.
+ */
 export interface SnapshotMark {
   readonly fence: number
   readonly version: number
 }
 
-/** `handedOver`: another node has it now. `fenced`: another node had taken it over. `withdrawn`: by this node's user. */
+/**
+ * Why a unit stopped on this node.
+ * - `handedOver`: it moved to another node gracefully.
+ * - `fenced`: another node had already taken it over.
+ * - `withdrawn`: the application stopped hosting it.
+ */
 export type UnitStopReason = 'handedOver' | 'fenced' | 'withdrawn' | 'failed' | 'closed'
 
 export type ShellEvent =
   | ClusterEvent
-  /** The listener is bound; joining begins. */
+  /** The node is listening and starts to join. */
   | { readonly type: 'listening'; readonly self: UniqueAddress; readonly transport: TransportKind }
-  /** The management server of this node answers at `url`. */
+  /** The management server is listening at `url`. */
   | { readonly type: 'managementListening'; readonly url: string; readonly host: string }
   /** The contact points allow this node neither to join a cluster nor to found one yet; told when the reason changes. */
   | { readonly type: 'bootstrapWaiting'; readonly waitsFor: string; readonly why: string }
@@ -49,14 +56,17 @@ export type ShellEvent =
       readonly minMembers: number
       readonly missingByRole: Readonly<Record<string, number>>
     }
-  /** `auto` found no native binary: `net` serves, with wider thresholds and no stall reports. */
+  /**
+   * The native addon could not be loaded. The `net` transport detects failures later and cannot report
+   * stalls.
+   */
   | {
       readonly type: 'transportFallback'
       readonly from: 'native'
       readonly to: 'net'
       readonly reason: string
     }
-  /** A dial failed; the next one follows by itself. Not quarantine: that never ends. */
+  /** A connection attempt failed. The node retries after `retryInMs`. */
   | {
       readonly type: 'gated'
       readonly address: Address
@@ -64,19 +74,22 @@ export type ShellEvent =
       readonly attempts: number
       readonly retryInMs: number
     }
-  /** A peer refused our hello. `isUnproven`: this node has a secret, and the peer did not prove to know it. */
+  /**
+   * A peer refused the handshake. `isUnproven` is set if it did not prove that it knows the cluster secret.
+   */
   | {
       readonly type: 'refused'
       readonly address: Address
       readonly by: Uid
       readonly reason: RefusalReason
       readonly isUnproven?: true
-      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      /** With `unauthenticated`: the fault of this node's own certificate, if any. */
       readonly ownCertificate?: CertificateFault
     }
   /**
-   * A connection was closed because of what it sent; nothing else changed. Where two nodes share no secret both are told: `node` is the other one,
-   * as it names itself, and `secrets` says who has some.
+   * This node closed a connection because of invalid input. Membership is unaffected. If two nodes share no
+   * secret, both emit this event: `node` is the identity that the peer claims, and `secrets` says which side
+   * has a secret.
    */
   | {
       readonly type: 'connectionRejected'
@@ -84,42 +97,54 @@ export type ShellEvent =
       readonly reason: BadInputReason
       readonly node?: UniqueAddress
       readonly secrets?: SecretMismatch
-      /** Of `unauthenticated`: what the peer's certificate is refused for. */
+      /** With `unauthenticated`: why the peer's certificate was rejected. */
       readonly certificate?: CertificateFault
-      /** Of `unauthenticated`: what this node finds wrong with its own certificate. */
+      /** With `unauthenticated`: the fault of this node's own certificate, if any. */
       readonly ownCertificate?: CertificateFault
     }
-  /** Messages that were not delivered, handlers that threw, lanes that were closed. */
+  /** Undelivered messages, failed handlers and rejected data connections. */
   | MessagingEvent
-  /** The targets of option `detection` are out of reach on this network, as measured; `nearest` says for each what it would have to be alone. */
+  /**
+   * The measured network cannot meet the `detection` targets. For each target, `nearest` gives the value that
+   * would be feasible if the others stayed unchanged.
+   */
   | {
       readonly type: 'detectionInfeasible'
       readonly targets: DetectionTargets
       readonly nearest: Partial<DetectionTargets>
-      /** What a silent crash takes to be reported meanwhile, in milliseconds. */
+      /** The current detection time for a silent crash, in milliseconds. */
       readonly detectsWithinMs: number
     }
-  /** They are within reach again. */
+  /** The `detection` targets can be met again. */
   | { readonly type: 'detectionFeasible'; readonly targets: DetectionTargets }
-  /** Somebody asked `by` to join under a nodeId that is bound to the secret of another node, and was refused. Every member tells. */
+  /** Member `by` rejected a node whose `nodeId` is bound to another `nodeSecret`. Every member emits this. */
   | { readonly type: 'impostorRefused'; readonly node: UniqueAddress; readonly by: UniqueAddress }
-  /** A file in `dataDir` is damaged, or cannot be written; or, with the path `snapshots`, the store of that option. What was damaged is kept as `setAside`. */
+  /**
+   * A file in `dataDir` is corrupt or cannot be written. `path` is `snapshots` for a fault of the external
+   * snapshot store. `setAside` names the file that preserves the corrupt data.
+   */
   | {
       readonly type: 'storageFault'
       readonly path: string
       readonly fault: string
       readonly setAside: string | undefined
     }
-  /** The disk under `dataDir`, or the file descriptors of this process, run out; and once more when nothing is left. `why` says what to do. */
+  /**
+   * Disk space under `dataDir` or file descriptors are running low. Emitted again when the resource is
+   * exhausted. `why` includes the remedy.
+   */
   | {
       readonly type: 'shortage'
       readonly resource: 'disk' | 'descriptors'
       readonly isExhausted: boolean
       readonly why: string
     }
-  /** There is enough of it again. */
+  /** The resource is available again. */
   | { readonly type: 'shortageOver'; readonly resource: 'disk' | 'descriptors' }
-  /** Two owners have written snapshots of one unit side by side. `kept` is gone on with; the other one is kept for inspection. */
+  /**
+   * Two owners wrote snapshots of one unit concurrently. The unit uses `kept`; `other` remains for
+   * inspection.
+   */
   | {
       readonly type: 'snapshotConflict'
       readonly unit: string
@@ -127,37 +152,38 @@ export type ShellEvent =
       readonly other: SnapshotMark
     }
   /**
-   * The last snapshot of a unit that was to begin here is at members that do not answer: `last` or a later one. `found` is what those have who do. `isAccepted`: the unit
-   * goes on with that, as `acceptOlderSnapshots` allows; else it waits.
+   * A unit is due to start here, but only unreachable members hold its latest snapshot (`last` or newer).
+   * `found` is the newest snapshot available. If `isAccepted` is true, the unit starts from it (see
+   * `acceptOlderSnapshots`). Otherwise it waits.
    */
   | {
       readonly type: 'snapshotMissing'
       readonly unit: string
       readonly last: SnapshotMark
-      /** The nodeIds of those who have it. */
+      /** The node IDs of the members that hold the latest snapshot. */
       readonly at: readonly string[]
       readonly found: SnapshotMark | undefined
       readonly isAccepted: boolean
     }
-  /** A unit runs on this node from now on; `fence` is its incarnation. */
+  /** A unit started on this node, with the fencing token `fence`. */
   | { readonly type: 'unitStarted'; readonly unit: string; readonly fence: number }
   | { readonly type: 'unitStopped'; readonly unit: string; readonly reason: UnitStopReason }
-  /** It threw. It is started again, later each time. */
+  /** A unit threw an error. It is restarted with backoff. */
   | { readonly type: 'unitFailed'; readonly unit: string; readonly error: unknown }
   /**
-   * An incarnation of this node has ended, for `reason`, and the node goes on as another one: `uid`, which joins after `delayMs`. Until it is a member
-   * (`rejoined`) there are no members here. `closed`: the join before it has failed, as `detail` says.
+   * This node's incarnation ended for `reason`. The node joins again after `delayMs` as incarnation `uid`,
+   * and its member list is empty until `rejoined`. The reason `closed` means that the previous join failed.
    */
   | ({ readonly type: 'rejoining'; readonly uid: Uid; readonly delayMs: number } & Closed)
   /** This node is a member again. */
   | { readonly type: 'rejoined'; readonly self: Member }
-  /** The last event. */
+  /** The node has stopped. No event follows. */
   | ({ readonly type: 'closed' } & Closed)
 
-/** One vocabulary: the same names are used in logs, counters (`events.<type>`), the CLI and the documentation. */
+/** The name of an event, as it also appears in logs, counters (`events.<type>`) and the CLI. */
 export type ShellEventType = ShellEvent['type']
 
-/** The events of one type, also where several types share a shape. */
+/** The event of type `T`. Unlike `Extract`, this also works for types that share one shape. */
 export type EventOf<T extends ShellEventType> = ShellEvent extends infer E
   ? E extends { readonly type: ShellEventType }
     ? T extends E['type']
@@ -167,12 +193,14 @@ export type EventOf<T extends ShellEventType> = ShellEvent extends infer E
   : never
 
 /**
- * The first item of an event iterator is the state it starts from; every later change follows as an event. After `rejoining` there is another
- * such state: what follows it happens to the next incarnation.
+ * An item of `cluster.events()`. The iterator yields a snapshot of the state, then an event for each change.
+ * After `rejoining` it yields another snapshot, for the new incarnation.
  */
 export type StreamItem = { readonly type: 'snapshot'; readonly state: ClusterState } | ShellEvent
 
-/** What `diagnostics_channel` `skein:event` carries: every event of every node in this process. */
+/**
+ * A message on the diagnostics channel `skein:event`, which carries the events of all nodes in the process.
+ */
 export interface DiagnosticsMessage {
   readonly cluster: string
   readonly nodeId: string

@@ -1,8 +1,8 @@
-/** What was thrown by one of many that are asked on one topic. */
+/** Attributes errors to the user's topic when several handlers share one internal topic. */
 import type { MessagingEvent } from '../../messaging/endpoint.js'
 import { textOf } from '../../messaging/failures.js'
 
-/** Events tell of it under a topic of its own, and with what was thrown; whoever waits for an answer gets the same text. */
+/** Wraps a handler's error. `handlerFailed` reports `topic` and `thrown`; the requester gets the message. */
 export class HandlerFailure extends Error {
   constructor(
     readonly topic: string,
@@ -11,7 +11,7 @@ export class HandlerFailure extends Error {
     super(textOf(thrown))
   }
 
-  /** As of what was thrown. */
+  /** The code of the wrapped error. */
   get code(): unknown {
     return (this.thrown as { readonly code?: unknown } | undefined | null)?.code
   }

@@ -1,8 +1,9 @@
 /**
- * Where events go: the log, the diagnostics channel, iterators, listeners, in this order, and counted by type.
+ * Counts each event and delivers it to the log, the diagnostics channel, iterators and listeners, in that
+ * order.
  *
- * A listener that throws does not disturb the node or the other listeners: the error is logged and thrown again
- * from a task of its own, where it meets the process's usual handling of uncaught exceptions.
+ * A listener that throws affects neither the node nor other listeners. Its error is logged and rethrown from
+ * a separate task, as an uncaught exception.
  */
 import diagnostics from 'node:diagnostics_channel'
 import { EventEmitter } from 'node:events'
@@ -26,17 +27,19 @@ export type Listener<T extends ShellEventType> = (event: EventOf<T>) => void
 export interface HubOwner {
   readonly cluster: string
   readonly nodeId: string
-  /** Of the present incarnation. */
+  /** The uid of the current incarnation. */
   readonly uid: Uid
   readonly logger: Logger
 }
 
 export class EventHub {
   #owner: HubOwner
-  /** Only keeps the lists, however many stand on a node: listeners are called one by one, so that one that throws does not starve the rest. */
+  /** Only stores the listeners. `emit` is not used, because it stops at the first listener that throws. */
   readonly #emitter = new EventEmitter().setMaxListeners(0)
   readonly #streams = new Set<EventStream>()
-  /** Opened while a batch is being published: their snapshot is taken when it is complete, so no event repeats it. */
+  /**
+   * Iterators opened during a batch. They start after it, so that no event repeats what their snapshot shows.
+   */
   #waiting: EventStream[] = []
   readonly #onChange = new Set<() => void>()
   #publishing = false
@@ -49,7 +52,7 @@ export class EventHub {
     this.#owner = owner
   }
 
-  /** Brackets the events of one batch. `state` is the state after all of them. */
+  /** Publishes a batch of events. `state` returns the state after the whole batch. */
   batch(publishAll: () => void, state: () => ClusterState): void {
     this.#publishing = true
     try {
@@ -63,7 +66,7 @@ export class EventHub {
     }
   }
 
-  /** Tells everybody, in a fixed order. Never throws because of a listener or a logger. */
+  /** Delivers an event to all consumers. Errors of listeners and the logger do not propagate. */
   publish(event: ShellEvent): void {
     this.#tally.note(event)
     this.#log(event)
@@ -78,24 +81,26 @@ export class EventHub {
     this.changed()
   }
 
-  /** `look` is called whenever something may be different, and never within a batch. It must not throw. Returns what ends that. */
-  onChange(look: () => void): () => void {
-    this.#onChange.add(look)
-    return () => void this.#onChange.delete(look)
+  /**
+   * Calls `callback`, which must not throw, after each event or batch. Returns a function that unsubscribes.
+   */
+  onChange(callback: () => void): () => void {
+    this.#onChange.add(callback)
+    return () => void this.#onChange.delete(callback)
   }
 
   changed(): void {
-    if (this.#onChange.size > 0 && !this.#publishing) for (const look of [...this.#onChange]) look()
+    if (this.#onChange.size > 0 && !this.#publishing) for (const callback of [...this.#onChange]) callback()
   }
 
-  /** What follows is told by another incarnation, which starts from this state: whoever reads a stream goes on from there, too. */
+  /** Switches to a new incarnation, and sends its initial state to all open iterators. */
   goOnAs(uid: Uid, state: ClusterState): void {
     this.#owner = { ...this.#owner, uid }
     for (const stream of [...this.#streams])
       if (stream.push({ type: 'snapshot', state })) this.#streamOverflows += 1
   }
 
-  /** A new iterator. `state` is asked once, when its snapshot is due. */
+  /** Opens an iterator. `state` is called once, for the initial snapshot. */
   open(bufferMax: number, state: () => ClusterState, signal?: AbortSignal): EventStream {
     const onAbort = () => void stream.return()
     const stream = new EventStream(bufferMax, (ended) => {
@@ -109,7 +114,7 @@ export class EventHub {
     return stream
   }
 
-  /** Ends every iterator; later ones get their snapshot and end. */
+  /** Ends all iterators. An iterator that is opened later yields only its snapshot. */
   end(): void {
     this.#over = true
     for (const stream of [...this.#streams]) stream.end()
@@ -127,7 +132,7 @@ export class EventHub {
     this.#emitter.off(type, listener as (event: ShellEvent) => void)
   }
 
-  /** Those of `EventTally`, and what went wrong with those who listen; monotonic. */
+  /** Returns the event counts, and the numbers of listener errors and iterator overflows. */
   counters(): Record<string, number> {
     return {
       eventListenerErrors: this.#listenerErrors,
@@ -172,7 +177,7 @@ export class EventHub {
     }
   }
 
-  /** Out of this call stack, which is the machine's. */
+  /** Rethrows from a new task, so that the error does not unwind the state machine's call stack. */
   #fail(error: unknown): void {
     this.#listenerErrors += 1
     setImmediate(() => {

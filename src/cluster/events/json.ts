@@ -1,14 +1,14 @@
-/** Events as programs read them, wherever they come from: one JSON object each. */
+/** Serializes events as JSON for the agent's output and the event feeds. */
 import { inspect } from 'node:util'
 
-/** Milliseconds since 1970 with fractions, comparable between the processes of one machine. */
+/** Fractional milliseconds since the Unix epoch, comparable between processes on one machine. */
 export function wallClockMs(): number {
   return Math.round((performance.timeOrigin + performance.now()) * 1000) / 1000
 }
 
 /**
- * `at` is when the event was handled, not when somebody read of it. Bytes are told as base64; what a handler threw as text, since it may
- * be anything, also what has no JSON.
+ * Serializes an event and adds the current time as `at`. Bytes become base64. Errors become strings, because
+ * a handler can throw a value that has no JSON form.
  */
 export function eventJson(event: object): string {
   const at = wallClockMs()

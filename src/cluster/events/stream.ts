@@ -1,6 +1,6 @@
 /**
- * One bounded iterator over events. A reader that falls behind loses nothing silently: what was buffered is
- * delivered in order, then the iterator ends with an error.
+ * An event iterator with a bounded buffer. On overflow it delivers the buffered events and then throws, so a
+ * slow reader never misses events silently.
  */
 import { SkeinError } from '../../errors.js'
 import type { StreamItem } from './events.js'
@@ -13,26 +13,26 @@ interface Waiter {
 export class EventStream implements AsyncIterableIterator<StreamItem, undefined> {
   readonly #bufferMax: number
   readonly #onEnd: (stream: EventStream) => void
-  /** Unread items, at most `bufferMax`; empty while somebody waits. */
+  /** Unread items, at most `bufferMax`. Empty while a call to `next` is pending. */
   #items: StreamItem[] = []
-  /** Calls of `next` that are ahead of the events. */
+  /** Pending calls to `next`. */
   #waiters: Waiter[] = []
   #ended = false
-  /** Told to the reader after the items that came before it. */
+  /** Thrown to the reader once the buffer is empty. */
   #failure: SkeinError | undefined
 
-  /** `onEnd` is called once, when nothing more is to be pushed. */
+  /** `onEnd` is called once, when the stream stops accepting items. */
   constructor(bufferMax: number, onEnd: (stream: EventStream) => void) {
     this.#bufferMax = bufferMax
     this.#onEnd = onEnd
   }
 
-  /** True when no more items are taken; some may still be unread. */
+  /** True once the stream accepts no more items. Some may still be unread. */
   get ended(): boolean {
     return this.#ended
   }
 
-  /** True if this item ended the stream by overflow. */
+  /** Adds an item. Returns true if the buffer overflowed, which ends the stream. */
   push(item: StreamItem): boolean {
     if (this.#ended) return false
     const waiter = this.#waiters.shift()
@@ -54,17 +54,17 @@ export class EventStream implements AsyncIterableIterator<StreamItem, undefined>
     return true
   }
 
-  /** No more items will come; what is buffered can still be read. */
+  /** Stops accepting items. Buffered items can still be read. */
   end(): void {
     if (this.#ended) return
     this.#ended = true
-    // Waiters exist only while the buffer is empty, so none of them is owed an item.
+    // Waiters exist only while the buffer is empty, so none of them misses an item.
     for (const waiter of this.#waiters) this.#settle(waiter)
     this.#waiters = []
     this.#onEnd(this)
   }
 
-  /** The next item, or the failure once, or the end. Calls may overlap; they are answered in order. */
+  /** Concurrent calls are answered in order. */
   next(): Promise<IteratorResult<StreamItem, undefined>> {
     return new Promise((resolve, reject) => {
       const item = this.#items.shift()
@@ -74,7 +74,7 @@ export class EventStream implements AsyncIterableIterator<StreamItem, undefined>
     })
   }
 
-  /** Unsubscribes and forgets what was buffered; `for await` calls it on `break`. */
+  /** Unsubscribes and discards the buffer. `for await` calls this on `break`. */
   return(): Promise<IteratorResult<StreamItem, undefined>> {
     this.#items = []
     this.#failure = undefined
@@ -90,7 +90,7 @@ export class EventStream implements AsyncIterableIterator<StreamItem, undefined>
     void this.return()
   }
 
-  /** A failure is told once; afterwards the iterator is simply over. */
+  /** Rejects the first waiter after a failure. All other waiters see a normal end. */
   #settle(waiter: Waiter): void {
     const failure = this.#failure
     this.#failure = undefined

@@ -1,4 +1,4 @@
-/** All the ways to hear of a node's events: listeners, iterators, promises, and those of Node's `events` module. */
+/** A node's event subscription API: listeners, iterators, promises and support for `node:events`. */
 import type { ClusterState } from '../../core/model/model.js'
 import { Messenger } from '../../messaging/messenger.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
@@ -50,7 +50,7 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
       return this
     }
     callable()(listener, 'listener')
-    // A function of its own: its end is not that of another registration of the same listener.
+    // Wrap the listener, so that each registration of the same function can be removed independently.
     const own: Listener<T> = (event) => listener(event)
     return registered(() => {
       this.#hub.on(type, own)
@@ -76,14 +76,17 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
     return this
   }
 
-  /** `events.once` and `events.on` of Node call it by this name. */
+  /** Alias of `off`, which `once` and `on` of `node:events` require. */
   removeListener<T extends ShellEventType>(type: T, listener: Listener<T>): this {
     return this.off(type, listener)
   }
 
-  /** The types of `events.once` and `events.on` ask for an `EventTarget`. Its listeners get a `CustomEvent` whose `detail` is the event. */
+  /**
+   * Implements `EventTarget`, which the types of `events.once` and `events.on` require. Listeners receive a
+   * `CustomEvent` with the event in `detail`.
+   */
   addEventListener(...given: Parameters<EventTarget['addEventListener']>): void {
-    // Events of one's own may be dispatched here, so that only a slip is refused.
+    // Users may dispatch custom events, so reject only misspellings of skein's event names.
     if (meantBy(String(given[0]), EVENT_TYPES) !== undefined) refuseUnknownEvent(given[0], EVENT_TYPES)
     this.#target ??= eventTargetOf(this.#hub)
     this.#target.addEventListener(...given)
@@ -98,7 +101,7 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
   }
 }
 
-/** From now on every event is passed on to it. */
+/** Creates an `EventTarget` that receives all later events of the hub. */
 function eventTargetOf(hub: EventHub): EventTarget {
   const target = new EventTarget()
   for (const type of EVENT_TYPES)

@@ -1,6 +1,6 @@
 /**
- * What takes time at a node, on `node:diagnostics_channel`: `tracing:skein:join:start`, `:asyncEnd`, `:error` and so on, as Node's
- * `TracingChannel` has them. What happens in a moment is on `skein:event`.
+ * The `TracingChannel`s for joining and leaving (`tracing:skein:join:start`, `:asyncEnd`, `:error` and so
+ * on). Events without a duration are published on `skein:event`.
  */
 import { tracingChannel } from 'node:diagnostics_channel'
 import type { Uid } from '../../core/model/address.js'
@@ -10,12 +10,12 @@ export interface JoinTrace {
   readonly cluster: string
   readonly nodeId: string
   readonly uid: Uid
-  /** Set before `error`: why the node did not become a member. */
+  /** Why the operation failed. Set before the `error` channel is published. */
   readonly error?: unknown
 }
 
 export interface LeaveTrace extends JoinTrace {
-  /** Who leaves: the node itself, or one that it has asked to. */
+  /** The leaving member: this node, or the member passed to `leave()`. */
   readonly member: Member
 }
 

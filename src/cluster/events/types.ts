@@ -1,4 +1,4 @@
-/** Every type of event, by name: for whoever counts them, or refuses a filter that could never find anything. */
+/** The runtime list of event types, used for metrics and to validate listeners and filters. */
 import type { ShellEventType } from './events.js'
 
 const TYPES: Readonly<Record<ShellEventType, true>> = {

@@ -1,4 +1,4 @@
-/** What may be broadcast, and when not. */
+/** Validates the arguments of `broadcast()` and builds its rate limit error. */
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
@@ -23,7 +23,7 @@ export function checkBroadcast(name: unknown, bytes: unknown): void {
 export function broadcastsFull(roomInMs: number): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_BROADCASTS_FULL',
-    `${CORE_LIMITS.broadcastsMax} broadcasts of this node are still spreading; nothing was sent. There is room in ${Math.ceil(roomInMs)} ms`,
+    `${CORE_LIMITS.broadcastsMax} broadcasts of this node are still in flight; nothing was sent. Retry in ${Math.ceil(roomInMs)} ms`,
     { retryable: true },
   )
 }

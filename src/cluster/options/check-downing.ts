@@ -1,4 +1,6 @@
-/** What can be told of a downing strategy before it is needed. Of a user's own only the shape. */
+/**
+ * Validates the `downing` option at startup. For a custom strategy, only its shape and timeouts are checked.
+ */
 
 import { LEASE_ANSWER_MS } from '../../core/downing/strategies/lease-majority.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
@@ -17,7 +19,7 @@ const LEASE_TTL_MS = { min: 300, max: 600_000 } as const
 const count = integer(1, CORE_LIMITS.membersMax)
 const textAddress: Check<string> = (value, path) => formatAddress(address(1)(value, path))
 
-/** By name of the strategy: its settings and times, by the names of its options. */
+/** The checks for each built-in strategy's own options. */
 const OWN_OPTIONS: Readonly<Record<string, Readonly<Record<string, Check<unknown>>>>> = {
   staticQuorum: { quorumSize: count, role },
   keepMajority: { role },
@@ -37,7 +39,8 @@ export const downingStrategy: Check<DowningStrategy> = (value, path) => {
     typeof strategy.decide !== 'function' ||
     typeof strategy.name !== 'string'
   ) {
-    const expectation = 'a downing strategy: keepMajority(), manual(), another of skein, or one of your own'
+    const expectation =
+      'a downing strategy: keepMajority(), manual(), another built-in strategy, or a custom one'
     throw new InvalidOptionError(path, value, expectation)
   }
   const given = { ...strategy, ...strategy.settings } as Readonly<Record<string, unknown>>
@@ -67,13 +70,13 @@ function checkTimes(strategy: Partial<DowningStrategy>, path: string): void {
   if (downRemovalMarginMs !== undefined) integer(0, max)(downRemovalMarginMs, `${path}.downRemovalMarginMs`)
 }
 
-/** They are compared between members, as texts. */
+/** Settings must be scalars, because members compare them as strings. */
 function checkSettings(settings: unknown, path: string): void {
   if (settings === undefined) return
   const plain = typeof settings === 'object' && settings !== null && !Array.isArray(settings)
   const values = plain ? Object.values(settings) : [undefined]
   if (!values.every((v) => typeof v === 'string' || typeof v === 'boolean' || Number.isFinite(v)))
-    throw new InvalidOptionError(path, settings, 'an object of texts, finite numbers and booleans')
+    throw new InvalidOptionError(path, settings, 'an object of strings, finite numbers and booleans')
 }
 
 function checkLease(strategy: LeasedStrategy, path: string): void {
@@ -85,9 +88,10 @@ function checkLease(strategy: LeasedStrategy, path: string): void {
   }
   const { min, max } = LEASE_TTL_MS
   const ttlMs = integer(min, max)(lease?.ttlMs, `${path}.lease.ttlMs`)
-  // The lease is made before the strategy, so its default cannot follow: the time that was chosen is the one to name.
+  // The lease is created first, so its default TTL cannot follow `stableAfterMs`. Report the option that the
+  // user set.
   if (ttlMs >= stableAfterMs && ttlMs === TTL_MS) {
-    const why = `more than the ttlMs of the lease (${ttlMs}), or a lease with a shorter one, as fileLease(path, { ttlMs: ${stableAfterMs >> 1} }): when a holder crashes, its side must get the lease again`
+    const why = `more than the ttlMs of the lease (${ttlMs}), or a lease with a shorter one, such as fileLease(path, { ttlMs: ${stableAfterMs >> 1} }): when a holder crashes, its side must get the lease again`
     throw new InvalidOptionError(`${path}.stableAfterMs`, stableAfterMs, why)
   }
   if (ttlMs >= stableAfterMs) {
@@ -96,7 +100,7 @@ function checkLease(strategy: LeasedStrategy, path: string): void {
   }
   const askingMs = acquireDelayMs + LEASE_ANSWER_MS
   if (downAllWhenUnstableMs !== 0 && downAllWhenUnstableMs <= askingMs) {
-    const why = `0, or more than ${askingMs}: it takes that long to ask for the lease, and others must not give up meanwhile`
+    const why = `0, or more than ${askingMs}: acquiring the lease can take that long, and the other members must wait for the result`
     throw new InvalidOptionError(`${path}.downAllWhenUnstableMs`, downAllWhenUnstableMs, why)
   }
 }

@@ -1,4 +1,4 @@
-/** The kinds of value that only a cluster's options have. */
+/** Validators for cluster-specific option values: roles, versions, metadata and compatibility settings. */
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { Metadata } from '../../core/model/model.js'
 import { type Check, integer, text } from '../../options/checks.js'
@@ -8,13 +8,13 @@ export const role: Check<string> = text(CORE_LIMITS.roleBytesMax)
 
 export const version = text(CORE_LIMITS.appVersionBytesMax)
 
-/** A promise is checked when it has come. */
+/** Accepts a promise unchecked. Its value is validated when it resolves. */
 export const appVersion: Check<string | PromiseLike<string>> = (value, path) => {
   const later = typeof (value as Partial<PromiseLike<string>> | null)?.then === 'function'
   return later ? (value as PromiseLike<string>) : version(value, path)
 }
 
-/** An object whose keys and values are checked one by one; ordered by key. */
+/** Validates each key and value of an object, and returns the entries sorted by key. */
 function recordOf<T>(key: Check<string>, check: Check<T>): Check<readonly (readonly [string, T])[]> {
   return (value, path) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
@@ -25,13 +25,12 @@ function recordOf<T>(key: Check<string>, check: Check<T>): Check<readonly (reado
   }
 }
 
-/** `''` is a value like others. */
+/** Unlike a key, a metadata value may be empty. */
 const metadataValue: Check<string> = (value, path) =>
   value === '' ? value : text(CORE_LIMITS.metadataValueBytesMax)(value, path)
 
 const metadataPairs = recordOf(text(CORE_LIMITS.metadataKeyBytesMax), metadataValue)
 
-/** What a node may tell of itself. */
 export const metadata: Check<Metadata> = (value, path) => {
   const pairs = metadataPairs(value, path)
   const bytes = pairs.reduce((sum, [key, text]) => sum + Buffer.byteLength(key + text), 0)

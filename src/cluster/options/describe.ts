@@ -1,4 +1,4 @@
-/** The resolved options as a table: what a node would run with, and where each value comes from. */
+/** Lists a member's effective options and the origin of each value. */
 import { formatAddress } from '../../core/model/address.js'
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
 import type { OptionOrigin } from '../../options/types.js'
@@ -12,10 +12,8 @@ export interface OptionDescription {
 }
 
 /**
- * Every option by its dotted path (`heartbeat.intervalMs`), with its value and origin. Addresses are texts, the downing
- * strategy is its name, its settings and its times. Nothing is started.
- *
- * Throws `ERR_SKEIN_INVALID_OPTION` for what `joinCluster` would reject.
+ * Returns the value and origin of each member option, by dotted path (`heartbeat.intervalMs`). Throws
+ * `ERR_SKEIN_INVALID_OPTION` if `joinCluster` would reject the options.
  */
 export function describeOptions(options: MemberOptions): Readonly<Record<string, OptionDescription>> {
   const { options: resolved, origins } = resolveOptions(options, nativeAvailable)
@@ -27,13 +25,13 @@ export function describeOptions(options: MemberOptions): Readonly<Record<string,
   return described
 }
 
-/** The settings of the strategy and its times. */
+/** Returns the strategy's settings and effective timeouts. */
 function downingOptions({ downing }: ResolvedOptions): Readonly<Record<string, unknown>> {
   const { stableAfterMs, downAllWhenUnstableMs = 0, downRemovalMarginMs = stableAfterMs, settings } = downing
   return { ...settings, stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs }
 }
 
-/** Values that print and serialise; callbacks and signals are only said to be there. */
+/** Returns a serializable form of an option. Secrets, callbacks and signals are only reported as present. */
 function shown(o: ResolvedOptions, path: string): unknown {
   const own = formatAddress(o.advertise)
   if (path === 'listen') return formatAddress(o.listen)

@@ -1,4 +1,4 @@
-/** What `joinAsMember` takes. Resolution and checks are in `resolve-options.ts`, cross-field rules in `option-rules.ts`. */
+/** The options of a member. `resolve.ts` validates them, and `rules.ts` has the cross-option rules. */
 
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import type { Address } from '../../core/model/address.js'
@@ -15,17 +15,20 @@ import type {
 } from '../../transport/transport.js'
 import type { ResolvedDetection } from '../detection/targets.js'
 
-/** Times are in milliseconds. What is left out, or undefined, takes its default. */
+/** Times are in milliseconds. An option that is omitted or undefined takes its default. */
 export interface MemberOptions {
-  /** The cluster's name, 1 to 255 bytes. Nodes of another name are refused. */
+  /** The cluster name, 1 to 255 bytes. Nodes with a different cluster name are refused. */
   readonly name: string
-  /** Where to listen; port 0 takes a free one. */
+  /** The address to listen on. Port 0 selects a free port. */
   readonly listen: AddressOption
-  /** The address others dial. Default: `listen`; required when that is `0.0.0.0` or `::`. Port 0: the port bound. */
+  /**
+   * The address that other nodes use to reach this one. Port 0 stands for the bound port. Default: `listen`.
+   * Required if `listen` is `0.0.0.0` or `::`.
+   */
   readonly advertise?: AddressOption | undefined
   /**
-   * The durable name of this node, 1 to 255 bytes: the same after a restart, different from every other's.
-   * Default: the advertised `host:port`; with port 0 a name for this incarnation only.
+   * The ID of this node, 1 to 255 bytes. It must be unique and should stay the same across restarts. Default:
+   * the advertised `host:port`, or with port 0 an ID that changes on each start.
    */
   readonly nodeId?: string | undefined
   /**
@@ -33,66 +36,83 @@ export interface MemberOptions {
    * Default: this node's own address, which founds a cluster alone: at once on loopback, else within a second.
    */
   readonly seeds?: readonly AddressOption[] | undefined
-  /** At most 32 roles of 1 to 64 bytes. Default none. */
+  /** Labels that routers and units use to select nodes: at most 32, of 1 to 64 bytes each. Default: none. */
   readonly roles?: readonly string[] | undefined
-  /** The rack, room or availability zone of this node, 1 to 63 bytes; known to all members. Default none. */
+  /** The rack or availability zone of this node, 1 to 63 bytes. Visible to all members. Default: none. */
   readonly zone?: string | undefined
-  /** The name of its machine, 1 to 63 bytes: no address, and nothing is bound to it. Default: nodes at one advertised host share a machine. */
+  /**
+   * A label for this node's physical machine, 1 to 63 bytes. It is not used as an address. By default, nodes
+   * that advertise the same host count as one machine.
+   */
   readonly host?: string | undefined
   /**
-   * The data centre of this node, 1 to 63 bytes. Each centre has its own members, leader, downing and units; `seeds` and `bootstrap` name nodes of
-   * the own one. Default none.
+   * The data centre of this node, 1 to 63 bytes. Each data centre has its own members, leader, downing and
+   * units. `seeds` and `bootstrap` must refer to the local data centre. Default: none.
    */
   readonly dataCenter?: string | undefined
-  /** Up to 64 addresses at which nodes of other centres are looked for. Those of the own centre may be among them. Default none. */
+  /** Up to 64 addresses of nodes in other data centres. Local nodes may be listed too. Default: none. */
   readonly dataCenterContacts?: readonly AddressOption[] | undefined
-  /** The application's own version, at most 64 bytes; known to all members. A promise is awaited before joining. */
+  /**
+   * The application version, at most 64 bytes. Visible to all members. A promise is awaited before joining.
+   */
   readonly appVersion?: string | PromiseLike<string> | undefined
-  /** What this node tells of itself, live: at most 32 pairs, 1 KiB in all. `setMetadata` changes it. */
+  /** Key-value pairs visible to all members: at most 32, 1 KiB in total. Update them with `setMetadata`. */
   readonly metadata?: Readonly<Record<string, string>> | undefined
-  /** The first members come up together, once they are so many. Default 1. */
+  /** How many nodes must join a new cluster before any of them comes up. Default: 1. */
   readonly minMembers?: number | undefined
-  /** The same for each role. */
+  /** Like `minMembers`, for each role. */
   readonly minMembersByRole?: Readonly<Record<string, number>> | undefined
   /**
-   * What must be the same on all members besides what skein itself asks to be (aggregation, observersMax, the downing strategy and its
-   * settings). A newcomer that differs is refused and told where.
+   * Application settings that must be equal on all members. A joining node that differs is refused, with a
+   * list of the differences. `aggregation`, `observersMax` and `downing` are always compared.
    */
   readonly compatibility?: Readonly<Record<string, string>> | undefined
-  /** `warn` joins in spite of a difference, with a `configurationDiffers` event. Default `enforce`. */
+  /**
+   * With `warn`, the node joins despite a difference and emits `configurationDiffers`. Default: `enforce`.
+   */
   readonly compatibilityCheck?: 'enforce' | 'warn' | undefined
-  /** Who decides that an unreachable member is down. Must be chosen as soon as there are two seeds; else `manual()`. */
+  /**
+   * The strategy that removes unreachable members and resolves network partitions, such as `keepMajority()`.
+   * Required with two or more seeds. Otherwise the default is `manual()`: a crashed member is not removed,
+   * and its units do not fail over, until an operator downs it or it restarts.
+   */
   readonly downing?: DowningStrategy | undefined
-  /** Default `auto`: `native` if its binary loads, else `net` with a `transportFallback` event. */
+  /**
+   * Default: `auto`, which uses `native` if the addon loads, and otherwise `net` (see `transportFallback`).
+   */
   readonly transport?: 'auto' | 'native' | 'net' | TransportFactory | undefined
-  /** False: messages to a peer on this host stay on TCP. Default true: on Linux they take a Unix socket, if the peer agrees. */
+  /**
+   * On Linux, use Unix sockets for messages to peers on the same host, if both sides allow it. Default: true.
+   */
   readonly unixSockets?: boolean | undefined
   readonly heartbeat?: Partial<HeartbeatOptions> | undefined
   /**
-   * The detection wanted, instead of `heartbeat.intervalMs` and `heartbeat.acceptablePauseMs`, which then follow from it and from the network as
-   * it is measured; so does `observersMax`, once, unless it is given. What is left out: 5000 ms, 0.1 mistakes a node and day, 10_000 bytes/s.
+   * Targets for failure detection. skein derives `heartbeat.intervalMs` and `heartbeat.acceptablePauseMs`
+   * from them and from the measured network, and at startup also the default of `observersMax`. Omitted
+   * targets default to 5,000 ms, 0.1 false positives per node per day, and 10,000 bytes/s.
    */
   readonly detection?: Partial<DetectionTargets> | undefined
   readonly dial?: Partial<DialOptions> | undefined
   /**
-   * A secret of 16 to 256 bytes that every node of the cluster must prove to know, or up to four: peers may know any of
-   * them, so that one is rotated by adding the new one everywhere, then removing the old. Default: none, everybody is let in.
+   * The shared secret that authenticates nodes, 16 to 256 bytes, or a list of up to four. A peer must know
+   * one of them. To rotate, add the new secret on all nodes, then remove the old one. Default: none, so any
+   * node can join unless `tls` is set.
    */
   readonly secret?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
   /**
-   * Binds `nodeId` to whoever knows this: 16 to 256 bytes, of this node alone and the same after a restart. From its first join on nobody
-   * else gets in under that nodeId. Takes an explicit `nodeId`.
+   * A per-node secret of 16 to 256 bytes, which must stay the same across restarts. After the first join,
+   * only a node with this secret can use the `nodeId`. Requires an explicit `nodeId`.
    */
   readonly nodeSecret?: string | Uint8Array | undefined
   /** TLS 1.3 with mutual authentication, on either transport. */
   readonly tls?: CertificateOptions | undefined
-  /** Messages between nodes: bounds, timeouts, handlers. */
+  /** Limits, timeouts and initial handlers for messaging. */
   readonly messaging?: MessagingOptions | undefined
-  /** How observers' words become one verdict. Default `quorum`. */
+  /** Whether a quorum of a member's observers, or any one, marks it unreachable. Default: `quorum`. */
   readonly aggregation?: AggregationPolicy | undefined
-  /** Members each node watches, 1 to 100. Default 10. */
+  /** How many members each node monitors, 1 to 100. Default: 10. */
   readonly observersMax?: number | undefined
-  /** A loop that stands still for this long makes its member unreachable, 1 s to 1 h. Default 30_000. */
+  /** A member whose event loop is blocked for this long becomes unreachable, 1 s to 1 h. Default: 30,000. */
   readonly maxLoopStallMs?: number | undefined
   /** How long a seed must refuse connections before the others found a cluster without it. Default 5000, at most half of `joinTimeoutMs`. */
   readonly seedNodeTimeoutMs?: number | undefined
@@ -109,31 +129,40 @@ export interface MemberOptions {
    */
   readonly onOtherCluster?: 'join' | 'tell' | undefined
   /**
-   * True: when this node is downed or quarantined, it stops its units, joins again as a new incarnation, and goes on behind the same handle.
-   * Default false: it ends, and `closed` resolves.
+   * If true, a node that is downed or quarantined stops its units and joins again as a new incarnation. The
+   * `Cluster` object stays valid. Default: false, so the node stops and `closed` resolves.
    */
   readonly rejoin?: boolean | undefined
-  /** What the end of an `await using` block does: `leave` is `shutdown()`; `close` is a crash in the eyes of the others. Default `close`. */
+  /**
+   * What happens at the end of an `await using` block. `leave` calls `shutdown()`. `close` stops at once,
+   * which other members see as a crash. Default: `close`.
+   */
   readonly onDispose?: 'close' | 'leave' | undefined
-  /** How long newcomers wait for members that cannot be reached before they are `weaklyUp`; 0: for ever. Default 7000. */
+  /**
+   * How long a joining node waits for unreachable members before it becomes `weaklyUp`. 0 disables
+   * `weaklyUp`. Default: 7,000.
+   */
   readonly weaklyUpAfterMs?: number | undefined
   /**
-   * A pause of this process from this length on holds its handlers until others have confirmed its membership. Default 5000, at most
-   * the strategy's `stableAfterMs`.
+   * After a process pause of at least this length, the node suspends its handlers until other members confirm
+   * its membership. Default: 5,000, capped at the strategy's `stableAfterMs`.
    */
   readonly fenceAfterMs?: number | undefined
-  /** How long a roll call waits for the silent. Default 1000, at most a quarter of the strategy's `stableAfterMs`. */
+  /**
+   * Timeout of a roll call, the cluster-wide liveness probe. Default: 1,000, capped at a quarter of the
+   * strategy's `stableAfterMs`.
+   */
   readonly rollCallTimeoutMs?: number | undefined
-  /** Gives up joining when it fires; without effect afterwards. */
+  /** Aborts the join. It has no effect once the node has joined. */
   readonly signal?: AbortSignal | undefined
-  /** Default: silent. */
+  /**
+   * Receives the node's log. Without a logger, the node reports only conditions that need an operator, once
+   * each, through `process.emitWarning`.
+   */
   readonly logger?: Logger | undefined
 }
 
-/**
- * What `joinCluster` takes besides, for what stands around a member. A member does not read them, but knows their names, so that a mistyped
- * one can be told from them.
- */
+/** The options that `joinCluster` adds to those of a member. Member validation accepts but ignores them. */
 export type AroundMember =
   | 'management'
   | 'bootstrap'
@@ -142,16 +171,16 @@ export type AroundMember =
   | 'acceptOlderSnapshots'
   | 'setup'
 
-/** `T`, unless it has an option whose name is not known here: that one would be refused. */
+/** Compile-time check that validation knows every option of `T`. Evaluates to `never` otherwise. */
 export type Known<T> = [Exclude<keyof T, keyof MemberOptions | AroundMember>] extends [never] ? T : never
 
-/** Options that are kept in another form than they are given in. */
+/** Options whose resolved type differs from their input type. */
 interface ConvertedOptions {
   readonly listen: Address
   readonly advertise: Address
-  /** Undefined: a name for this incarnation is made from its uid. */
+  /** If undefined, the ID is derived from the uid. */
   readonly nodeId: string | undefined
-  /** Undefined: this node's own address, known once it is bound. */
+  /** If undefined, the only seed is this node's bound address. */
   readonly seeds: readonly Address[] | undefined
   readonly zone: string | undefined
   readonly host: string | undefined
@@ -159,7 +188,7 @@ interface ConvertedOptions {
   readonly dataCenterContacts: readonly Address[]
   readonly metadata: Metadata
   readonly heartbeat: HeartbeatOptions
-  /** Undefined: heartbeats are set by hand. */
+  /** Undefined if heartbeats use fixed settings. */
   readonly detection: ResolvedDetection | undefined
   readonly dial: DialOptions
   readonly nodeSecret: Uint8Array | undefined
@@ -168,13 +197,13 @@ interface ConvertedOptions {
   readonly signal: AbortSignal | undefined
 }
 
-/** Every option with its value. */
+/** Validated options, with all defaults applied. */
 export interface ResolvedOptions
   extends Omit<Resolved<MemberOptions>, keyof ConvertedOptions | 'secret'>,
     ConvertedOptions {
   readonly secrets: readonly Uint8Array[] | undefined
   /** `joinTimeoutMs` was given: it ends the wait for the first members, too. */
   readonly limitsForming: boolean
-  /** One of the options was given that decide how long a silence may last. */
+  /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean
 }

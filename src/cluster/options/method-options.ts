@@ -1,4 +1,4 @@
-/** The names of the options of a node's methods. */
+/** Checks for misspelled options in calls to a node's methods. */
 import { spellingOf } from '../../options/spelling.js'
 import type { WatchOptions } from '../death-watches.js'
 import type { EventsOptions, LeaveOptions, SendToAllOptions, ShutdownOptions } from '../membership.js'

@@ -1,6 +1,6 @@
 /**
- * Options in, every value with its origin out. Nothing is started here, so whatever is wrong is told before
- * anything happens. Defaults that depend on other options follow them, so that no default breaks a rule.
+ * Validates a member's options, applies defaults and records the origin of each value. It has no side
+ * effects, so invalid options fail before anything starts. Derived defaults always satisfy `rules.ts`.
  */
 
 import { manual } from '../../core/downing/strategies/manual.js'
@@ -52,7 +52,7 @@ export interface Resolution {
 
 const HOUR_MS = 3_600_000
 
-/** In this order they are listed in the error about a name that is none of them. */
+/** All option names, in the order in which the error for an unknown option lists them. */
 const KNOWN = namesOf<MemberOptions & Record<AroundMember, unknown>>({
   name: true,
   listen: true,
@@ -173,7 +173,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
 
 const SILENCE_OPTIONS = ['intervalMs', 'acceptablePauseMs', 'phiThreshold', 'minStdDeviationMs'] as const
 
-/** How a membership ends, and what follows. */
+/** Reads the options that control how membership ends. */
 function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rejoin' | 'onDispose'> {
   return {
     onOtherCluster: reader.optional('onOtherCluster', oneOf(['join', 'tell']), 'join'),
@@ -182,15 +182,15 @@ function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rej
   }
 }
 
-/** A key that goes with a name which changes at every start would bind nothing. */
+/** Requires an explicit `nodeId`, because a secret cannot protect an ID that changes on each start. */
 function readNodeSecret(reader: Reader): Uint8Array | undefined {
   const secret = reader.optional('nodeSecret', oneSecret, undefined)
   if (secret !== undefined && !reader.given('nodeId'))
-    throw new InvalidOptionError('nodeId', undefined, 'an explicit one with nodeSecret, which is bound to it')
+    throw new InvalidOptionError('nodeId', undefined, 'an explicit ID, which nodeSecret requires')
   return secret
 }
 
-/** Heartbeats and observers: as they are set, or as the targets of detection ask for. */
+/** Reads the heartbeat and observer settings, or derives them from the `detection` targets. */
 function readBeats(
   reader: Reader,
   {
@@ -218,7 +218,7 @@ function readBeats(
   }
 }
 
-/** Times whose defaults follow other options. */
+/** Reads the timeouts whose defaults depend on other options. */
 function readTimes(
   reader: Reader,
   { downing, heartbeat, joinTimeoutMs }: Pick<ResolvedOptions, 'downing' | 'heartbeat' | 'joinTimeoutMs'>,
@@ -263,7 +263,7 @@ function readTimes(
   }
 }
 
-/** A default that moves with other options is `derived` when they moved it. */
+/** Reads an option whose default is `move(base)`. Its origin is `derived` if that differs from `base`. */
 function following(
   reader: Reader,
   key: string,
@@ -278,15 +278,15 @@ function following(
 const seedList = listOf(address(1), 1, CORE_LIMITS.seedsMax, addressKey)
 const roleList = listOf(role, 0, CORE_LIMITS.rolesPerMemberMax, (name) => name)
 
-/** A cluster that others join by a list of seeds can be cut; what then happens must not be a surprise. */
+/** Requires an explicit strategy with several seeds, so that the user chooses what happens in a partition. */
 function readDowning(reader: Reader, seeds: readonly Address[] | undefined): ResolvedOptions['downing'] {
   if (!reader.given('downing') && seeds !== undefined && seeds.length >= 2) {
     throw new InvalidOptionError(
       'downing',
       undefined,
-      `an explicit choice, as ${seeds.length} seeds are listed: keepMajority() (of a cut cluster the larger side survives, ` +
-        'the smaller one downs itself), manual() (nobody is downed until a person says so; until then an ' +
-        'unreachable member stays a member, and others can neither join nor leave), or another of docs/downing.md',
+      `an explicit choice, as ${seeds.length} seeds are listed: keepMajority() (in a network partition the larger side survives, ` +
+        'the smaller one downs itself), manual() (an unreachable member blocks joins and leaves until an ' +
+        'operator downs it), or another downing strategy',
     )
   }
   return reader.optional('downing', downingStrategy, manual())

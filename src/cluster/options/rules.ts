@@ -1,38 +1,38 @@
-/** Rules between options. Each says which option to change and why the pair cannot work. */
+/** Cross-option validation. Each rule names the option to change and explains the constraint. */
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { ResolvedOptions } from './member-options.js'
 
 interface Rule {
-  /** The option named as the one at fault. */
+  /** The option that the error names. */
   readonly path: string
   readonly value: (o: ResolvedOptions) => number
-  /** Sees resolved values, so that a given option is held against defaults too. */
+  /** Receives the resolved options, so explicit values are also checked against defaults. */
   readonly holds: (o: ResolvedOptions) => boolean
   readonly expectation: (o: ResolvedOptions) => string
 }
 
-/** In order of how early they matter: the detector, then dialling, then joining, then downing. */
+/** Ordered by subsystem: failure detection, dialling, joining, downing. */
 const RULES: readonly Rule[] = [
   {
     path: 'heartbeat.acceptablePauseMs',
     value: (o) => o.heartbeat.acceptablePauseMs,
     holds: (o) => o.heartbeat.acceptablePauseMs >= o.heartbeat.intervalMs,
     expectation: (o) =>
-      `at least heartbeat.intervalMs (${o.heartbeat.intervalMs}): one lost beat must accuse nobody`,
+      `at least heartbeat.intervalMs (${o.heartbeat.intervalMs}): a single lost heartbeat must not cause a suspicion`,
   },
   {
     path: 'heartbeat.stalledAfterMs',
     value: (o) => o.heartbeat.stalledAfterMs,
     holds: (o) => o.heartbeat.stalledAfterMs >= o.heartbeat.intervalMs,
     expectation: (o) =>
-      `at least heartbeat.intervalMs (${o.heartbeat.intervalMs}): the loop is asked once a beat, so nothing shorter can be told`,
+      `at least heartbeat.intervalMs (${o.heartbeat.intervalMs}): the event loop is sampled once per heartbeat`,
   },
   {
     path: 'maxLoopStallMs',
     value: (o) => o.maxLoopStallMs,
     holds: (o) => o.maxLoopStallMs > o.heartbeat.stalledAfterMs,
     expectation: (o) =>
-      `more than heartbeat.stalledAfterMs (${o.heartbeat.stalledAfterMs}): a loop is stalled before it is given up`,
+      `more than heartbeat.stalledAfterMs (${o.heartbeat.stalledAfterMs}): a member must be reported as stalled before it becomes unreachable`,
   },
   {
     path: 'dial.backoffWatchedMaxMs',
@@ -72,7 +72,7 @@ const RULES: readonly Rule[] = [
     value: (o) => o.rollCallTimeoutMs,
     holds: (o) => o.downing.stableAfterMs === 0 || o.rollCallTimeoutMs < o.downing.stableAfterMs / 2,
     expectation: (o) =>
-      `less than half of downing.stableAfterMs (${o.downing.stableAfterMs}): a strategy must not decide before the silent are known`,
+      `less than half of downing.stableAfterMs (${o.downing.stableAfterMs}): a strategy must not decide before the roll call has finished`,
   },
 ]
 

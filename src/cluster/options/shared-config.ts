@@ -1,12 +1,12 @@
 /**
- * What all members must be set up with alike: who watches whom, how words become a verdict, and who decides on downing are
- * computed by each for itself, and must come out the same.
+ * The settings that must be equal on all members. Each member computes observers, reachability and downing
+ * decisions locally, and safety requires that they use the same rules.
  */
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { ResolvedOptions } from './member-options.js'
 
-/** `key=value`, ordered. Throws `InvalidOptionError` for a line that no peer would take. */
+/** Returns sorted `key=value` lines. Throws `InvalidOptionError` if they exceed the protocol's limits. */
 export function configurationOf(
   options: Pick<ResolvedOptions, 'aggregation' | 'observersMax' | 'downing' | 'compatibility'> &
     Partial<Pick<ResolvedOptions, 'dataCenter'>>,

@@ -1,4 +1,4 @@
-/** The options that say where a node runs. */
+/** Reads the options that describe a node's location: zone, host and data centre. */
 import { addressKey } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { siteOf } from '../../core/model/site.js'
@@ -24,7 +24,7 @@ export function readSite(
     throw new InvalidOptionError(
       'dataCenter',
       undefined,
-      'the name of the own centre, as dataCenterContacts are given',
+      'the name of the local data centre, which dataCenterContacts requires',
     )
   const names = Object.keys(siteOf(site) ?? {})
   const rolesMax = CORE_LIMITS.rolesPerMemberMax - names.length

@@ -1,4 +1,6 @@
-/** The downing strategies as users call them: those of the core, which checks nothing, behind a look at the names of their options. */
+/**
+ * The public downing strategy factories. Each checks for misspelled options, then calls the core's factory.
+ */
 import { downAll as downAllRule } from '../../core/downing/strategies/down-all.js'
 import {
   type KeepMajorityOptions,
@@ -24,7 +26,7 @@ import {
 import type { DowningStrategy } from '../../core/downing/strategy.js'
 import { spellingOf } from '../../options/spelling.js'
 
-/** The options that all strategies with a quiet time have. */
+/** The timing options common to strategies that wait for `stableAfterMs`. */
 export const TIME_NAMES = {
   stableAfterMs: true,
   downAllWhenUnstableMs: true,
@@ -41,8 +43,9 @@ const SPELLING = {
 }
 
 /**
- * The side with more members survives; at a tie the side that holds the member with the lowest address. Up and leaving members count. Where
- * members that were joining or leaving may make both sides believe that they won, everybody goes down.
+ * In a partition, the side with more members survives. A tie goes to the side with the lowest address. Only
+ * `up` and `leaving` members count. If concurrent joins or leaves could give both sides a majority, all
+ * members are downed.
  */
 export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy {
   SPELLING.keepMajority(options)
@@ -50,38 +53,39 @@ export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy
 }
 
 /**
- * The side that holds the oldest member survives, however small: for clusters whose singletons run there. Where leaving members, which may
- * be gone already on their own side, change who that is, everybody goes down.
+ * In a partition, the side with the oldest member survives, however small it is. Use it if singletons run on
+ * that member. If concurrent leaves make the oldest member ambiguous, all members are downed.
  */
 export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
   SPELLING.keepOldest(options)
   return keepOldestRule(options)
 }
 
-/** The side that holds one named member survives; when that member dies, everybody goes down. */
+/** In a partition, the side with the designated member survives. If that member fails, all are downed. */
 export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
   SPELLING.keepReferee(options)
   return keepRefereeRule(options)
 }
 
 /**
- * A side with `quorumSize` members survives: for clusters of a fixed size. Beyond `2 * quorumSize - 1` members two sides
- * could have a quorum each, so that any cut takes everybody down; a warning says so as soon as the cluster has grown too large.
+ * In a partition, a side with at least `quorumSize` members survives. Use it for clusters of fixed size. With
+ * more than `2 * quorumSize - 1` members, two sides could each have a quorum: the cluster then emits
+ * `downingWarning`, and any partition downs all members.
  */
 export function staticQuorum(options: StaticQuorumOptions): DowningStrategy {
   SPELLING.staticQuorum(options)
   return staticQuorumRule(options)
 }
 
-/** Everybody goes down as soon as somebody stays unreachable: for clusters that are quicker to restart than to repair. */
+/** Downs all members if any stays unreachable. Use it if a restart is cheaper than a repair. */
 export function downAll(options: DowningOptions = {}): DowningStrategy {
   SPELLING.downAll(options)
   return downAllRule(options)
 }
 
 /**
- * A bare timeout, to be compared with and not to be used: whoever has been unreachable for `afterMs` is downed. Each side of a
- * cut downs the other, and two clusters go on, each sure to be the only one.
+ * Downs any member that has been unreachable for `afterMs`. **A partition causes split brain**, because each
+ * side downs the other and keeps running. Intended only as a baseline for comparisons.
  */
 export function unsafeAutoDown(options: UnsafeAutoDownOptions): DowningStrategy & UnsafeAutoDownOptions {
   SPELLING.unsafeAutoDown(options)

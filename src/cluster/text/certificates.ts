@@ -1,19 +1,19 @@
-/** What to do about a certificate that is refused: the same words in the log and in the error of a join. */
+/** Describes certificate faults and their remedies, for log lines and errors. */
 import type { CertificateFault } from '../../transport/transport.js'
 
 const FAULTS: Record<CertificateFault, string> = {
-  missing: 'is missing; a node shows one as it dials, too',
-  expired: 'has expired; issue another one, or put the clock right',
-  notYetValid: 'is not valid yet; put the clock right, or wait',
-  revoked: 'is revoked by `tls.crl`; issue another one',
-  unknownAuthority: 'is signed by no authority in `tls.ca` of this node',
+  missing: 'is missing; nodes must also present a client certificate',
+  expired: 'has expired; renew it, or correct the system clock',
+  notYetValid: 'is not valid yet; correct the system clock, or wait',
+  revoked: 'is revoked by `tls.crl`; issue a new one',
+  unknownAuthority: 'is not signed by an authority in `tls.ca` of this node',
   wrongName: 'does not name the host that is dialled or advertised; issue one that does',
-  wrongUsage: 'is not for this use; a node needs both serverAuth and clientAuth',
-  crlExpired: 'cannot be judged, since `tls.crl` of this node has expired; load a new one',
-  invalid: 'does not pass; `openssl verify` tells why',
+  wrongUsage: 'has the wrong extended key usage; a node needs both serverAuth and clientAuth',
+  crlExpired: 'cannot be verified because `tls.crl` of this node has expired; load a new one',
+  invalid: 'failed verification; run `openssl verify` for details',
 }
 
-/** Undefined where nothing is known to be wrong with a certificate. */
+/** Returns undefined if the event reports no certificate fault. */
 export function certificateText(event: {
   readonly certificate?: CertificateFault
   readonly ownCertificate?: CertificateFault

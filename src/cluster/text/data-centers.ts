@@ -1,13 +1,13 @@
-/** What is said of other data centres: the same words in the log, in an explanation and on the dashboard. */
+/** Describes other data centres, for the log, `explain()` and the dashboard. */
 import type { DataCenter, DataCenterEvent } from '../../core/data-centers/model.js'
 
 export interface DataCenterFacts extends Pick<DataCenter, 'name' | 'reachability'> {
-  /** How many members it has, or had when it was last heard. */
+  /** The last known number of members. */
   readonly members: number
   readonly why: string
 }
 
-const NOTHING_WAITS = 'Nothing here waits for it, and none of its members is downed from here'
+const NOTHING_WAITS = 'This data centre keeps running and does not down the remote members'
 
 export function isOfDataCenters(event: { readonly type: string }): event is DataCenterEvent {
   return event.type.startsWith('dataCenter')
@@ -23,8 +23,8 @@ export function dataCenterEventText(event: DataCenterEvent): {
     return { level: 'debug', text }
   }
   return event.type === 'dataCenterReachable'
-    ? { level: 'info', text: `${center} can be reached` }
-    : { level: 'warn', text: `${center} cannot be reached: cut off, or out of order. ${NOTHING_WAITS}` }
+    ? { level: 'info', text: `${center} is reachable` }
+    : { level: 'warn', text: `${center} cannot be reached: network partition or outage. ${NOTHING_WAITS}` }
 }
 
 export function dataCenterFacts({ name, reachability, members }: DataCenter): DataCenterFacts {

@@ -1,4 +1,4 @@
-/** Times for people: one unit, and never less than two digits of it once it is a second or more. */
+/** Formats a duration in a single unit, rounded down. From one second up, it shows at least two digits. */
 const UNITS = [
   { name: 'd', ms: 86_400_000, from: 48 * 3_600_000 },
   { name: 'h', ms: 3_600_000, from: 120 * 60_000 },

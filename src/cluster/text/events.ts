@@ -1,6 +1,6 @@
 /**
- * One sentence for each event, with the level it is logged at. The same words serve the logger and the CLI, and
- * say what an operator can do where there is something to do.
+ * Maps each event to a log level and a message, for the logger and the CLI. A message includes the remedy if
+ * an operator needs to act.
  */
 
 import type { DataCenterEvent } from '../../core/data-centers/model.js'
@@ -21,7 +21,7 @@ export interface EventText {
   readonly text: string
 }
 
-/** `nodeId (host:port)`, or the address alone where the nodeId is that. */
+/** Formats a node as `nodeId (host:port)`, or as the address alone if that is also its ID. */
 export function nodeText(node: UniqueAddress): string {
   const address = formatAddress(node.address)
   return node.nodeId === address ? address : `${node.nodeId} (${address})`
@@ -31,21 +31,20 @@ function nodesText(nodes: readonly UniqueAddress[]): string {
   return nodes.map(nodeText).join(', ')
 }
 
-/** Why, and the way out. */
+/** The cause and remedy of each join refusal. */
 const JOIN_REFUSALS: Record<JoinRefusal, string> = {
-  duplicateNodeId: 'a living member has this nodeId; give each node its own',
+  duplicateNodeId: 'a running member already has this nodeId; give each node a unique one',
   olderIncarnation: 'a newer incarnation of this node is or was a member; check the clock of its host',
-  removedIncarnation: 'this incarnation was removed for good; restart the process to come back as a new one',
-  uidCollision: 'another node drew the same uid; restart the process to draw another',
-  addressInUse: 'a living member is reached at this address; advertise another one',
-  clusterFull: 'the cluster is at its bound of members',
+  removedIncarnation: 'this incarnation was permanently removed; restart the process to join as a new one',
+  uidCollision: 'another node generated the same uid; restart the process to generate a new one',
+  addressInUse: 'a running member already uses this address; advertise another one',
+  clusterFull: 'the cluster has reached its member limit',
   incompatibleConfiguration: 'give all members the same configuration, or join with compatibilityCheck: warn',
   notTheOwner:
-    'its nodeId is bound to the nodeSecret of another node; join with that secret, or under a nodeId of its own',
-  shuttingDown: 'the whole cluster is being shut down; start a new one when it has gone',
+    'its nodeId is bound to the nodeSecret of another node; join with that secret, or use a different nodeId',
+  shuttingDown: 'the whole cluster is being shut down; start a new one once it has stopped',
 }
 
-/** What a refused newcomer's operator can do. */
 export function joinRefusalText(reason: JoinRefusal): string {
   return JOIN_REFUSALS[reason]
 }
@@ -54,29 +53,29 @@ const QUARANTINE_CAUSES: Record<QuarantineCause, string> = {
   removedAfterDown: 'it was removed after having been down',
   reliableDeliveryFailed: 'reliable delivery to it failed',
   deathWatch: 'a death watch fired',
-  operator: 'an operator said so',
+  operator: 'an operator requested it',
 }
 
 export function quarantineCauseText(cause: QuarantineCause): string {
   return QUARANTINE_CAUSES[cause]
 }
 
-/** True for the text of a refusal that the machine gave as a reason. */
+/** True if the termination detail from the state machine names a join refusal. */
 export function isJoinRefusal(text: string): text is JoinRefusal {
   return Object.hasOwn(JOIN_REFUSALS, text)
 }
 
-/** The rest are counted. */
+/** A message names this many blockers and counts the rest. */
 const BLOCKERS_NAMED = 10
 
-/** Who stands in the way, and why; for messages about waiting. */
+/** Lists the members that block convergence, each with its reason. */
 export function blockersText(blockers: readonly Blocker[]): string {
   const named = blockers.slice(0, BLOCKERS_NAMED).map((b) => `${nodeText(b)} is ${b.reason}`)
   const others = blockers.length - named.length
   return `${named.join(', ')}${others > 0 ? ` and ${others} more` : ''}`
 }
 
-/** Facts are in the event; this is what they mean. Retries are told once and then only for debugging. */
+/** Returns the log level and message of an event. Repeated connection attempts are logged at debug level. */
 export function eventText(event: ShellEvent): EventText {
   switch (event.type) {
     case 'listening':
@@ -84,7 +83,7 @@ export function eventText(event: ShellEvent): EventText {
         `listening as ${nodeText(event.self)}, uid ${event.self.uid}, over the ${event.transport} transport`,
       )
     case 'managementListening':
-      return info(`the management server answers at ${event.url}`)
+      return info(`the management server is listening at ${event.url}`)
     case 'bootstrapWaiting':
       return info(`not in a cluster yet: ${event.why}`)
     case 'bootstrapDecided':
@@ -93,10 +92,10 @@ export function eventText(event: ShellEvent): EventText {
       return warn(formingText(event))
     case 'transportFallback':
       return warn(
-        `the net transport serves instead of the native one, without stall reports: ${event.reason}`,
+        `using the net transport instead of the native one; it cannot tell a blocked event loop from a crash: ${event.reason}`,
       )
     case 'gated': {
-      const text = `${formatAddress(event.address)} is gated (${event.reason}, attempt ${event.attempts}); next dial in ${Math.round(event.retryInMs)} ms`
+      const text = `cannot connect to ${formatAddress(event.address)} (${event.reason}, attempt ${event.attempts}); retrying in ${Math.round(event.retryInMs)} ms`
       return { level: event.attempts === 1 ? 'info' : 'debug', text }
     }
     case 'refused':
@@ -111,15 +110,15 @@ export function eventText(event: ShellEvent): EventText {
       )
     case 'laneRejected':
       return warn(
-        `the ${event.lane} lane of ${nodeText(event.peer)} was closed: ${event.reason}; it is opened again when it is needed`,
+        `the ${event.lane} lane of ${nodeText(event.peer)} was closed: ${event.reason}; it will reopen on demand`,
       )
     case 'detectionInfeasible':
       return warn(infeasibleText(event))
     case 'detectionFeasible':
-      return info(`${targetsText(event.targets)} can be kept again`)
+      return info(`${targetsText(event.targets)} can be met again`)
     case 'impostorRefused':
       return warn(
-        `${nodeText(event.node)} was refused by ${nodeText(event.by)}: its nodeId is bound to the nodeSecret of another node, which is undisturbed`,
+        `${nodeText(event.node)} was refused by ${nodeText(event.by)}: its nodeId is bound to the nodeSecret of another node, which is unaffected`,
       )
     case 'shortage':
     case 'shortageOver':
@@ -135,7 +134,7 @@ export function eventText(event: ShellEvent): EventText {
       const why = event.detail === '' ? event.reason : `${event.reason}, ${event.detail}`
       const when = event.delayMs === 0 ? '' : ` in ${Math.ceil(event.delayMs / 1000)} s`
       return warn(
-        `this node is out of the cluster (${why}); what it ran stops, and it joins again${when} as uid ${event.uid}`,
+        `this node is out of the cluster (${why}); it stops its units and joins again${when} as uid ${event.uid}`,
       )
     }
     case 'rejoined':
@@ -149,15 +148,15 @@ export function eventText(event: ShellEvent): EventText {
 
 function infeasibleText({ targets, nearest, detectsWithinMs }: EventOf<'detectionInfeasible'>): string {
   return (
-    `${targetsText(targets)} cannot be kept on this network. ${wayOutText(nearest)}. ` +
-    `Until then a silent crash is reported within ${Math.round(detectsWithinMs)} ms; \`skein explain\` shows whose beats are late`
+    `${targetsText(targets)} cannot be met on this network. ${wayOutText(nearest)}. ` +
+    `Until then a silent crash is reported within ${Math.round(detectsWithinMs)} ms; \`skein explain\` shows which members have delayed heartbeats`
   )
 }
 
 function shortageText(event: EventOf<'shortage' | 'shortageOver'>): EventText {
   if (event.type === 'shortage') return { level: event.isExhausted ? 'error' : 'warn', text: event.why }
   return info(
-    event.resource === 'disk' ? 'the disk takes writes again' : 'there are enough file descriptors again',
+    event.resource === 'disk' ? 'the disk is writable again' : 'there are enough file descriptors again',
   )
 }
 
@@ -166,14 +165,14 @@ function refusedText(event: EventOf<'refused'>): string {
   const text = `${formatAddress(address)} refused the connection: ${reason}`
   if (reason === 'unauthenticated') return `${text}; ${certificateText(event) ?? NOT_ADMITTED}`
   return isUnproven
-    ? `${text}; it does not prove to know the secret, so nothing is concluded from that`
+    ? `${text}; the peer did not authenticate, so its refusal does not affect membership`
     : text
 }
 
-/** To a node without TLS the first bytes of TLS read as the length of a frame. */
+/** A node without TLS reads a TLS handshake as a malformed frame. */
 const REJECTION_HINTS: Partial<Record<EventOf<'connectionRejected'>['reason'], string>> = {
-  badMagic: '. If that is a node: all need `tls`, or none',
-  frameTooLarge: '. If that is a node: all need `tls`, or none',
+  badMagic: '. If the peer is a skein node, enable `tls` on all nodes or on none',
+  frameTooLarge: '. If the peer is a skein node, enable `tls` on all nodes or on none',
   unauthenticated: `. With \`tls\`, ${CERTIFICATE_RULES}`,
 }
 
@@ -182,13 +181,13 @@ function rejectedText(event: EventOf<'connectionRejected'>): string {
   const fault = certificateText(event)
   if (fault !== undefined) return `a connection with ${remote} was closed: ${fault}`
   if (reason === 'tooManyConnections')
-    return `a connection from ${remote} was closed: ${reason}; this process is out of file descriptors, or too many connect at once`
+    return `a connection from ${remote} was closed: ${reason}; this process is out of file descriptors, or too many peers are connecting at once`
   if (node === undefined || secrets === undefined)
-    return `a connection from ${remote} was closed: ${reason}; nothing else changed${REJECTION_HINTS[reason] ?? ''}`
-  return `no link to ${nodeText(node)} by way of ${remote}: ${secretsText(secrets)}`
+    return `a connection from ${remote} was closed: ${reason}; membership is unaffected${REJECTION_HINTS[reason] ?? ''}`
+  return `no link to ${nodeText(node)} via ${remote}: ${secretsText(secrets)}`
 }
 
-/** What a node hosts, and what it keeps of that. */
+/** Messages about units and their storage. */
 function workText(
   event: Extract<
     ShellEvent,
@@ -205,30 +204,32 @@ function workText(
 ): EventText {
   switch (event.type) {
     case 'storageFault': {
-      const aside = event.setAside === undefined ? '' : `; what was there is kept as ${event.setAside}`
+      const aside = event.setAside === undefined ? '' : `; the original is kept as ${event.setAside}`
       return { level: 'error', text: `${event.path}: ${event.fault}${aside}` }
     }
     case 'snapshotConflict': {
       const { unit, kept, other } = event
       return warn(
-        `two owners of ${unit} have written snapshots: ${kept.version} of incarnation ${kept.fence} is gone on with, ` +
-          `${other.version} of incarnation ${other.fence} is kept for inspection`,
+        `two owners of ${unit} have written snapshots: using version ${kept.version} (fencing token ${kept.fence}); ` +
+          `version ${other.version} (fencing token ${other.fence}) is kept for inspection`,
       )
     }
     case 'snapshotMissing': {
       const { unit, last, at, found, isAccepted } = event
-      const older = found === undefined ? 'from the beginning' : `from snapshot ${found.version}`
-      const outcome = isAccepted ? `it goes on ${older}` : 'it waits for them'
+      const older = found === undefined ? 'with empty state' : `from snapshot ${found.version}`
+      const outcome = isAccepted
+        ? `the unit starts ${older}`
+        : 'the unit waits. Restart those nodes, or set `acceptOlderSnapshots` if their data is lost'
       return warn(
-        `the last state of ${unit}, snapshot ${last.version} or later, is on ${at.join()}: ${outcome}`,
+        `the latest state of ${unit} (snapshot ${last.version} or later) is only on unavailable nodes (${at.join(', ')}): ${outcome}`,
       )
     }
     case 'unitStarted':
-      return info(`${event.unit} runs here, as incarnation ${event.fence}`)
+      return info(`started ${event.unit} on this node (fencing token ${event.fence})`)
     case 'unitStopped':
-      return info(`${event.unit} has stopped here: ${event.reason}`)
+      return info(`stopped ${event.unit} on this node (${event.reason})`)
     case 'unitFailed':
-      return warn(`${event.unit} failed, and is started again: ${event.error}`)
+      return warn(`${event.unit} failed and will be restarted: ${event.error}`)
   }
 }
 
@@ -236,10 +237,10 @@ function deadLetterText(letter: DeadLetter): string {
   const { count, bytes, topic, peer, reason } = letter
   const what = count === 1 ? `a message (${JSON.stringify(topic)}, ${bytes} bytes)` : `${count} messages`
   if (reason === 'noHandler')
-    return `${what} from ${nodeText(peer)} found no handler; register one before it joins`
+    return `${what} from ${nodeText(peer)} found no handler; register handlers in \`setup\`, before the node joins`
   const maybe = letter.maybeDelivered ? '; it may have been delivered' : ''
-  // A unit may have an owner that is no member any more, or none.
-  const to = peer.address.host === '' ? peer.nodeId || 'a unit that nobody runs' : nodeText(peer)
+  // The address is empty for a unit that has no owner, or whose owner is no longer a member.
+  const to = peer.address.host === '' ? peer.nodeId || 'a unit without an owner' : nodeText(peer)
   return `${what} to ${to} was not delivered: ${reason}${maybe}`
 }
 
@@ -253,7 +254,7 @@ function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent | DataCenterEve
     case 'memberJoined':
       return info(`${nodeText(event.member)} is joining`)
     case 'memberWeaklyUp':
-      return info(`${nodeText(event.member)} is weakly up: admitted while somebody is unreachable`)
+      return info(`${nodeText(event.member)} is weakly up: admitted while a member is unreachable`)
     case 'memberUp':
       return info(`${nodeText(event.member)} is up`)
     case 'memberLeft':
@@ -273,16 +274,16 @@ function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent | DataCenterEve
     case 'roleLeaderChanged':
       return info(
         event.leader === undefined
-          ? `nobody leads the role ${event.role}`
+          ? `the role ${event.role} has no leader`
           : `${nodeText(event.leader)} leads the role ${event.role}`,
       )
     case 'convergenceReached':
       return { level: 'debug', text: 'the view has converged' }
     case 'convergenceBlocked':
-      return info(`convergence waits: ${blockersText(event.by)}`)
+      return info(`convergence is blocked: ${blockersText(event.by)}`)
     case 'joinRejected':
       return warn(
-        `${nodeText(event.node)} was not let in (${event.reason}): ${joinRefusalText(event.reason)}`,
+        `${nodeText(event.node)} was not admitted (${event.reason}): ${joinRefusalText(event.reason)}`,
       )
     case 'messageDropped':
       return {
@@ -290,7 +291,7 @@ function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent | DataCenterEve
         text: `a message from ${event.from} was dropped (${event.reason}); nothing changed`,
       }
     case 'metadataChanged':
-      return { level: 'debug', text: `${nodeText(event.member)} tells something else of itself` }
+      return { level: 'debug', text: `${nodeText(event.member)} changed its metadata` }
     case 'broadcast':
       return {
         level: 'debug',
@@ -298,19 +299,19 @@ function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent | DataCenterEve
       }
     case 'broadcastsMissed':
       return warn(
-        `${event.count} broadcast(s) of ${nodeText(event.from)} did not come here while they were kept`,
+        `${event.count} broadcast(s) of ${nodeText(event.from)} expired before they reached this node`,
       )
     case 'shutdownPreparing':
-      return warn('the whole cluster is being shut down: nobody joins or comes up any more')
+      return warn('the whole cluster is being shut down: no more members are admitted')
     case 'shutdownReady':
-      return info('every member knows of the shutdown: all may leave')
+      return info('all members have acknowledged the shutdown and may leave')
     case 'otherCluster':
     case 'foundingWaits':
     case 'clusterFounded':
       return clustersText(event)
     case 'configurationDiffers':
       return warn(
-        `${nodeText(event.by)} is set up differently: here ${event.here.join(', ')}; there ${event.there.join(', ')}`,
+        `${nodeText(event.by)} has a different configuration: here ${event.here.join(', ')}; there ${event.there.join(', ')}`,
       )
     default:
       return healthText(event)
@@ -392,7 +393,7 @@ type HealthEvent = Extract<
   }
 >
 
-/** Reachability never sounds like membership: an unreachable member is said to be one. */
+/** Messages about failure detection and downing. They must not suggest that an unreachable member is dead. */
 function healthText(event: HealthEvent): EventText {
   switch (event.type) {
     case 'unreachable':
@@ -400,17 +401,15 @@ function healthText(event: HealthEvent): EventText {
     case 'reachable':
       return info(`reachable again: ${nodesText(event.members)}`)
     case 'stalled':
-      return warn(
-        `stalled, the process answers and its JavaScript loop does not turn: ${nodesText(event.members)}`,
-      )
+      return warn(`stalled (process alive, event loop blocked): ${nodesText(event.members)}`)
     case 'recovered':
       return info(`no longer stalled: ${nodesText(event.members)}`)
     case 'linkDegraded':
       return warn(
-        `the link ${nodeText(event.observer)} -> ${nodeText(event.subject)} is bad; both are reachable through others`,
+        `the link ${nodeText(event.observer)} -> ${nodeText(event.subject)} is degraded; both nodes are reachable through other members`,
       )
     case 'linkRestored':
-      return info(`the link ${nodeText(event.observer)} -> ${nodeText(event.subject)} is good again`)
+      return info(`the link ${nodeText(event.observer)} -> ${nodeText(event.subject)} is restored`)
     case 'downingDecision':
       return warn(downingText(event))
     case 'downingWarning':
@@ -418,34 +417,34 @@ function healthText(event: HealthEvent): EventText {
     case 'quarantined':
       return warn(
         `${nodeText(event.node)} is quarantined as uid ${event.node.uid}: ${QUARANTINE_CAUSES[event.node.reason]}. ` +
-          'It comes back as a new incarnation only: by itself with `rejoin`, else when its process is restarted',
+          'It can return only as a new incarnation: restart its process, or enable `rejoin`',
       )
     case 'thisNodeQuarantined':
       return {
         level: 'error',
-        text: `${nodeText(event.by)} has quarantined this node: ${QUARANTINE_CAUSES[event.reason]}. It comes back as a new incarnation only: by itself with \`rejoin\`, else when this process is restarted`,
+        text: `${nodeText(event.by)} has quarantined this node: ${QUARANTINE_CAUSES[event.reason]}. It can return only as a new incarnation: restart this process, or enable \`rejoin\``,
       }
     case 'terminated':
-      return info(`the watched ${nodeText(event.node)} has ended: ${event.cause}`)
+      return info(`watched node ${nodeText(event.node)} has terminated: ${event.cause}`)
     case 'selfPaused':
       return warn(
-        `this process was not scheduled for ${Math.round(event.gapMs)} ms; no peer was charged for it`,
+        `this process was not scheduled for ${Math.round(event.gapMs)} ms; failure detection discounts the pause`,
       )
     case 'selfFenced':
       return warn(
         event.cause === 'tooFew'
-          ? `this node has reached too few members for ${Math.round(event.gapMs)} ms, and the others may have removed it: it holds its work until it reaches enough, or its strategy decides. Look for a cut, and for members that come and go`
-          : `after a pause of ${Math.round(event.gapMs)} ms this node holds its handlers until others confirm that it is still a member`,
+          ? `this node has reached too few members for ${Math.round(event.gapMs)} ms and may have been removed. It suspends its work until it regains a quorum or the downing strategy decides. Check for a network partition or flapping members`
+          : `after a pause of ${Math.round(event.gapMs)} ms this node suspends its handlers until other members confirm that it is still a member`,
       )
     case 'selfConfirmed':
-      return info('this node is still a member; its handlers go on')
+      return info('this node is still a member; its handlers resume')
   }
 }
 
 function downingText(event: Extract<ClusterEvent, { type: 'downingDecision' }>): string {
   const { strategy, decision, down, evidence } = event
   const why = typeof evidence['why'] === 'string' ? ` (${evidence['why']})` : ''
-  return `${strategy} decides ${decision}: ${down.length === 0 ? 'nobody' : nodesText(down)}${why}`
+  return `${strategy} decides ${decision}: ${down.length === 0 ? 'no members' : nodesText(down)}${why}`
 }
 
 function info(text: string): EventText {

@@ -1,4 +1,4 @@
-/** One sentence for each fact of an explanation: what it means, and what an operator can do about it. */
+/** Writes the `why` sentences of `explain()`: what each fact means, and what an operator can do. */
 import type { Uid } from '../../core/model/address.js'
 import type { Blocker } from '../../core/model/model.js'
 import type {
@@ -15,80 +15,78 @@ import type {
 import { durationText } from './duration.js'
 import { nodeText, quarantineCauseText } from './events.js'
 
-/** Names in one sentence; of more, the number is told. */
+/** A sentence names this many members and counts the rest. */
 const NAMES_MAX = 5
 
-/** What this node knows of an unreachable member beyond its silence. */
+/** What the local failure detector adds about an unreachable member. */
 const SEEN_HERE: Readonly<Record<string, string>> = {
-  gone: '; its process is gone, as seen from here',
-  flapping: '; it is heard here again, but has come and gone too often to be believed yet',
+  gone: '; this node detected that its process has exited',
+  flapping: '; its heartbeats have resumed, but it is flapping and must stay stable first',
 }
 
-/** Whoever is quarantined. */
-const COMES_BACK =
-  'it comes back as a new incarnation only: by itself with `rejoin`, else when its process is restarted'
+/** The remedy for a quarantined node. */
+const COMES_BACK = 'it can return only as a new incarnation: restart its process, or enable `rejoin`'
 
-/** Makes the sentences about one set of facts. */
 export class ExplainText {
   readonly #facts: ClusterFacts
-  /** nodeIds, in the order of the members, who are told with their addresses. */
-  readonly #names: ReadonlyMap<Uid, { readonly nodeId: string; readonly place: number }>
+  /** Each member's node ID and its index in the member list. */
+  readonly #names: ReadonlyMap<Uid, { readonly nodeId: string; readonly index: number }>
 
   constructor(facts: ClusterFacts) {
     this.#facts = facts
-    this.#names = new Map(facts.members.map(({ uid, nodeId }, place) => [uid, { nodeId, place }]))
+    this.#names = new Map(facts.members.map(({ uid, nodeId }, index) => [uid, { nodeId, index }]))
   }
 
   phase({ formed, minMembers, minMembersByRole, shutdown, fenced }: PhaseFacts): string {
     const held = fenced
-      ? '. This process stood still, or reaches too few, and holds its work until others have confirmed it'
+      ? '. This process was paused or has no quorum, and suspends its work until its membership is confirmed'
       : ''
     if (shutdown === 'preparing')
       return `the cluster is being shut down, and not all members know it yet${held}`
     if (shutdown === 'ready') return `the cluster is being shut down, and all members may leave${held}`
     if (formed) return `formed${held}`
     const ofRoles = Object.entries(minMembersByRole).map(([role, count]) => ` and ${count} of role ${role}`)
-    return `not formed: ${minMembers} member(s)${ofRoles.join('')} must be there before the first one comes up`
+    return `not formed: ${minMembers} member(s)${ofRoles.join('')} must join before the first one comes up`
   }
 
   convergence({ converged, blockedForMs, blockers }: ConvergenceFacts): string {
-    if (converged) return 'all members that count have seen the newest state'
+    if (converged) return 'all members required for convergence have seen the latest state'
     if (!this.#names.has(this.#facts.self)) return 'this node is not a member'
-    if (blockers.length === 0) return 'under way: somebody is on the way in or out, and the leader acts next'
+    if (blockers.length === 0) return 'in progress: a member is joining or leaving, and the leader acts next'
     const waits = blockedForMs === undefined ? 'waits' : `has waited ${durationText(blockedForMs)}`
     const unreachable = blockers.some((b) => b.reason === 'unreachable')
-    const way = unreachable ? '. Bring back who is unreachable, or down it' : ''
-    return `${waits} for ${this.#blockers(blockers)}. Until then nobody comes up or is removed${way}`
+    const remedy = unreachable ? '. Restore the unreachable members, or down them' : ''
+    return `${waits} for ${this.#blockers(blockers)}. Until then no member comes up or is removed${remedy}`
   }
 
   leadership({ leader, skipped }: LeaderFacts): string {
     const passed = skipped.map(({ uid, reason }) => `${this.#name(uid)} (${reason})`)
-    const over = passed.length === 0 ? '' : `, passed over: ${some(passed)}`
-    if (leader === undefined) return `nobody can lead${over}`
-    return `${this.#name(leader)} leads, by the lowest address of those who can${over}`
+    const over = passed.length === 0 ? '' : `; skipped: ${some(passed)}`
+    if (leader === undefined) return `no member is eligible to lead${over}`
+    return `${this.#name(leader)} leads as the eligible member with the lowest address${over}`
   }
 
   downing(facts: DowningFacts): string {
     const { strategy, stableAfterMs, undecided, decidesInMs, downsAllInMs, responsible } = facts
     const { notEnough } = facts
-    const few = notEnough && `${notEnough.reached} of ${notEnough.counted} members are not enough`
+    const few = notEnough && `${notEnough.reached} of ${notEnough.counted} members are not a quorum`
     if (undecided.length === 0 && few === undefined)
-      return `${strategy}: nobody is unreachable, so there is nothing to decide`
+      return `${strategy}: no member is unreachable, so there is nothing to decide`
     const whom = this.#some(undecided)
     if (few !== undefined && (decidesInMs === undefined || undecided.length === 0))
-      return `${strategy}: nobody is removed: ${few}`
+      return `${strategy}: no member is removed: ${few}`
     if (stableAfterMs === 0)
       return `${strategy} never decides by itself: down ${whom}, or wait for their return`
     if (facts.awaitsLease) return `${strategy} waits for its lease to decide about ${whom}`
     if (decidesInMs === undefined) return `${strategy} has decided to keep ${whom}`
-    const who = responsible === undefined ? 'nobody' : this.#name(responsible)
+    const who = responsible === undefined ? 'no member' : this.#name(responsible)
     const when = decidesInMs === 0 ? 'may decide now' : `decides in ${durationText(decidesInMs)}`
-    const but = strategy === 'leaseMajority' ? ' but the holder of the lease' : ''
+    const but = strategy === 'leaseMajority' ? ' except the lease holder' : ''
     const all =
       downsAllInMs === undefined
         ? ''
-        : `. If that has settled nothing in ${durationText(downsAllInMs)}, everybody goes down${but}`
-    const stays = few === undefined ? '' : `. Nobody is removed: ${few}, and this side ends then`
+        : `. If the cluster is still unstable in ${durationText(downsAllInMs)}, all members are downed${but}`
+    const stays = few === undefined ? '' : `. No member is removed: ${few}, so this side will shut down`
     return `${strategy} ${when} about ${whom}, unless something changes; ${who} is responsible${all}${stays}`
   }
 
@@ -100,24 +98,24 @@ export class ExplainText {
 
   badLink({ observer, subject, forMs }: BadLinkFacts): string {
     return (
-      `${this.#name(observer)} has not heard ${this.#name(subject)} for ${durationText(forMs)}; others do, so the network ` +
+      `${this.#name(observer)} has had no heartbeat from ${this.#name(subject)} for ${durationText(forMs)}; other members have, so the network ` +
       'between these two is at fault'
     )
   }
 
   admission(facts: AdmissionFacts): string {
     return (
-      `${nodeText(facts)} has asked to join for ${durationText(facts.forMs)}; its place is held by ` +
-      `${this.#some(facts.heldBy)}, who must be found dead first`
+      `${nodeText(facts)} has asked to join for ${durationText(facts.forMs)}; its node ID or address is held by ` +
+      `${this.#some(facts.heldBy)}, which must be confirmed dead first`
     )
   }
 
   quarantined({ reason, returnedAs }: QuarantineFacts): string {
-    const way = returnedAs === undefined ? COMES_BACK : `it is back as uid ${returnedAs}`
-    return `${quarantineCauseText(reason)}; ${way}`
+    const outcome = returnedAs === undefined ? COMES_BACK : `it is back as uid ${returnedAs}`
+    return `${quarantineCauseText(reason)}; ${outcome}`
   }
 
-  /** The gravest cause first; a member that is fine is said to be so. */
+  /** Describes a member's reachability by the most severe cause that applies. */
   #reachability(member: MemberFacts): string {
     const { reachability, reachabilityForMs, accusers, observers, rollCall, confirmed } = member
     const since = durationText(reachabilityForMs)
@@ -126,27 +124,27 @@ export class ExplainText {
     if (refusing.length > 0)
       return `${reachability} for ${since}: quarantined by ${this.#some(refusing)}, so ${COMES_BACK}`
     if (reachability === 'stalled')
-      return `stalled for ${since}: its process answers, its JavaScript loop does not turn`
+      return `stalled for ${since}: its process is alive, but its event loop is blocked`
     if (reachability === 'unreachable') {
       if (silent.length === 0)
-        return `unreachable for ${since}: it has not answered the roll call, and nobody who has hears it`
+        return `unreachable for ${since}: it has not answered the roll call, and no responding member can reach it`
       const gone = SEEN_HERE[member.seenHere ?? 'silent'] ?? ''
-      return `unreachable for ${since}: not heard by ${this.#some(silent)}, of ${observers.length} who watch it${gone}`
+      return `unreachable for ${since}: suspected by ${this.#some(silent)} (observers: ${observers.length})${gone}`
     }
-    if (silent.length > 0) return `reachable, though not heard by ${this.#some(silent)}`
+    if (silent.length > 0) return `reachable, though suspected by ${this.#some(silent)}`
     return confirmed ? 'reachable' : `reachable, its answer to the roll call is ${rollCall}`
   }
 
   #awaited(waitsFor: NonNullable<MemberFacts['waitsFor']>): string {
     if (waitsFor === 'leader') return 'the leader acts next'
     if (waitsFor === 'itsEnd') return 'waits for its process to end'
-    if (waitsFor === 'firstMembers') return 'waits until enough members are there'
+    if (waitsFor === 'firstMembers') return 'waits until enough members have joined'
     if (waitsFor === 'shutdown') return 'never comes up, as the cluster is being shut down'
-    if (waitsFor === 'itsConfirmation') return 'waits for its own word that it has finished'
+    if (waitsFor === 'itsConfirmation') return 'waits for its exit confirmation'
     return `waits for convergence, blocked by ${this.#blockers(this.#facts.convergence.blockers)}`
   }
 
-  /** By reason, in the order in which they appear. */
+  /** Groups the blockers by reason, in order of first appearance. */
   #blockers(blockers: readonly Blocker[]): string {
     const reasons = [...new Set(blockers.map((b) => b.reason))]
     const held = (reason: Blocker['reason']) => blockers.filter((b) => b.reason === reason).map((b) => b.uid)
@@ -154,8 +152,8 @@ export class ExplainText {
   }
 
   #some(uids: readonly Uid[]): string {
-    const place = (uid: Uid): number => this.#names.get(uid)?.place ?? Number.POSITIVE_INFINITY
-    return some(uids.toSorted((a, b) => place(a) - place(b)).map((uid) => this.#name(uid)))
+    const index = (uid: Uid): number => this.#names.get(uid)?.index ?? Number.POSITIVE_INFINITY
+    return some(uids.toSorted((a, b) => index(a) - index(b)).map((uid) => this.#name(uid)))
   }
 
   #name(uid: Uid): string {
@@ -164,6 +162,6 @@ export class ExplainText {
 }
 
 function some(names: readonly string[]): string {
-  const told = names.slice(0, NAMES_MAX).join(', ')
-  return names.length <= NAMES_MAX ? told : `${told} and ${names.length - NAMES_MAX} more`
+  const named = names.slice(0, NAMES_MAX).join(', ')
+  return names.length <= NAMES_MAX ? named : `${named} and ${names.length - NAMES_MAX} more`
 }

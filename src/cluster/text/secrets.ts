@@ -1,25 +1,25 @@
-/** What to do where two nodes share no secret: the same words in the log of the one and in the error of the other. */
+/** Describes authentication failures and their remedies, for log lines and join errors. */
 import type { SecretMismatch } from '../../transport/transport.js'
 
-const WAYS: Record<SecretMismatch, string> = {
+const MISMATCHES: Record<SecretMismatch, string> = {
   onlyHere: 'it has no secret, and this node has one; all nodes of a cluster need the same `secret`, or none',
   onlyThere:
     'it has a secret, and this node has none; all nodes of a cluster need the same `secret`, or none',
   differ:
-    'its secret is not that of this node; give both the `secret` of their cluster. Where a program reads it from a file, a byte order mark or a line end counts',
+    'its secret differs from that of this node; give both the same `secret`. If you read it from a file, remove any byte order mark or trailing newline',
 }
 
 export function secretsText(secrets: SecretMismatch): string {
-  return WAYS[secrets]
+  return MISMATCHES[secrets]
 }
 
-/** Of a refusal as `unauthenticated`, which does not say what it misses. */
+/** For an `unauthenticated` refusal, which does not say which credential was wrong. */
 export const NOT_ADMITTED =
-  'it lets in only who knows the secret of its cluster, or shows a certificate that it trusts; set `secret`, or check `tls`, of this node'
+  'it requires the cluster secret or a trusted certificate; set `secret`, or check `tls`, on this node'
 
-/** What a certificate is refused for, where it is not known which of them it was. */
+/** Lists all requirements, for a certificate that was rejected for an unknown reason. */
 export const CERTIFICATE_RULES =
   'a certificate must be valid now, not revoked, signed by an authority in `tls.ca`, and name the host that is dialled and advertised'
 
-/** Of a peer that this node has dialled. */
+/** For an outgoing connection on which this node rejected the peer's certificate. */
 export const NOT_TRUSTED = `its certificate is refused here: ${CERTIFICATE_RULES}`

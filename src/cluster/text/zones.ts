@@ -1,17 +1,17 @@
-/** What is said of zones: the same words in the log, in an explanation and on the dashboard. */
+/** Describes zones, for the log, `explain()` and the dashboard. */
 import type { Member } from '../../core/model/model.js'
 import { type Zone, type ZoneEvent, type ZonePair, zonesOf } from '../../core/model/zones.js'
 
-/** Names in one sentence; of more, the number is told. */
+/** A sentence names this many zones and counts the rest. */
 const NAMES_MAX = 5
 
 export interface ZoneFacts {
   readonly name: string
   readonly reachability: Zone['reachability']
-  /** How many members it has, and how many of them cannot be reached. */
+  /** The number of members, including unreachable ones. */
   readonly members: number
   readonly unreachable: number
-  /** Zones that it does not hear, though both are reached by way of others. */
+  /** Zones that this zone can reach only indirectly. */
   readonly apartFrom: readonly string[]
   readonly why: string
 }
@@ -35,21 +35,21 @@ export function zoneEventText(event: ZoneEvent): { readonly level: 'info' | 'war
     case 'zoneUnreachable':
       return {
         level: 'warn',
-        text: `${zones} cannot be reached${from}: cut off, or out of order. What runs there stays there until the downing strategy has decided`,
+        text: `${zones} cannot be reached${from}: network partition or outage. Units there do not fail over until the downing strategy has decided`,
       }
     case 'zoneReachable':
       return { level: 'info', text: `${zones} can be reached${from} again` }
     case 'zoneLinkDegraded':
       return {
         level: 'warn',
-        text: `${zones} do not hear each other; both are reachable through other zones`,
+        text: `${zones} cannot reach each other directly; both are reachable through other zones`,
       }
     case 'zoneLinkRestored':
-      return { level: 'info', text: `${zones} hear each other again` }
+      return { level: 'info', text: `${zones} can reach each other again` }
   }
 }
 
-/** `self`: the uid of the node that says so. */
+/** Summarizes each zone from the perspective of the node with uid `self`. */
 export function zoneFacts(members: readonly Member[], self: string, apart: readonly ZonePair[]): ZoneFacts[] {
   const own = members.find(({ uid }) => uid === self)?.zone
   return zonesOf(members).map(({ name, reachability, members }) => {
@@ -68,8 +68,8 @@ function whyOf(facts: Omit<ZoneFacts, 'why'>, own: string | undefined): string {
   const { name, reachability, members, unreachable, apartFrom } = facts
   const all = `${members} member${members === 1 ? '' : 's'}`
   if (reachability === 'unreachable')
-    return `cannot be reached${own === undefined ? '' : ` from zone ${own}`}, with ${all}: cut off, or out of order`
+    return `cannot be reached${own === undefined ? '' : ` from zone ${own}`}, with ${all}: network partition or outage`
   const trouble = unreachable > 0 ? `, ${unreachable} unreachable` : ', not all running'
-  const apart = apartFrom.length === 0 ? '' : `; hears ${zonesText(apartFrom)} only through others`
+  const apart = apartFrom.length === 0 ? '' : `; reaches ${zonesText(apartFrom)} only through others`
   return `${all}${name === own ? ', this node among them' : ''}${reachability === 'degraded' ? trouble : ''}${apart}`
 }

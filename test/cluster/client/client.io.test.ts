@@ -134,7 +134,7 @@ describe('who is let in', () => {
     const a = await start('a', undefined, { secret })
     await expect(connect([at(a)])).rejects.toMatchObject(refusal('set `secret`'))
     await expect(connect([at(a)], { secret: `not ${secret}` })).rejects.toMatchObject(
-      refusal('its secret is not'),
+      refusal('its secret differs'),
     )
     await expect(connect([at(a)], { secret, name: 'shoq' })).rejects.toMatchObject(refusal('cluster'))
     const client = await connect([at(a)], { secret })
@@ -147,7 +147,7 @@ describe('who is let in', () => {
     const client = await connect([at(a)], { tls: ours.issue({ hosts: ['127.0.0.9'] }) })
     expect(text(await client.router('orders').request('who', ''))).toBe('a')
     const tls = { ...theirs.issue({ hosts: ['127.0.0.1'] }), ca: ours.pem }
-    await expect(connect([at(a)], { tls })).rejects.toMatchObject(refusal('no authority'))
+    await expect(connect([at(a)], { tls })).rejects.toMatchObject(refusal('not signed by an authority'))
   })
 
   it('can neither speak for a member, nor have one pass a request on, nor claim a lock', async () => {

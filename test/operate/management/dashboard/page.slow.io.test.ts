@@ -103,7 +103,7 @@ describe.skipIf(executablePath === undefined)(
       )
       await page.click('#legend >> text=unreachable')
       await says('#details', HOSTILE)
-      await says('#details', 'of 2 who watch it')
+      await says('#details', '(observers: 2)')
       expect(await page.locator('img').count()).toBe(0)
       nodes.network.heal(last.self.address, 'any')
       await says('#headline', 'All 3 members up')
@@ -156,7 +156,7 @@ describe.skipIf(executablePath === undefined)(
       await page.goto(server.url)
       await says('#connection', 'Live')
       members[1]!.setMetadata({ jobs: 'other' })
-      await says('.events li', 'tells something else of itself')
+      await says('.events li', 'changed its metadata')
     })
 
     it('asks its node also where its address has a login in it', async () => {
