@@ -32,8 +32,8 @@ export interface JoinEnvironment {
   readonly clock?: ShellClock | undefined
   readonly loadAddon?: AddonLoader
   readonly findSeeds?: FindSeeds
-  /** `findSeeds` goes by discovery. */
-  readonly discovers?: boolean
+  /** Set if `findSeeds` uses discovery. */
+  readonly requiredContactPoints?: number | undefined
   readonly lastMembers?: LastMembersKeeper | undefined
   readonly setup?: NodeParts['setup']
 }
@@ -77,9 +77,15 @@ export async function startMember<Node extends MemberNode>(
       unixSockets: options.unixSockets,
       ...admissionOf({ ...options, tls }),
     })
-  // With discovery the contact points are asked before anybody founds a cluster.
-  const mayBeSought = environment.discovers !== true && isKnownElsewhere(options)
+  const { requiredContactPoints } = environment
+  const explicitFoundAloneAfterMs = given.foundAloneAfterMs || undefined
+  const formation = {
+    requiredContactPoints,
+    isFoundAloneExplicit: explicitFoundAloneAfterMs !== undefined,
+    mayBeSought: requiredContactPoints === undefined && isKnownElsewhere(options),
+  }
   const parts: NodeParts = {
+    explicitFoundAloneAfterMs,
     clock: environment.clock ?? systemClock,
     codec: wireCodec,
     transport: transportAs(uid, options),
@@ -93,7 +99,7 @@ export async function startMember<Node extends MemberNode>(
       return { uid, transport: transportAs(uid, { ...placeAgain(options, address), tls }) }
     },
     makeMachine: (self, seeds, facts) =>
-      new Machine({ ...machineSettings({ ...options, appVersion }, self, seeds), mayBeSought, ...facts }),
+      new Machine({ ...machineSettings({ ...options, appVersion }, self, seeds), ...formation, ...facts }),
   }
   const node = make(options, { nodeId, uid }, parts)
   await joinChannel.tracePromise(() => node.join(choice.fallbackReason), {

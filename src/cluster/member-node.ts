@@ -4,6 +4,7 @@
  */
 import { type InspectOptions, inspect } from 'node:util'
 import { decideAll, type WhatIf } from '../core/downing/decide-all.js'
+import { formationFacts } from '../core/founding/formation-facts.js'
 import { formatAddress, type UniqueAddress } from '../core/model/address.js'
 import type { ClusterState, Member, Metadata } from '../core/model/model.js'
 import type { IdentityRules } from '../core/model/settings.js'
@@ -315,6 +316,12 @@ export class MemberNode extends NodeEvents implements Membership {
       random,
       logger,
       publish: (event) => this.#hub.publish(event),
+      formation: formationFacts({
+        tracker: () => this.#life.machine.formation,
+        submit: (input) => this.#life.submit(input),
+        nowMs: () => clock.nowMs(),
+        explicitFoundAloneAfterMs: this.#parts.explicitFoundAloneAfterMs,
+      }),
       affiliationOf: (uid) => this.#life.machine.affiliationOf?.(uid) ?? 'forgotten',
       toldDate: () => this.#life.machine.toldDate?.(),
       setSubscribers: (topic, handler) => this.topics.setSubscribers(topic, handler),

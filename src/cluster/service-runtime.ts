@@ -1,4 +1,5 @@
 /** What a node gives to whatever stands on it: sessions, the directory, units. */
+import type { FormationFacts } from '../core/founding/formation-facts.js'
 import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ToldDate } from '../core/model/model.js'
 import type { Handler } from '../messaging/messaging.js'
@@ -19,6 +20,8 @@ export interface ServiceRuntime {
   /** From 0 to 1. */
   readonly random: () => number
   readonly logger: Logger
+  /** Absent where services run without a membership machine. */
+  readonly formation?: FormationFacts
   publish(event: ShellEvent): void
   affiliationOf?(uid: Uid): Affiliation
   /** That of the member which has let this node in. */

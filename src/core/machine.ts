@@ -16,11 +16,12 @@ import { DowningDriver } from './downing/driver.js'
 import type { Observation as DowningObservation } from './downing/strategy.js'
 import { missedMembers } from './downing/unreachable-at-exit.js'
 import { Fence } from './fencing/self-fence.js'
+import { FormationTracker } from './founding/formation-facts.js'
 import { Broadcasts } from './gossip/broadcasts.js'
 import { Links } from './gossip/gossip-links.js'
 import { isPatient, isSighting, type MemberMessage } from './input-kinds.js'
 import { Admission } from './join/admission.js'
-import { Formation } from './join/initial-members.js'
+import { InitialMembers } from './join/initial-members.js'
 import { Joining } from './join/joining.js'
 import { attendShutdown } from './leave/cluster-shutdown.js'
 import { DeathWatch } from './leave/death-watch.js'
@@ -65,6 +66,7 @@ import { type Troubles, troublesOf } from './view/troubles.js'
 const SETTLE_ROUNDS_MAX = 32
 
 export class Machine {
+  readonly formation: FormationTracker
   private readonly parts = new Parts()
   private readonly env: Env
   private readonly links: Links
@@ -91,7 +93,7 @@ export class Machine {
   private readonly lastWords: LastWords
   private readonly defectors: Defectors
   private readonly restarts: Restarts
-  private readonly formation: Formation
+  private readonly initialMembers: InitialMembers
   private readonly view: View
   private readonly commands: Commands
   private readonly settling: Settling
@@ -119,7 +121,8 @@ export class Machine {
     this.reports = new Reports(env, () => this.links.neighbours())
     this.settling = new Settling(env, () => this.reports.version, new Hearsay(env, this.cuts))
     this.epochs = parts.add(new Epochs(env, this.reports))
-    this.joining = parts.add(new Joining(env))
+    this.formation = parts.add(new FormationTracker(env))
+    this.joining = parts.add(new Joining(env, this.formation))
     const isFenced = () => this.fence.isUp
     this.meeting = parts.add(new Meeting(env, () => this.epochs.leader(), isFenced, this.links))
     this.admission = parts.add(
@@ -155,7 +158,7 @@ export class Machine {
         () => this.admission.waiting().map(({ peer }) => peer),
       ),
     )
-    this.formation = parts.add(new Formation(env, this.epochs))
+    this.initialMembers = parts.add(new InitialMembers(env, this.epochs))
     const isInFlux = () => this.rollCall.isOpen() || this.returns.areManyBack()
     this.view = parts.add(new View(env, this.epochs, this.quarantine, this.fence, this.meeting, isInFlux))
     this.commands = new Commands(
@@ -335,6 +338,7 @@ export class Machine {
       case 'stalled':
         return this.observation.stalled(input.uid, input.stalled, input.loopAgeMs)
       case 'identityChanged':
+        this.env.dials.answered(input.address ?? input.actual.address, input.actual)
         this.restarts.answered(input.expected, input.actual)
         this.admission.probed(input.expected, 'gone')
         this.joining.answers(input.actual)
@@ -351,12 +355,19 @@ export class Machine {
       case 'lease':
         return this.downing.leaseAnswered(input.answer)
       case 'dialFailed':
+        this.env.dials.failed(input.address, input.isRefused, input.isAnswered === true, this.env.nowMs)
         if (input.isRefused) this.restarts.refused(input.address)
         this.downing.dialFailed(input.address, input.isRefused)
         if (input.isAnswered !== true) this.meeting.search.unaware.missed(input.address)
         this.settling.wantedBy(this.meeting.search.unaware.nextDeadline())
         return this.joining.dialFailed(input.address, input.isRefused)
+      case 'probeAddresses':
+        return this.formation.probe(input.addresses)
+      case 'undiscovered':
+        this.formation.undiscovered = input.addresses
+        return
       case 'selfFound':
+        this.env.dials.selfFound(input.address)
         return this.joining.selfFound(input.address)
       case 'deadline':
         return
@@ -376,6 +387,7 @@ export class Machine {
   private linkUp(peer: UniqueAddress, session: number): void {
     if (this.quarantine.has(peer.uid)) return this.env.drop(peer.uid, 'removedIncarnation')
     this.links.up(peer, session)
+    this.env.dials.linkUp(peer)
     this.rollCall.ask(peer.uid)
     this.seeking.linkUp(peer.uid)
     this.joining.linkUp(peer)
@@ -561,7 +573,8 @@ export class Machine {
     this.system.settle()
     this.fence.settle()
     this.lastWords.settle()
-    this.formation.settle()
+    this.initialMembers.settle()
+    this.formation.evaluate()
     if (this.env.ended) return
     if (this.epochs.isLeader && this.epochs.hasConverged) notePeak(this.env, this.env.count('up', 'leaving'))
     // Acted on first: what came after a cut must not put off what it covers.

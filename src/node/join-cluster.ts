@@ -90,9 +90,9 @@ async function joinWith(
     setup: setup as ((node: Membership) => unknown) | undefined,
   }
   if (server === undefined) return startMember(makeNode, environment, options)
-  const { findSeeds, discovers } = server
+  const { findSeeds, requiredContactPoints } = server
   try {
-    return await startMember(makeNode, { ...environment, findSeeds, discovers }, options)
+    return await startMember(makeNode, { ...environment, findSeeds, requiredContactPoints }, options)
   } catch (error) {
     await server.closed()
     throw error

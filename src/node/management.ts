@@ -90,8 +90,8 @@ export class NodeManagement {
     }
   }
 
-  get discovers(): boolean {
-    return this.#bootstrap !== undefined
+  get requiredContactPoints(): number | undefined {
+    return this.#bootstrap?.requiredContactPoints
   }
 
   /** Called for each incarnation. Only the first call opens the server. */

@@ -38,6 +38,7 @@ function rig(respond: (batch: readonly Input[], nowMs: number) => readonly Effec
   const onDrain: (() => void)[] = []
   const onPublish: (() => void)[] = []
   const machine: DrivenMachine = {
+    formation: undefined as never,
     handle: (batch, nowMs) => {
       batches.push([...batch])
       log.push(`handle ${batch.map((input) => input.type).join('+')}`)
@@ -127,7 +128,7 @@ describe('inputs', () => {
         { type: 'dialFailed', address: ADDRESS, isRefused: false, isAnswered: true },
         { type: 'suspicion', uid: PEER, suspected: true, cause: 'silence' },
         { type: 'stalled', uid: PEER, stalled: true, loopAgeMs: 2500 },
-        { type: 'identityChanged', expected: '01', actual },
+        { type: 'identityChanged', expected: '01', actual, address: ADDRESS },
         { type: 'probed', uid: PEER, outcome: 'gone' },
         { type: 'quarantinedBy', uid: PEER, address: ADDRESS, reason: 'operator' },
         { type: 'paused', gapMs: 700 },

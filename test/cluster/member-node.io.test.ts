@@ -70,6 +70,7 @@ function makeNode(extra: Partial<MemberOptions> = {}, early: readonly TransportE
           if (flaw.broken) throw bug
           return machine.handle(batch, nowMs)
         },
+        formation: machine.formation,
         nextDeadline: () => machine.nextDeadline(),
         memberCount: () => 0,
         self: () => machine.self(),

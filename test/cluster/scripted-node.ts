@@ -47,6 +47,7 @@ export class Life {
   }
 
   readonly machine: DrivenMachine = {
+    formation: undefined as never,
     handle: (batch) => {
       this.inputs.push(...batch.filter(({ type }) => type !== 'probed'))
       return this.#effects.splice(0)

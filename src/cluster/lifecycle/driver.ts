@@ -6,6 +6,7 @@
  */
 
 import type { Observation } from '../../core/downing/strategy.js'
+import type { FormationTracker } from '../../core/founding/formation-facts.js'
 import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
 import type { Effect, Input, NextIncarnation } from '../../core/model/machine-io.js'
 import type {
@@ -30,6 +31,7 @@ import type { LinkWisher } from './link-refs.js'
 
 /** What the driver needs of the core's `Machine`. */
 export interface DrivenMachine {
+  readonly formation: FormationTracker
   handle(batch: readonly Input[], nowMs: number): readonly Effect[]
   nextDeadline(): number | undefined
   state(): ClusterState
@@ -308,7 +310,12 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
       return { type: 'suspicion', uid: event.uid, suspected: event.suspected, cause: event.cause }
     case 'identityChanged': {
       const { uid, nodeId, address } = event.actual
-      return { type: 'identityChanged', expected: event.expected, actual: { uid, nodeId, address } }
+      return {
+        type: 'identityChanged',
+        expected: event.expected,
+        actual: { uid, nodeId, address },
+        address: event.address,
+      }
     }
     case 'stalled':
     case 'probed':

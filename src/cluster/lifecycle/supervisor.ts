@@ -37,6 +37,8 @@ import { type Comeback, Comebacks } from './rejoin-policy.js'
 
 /** What a node is made of; tests hand in their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
+  /** `foundAloneAfterMs`, if the user set it to a number. */
+  readonly explicitFoundAloneAfterMs?: number | undefined
   readonly findSeeds?: FindSeeds | undefined
   /** Called once, between binding and joining. */
   readonly setup?: ((node: Membership) => unknown) | undefined

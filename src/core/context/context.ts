@@ -3,6 +3,7 @@
  * step and the list of effects. Parts talk through it and through explicit calls of the machine, never to each other's insides.
  */
 
+import { DialLog } from '../founding/dial-log.js'
 import type { Address, Uid } from '../model/address.js'
 import type { Effect, NextIncarnation } from '../model/machine-io.js'
 import type {
@@ -52,6 +53,7 @@ export class Env {
   readonly agreement: Agreement
   readonly overlay: Overlay
   readonly chronicle: Chronicle
+  readonly dials: DialLog
   readonly dates = new Dates()
   readonly calls = new Calls((effect) => this.emit(effect))
   /** Where this node joined, or is to join. */
@@ -78,6 +80,7 @@ export class Env {
   constructor(settings: MachineSettings) {
     this.settings = settings
     this.seeds = settings.seeds
+    this.dials = new DialLog(settings.self.address)
     this.state = new ReplicatedState(settings.self.uid)
     this.agreement = new Agreement(this.state, settings.downing)
     this.chronicle = new Chronicle(this.state.seats)

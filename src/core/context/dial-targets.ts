@@ -13,6 +13,7 @@ export type Caller =
   | 'nomination'
   | 'invitation'
   | 'welcome'
+  | 'probe'
   | 'search'
   | 'meeting'
   | 'rollCall'

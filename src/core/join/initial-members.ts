@@ -20,7 +20,7 @@ export function silentMayFound(env: Env): boolean {
   return living.filter((m) => m.status === 'joining' && env.isUnreachable(m.uid)).length * 2 > minMembers
 }
 
-export class Formation {
+export class InitialMembers {
   private readonly env: Env
   private readonly epochs: Epochs
   /** Members that cannot be reached, and since when. */

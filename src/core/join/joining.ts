@@ -4,6 +4,7 @@
  */
 
 import { type Env, earliest } from '../context/context.js'
+import type { FormationTracker } from '../founding/formation-facts.js'
 import { Founding } from '../founding/founding.js'
 import { type Address, addressKey, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { differences, digestOf } from '../model/config-check.js'
@@ -68,7 +69,10 @@ export class Joining {
   /** When this node first asked anybody to let it in. */
   firstAskedMs = Number.POSITIVE_INFINITY
 
-  constructor(env: Env) {
+  constructor(
+    env: Env,
+    private readonly formation: FormationTracker,
+  ) {
     this.env = env
     this.founding = new Founding(env)
     this.stranding = new Stranding(env, () => this.removed())
@@ -509,6 +513,8 @@ export class Joining {
       cause: 'none',
       downReason: 'none',
     })
+    const isTimer = why.includes('silent') && this.env.settings.isFoundAloneExplicit === true
+    this.formation.founded(why.includes('operator') ? 'operator' : isTimer ? 'timer' : undefined)
     const peers = this.founding.returning()
     const returning = [...new Set(peers.map(({ nodeId }) => nodeId))]
     const newestUid = peers

@@ -27,7 +27,17 @@ export type Input =
       readonly cause: 'silence' | 'gone'
     }
   | { readonly type: 'stalled'; readonly uid: Uid; readonly stalled: boolean; readonly loopAgeMs: number }
-  | { readonly type: 'identityChanged'; readonly expected: Uid; readonly actual: UniqueAddress }
+  | {
+      readonly type: 'identityChanged'
+      readonly expected: Uid
+      readonly actual: UniqueAddress
+      /** The address that was dialled. */
+      readonly address?: Address
+    }
+  /** Replaces the non-member addresses that are dialled every second. */
+  | { readonly type: 'probeAddresses'; readonly addresses: readonly Address[] }
+  /** Those of them that discovery does not list. */
+  | { readonly type: 'undiscovered'; readonly addresses: readonly Address[] }
   | { readonly type: 'probed'; readonly uid: Uid; readonly outcome: 'alive' | 'gone' | 'unknown' }
   | {
       readonly type: 'quarantinedBy'

@@ -70,6 +70,10 @@ export interface MachineSettings extends IdentityRules {
   readonly mayBeSought: boolean
   /** How long a node that hears too few of those that decide with it waits before it founds a cluster without them; 0: for ever. */
   readonly foundAloneAfterMs: number
+  /** The user set `foundAloneAfterMs`, which makes it an override (A7c). */
+  readonly isFoundAloneExplicit?: boolean
+  /** Set if, and only if, the node uses discovery instead of seeds. */
+  readonly requiredContactPoints?: number | undefined
   /** False: where this cluster meets another of its name it only tells, and never gives way. */
   readonly yieldsToOthers: boolean
   readonly downing: DowningStrategy

@@ -4,6 +4,7 @@ import type { EventOf } from '../../../cluster/events/events.js'
 import { ExitTasks } from '../../../cluster/lifecycle/exit-tasks.js'
 import { SHELL_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { formationFacts } from '../../../core/founding/formation-facts.js'
 import type { Uid } from '../../../core/model/address.js'
 import { LiveDirectory } from '../../../services/directory/live-directory.js'
 import { copiedSnapshots } from '../../../services/snapshots/copied-snapshots.js'
@@ -63,6 +64,12 @@ export class Workshop {
       clock: member.clock,
       random,
       logger,
+      formation: formationFacts({
+        tracker: () => member.node.machine.formation,
+        submit: (input) => sim.command(member.node, input),
+        nowMs: () => member.node.clock.nowMs(),
+        explicitFoundAloneAfterMs: node.machine.formation.explicitFoundAloneAfterMs,
+      }),
       affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
       toldDate: () => member.node.machine.toldDate(),
       publish: (event) => {

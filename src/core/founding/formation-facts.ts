@@ -1,0 +1,140 @@
+/** What the authority service needs to know about seeds and absent nodes before it starts a history (A7). */
+import type { Env } from '../context/context.js'
+import { type Address, addressKey, sameAddress } from '../model/address.js'
+import type { Input } from '../model/machine-io.js'
+import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
+
+export interface FirstStart {
+  /**
+   * A7a: most seeds are or have been members of this cluster, or one is and all others have refused
+   * connections for `seedNodeTimeoutMs`. With discovery: it has had `requiredContactPoints` members.
+   */
+  readonly isAllowed: boolean
+  /** Seeds that have never been members. Pass them to `probe` while waiting. */
+  readonly missingSeeds: readonly Address[]
+  /** This node founded the cluster, and some members that it remembers have not joined it. */
+  readonly missesRemembered: boolean
+  /** This node founded the cluster through `found()`, or through an explicit `foundAloneAfterMs`. */
+  readonly isForced: 'operator' | 'timer' | undefined
+}
+
+export interface Absence {
+  /** For how long every dial has been refused. Undefined if the address is silent or answers. */
+  readonly refusedForMs: number | undefined
+  /** Discovery is in use, works, and does not list the address. */
+  readonly isUndiscovered: boolean
+}
+
+export interface FormationFacts {
+  firstStart(): FirstStart
+  /** Dials these non-member addresses every second. Replaces the previous list; `[]` stops. */
+  probe(addresses: readonly Address[]): void
+  /** A7b, A7c. Only kept up to date for addresses that were passed to `probe`. */
+  absenceOf(address: Address): Absence
+  /** `foundAloneAfterMs`, if the user set it to a number. */
+  readonly explicitFoundAloneAfterMs: number | undefined
+}
+
+/** Binds the facts to a node. `tracker` and `submit` refer to its current incarnation. */
+export function formationFacts(node: {
+  tracker(): FormationTracker
+  submit(input: Input): void
+  nowMs(): number
+  readonly explicitFoundAloneAfterMs: number | undefined
+}): FormationFacts {
+  return {
+    firstStart: () => node.tracker().firstStart(node.nowMs()),
+    absenceOf: (address) => node.tracker().absenceOf(address, node.nowMs()),
+    probe: (addresses) => {
+      if (addresses.map(addressKey).join() !== node.tracker().probed.map(addressKey).join())
+        node.submit({ type: 'probeAddresses', addresses })
+    },
+    explicitFoundAloneAfterMs: node.explicitFoundAloneAfterMs,
+  }
+}
+
+/** The component of the machine that computes the facts. */
+export class FormationTracker {
+  probed: readonly Address[] = []
+  /** The probed addresses that the latest discovery lookup did not list. */
+  undiscovered: readonly Address[] = []
+  private dialAtMs = 0
+  private missingSeeds: readonly Address[]
+  private missingNodeIds: readonly string[] = []
+  private isForced: FirstStart['isForced']
+  private membersVersion = -1
+
+  constructor(private readonly env: Env) {
+    this.missingSeeds = configuredSeeds(env.settings)
+  }
+
+  get explicitFoundAloneAfterMs(): number | undefined {
+    const { isFoundAloneExplicit, foundAloneAfterMs } = this.env.settings
+    return isFoundAloneExplicit === true && foundAloneAfterMs > 0 ? foundAloneAfterMs : undefined
+  }
+
+  founded(isForced: FirstStart['isForced']): void {
+    const { settings, dials } = this.env
+    this.isForced = isForced
+    this.missingNodeIds = settings.lastMembers
+      .filter(({ isFormer, address }) => isFormer !== true && !dials.isOwn(address))
+      .map(({ nodeId }) => nodeId)
+  }
+
+  firstStart(nowMs: number): FirstStart {
+    this.noteMembers()
+    const { missingSeeds, isForced } = this
+    const isAllowed = this.env.isMember && this.hasEnoughSeeds(nowMs)
+    return { isAllowed, missingSeeds, missesRemembered: this.missingNodeIds.length > 0, isForced }
+  }
+
+  absenceOf(address: Address, nowMs: number): Absence {
+    return {
+      refusedForMs: this.env.dials.refusedForMs(address, nowMs),
+      isUndiscovered: this.undiscovered.some((other) => sameAddress(other, address)),
+    }
+  }
+
+  probe(addresses: readonly Address[]): void {
+    this.probed = addresses
+    this.env.calls.only('probe', addresses)
+  }
+
+  evaluate(): void {
+    const { state, nowMs, calls } = this.env
+    if (state.membersVersion !== this.membersVersion) this.noteMembers()
+    if (this.probed.length === 0 || nowMs < this.dialAtMs) return
+    this.dialAtMs = nowMs + DIAL_INTERVAL_MS
+    for (const address of this.probed) calls.again(address)
+  }
+
+  nextDeadline(): number | undefined {
+    return this.probed.length > 0 && this.env.isMember ? this.dialAtMs : undefined
+  }
+
+  /** Strikes off the seeds and remembered nodes that have become members. This outlasts their tombstones. */
+  noteMembers(): void {
+    const { state, dials } = this.env
+    this.membersVersion = state.membersVersion
+    if (this.missingSeeds.length + this.missingNodeIds.length === 0) return
+    const members = state.members.values()
+    const isMember = (at: Address) => members.some(({ address }) => sameAddress(address, at))
+    this.missingSeeds = this.missingSeeds.filter((seed) => !isMember(dials.resolve(seed)))
+    if (this.missingNodeIds.length === 0) return
+    const present = new Set(members.map(({ nodeId }) => nodeId))
+    this.missingNodeIds = this.missingNodeIds.filter((nodeId) => !present.has(nodeId))
+  }
+
+  private hasEnoughSeeds(nowMs: number): boolean {
+    const { env, missingSeeds } = this
+    const { requiredContactPoints, seedNodeTimeoutMs } = env.settings
+    if (requiredContactPoints !== undefined)
+      return Math.max(env.living().length, env.state.lineage?.peak ?? 0) >= requiredContactPoints
+    if (missingSeeds.length === 0) return true
+    // Two names of one node count once.
+    const seeds = new Set(configuredSeeds(env.settings).map((seed) => addressKey(env.dials.resolve(seed))))
+    const present = seeds.size - missingSeeds.length
+    const isGone = (seed: Address) => (env.dials.refusedForMs(seed, nowMs) ?? -1) >= seedNodeTimeoutMs
+    return present > missingSeeds.length || (present > 0 && missingSeeds.every(isGone))
+  }
+}
