@@ -1,5 +1,5 @@
 /** Follows the membership by way of one member, the contact, and looks for another when that one fails, leaves, or may be cut off from the rest. */
-import { VIEW_TOPIC, type View } from '../cluster/messaging/client-views.js'
+import { VIEW_KEYS, VIEW_TOPIC, type View } from '../cluster/messaging/client-views.js'
 import { isUid, type Uid } from '../core/model/address.js'
 import type { Member } from '../core/model/model.js'
 import { isSkeinError } from '../errors.js'
@@ -98,7 +98,7 @@ export class Follower {
   private async ask(peer: Sender, version = ''): Promise<View | undefined> {
     const bytes = await this.ports.request(peer, VIEW_TOPIC, version, { timeoutMs: LIMITS.silentMs })
     if (bytes.length === 0 && version !== '') return undefined
-    const view = json<View>(bytes)
+    const view = VIEW_KEYS.read(json(bytes)) as View
     if (typeof view.version !== 'string' || !view.members.every(isMember))
       throw new Error(`${peerText(peer)} has told of members that are none`)
     return view

@@ -2,10 +2,12 @@
  * The file under `fileLease`: a log of requests to which every process appends and which every process reads alike. The kernel
  * puts appended records in one order, and that order decides: no lock that a crash could leave behind.
  */
+
 import { type FileHandle, open, rename, unlink } from 'node:fs/promises'
 import { SkeinError } from '../../errors.js'
 import type { MachineClock, Moment } from '../../platform/host-clock.js'
 import { crc32c } from '../../wire/crc32c.js'
+import { jsonKeys } from '../../wire/json-keys.js'
 import { type Grant, LeaseState } from './lease-state.js'
 
 export type LeaseRequest =
@@ -36,6 +38,18 @@ export interface LeaseView {
 export const LEASE_LOG_BYTES_LONG = 64 * 1024
 /** Above this it is no log of ours. */
 export const LEASE_LOG_BYTES_MAX = 1024 * 1024
+
+const MOMENT_KEYS = jsonKeys<Moment>({ monotonicMs: 'monotonicMs', wallMs: 'wallMs', boot: 'boot' })
+export const RECORD_KEYS = jsonKeys<LeaseRecord>({
+  op: 'op',
+  id: 'id',
+  holder: 'holder',
+  ttlMs: 'ttlMs',
+  token: 'token',
+  removed: 'removed',
+  leftMs: 'leftMs',
+  at: ['at', MOMENT_KEYS],
+})
 
 const START = '{"lease":1,'
 const COMPLETE = /^(\{.*\}) ([0-9a-f]{8})$/
@@ -103,7 +117,7 @@ export class LeaseLog {
 
 /** One write, so that records never mix; on disk before it counts, so that a token is never given twice. */
 export async function appendRecord(file: FileHandle, record: LeaseRecord): Promise<void> {
-  const json = `${START}${JSON.stringify(record).slice(1)}`
+  const json = `${START}${JSON.stringify(RECORD_KEYS.write(record)).slice(1)}`
   // Begins a line of its own, whatever a torn record before it has left.
   const line = Buffer.from(`\n${json} ${sum(json)}\n`)
   const { bytesWritten } = await file.write(line)
@@ -134,7 +148,7 @@ function parse(line: string, path: string): LeaseRecord | undefined {
     throw damaged(path, `it holds ${JSON.stringify(line.slice(0, 40))}`)
   }
   if (sum(json) !== checksum) throw damaged(path, 'a record does not match its checksum')
-  return JSON.parse(json) as LeaseRecord
+  return RECORD_KEYS.read(JSON.parse(json)) as LeaseRecord
 }
 
 function play(state: LeaseState, record: LeaseRecord, atMs: number): Grant | undefined {

@@ -1,5 +1,7 @@
 /** What members say to each other to ask many: a head of JSON behind its length, then bytes. */
+
 import { isUid, type Uid } from '../../core/model/address.js'
+import { jsonKeys } from '../../wire/json-keys.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { ASKING_LIMITS } from './limits.js'
 
@@ -47,8 +49,20 @@ export function reply(kind: number, bytes: Uint8Array = NO_BYTES): Uint8Array {
   return whole
 }
 
+const HEAD_KEYS = jsonKeys<Head>({
+  kind: 'kind',
+  id: 'id',
+  to: 'to',
+  headers: 'headers',
+  topic: 'topic',
+  timeoutMs: 'timeoutMs',
+  floor: 'floor',
+  asker: 'asker',
+  number: 'number',
+})
+
 export function pack(head: Head, bytes: Uint8Array = NO_BYTES): Uint8Array {
-  const json = JSON.stringify(head)
+  const json = JSON.stringify(HEAD_KEYS.write(head))
   const length = Buffer.byteLength(json)
   const whole = Buffer.allocUnsafe(4 + length + bytes.length)
   whole.writeUInt32LE(length)
@@ -61,7 +75,8 @@ export function pack(head: Head, bytes: Uint8Array = NO_BYTES): Uint8Array {
 export function unpack(whole: Uint8Array): { readonly head: Head; readonly bytes: Uint8Array } {
   const buffer = Buffer.from(whole.buffer, whole.byteOffset, whole.length)
   const end = 4 + buffer.readUInt32LE()
-  const head = end <= whole.length ? (JSON.parse(buffer.toString('utf8', 4, end)) as Head | null) : null
+  const head =
+    end <= whole.length ? (HEAD_KEYS.read(JSON.parse(buffer.toString('utf8', 4, end))) as Head | null) : null
   if (head === null || !isSound(head)) throw new Error('a question to many members is malformed')
   return { head, bytes: whole.subarray(end) }
 }

@@ -13,7 +13,8 @@ export function encodeMessage(message: DirectoryMessage): Uint8Array {
 
 function plainOf(message: DirectoryMessage): object {
   const { type } = message
-  if (type === 'compare') return { ...message, digest: hex(message.digest) }
+  if (type === 'compare')
+    return { type, digest: hex(message.digest), isWhole: message.isWhole, isAnswer: message.isAnswer }
   if (type === 'buckets') {
     const buckets = [...message.buckets].map(([at, hash]) => [at, hex(hash)])
     return { type, buckets, isAnswer: message.isAnswer }

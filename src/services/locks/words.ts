@@ -1,4 +1,5 @@
 /** What members and the table of locks say to each other, as JSON. */
+import { jsonKeys } from '../../wire/json-keys.js'
 import { LOCK_LIMITS } from './limits.js'
 
 /** The unit that is the table. */
@@ -35,11 +36,22 @@ export interface Notice {
   readonly verdicts: readonly Verdict[]
 }
 
-export const encode = (word: Report | Notice) => JSON.stringify(word)
+const KEYS = jsonKeys<Report | Notice>({
+  table: 'table',
+  number: 'number',
+  isWhole: 'isWhole',
+  claims: 'claims',
+  ended: 'ended',
+  above: 'above',
+  ceiling: 'ceiling',
+  verdicts: 'verdicts',
+})
+
+export const encode = (word: Report | Notice) => JSON.stringify(KEYS.write(word))
 
 const isNumber = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0
 const isName = (value: unknown) => typeof value === 'string' && value.length <= LOCK_LIMITS.nameBytesMax
-const parse = (bytes: Uint8Array) => JSON.parse(Buffer.from(bytes).toString())
+const parse = (bytes: Uint8Array) => KEYS.read(JSON.parse(Buffer.from(bytes).toString()))
 
 /** Throws for what no node would have sent. */
 export function readReport(bytes: Uint8Array): Report {

@@ -2,8 +2,10 @@
  * A durable outbox on disk: a record that says whose it is and how far it has come, and one for each batch. One write is under way at a time;
  * what comes meanwhile goes with the next.
  */
+
 import type { Uid } from '../../core/model/address.js'
 import { SkeinError } from '../../errors.js'
+import { jsonKeys } from '../../wire/json-keys.js'
 import type { Change, StoragePart } from '../storage/storage.js'
 import { areEntries, ENTRY_OVERHEAD_BYTES_MAX } from './entries.js'
 import { SESSION_LIMITS } from './limits.js'
@@ -170,11 +172,19 @@ function decodeBatch(first: number, value: Uint8Array): StoredBatch | undefined 
   return { first, count, atMs: bytes.readUIntLE(0, SEQUENCE_BYTES), entries: bytes.subarray(HEAD_BYTES) }
 }
 
-function encodeRecord(record: StoredSession): Uint8Array {
-  return Buffer.from(JSON.stringify(record))
+const RECORD_KEYS = jsonKeys<StoredSession>({
+  session: 'session',
+  from: 'from',
+  to: 'to',
+  boundTo: 'boundTo',
+  base: 'base',
+})
+
+export function encodeRecord(record: StoredSession): Uint8Array {
+  return Buffer.from(JSON.stringify(RECORD_KEYS.write(record)))
 }
 
-function decodeRecord(bytes: Uint8Array): StoredSession | undefined {
+export function decodeRecord(bytes: Uint8Array): StoredSession | undefined {
   try {
     const { session, from, to, boundTo, base } = JSON.parse(Buffer.from(bytes).toString())
     const valid =

@@ -1,7 +1,39 @@
 /** What claims and snapshots look like that come from elsewhere: another node, a shared store. */
+
 import { isUid } from '../../core/model/address.js'
+import { jsonKeys } from '../../wire/json-keys.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
-import type { ClaimMark, Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import type { ClaimMark, Missing, Origin, SnapshotMark, SnapshotPlace, UnitRecord } from './shelf.js'
+import type { SnapshotOwner } from './snapshot-store.js'
+
+const OWNER_KEYS = jsonKeys<SnapshotOwner>({ nodeId: 'nodeId', uid: 'uid' })
+const ORIGIN_KEYS = jsonKeys<Origin>({ fence: 'fence', uid: 'uid', version: 'version' })
+/** A mark can be passed as a position. */
+export const PLACE_KEYS = jsonKeys<SnapshotPlace | Missing | Pick<SnapshotMark, 'from' | 'savedAtMs'>>({
+  fence: 'fence',
+  owner: ['owner', OWNER_KEYS],
+  version: 'version',
+  at: 'at',
+  from: 'from',
+  savedAtMs: 'savedAtMs',
+})
+/** The JSON keys of claims and snapshot marks, for tables of types that extend them. */
+export const MARK_FIELDS = {
+  fence: 'fence',
+  owner: ['owner', OWNER_KEYS],
+  from: 'from',
+  discarded: ['discarded', PLACE_KEYS],
+  version: 'version',
+  savedAtMs: 'savedAtMs',
+  origins: ['origins', ORIGIN_KEYS],
+} as const
+export const MARK_KEYS = jsonKeys<ClaimMark | SnapshotMark>(MARK_FIELDS)
+/** The JSON keys of a `UnitRecord`. */
+export const RECORD_FIELDS = {
+  claim: ['claim', MARK_KEYS],
+  snapshots: ['snapshots', MARK_KEYS],
+  missing: ['missing', PLACE_KEYS],
+} as const
 
 const isCount = (value: unknown, min: number) => Number.isSafeInteger(value) && (value as number) >= min
 

@@ -1,11 +1,22 @@
 /** What a member answers to others about the snapshots on its disk. What it cannot read is refused, and changes nothing. */
+
 import type { Membership } from '../../cluster/membership.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
 import { text } from '../../options/checks.js'
-import { bareMark, isClaim, isMark, parseJson } from './check-marks.js'
+import { type JsonKeys, jsonKeys } from '../../wire/json-keys.js'
+import {
+  bareMark,
+  isClaim,
+  isMark,
+  MARK_FIELDS,
+  MARK_KEYS,
+  PLACE_KEYS,
+  parseJson,
+  RECORD_FIELDS,
+} from './check-marks.js'
 import type { Holders } from './holders.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
-import type { ClaimMark, OwnShelf, Shelf, SnapshotMark } from './shelf.js'
+import type { ClaimMark, OwnShelf, Shelf, SnapshotMark, UnitRecord } from './shelf.js'
 import { readHeader, readSnapshot, snapshotHeader } from './snapshot-file.js'
 import { type AffiliationOf, strangersIn } from './strangers.js'
 
@@ -54,6 +65,30 @@ export interface Verdict {
   readonly later?: ClaimMark | undefined
 }
 
+const REQUEST_KEYS = jsonKeys<Question | ReadQuestion>({
+  type: 'type',
+  unit: 'unit',
+  units: 'units',
+  record: 'record',
+  claim: ['claim', MARK_KEYS],
+  mark: ['mark', MARK_KEYS],
+})
+const REPLY_KEYS: JsonKeys<unknown> = jsonKeys<SnapshotMark | UnitRecord | Testimony | Verdict>({
+  ...MARK_FIELDS,
+  ...RECORD_FIELDS,
+  holders: 'holders',
+  ownHolders: ['ownHolders', PLACE_KEYS],
+  formerly: 'formerly',
+  awaits: 'awaits',
+  strangers: 'strangers',
+  later: ['later', MARK_KEYS],
+})
+
+export const encodeRequest = (request: Question | ReadQuestion) => json(REQUEST_KEYS.write(request))
+export const decodeRequest = (bytes: Uint8Array) => REQUEST_KEYS.read(parseJson(bytes))
+export const encodeReply = (reply: unknown) => json(REPLY_KEYS.write(reply))
+export const decodeReply = (bytes: Uint8Array) => REPLY_KEYS.read(parseJson(bytes))
+
 const checkUnit = text(SNAPSHOT_LIMITS.unitBytesMax)
 
 interface KeeperParts {
@@ -67,7 +102,7 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
   const { shelf } = parts
   let incomingBytes = 0
   cluster.handle(WIRE_TOPICS.ask, async (bytes, { from }) =>
-    json(await answer(parts, from.uid, parseJson(bytes))),
+    encodeReply(await answer(parts, from.uid, decodeRequest(bytes))),
   )
   const taking = (keep: (file: Buffer) => Promise<Verdict>): StreamHandler =>
     async function* (incoming) {
@@ -81,7 +116,7 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
             throw new Error('too many snapshots are on their way here')
           chunks.push(chunk)
         }
-        yield json(await keep(Buffer.concat(chunks)))
+        yield encodeReply(await keep(Buffer.concat(chunks)))
       } finally {
         incomingBytes -= ownBytes
       }
@@ -102,7 +137,7 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
     }),
   )
   cluster.handleStream(WIRE_TOPICS.read, async function* (incoming) {
-    const { unit, mark } = (parseJson(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
+    const { unit, mark } = (decodeRequest(await collect(incoming, SNAPSHOT_LIMITS.headerBytesMax)) ??
       {}) as Partial<ReadQuestion>
     if (!isMark(mark)) throw new Error('no question about a snapshot')
     const bytes = await shelf.read(checkUnit(unit, 'unit'), mark)
@@ -115,10 +150,10 @@ export function keepCopies(cluster: Membership, parts: KeeperParts): void {
 /** A member that keeps no snapshots counts towards the quorum all the same, and so has to know who has them. */
 export function witnessCopies(cluster: Membership, holders: Holders): void {
   cluster.handle(WIRE_TOPICS.witness, (bytes, { from }) => {
-    const { type, unit, record } = (parseJson(bytes) ?? {}) as Readonly<Record<string, unknown>>
+    const { type, unit, record } = (decodeRequest(bytes) ?? {}) as Readonly<Record<string, unknown>>
     const name = checkUnit(unit, 'unit')
-    if (type === 'holders') return json(holders.learn(from.uid, name, record))
-    return json({ holders: holders.record(name), ownHolders: holders.own(name) } satisfies Testimony)
+    if (type === 'holders') return encodeReply(holders.learn(from.uid, name, record))
+    return encodeReply({ holders: holders.record(name), ownHolders: holders.own(name) } satisfies Testimony)
   })
 }
 

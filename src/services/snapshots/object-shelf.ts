@@ -2,9 +2,11 @@
  * Snapshots as objects of a shared store. One small object of each unit says who has it and what there is of it, and changes only by comparison with what
  * was read: a snapshot counts from the moment at which that names it.
  */
+
 import { SkeinError } from '../../errors.js'
+import { jsonKeys } from '../../wire/json-keys.js'
 import { storageError } from '../storage/faults.js'
-import { isPlace, parseJson, readRecord } from './check-marks.js'
+import { isPlace, MARK_KEYS, parseJson, RECORD_FIELDS, readRecord } from './check-marks.js'
 import { forgetFirst } from './known-units.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { ObjectStore } from './object-store.js'
@@ -23,6 +25,13 @@ interface Found {
   /** Why it may not. */
   readonly refusal?: unknown
 }
+
+/** The content of `unit.json`. */
+interface StoredRecord extends UnitRecord {
+  readonly unused: readonly SnapshotPlace[]
+}
+
+export const STORED_RECORD_KEYS = jsonKeys<StoredRecord>({ ...RECORD_FIELDS, unused: ['unused', MARK_KEYS] })
 
 export class ObjectShelf implements Shelf {
   readonly #store: ObjectStore
@@ -103,7 +112,7 @@ export class ObjectShelf implements Shelf {
       }
       const unused = this.#unused.of(unit, edited.snapshots)
       const condition = etag === undefined ? { ifNoneMatch: '*' as const } : { ifMatch: etag }
-      const json = Buffer.from(JSON.stringify({ ...edited, unused }))
+      const json = Buffer.from(JSON.stringify(STORED_RECORD_KEYS.write({ ...edited, unused })))
       if (await this.#tell(() => this.#store.put(this.#recordKey(unit), json, condition))) {
         this.#see(unit, edited.claim)
         await this.#unused.clear(unit, unused, remove)
@@ -122,14 +131,14 @@ export class ObjectShelf implements Shelf {
       if (this.#seen.has(unit)) throw found === undefined ? isGone(key) : mayNotRead(key, found.refusal)
       return { record: { claim: undefined, snapshots: [] }, ...found }
     }
-    const plain = parseJson(found.bytes)
+    const plain = STORED_RECORD_KEYS.read(parseJson(found.bytes))
     const record = readRecord(plain)
     if (record === undefined)
       throw new SkeinError(
         'ERR_SKEIN_STORAGE',
         `${key} is damaged, or not skein's; it was not touched. Restore an earlier version of it, or delete it to begin anew`,
       )
-    const { unused } = plain as { readonly unused?: unknown }
+    const { unused } = plain as Partial<StoredRecord>
     const listed = Array.isArray(unused) ? unused.filter(isPlace) : []
     this.#unused.touch(unit, [...listed, ...record.snapshots])
     return { record: { ...record, claim: this.#see(unit, record.claim) }, etag: found.etag }

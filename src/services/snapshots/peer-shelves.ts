@@ -3,8 +3,16 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Member, MemberStatus } from '../../core/model/model.js'
 import { isSkeinError, type SkeinError } from '../../errors.js'
-import { isMark, parseJson, readRecord } from './check-marks.js'
-import { collect, json, type Question, type ReadQuestion, type Verdict, WIRE_TOPICS } from './copy-keeper.js'
+import { isMark, readRecord } from './check-marks.js'
+import {
+  collect,
+  decodeReply,
+  encodeRequest,
+  type Question,
+  type ReadQuestion,
+  type Verdict,
+  WIRE_TOPICS,
+} from './copy-keeper.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { SnapshotMark, UnitRecord } from './shelf.js'
 import { readSnapshot, snapshotHeader } from './snapshot-file.js'
@@ -138,7 +146,9 @@ export class PeerShelves {
     parts: readonly [header: Uint8Array, bytes: Uint8Array],
   ): Promise<Verdict | undefined> {
     const answer = await this.#exchange(uid, WIRE_TOPICS[topic], parts, timeoutFor(parts[1].length))
-    return answer === 'failed' || answer.length === 0 ? undefined : (parseJson(answer) as Verdict | undefined)
+    return answer === 'failed' || answer.length === 0
+      ? undefined
+      : (decodeReply(answer) as Verdict | undefined)
   }
 
   /** True when that member has it now. `cares`: it takes copies of what an earlier owner has kept. */
@@ -161,7 +171,7 @@ export class PeerShelves {
   ): Promise<Uint8Array | undefined | 'failed'> {
     const question: ReadQuestion = { unit, mark }
     const timeoutMs = timeoutFor(SNAPSHOT_LIMITS.snapshotBytesMax)
-    const file = await this.#exchange(uid, WIRE_TOPICS.read, [json(question)], timeoutMs)
+    const file = await this.#exchange(uid, WIRE_TOPICS.read, [encodeRequest(question)], timeoutMs)
     return file === 'failed' ? file : readSnapshot(file)
   }
 
@@ -189,7 +199,7 @@ export class PeerShelves {
     const options = { timeoutMs: patienceAmong(this.#cluster.state.members.length), signal: control.signal }
     this.#calls.set(control, uid)
     try {
-      return parseJson(await this.#cluster.request({ uid }, topic, json(question), options))
+      return decodeReply(await this.#cluster.request({ uid }, topic, encodeRequest(question), options))
     } finally {
       this.#calls.delete(control)
     }

@@ -2,9 +2,11 @@
  * One snapshot in one file, never changed: `SKEINSN1`, the checksum and the length of the facts, the facts as JSON, the bytes. The facts have the length
  * and the checksum of the bytes, so that a file that is cut short, longer, or different in a single bit is none.
  */
+
 import { setImmediate } from 'node:timers/promises'
 import zlib from 'node:zlib'
-import { bareMark, isMark, parseJson } from './check-marks.js'
+import { jsonKeys } from '../../wire/json-keys.js'
+import { bareMark, isMark, MARK_FIELDS, parseJson } from './check-marks.js'
 import { SNAPSHOT_LIMITS } from './limits.js'
 import type { SnapshotMark } from './shelf.js'
 
@@ -18,6 +20,8 @@ export interface SnapshotFacts extends SnapshotMark {
   readonly sum: number
 }
 
+const HEADER_KEYS = jsonKeys<SnapshotFacts>({ ...MARK_FIELDS, unit: 'unit', length: 'length', sum: 'sum' })
+
 /** What stands before `bytes`. */
 export async function snapshotHeader(
   unit: string,
@@ -25,7 +29,9 @@ export async function snapshotHeader(
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
   const about = { unit, ...bareMark(mark) }
-  const facts = Buffer.from(JSON.stringify({ ...about, length: bytes.length, sum: await sumOf(bytes) }))
+  const facts = Buffer.from(
+    JSON.stringify(HEADER_KEYS.write({ ...about, length: bytes.length, sum: await sumOf(bytes) })),
+  )
   const lead = Buffer.alloc(8)
   lead.writeUInt32LE(zlib.crc32(facts), 0)
   lead.writeUInt32LE(facts.length, 4)
@@ -39,7 +45,7 @@ export function readHeader(start: Buffer): { facts: SnapshotFacts; bytesAt: numb
   if (bytesAt > Math.min(start.length, SNAPSHOT_LIMITS.headerBytesMax)) return undefined
   const json = start.subarray(FACTS_AT, bytesAt)
   if (zlib.crc32(json) !== start.readUInt32LE(MAGIC.length)) return undefined
-  const facts = parseJson(json)
+  const facts = HEADER_KEYS.read(parseJson(json))
   return isMark(facts) ? { facts: facts as SnapshotFacts, bytesAt } : undefined
 }
 

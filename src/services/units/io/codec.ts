@@ -1,5 +1,7 @@
 /** Messages about units as JSON: they are few. Reading is total: what is no such message is undefined. */
+
 import { isUid } from '../../../core/model/address.js'
+import { jsonKeys } from '../../../wire/json-keys.js'
 import type { Mourned, Refusal, Term, WorkMessage } from '../allocation/machine-io.js'
 import type { Offer, StandBy } from '../allocation/offer.js'
 import { WORK_LIMITS } from '../limits.js'
@@ -8,8 +10,34 @@ const PLACEMENTS: readonly Offer['placement'][] = ['oldest', 'spread', 'home']
 
 type Plain = Readonly<Record<string, unknown>>
 
+export const TERM_KEYS = jsonKeys<Term>({ number: 'number', keeper: 'keeper' })
+const STAND_BY_KEYS = jsonKeys<StandBy>({ afterMs: 'afterMs', handsBack: 'handsBack' })
+const OFFER_KEYS = jsonKeys<Offer>({
+  group: 'group',
+  placement: 'placement',
+  shards: 'shards',
+  standBy: ['standBy', STAND_BY_KEYS],
+})
+const DOWNED_KEYS = jsonKeys<Mourned>({ uid: 'uid', nodeId: 'nodeId', host: 'host', forMs: 'forMs' })
+const REFUSAL_KEYS = jsonKeys<Refusal>({ uid: 'uid', forMs: 'forMs' })
+/** For writing. The readers below name the same keys as they validate them. */
+const MESSAGE_KEYS = jsonKeys<WorkMessage>({
+  type: 'type',
+  term: ['term', TERM_KEYS],
+  number: 'number',
+  order: 'order',
+  offers: ['offers', OFFER_KEYS],
+  holds: 'holds',
+  mourned: ['mourned', DOWNED_KEYS],
+  refusals: ['refusals', REFUSAL_KEYS],
+  report: 'report',
+  units: 'units',
+  gifts: 'gifts',
+  unlike: 'unlike',
+})
+
 export function encodeWork(message: WorkMessage): Uint8Array {
-  return Buffer.from(JSON.stringify(message))
+  return Buffer.from(JSON.stringify(MESSAGE_KEYS.write(message)))
 }
 
 export function decodeWork(bytes: Uint8Array): WorkMessage | undefined {

@@ -4,7 +4,7 @@
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Term } from '../allocation/machine-io.js'
-import { readTerm } from './codec.js'
+import { readTerm, TERM_KEYS } from './codec.js'
 
 const KEY = 'term'
 const RETRY_MS = 5000
@@ -69,7 +69,7 @@ export class TermStore {
 
   private async write(term: Term): Promise<boolean> {
     try {
-      await this.disk.write([{ key: KEY, value: Buffer.from(JSON.stringify(term)) }])
+      await this.disk.write([{ key: KEY, value: Buffer.from(JSON.stringify(TERM_KEYS.write(term))) }])
       return true
     } catch (err) {
       if (this.refused !== term)

@@ -1,5 +1,7 @@
 /** Which entities there are. Each shard tells of its own, in parts of bounded size, and none is made for it. */
+
 import { isSkeinError, SkeinError } from '../../../errors.js'
+import { jsonKeys } from '../../../wire/json-keys.js'
 import { hashOf } from '../allocation/placement.js'
 import { shardQuery } from '../delivery/protocol.js'
 import type { Unit } from '../delivery/unit-proxy.js'
@@ -28,10 +30,15 @@ interface Answer {
   readonly resting: readonly string[]
 }
 
+export const QUERY_KEYS = jsonKeys<Query>({ part: 'part', parts: 'parts' })
+export const ANSWER_KEYS = jsonKeys<Answer>({ count: 'count', running: 'running', resting: 'resting' })
+
 export function entityList(shards: readonly string[], unitOf: (name: string) => Unit): EntityList {
   const ask = async (shard: string, query: Query): Promise<Answer> => {
     try {
-      const answer = await unitOf(shard).request(shardQuery(JSON.stringify(query)), { idempotent: true })
+      const answer = await unitOf(shard).request(shardQuery(JSON.stringify(QUERY_KEYS.write(query))), {
+        idempotent: true,
+      })
       return readAnswer(shard, answer)
     } catch (error) {
       throw isSkeinError(error) && error.message.includes(UNNAMED) ? tooOld(shard, error) : error
@@ -57,13 +64,13 @@ export function entityList(shards: readonly string[], unitOf: (name: string) => 
 }
 
 export function answerQuery(query: Uint8Array, all: Iterable<EntityInfo>, count: number): Uint8Array {
-  const { part, parts } = JSON.parse(Buffer.from(query).toString()) as Query
+  const { part, parts } = QUERY_KEYS.read(JSON.parse(Buffer.from(query).toString())) as Query
   const running: string[] = []
   const resting: string[] = []
   if (part !== undefined && parts !== undefined)
     for (const { id, isRunning } of all)
       if (partOf(id, parts) === part) (isRunning ? running : resting).push(id)
-  return Buffer.from(JSON.stringify({ count, running, resting } satisfies Answer))
+  return Buffer.from(JSON.stringify(ANSWER_KEYS.write({ count, running, resting })))
 }
 
 /** The low bits of the hash are much the same in one shard: it was chosen by them. */
@@ -80,7 +87,7 @@ function tooOld(shard: string, cause: SkeinError): SkeinError {
 }
 
 function readAnswer(shard: string, bytes: Uint8Array): Answer {
-  const answer = JSON.parse(Buffer.from(bytes).toString()) as Partial<Answer> | null
+  const answer = ANSWER_KEYS.read(JSON.parse(Buffer.from(bytes).toString())) as Partial<Answer> | null
   const { count, running, resting } = answer ?? {}
   if (Number.isSafeInteger(count) && Array.isArray(running) && Array.isArray(resting)) return answer as Answer
   throw new SkeinError(

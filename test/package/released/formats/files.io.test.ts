@@ -1,0 +1,35 @@
+/** Files as 0.2.0 wrote them. Stored data depends on these bytes, so never edit a sample. */
+import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { fileLease } from '../../../../src/cluster/lease/file-lease.js'
+import { appendRecord, RECORD_KEYS } from '../../../../src/cluster/lease/lease-log.js'
+import { MembersFile } from '../../../../src/services/storage/members-file.js'
+
+const SAMPLES: Record<'membersFile' | 'leaseLogLine', string[]> = JSON.parse(
+  await readFile(new URL('0.2.0.json', import.meta.url), 'utf8'),
+)
+const folder = await mkdtemp(join(tmpdir(), 'skein-formats-'))
+afterAll(() => rm(folder, { recursive: true }))
+
+test.each(SAMPLES.membersFile)('members file %# is read, and written back unchanged', async (sample) => {
+  const file = (name: string) => new MembersFile(join(folder, name), 'shop', () => expect.unreachable())
+  await writeFile(join(folder, 'old'), sample)
+  const copy = file('new')
+  copy.write(await file('old').read())
+  await copy.settled()
+  expect(await readFile(join(folder, 'new'), 'utf8')).toBe(sample)
+})
+
+test('a lease log is written back unchanged, and its tokens and notes continue', async () => {
+  const path = join(folder, 'lease')
+  const file = await open(path, 'a')
+  for (const line of SAMPLES.leaseLogLine)
+    await appendRecord(file, RECORD_KEYS.read(JSON.parse(line.slice(0, line.lastIndexOf(' ')))) as never)
+  await file.close()
+  expect(await readFile(path, 'utf8')).toBe(SAMPLES.leaseLogLine.join(''))
+  const lease = fileLease(path)
+  expect(await lease.acquire('b', () => {})).toEqual({ granted: true, token: 5 })
+  expect(await lease.note?.(5, [])).toEqual(['68b352a2f46bba18'])
+})

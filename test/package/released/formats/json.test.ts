@@ -1,0 +1,129 @@
+/**
+ * JSON messages and records as 0.2.0 wrote them. Peers and stored data depend on these bytes, so never edit a
+ * sample. Most were recorded from a running cluster; rare variants come from that release's encoders.
+ */
+import { readFileSync } from 'node:fs'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { contactJson, readContact } from '../../../../src/bootstrap/contact.js'
+import { VIEW_KEYS } from '../../../../src/cluster/messaging/client-views.js'
+import { decodeFrame, encodeFrame } from '../../../../src/frameworks/nestjs/protocol.js'
+import { decodePacket, encodePacket } from '../../../../src/frameworks/socket-io/packet-codec.js'
+import { pack, unpack } from '../../../../src/messaging/broadcast/protocol.js'
+import { decodeIssues, encodeIssues } from '../../../../src/messaging/codecs/invalid-message.js'
+import { decodeHeaders, encodeHeaders } from '../../../../src/messaging/headers.js'
+import { decodeMessage, encodeMessage } from '../../../../src/services/directory/codec.js'
+import { readImpostor, readNote } from '../../../../src/services/directory/known-node.js'
+import { proofOf } from '../../../../src/services/directory/node-key.js'
+import { RecordStore } from '../../../../src/services/directory/record-store.js'
+import { encode, readNotice, readReport } from '../../../../src/services/locks/words.js'
+import { decodeRecord, encodeRecord } from '../../../../src/services/sessions/store.js'
+import {
+  decodeReply,
+  decodeRequest,
+  encodeReply,
+  encodeRequest,
+} from '../../../../src/services/snapshots/copy-keeper.js'
+import { formerNames } from '../../../../src/services/snapshots/former-names.js'
+import { holdingsIn } from '../../../../src/services/snapshots/holders.js'
+import { STORED_RECORD_KEYS } from '../../../../src/services/snapshots/object-shelf.js'
+import { readHeader, readSnapshot, snapshotHeader } from '../../../../src/services/snapshots/snapshot-file.js'
+import type { Change, StoragePart } from '../../../../src/services/storage/storage.js'
+import { fenceIn, ownerOf } from '../../../../src/services/units/delivery/locate.js'
+import { decodeWork, encodeWork, readTerm, TERM_KEYS } from '../../../../src/services/units/io/codec.js'
+import { ANSWER_KEYS, QUERY_KEYS } from '../../../../src/services/units/sharding/entity-list.js'
+import type { JsonKeys } from '../../../../src/wire/json-keys.js'
+
+const SAMPLES: Record<string, string[]> = JSON.parse(
+  readFileSync(new URL('0.2.0.json', import.meta.url), 'utf8'),
+)
+
+type RoundTrip = (sample: Buffer) => string | Uint8Array | Promise<Uint8Array>
+
+const through =
+  (keys: JsonKeys<never>): RoundTrip =>
+  (sample) =>
+    JSON.stringify(keys.write(keys.read(JSON.parse(`${sample}`)) as never))
+
+/** Storage that contains one value, and collects what is written. */
+function storageWith(value: Buffer | undefined) {
+  const written: Uint8Array[] = []
+  const part = {
+    get: async () => value,
+    entries: () => [['key', value]],
+    write: async (changes: Change[]) => void written.push(...changes.map((change) => change.value!)),
+  }
+  return { part: part as unknown as StoragePart, written }
+}
+
+const ROUND_TRIPS: Record<string, RoundTrip> = {
+  unitMessage: (sample) => encodeWork(decodeWork(sample)!),
+  term: (sample) => JSON.stringify(TERM_KEYS.write(readTerm(JSON.parse(`${sample}`))!)),
+  entityQuery: through(QUERY_KEYS),
+  entityReply: through(ANSWER_KEYS),
+  lockReport: (sample) => encode(readReport(sample)),
+  lockNotice: (sample) => encode(readNotice(sample)),
+  snapshotRequest: (sample) => encodeRequest(decodeRequest(sample) as never),
+  snapshotReply: (sample) => encodeReply(decodeReply(sample)),
+  objectRecord: through(STORED_RECORD_KEYS),
+  session: (sample) => encodeRecord(decodeRecord(sample)!),
+  directoryMessage: (sample) => encodeMessage(decodeMessage(sample)!),
+  headers: (sample) => encodeHeaders(decodeHeaders(sample))!,
+  validationIssues: (sample) => encodeIssues(decodeIssues(`${sample}`)),
+  clientView: through(VIEW_KEYS),
+  contact: (sample) => JSON.stringify(contactJson(readContact(`${sample}`)!)),
+  socketIoPacketHex: (sample) => encodePacket(decodePacket(sample) as unknown[]),
+  nestFrame: (sample) => encodeFrame(decodeFrame(sample)),
+  requestAllHead(sample) {
+    const length = Buffer.alloc(4)
+    length.writeUInt32LE(sample.length)
+    return pack(unpack(Buffer.concat([length, sample])).head).subarray(4)
+  },
+  async snapshotFileHex(sample) {
+    const { facts } = readHeader(sample)!
+    const bytes = (await readSnapshot(sample))!
+    return Buffer.concat([await snapshotHeader(facts.unit, facts, bytes), bytes])
+  },
+  async formerNames(sample) {
+    const [name] = await formerNames(storageWith(sample).part, 'renamed', new Set())
+    const { part, written } = storageWith(undefined)
+    await formerNames(part, name!, new Set())
+    return written[0]!
+  },
+  async directoryRecord(sample) {
+    const now = vi.spyOn(Date, 'now').mockReturnValue(JSON.parse(`${sample}`)[0])
+    onTestFinished(() => now.mockRestore())
+    const { part, written } = storageWith(sample)
+    const store = new RecordStore(part, undefined as never, console)
+    store.note('key', (await store.load())[0])
+    await store.close()
+    return written[0]!
+  },
+}
+
+describe.each(Object.entries(ROUND_TRIPS))('%s', (format, roundTrip) => {
+  const encoding = format.endsWith('Hex') ? 'hex' : 'utf8'
+  test.each(SAMPLES[format]!)('sample %# is read, and written back unchanged', async (sample) => {
+    const written = await roundTrip(Buffer.from(sample, encoding))
+    expect(Buffer.from(written).toString(encoding)).toBe(sample)
+  })
+})
+
+test('the services understand their directory records', () => {
+  const records = SAMPLES['directoryRecord']!.map((sample) => {
+    const [key, version, author, value] = JSON.parse(sample)[1]
+    return { key, version, author, value }
+  })
+  const list = (prefix: string) => records.filter(({ key }) => key.startsWith(prefix))
+  const owner = { nodeId: 'c', uid: '68b352a3cf645067' }
+  expect(ownerOf(list('unit/')[0])).toEqual(owner)
+  expect(fenceIn(list('unit/')[0])).toBe(117882260428799)
+  expect(holdingsIn({ list } as never).get('orders')).toMatchObject({ owner, at: ['a', 'b', 'c'] })
+  expect(readNote(list('node/')[0]!.value)).toEqual(list('node/')[0]!.value)
+  expect(readImpostor(list('impostor/')[0]!.value)?.upNumberMax).toBe(5)
+})
+
+test('a joining node signs the same bytes', () => {
+  const self = { nodeId: 'a', uid: '68b352a2f46bba18', address: { host: '127.0.0.1', port: 7355 } }
+  const { signature } = proofOf(Buffer.from('0123456789abcdef'), 'shop', self)
+  expect([Buffer.from(signature).toString('hex')]).toEqual(SAMPLES['joinSignatureHex'])
+})
