@@ -20,8 +20,8 @@ it('an order covers a node that runs, or has outlived its removal, and none that
 it('a lost disk does not cover the cluster that a member of that founder founds later', () => {
   const excuses = new Excuses({ strategy: 'keepMajority' })
   const [first, blank, later] = [founder('first'), founder('blank'), founder('later')]
-  excuses.noteFounder(blank.node, 'dataDirLost')
+  excuses.noteFounder(blank.node, 'secondCluster')
   excuses.notePast(later.node, [first.node, blank.node])
-  expect([excuses.of(first, blank), excuses.of(blank, first)]).toEqual(['dataDirLost', 'dataDirLost'])
+  expect([excuses.of(first, blank), excuses.of(blank, first)]).toEqual(['secondCluster', 'secondCluster'])
   expect([excuses.of(later, blank), excuses.of(blank, later)]).toEqual([undefined, undefined])
 })

@@ -32,8 +32,6 @@ export class Injector {
     { readonly struck: readonly SimNode[]; readonly sinceMs: number }
   >()
   private isOver = false
-  /** When a fault last began or ended. */
-  struckMs = 0
 
   constructor(
     private readonly sim: Simulation,
@@ -96,7 +94,6 @@ export class Injector {
     if (fault.kind === 'reset') this.reset(fault)
     if (isOfWays || struck.length > 0) this.active.set(fault, { struck, sinceMs: this.sim.nowMs })
     if (isOfWays) this.renewWays()
-    this.struckMs = this.sim.nowMs
     this.changed()
     if (fault.forMs > 0) this.sim.clock.schedule(fault.forMs, () => this.end(fault))
   }
@@ -161,7 +158,6 @@ export class Injector {
     this.active.delete(fault)
     for (const node of struck) this.release(fault, node)
     if (fault.kind in WAY_FAULTS) this.renewWays()
-    this.struckMs = this.sim.nowMs
     this.changed()
   }
 

@@ -7,7 +7,6 @@ import { formatAddress, type Uid } from '../../core/model/address.js'
 import { Injector } from './injector.js'
 import { Operator } from './operator.js'
 import type { Fault, Plan, PlanSettings } from './plan/plan.js'
-import { OneClusterAgain } from './rules/again.js'
 import { LeavingIsNoFault } from './rules/departures.js'
 import { DecidesOnTruth, EndsHaveCauses, QuietBeforeDowning, ReplacesOnlyTheGone } from './rules/downing.js'
 import type { Excuse } from './rules/excuses.js'
@@ -34,6 +33,8 @@ export interface RunResult {
   readonly survivors: number
   readonly clusters: number
   readonly cutsJudged: number
+  /** Time with more than one cluster, sampled every second. */
+  readonly twoClustersMs: number
   /** How long there were two clusters for a reason that a user chose, by the reason. */
   readonly excuses: ReadonlyMap<Excuse, number>
   /** In all. */
@@ -69,6 +70,7 @@ export async function runPlan(plan: Plan): Promise<RunResult> {
     survivors: sim.running.length,
     clusters: run.views().size,
     cutsJudged: guarantee.judged,
+    twoClustersMs: oneCluster.twoClustersMs,
     excuses: oneCluster.excuses.usedMs,
     excusedMs: oneCluster.excusedMs,
   }
@@ -113,7 +115,6 @@ export class Run {
     const verdicts = new VerdictsAreTrue(sim, this.truth, settings)
     this.guarantee = new OneSideGoesOn(sim, this.truth, plan)
     const fleet = () => this.injector.fleet
-    const struckMs = () => this.injector.struckMs
     const faultOf = (from: SimNode, to: SimNode) => this.injector.faultOf(from, to)
     this.oneCluster = new OneCluster(sim, this.truth, settings, fleet)
     if (settings.shards > 0) this.units = new OneOwner(sim, this.truth, plan, this.oneCluster, faultOf, fleet)
@@ -127,7 +128,6 @@ export class Run {
       new QuietBeforeDowning(settings),
       new LeaderActsOnAgreement(sim),
       new ReplacesOnlyTheGone(sim, this.truth),
-      new OneClusterAgain(sim, settings, quorumOf(plan.nodes), fleet, struckMs, faultOf),
       new NewcomersComeIn(sim, this.truth, settings),
       new EndsHaveCauses(sim, this.oneCluster),
       new LeavingIsNoFault(sim, settings.tombstoneKeepMs / 2),

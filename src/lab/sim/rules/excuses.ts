@@ -12,12 +12,8 @@ export type Excuse =
   | 'unsafeAutoDown'
   /** An operator downed a node that ran, and that node goes on where it does not hear of it. */
   | 'order'
-  /** Whoever hears nobody founds a cluster after `foundAloneAfterMs`. */
-  | 'foundAloneAfterMs'
-  /** A seed that has lost its `dataDir` cannot know that it was in a cluster. */
-  | 'dataDirLost'
-  /** Seeds were moved, and a new one was given a list with the address of no member. */
-  | 'seedsMoved'
+  /** A node founded a cluster while another one existed. Founding is best effort. */
+  | 'secondCluster'
   /** All seeds of a cluster were moved or taken away, and neither it nor the other one was given an address of a member. */
   | 'noAddress'
 

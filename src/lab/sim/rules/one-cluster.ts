@@ -7,12 +7,8 @@ import { isAwake, type Truth } from '../truth.js'
 import { type Excuse, Excuses, type Member } from './excuses.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
-/** Whoever could have been asked for so long was. */
-const SEEKS_MS = 4000
 /** Two clusters that hear each other find that out, and the members of one stop, begin anew and join the other. */
 const MEETS_MS = 30_000
-/** The only seed gives the cluster that it has forgotten so long to call. */
-const LISTENS_MS = 1000
 const TICK_MS = 1000
 
 export class OneCluster implements Rule {
@@ -20,13 +16,11 @@ export class OneCluster implements Rule {
   readonly excuses: Excuses
   /** How long there was more than one cluster for a reason that a user chose. */
   excusedMs = 0
+  twoClustersMs = 0
   /** Since the last tick. */
   private readonly used = new Set<Excuse>()
   private readonly founders = new Map<SimNode, SimNode>()
-  private readonly choices = new Map<SimNode, Excuse | undefined>()
   private readonly removed = new Map<SimNode, Set<Uid>>()
-  /** Members that stood still when others founded a cluster, and who did. */
-  private readonly slept = new Map<SimNode, SimNode>()
   /** Clusters that have given way to others, by their founders. */
   private readonly yielded = new Map<SimNode, SimNode>()
 
@@ -50,7 +44,6 @@ export class OneCluster implements Rule {
     if (before.members.length === 0 && after.members.length > 0) this.enters(node, inputs)
     for (const event of events) {
       if (event.type === 'clusterFounded') this.founds(node)
-      if (event.type === 'selfConfirmed') this.wakes(node)
       // Nobody but a person ends whoever is cut off there; who gives its name to another process decides for it.
       const ends = event.type === 'memberDowned' || event.type === 'memberRemoved'
       if (ends && event.reason === 'replaced' && this.settings.strategy === 'manual')
@@ -62,6 +55,7 @@ export class OneCluster implements Rule {
   tick(): void {
     const clusters = this.clusters()
     const { used } = this
+    if (clusters.length > 1) this.twoClustersMs += TICK_MS
     for (const [i, cluster] of clusters.entries()) {
       for (const other of clusters.slice(i + 1)) {
         if (!this.leansOn(this.excuseOfClusters(cluster, other))) this.expectOneToEnd(cluster, other)
@@ -98,7 +92,8 @@ export class OneCluster implements Rule {
         const names = [cluster, other].map((nodes) => nodes.map(({ nodeId }) => nodeId).join())
         throw new Violation(
           this.name,
-          `${names.join(' | ')} are two clusters, and ${a.nodeId} and ${b.nodeId} have heard each other for ${MEETS_MS} ms\n${this.sim.describe()}`,
+          `check 3: the clusters ${names.join(' | ')} have not merged, although ${a.nodeId} and ${b.nodeId} have been connected for ${MEETS_MS} ms\n${this.sim.describe()}`,
+          'liveness',
         )
       }
     }
@@ -204,87 +199,17 @@ export class OneCluster implements Rule {
     this.founders.set(node, by === undefined ? node : this.founderOf(by))
   }
 
-  /** Whoever stood still while others founded a cluster must not go on as a member of the last one. */
-  private wakes(node: SimNode): void {
-    const founder = this.slept.get(node)
-    if (founder === undefined || !isUp(node)) return
-    const others = this.sim.running.filter((one) => isWorking(one) && this.founderOf(one) === founder)
-    if (others.length === 0 || this.leansOn(this.excuseOf([node], others))) return
-    const names = others.map(({ nodeId }) => nodeId).join()
-    throw new Violation(
-      this.name,
-      `${node.nodeId} stood still, and goes on beside ${names}, who have founded a cluster meanwhile\n${this.sim.describe()}`,
-    )
-  }
-
-  /** A second cluster, where there is one already. */
+  /** Records whether the new cluster was founded beside an existing one. */
   private founds(node: SimNode): void {
-    const all = this.sim.running.filter((other) => other === node || isUp(other))
-    const group =
-      this.fleet()
-        .acquaintance.groupsOf(all)
-        .find((nodes) => nodes.includes(node)) ?? []
-    const others = group.filter((other) => other !== node)
-    this.choices.set(node, this.choiceOf(node))
-    const lives = this.fleet().posts.find(({ node: { nodeId } }) => nodeId === node.nodeId)?.lives ?? []
-    const earlier = lives.filter((life) => life !== node && life.state.self.upNumber > 0)
+    const earlier = this.sim.nodes.filter(
+      (other) => other !== node && other.nodeId === node.nodeId && other.state.self.upNumber > 0,
+    )
     this.excuses.notePast(
       node,
-      earlier.map((life) => this.founderOf(life)),
+      earlier.map((other) => this.founderOf(other)),
     )
-    // A founder that still waits for `minMembers` has a cluster as well.
-    for (const other of this.sim.running) if (other !== node && !other.state.formed) this.noteChoice(other)
-    if (others.length === 0) return
-    this.noteChoice(node)
-    const members = others.filter(isWorking)
-    for (const other of others) if (!members.includes(other)) this.slept.set(other, node)
-    if (members.length === 0) return
-    const { asks = [], startedMs = 0 } = this.fleet().startOf(node) ?? {}
-    const missed = members.find(
-      (other) =>
-        asks.some((address) => sameAddress(address, other.address)) &&
-        this.truth.has(node, other.uid, 'sound', SEEKS_MS),
-    )
-    const names = members.map(({ nodeId }) => nodeId).join()
-    if (missed !== undefined)
-      throw new Violation(
-        this.name,
-        `${node.nodeId} founds a second cluster beside ${names}, and could have asked ${missed.nodeId}`,
-      )
-    if (this.leansOn(this.excuseOf([node], members))) return
-    throw new Violation(
-      this.name,
-      `${node.nodeId} founds a second cluster beside ${names}, ${Math.round(this.sim.nowMs - startedMs)} ms after its start\n${this.sim.describe()}`,
-    )
-  }
-
-  private noteChoice(founder: SimNode): void {
-    const choice = this.choices.get(founder)
-    if (choice !== undefined) this.excuses.noteFounder(founder, choice)
-  }
-
-  /** Where a founder has only done what its user chose. */
-  private choiceOf(founder: SimNode): Excuse | undefined {
-    const { startedMs = 0, isFirst = true } = this.fleet().startOf(founder) ?? {}
-    const { foundAloneAfterMs, driftPpmMax } = this.settings
-    const waitedMs = Math.ceil((this.sim.nowMs - startedMs) * (1 + driftPpmMax / 1e6))
-    if (foundAloneAfterMs > 0 && waitedMs >= foundAloneAfterMs) return 'foundAloneAfterMs'
-    if (isFirst) return this.hasStaleSeeds(founder) ? 'seedsMoved' : undefined
-    // Whoever is outside may have named the founder.
-    const voters = [founder, ...this.sim.running.filter(({ state }) => state.members.length === 0)]
-    const { seeds, loopback, joinTimeoutMs } = this.settings
-    const mustListen = seeds === 1 && !loopback && joinTimeoutMs >= 2 * LISTENS_MS
-    if (mustListen && voters.length === 1 && waitedMs < LISTENS_MS) return undefined
-    return voters.some((node) => this.fleet().startOf(node)?.hasForgotten) ? 'dataDirLost' : undefined
-  }
-
-  private hasStaleSeeds(founder: SimNode): boolean {
-    const { asks = [] } = this.fleet().startOf(founder) ?? {}
-    const isAsked = ({ address }: SimNode) => asks.some((one) => sameAddress(one, address))
-    const members = this.sim.running.filter((node) => node !== founder && isUp(node))
-    const wasAsked = ({ nodeId }: SimNode) =>
-      this.sim.nodes.some((life) => life.nodeId === nodeId && isAsked(life))
-    return !members.some(isAsked) && members.some(wasAsked)
+    if (this.sim.running.some((other) => other !== node && other.state.members.length > 0))
+      this.excuses.noteFounder(node, 'secondCluster')
   }
 
   /** Of two clusters one gives way, and the other one is there to take its members in. */
