@@ -1,10 +1,10 @@
-/** The option by which an adapter is given its node. */
+/** Validates the `cluster` option of the adapters. */
 
 import type { Cluster } from '../node/skein-node.js'
 import type { Check } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 
-/** A node, or what `joinCluster` returns: CommonJS cannot await that where modules are declared. */
+/** A node, or the promise from `joinCluster`, which CommonJS modules cannot await at the top level. */
 export type ClusterSource = Cluster | PromiseLike<Cluster>
 
 export function isCluster(value: unknown): value is Cluster {
@@ -18,6 +18,6 @@ export function isClusterSource(value: unknown): value is ClusterSource {
 
 export const clusterSource: Check<ClusterSource> = (value, path) => {
   if (isClusterSource(value)) return value
-  // The value is left out: options of `joinCluster` in this place would show their secret.
+  // Show only the type: join options passed here by mistake could contain the secret.
   throw new InvalidOptionError(path, typeof value, 'what joinCluster returns, or resolves with')
 }

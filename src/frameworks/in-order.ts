@@ -1,13 +1,14 @@
 /**
- * Messages that keep their order whatever their size, as frameworks expect of a broker. A large message travels on a lane of its own,
- * and may be overtaken. So a mark takes its place among the small ones, and the receiver holds back what comes behind the mark.
+ * Ordered delivery for messages of any size, which frameworks expect from a broker. A large message uses its
+ * own lane and can be overtaken. The sender therefore puts a marker on the ordinary lane, and the receiver
+ * holds back later messages until the marker's body has arrived.
  */
 import type { Uid } from '../core/model/address.js'
 import type { Sender } from '../messaging/messaging.js'
 import type { Cluster } from '../node/skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
 
-/** Marks and bodies begin with one of these, and the number that they share. */
+/** A marker or body starts with its kind, followed by the 32-bit number that pairs the two. */
 const MARK = 0
 const BODY = 1
 const HEAD_BYTES = 5
@@ -15,13 +16,13 @@ const HEAD_BYTES = 5
 let lastNumber = 0
 
 export interface Receiver {
-  /** The bytes are lent. */
+  /** Receives a message as borrowed bytes. */
   deliver(bytes: Uint8Array, from: Sender): void
-  /** What `deliver` has thrown. */
+  /** Receives the errors that `deliver` throws. */
   onError(error: unknown): void
 }
 
-/** Returns and throws as `cluster.send`. `bytes` are not empty. */
+/** Returns and throws like `cluster.send`. `bytes` must not be empty. */
 export function sendInOrder(cluster: Cluster, to: Uid, topic: string, bytes: Uint8Array): boolean {
   if (bytes.length <= LIMITS.largeMessageBytes) return cluster.send(to, topic, bytes)
   lastNumber = (lastNumber + 1) >>> 0
@@ -31,15 +32,17 @@ export function sendInOrder(cluster: Cluster, to: Uid, topic: string, bytes: Uin
   try {
     return cluster.send(to, large, Buffer.concat([head, bytes]))
   } catch (error) {
-    // An empty body says that nothing is to be waited for.
+    // An empty body tells the receiver to stop waiting for this marker.
     cluster.send(to, large, head)
     throw error
   }
 }
 
-/** Throws as `cluster.handle`. Returns what ends it. */
+/**
+ * Registers the handlers of a topic and returns a function that removes them. Throws like `cluster.handle`.
+ */
 export function receiveInOrder(cluster: Cluster, topic: string, receiver: Receiver): () => void {
-  /** Only of senders of whom something waits. */
+  /** A sender has an entry only while messages from it are held back. */
   const lines = new Map<Uid, WaitingLine>()
   const deliver = (bytes: Uint8Array, from: Sender) => {
     try {
@@ -83,9 +86,9 @@ function headOf(kind: number, number: number): Buffer {
   return head
 }
 
-/** What one sender has sent, from the first mark or body on that lacks its other half. */
+/** Holds one sender's messages while a marker waits for its body, or a body for its marker. */
 class WaitingLine {
-  /** Messages, and the numbers of marks; those before `#next` are done. */
+  /** Messages and marker numbers in send order. Entries before `#next` have been delivered. */
   #places: (Uint8Array | number)[] = []
   #next = 0
   readonly #bodies = new Map<number, Uint8Array>()
@@ -116,7 +119,9 @@ class WaitingLine {
     this.#advance()
   }
 
-  /** Gives up the order and no message: of a half that is lost a dead letter has told. */
+  /**
+   * Delivers everything held, even out of order. The sender reports a lost marker or body as a dead letter.
+   */
   release(): void {
     const rest = this.#places.splice(0).slice(this.#next)
     const messages = rest.map((place) => (typeof place === 'number' ? this.#takeBody(place) : place))

@@ -1,36 +1,42 @@
-/** Every bound of the adapters for frameworks. */
+/** Limits and defaults of the framework adapters. */
 export const FRAMEWORK_LIMITS = {
-  /** These two are those of messaging. An import would split them off into one more file that `import 'skein'` has to load. */
+  /**
+   * Copies of two `MESSAGING_LIMITS`. Importing them would add a bundle chunk that `import 'skein'` must
+   * load.
+   */
   largeMessageBytes: 64 * 1024,
   timeoutMsMax: 2_147_483_647,
 
-  /** Names of a Socket.IO key, a NestJS service and a moleculer namespace: with their prefix they fit the key of a router. */
+  /**
+   * Length of a Socket.IO key, NestJS service or moleculer namespace. With its prefix it must fit a registry
+   * key.
+   */
   nameBytesMax: 56,
-  /** A large message and its place in the order wait so long for each other, and so much of one sender waits behind them. */
+  /** How long a receiver waits to restore message order, and how much it buffers per sender meanwhile. */
   reorderMs: 10_000,
   reorderBytesMax: 128 * 1024 * 1024,
   reorderMessagesMax: 262_144,
 
-  /** Default of `requestTimeoutMs` of the Socket.IO adapter: that of the adapters that Socket.IO brings. */
+  /** Default `requestTimeoutMs` of the Socket.IO adapter, the same as in Socket.IO's own adapters. */
   gatherTimeoutMs: 5000,
-  /** Errors that nobody listens to are warnings, at most one in this time. */
+  /** Minimum interval between warnings about errors that have no listener. */
   warningMs: 1000,
 
   /** Defaults of `waitMs` of a NestJS client and `gracePeriodMs` of a server. */
   instanceWaitMs: 10_000,
   gracePeriodMs: 10_000,
-  /** Calls that wait in one client for an instance; and events, for that or for their turn. */
+  /** Capacity of each of a NestJS client's queues, for calls and for events. */
   waitingMax: 262_144,
-  /** Events of one client that no instance has confirmed yet, and their bytes; more wait for their turn. */
+  /** Unconfirmed events per NestJS client, and their bytes. Further events are queued. */
   eventsInFlightMax: 4096,
   eventsInFlightBytesMax: 4 * 1024 * 1024,
-  /** Signals of calls that have ended, kept for the next ones. */
+  /** Size of the pool of unused abort controllers. */
   spareSignalsMax: 1024,
-  /** Values of one stream that its client has no room for yet. */
+  /** Bytes of one response stream that a server buffers for a slow client. */
   unsentValuesBytesMax: 64 * 1024 * 1024,
-  /** The end of a stream waits so long for each value that it has overtaken. */
+  /** How long a client waits for each value that the end of its stream has overtaken. */
   lateValueMs: 30_000,
 
-  /** A moleculer nodeID: its length travels in one byte. */
+  /** Length of a moleculer nodeID, which is encoded in one byte. */
   nodeIdBytesMax: 255,
 } as const

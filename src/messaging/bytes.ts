@@ -1,49 +1,55 @@
-/** What users hand in as bytes, now or later. */
+/** Type checks and conversions for message payloads. */
 import { SkeinError } from '../errors.js'
 
-/** A Uint8Array or a Buffer, of this realm or another: `instanceof` knows only this one's. */
+/** True for a Uint8Array or Buffer, including one from another realm, which `instanceof` would miss. */
 export function isBytes(value: unknown): value is Uint8Array {
   if (value instanceof Uint8Array) return true
   return ArrayBuffer.isView(value) && (value as Uint8Array).BYTES_PER_ELEMENT === 1
 }
 
-/** A promise, whoever made it, in place of bytes. */
+/** True for any promise-like value. Bytes, the common handler result, are ruled out first for speed. */
 export function isThenable<T>(value: T): value is Extract<T, PromiseLike<unknown>> {
   if (value instanceof Uint8Array) return false
   return typeof (value as PromiseLike<unknown> | null | undefined)?.then === 'function'
 }
 
-/** `where`: who gave it, and what became of it. */
+/** Builds the error for a value that is not bytes. `where` names the value in the message. */
 export function notBytes(value: unknown, where: string, expected = 'a Uint8Array'): SkeinError {
   const given = value === null ? 'null' : typeof value
   return new SkeinError('ERR_SKEIN_INVALID_OPTION', `${where} is ${given}, expected ${expected}`)
 }
 
-/** What is sent: bytes, or a text, which travels as UTF-8. */
+/** The content of a message: bytes, or a string, which is sent as UTF-8. */
 export type Payload = Uint8Array | string
 
 export const PAYLOAD = 'a Uint8Array or a string'
 
-/** Of what is not bytes already. Throws for what is no text either. */
+/** Encodes a string as UTF-8. Throws `ERR_SKEIN_INVALID_OPTION` for any other type. */
 export function bytesOfText(value: unknown, where: string): Uint8Array {
   if (typeof value !== 'string') throw notBytes(value, where, PAYLOAD)
   return Buffer.from(value)
 }
 
-/** What is to be sent to a topic, as bytes. Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** Converts a payload to bytes. Throws `ERR_SKEIN_INVALID_OPTION` if it is neither bytes nor a string. */
 export function bytesFor(topic: string, payload: unknown): Uint8Array {
   return isBytes(payload) ? payload : bytesOfText(payload, `what was to be sent to ${JSON.stringify(topic)}`)
 }
 
-/** A byte order mark is part of a text: it was sent. */
+/** Preserves a leading byte order mark, so that a string arrives exactly as it was sent. */
 const DECODER = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** Bytes as UTF-8: `text(await cluster.request(to, 'greet', 'goose'))`. The text stays when lent bytes are gone. */
+/**
+ * Decodes UTF-8 bytes: `text(await cluster.request(to, 'greet', 'goose'))`. The string remains valid after
+ * borrowed bytes have been reused.
+ */
 export function text(bytes: Uint8Array): string {
   return DECODER.decode(bytes)
 }
 
-/** Bytes as JSON, taken for a `T` unseen; `message()` with a schema checks it. Throws a `SyntaxError`, as `JSON.parse` does. */
+/**
+ * Parses bytes as JSON, without validation; use `message()` with a schema to validate. Throws a
+ * `SyntaxError`, like `JSON.parse`.
+ */
 export function json<T = unknown>(bytes: Uint8Array): T {
   return JSON.parse(text(bytes).replace(/^\uFEFF/, '')) as T
 }

@@ -1,4 +1,4 @@
-/** The names of the options of one message, request or stream. Whoever gives no options does not come here. */
+/** Validates the options of a single message, request or stream. Calls without options skip these checks. */
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { type Spelling, spellingOf } from '../options/spelling.js'
 import { about } from './failures.js'
@@ -7,7 +7,7 @@ import type { RequestOptions, SendOptions, StreamOptions } from './messaging.js'
 export const SEND_NAMES = { lane: true, headers: true } as const
 export const REQUEST_NAMES = { ...SEND_NAMES, timeoutMs: true, signal: true } as const
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`; then nothing was sent. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` before anything is sent. */
 export type CallCheck = (
   options: SendOptions | StreamOptions,
   topic: string | { readonly topic: string },

@@ -1,4 +1,4 @@
-/** Values and ranges of the messaging options. */
+/** Validates the `messaging` options and applies their defaults. */
 import { flag, integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { namesOf, type Reader } from '../options/reader.js'
@@ -29,7 +29,6 @@ const HOUR_MS = 3_600_000
 
 export const timeoutCheck = integer(1, LIMITS.timeoutMsMax)
 
-/** The group `messaging` of a node's options. */
 export function readMessaging(parent: Reader): ResolvedMessagingOptions {
   const reader = parent.nested('messaging', KNOWN)
   const bytes = (min: number, max: number) => integer(min, max)

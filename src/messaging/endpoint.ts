@@ -1,6 +1,6 @@
 /**
- * This node's end of all messaging: the pool of lanes, the topics, counters and options that its peers share, and whatever is asked of them
- * all together.
+ * The local end of all messaging. It owns the state that peers share (data plane, topics, counters, options)
+ * and implements the operations that span all peers, such as draining before a leave.
  */
 import { SkeinError } from '../errors.js'
 import type { EventLoop } from '../time/clock.js'
@@ -29,12 +29,12 @@ import { ExpiredRequests } from './requests/expired-requests.js'
 import { Slab } from './requests/slab.js'
 import { ViewMaker } from './view-maker.js'
 
-/** What the messaging layer tells of itself. */
+/** Events that the messaging layer emits. */
 export type MessagingEvent =
   | DeadLetter
-  /** A handler threw. Whoever waits for an answer was told. */
+  /** A handler threw. If the message was a request, the caller has been sent the error. */
   | { readonly type: 'handlerFailed'; readonly topic: string; readonly from: Sender; readonly error: unknown }
-  /** A data lane was closed because of what came in on it; it is opened again when it is needed. */
+  /** A data lane was closed because it received invalid data. It reopens on demand. */
   | {
       readonly type: 'laneRejected'
       readonly peer: Sender
@@ -42,11 +42,14 @@ export type MessagingEvent =
       readonly reason: LaneFault
     }
 
-/** Odd, and near 2^16 times the golden ratio: origins come close to an earlier one as late as can be. */
+/**
+ * An odd number near 2^16 divided by the golden ratio, which spreads successive origins as evenly as
+ * possible.
+ */
 const REQUEST_ORIGIN_STEP = 40_503
 
 export interface EndpointPorts extends DataPlanePorts {
-  /** Undefined where time is simulated. */
+  /** Undefined under simulated time. */
   readonly loop?: EventLoop | undefined
 }
 
@@ -74,9 +77,9 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     lanesRelayed: 0,
     lanesCarried: 0,
   }
-  /** This node, from when it listens: nothing is sent before. */
+  /** The identity of this node. It is set once the transport listens, before anything is sent. */
   self: PeerHello | undefined
-  /** It leaves, and begins nothing more for others. */
+  /** True while this node leaves the cluster and refuses new requests and streams. */
   isParting = false
   readonly backlog: Backlog
   private readonly expired: ExpiredRequests
@@ -100,7 +103,7 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     })
   }
 
-  /** Its bytes. Throws for what no peer could be sent. */
+  /** Validates a topic and payload independently of any peer, and returns the payload as bytes. */
   checkMessage(topic: string, payload: Payload): Uint8Array {
     checkTopic(topic)
     const bytes = bytesFor(topic, payload)
@@ -117,21 +120,21 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     )
   }
 
-  /** Milliseconds of a request's `timeoutMs`, checked. */
+  /** Validates a request's `timeoutMs`, or returns the default. */
   timeoutOf(timeoutMs: number | undefined): number {
     return timeoutMs === undefined ? this.options.requestTimeoutMs : timeoutCheck(timeoutMs, 'timeoutMs')
   }
 
   /**
-   * Number of a new stream: not used again for 2^32 streams, whoever they go to, since an association that begins anew
-   * may yet hear of those of its predecessor.
+   * Allocates a stream id. Ids are unique across all peers until they wrap at 2^32, because a new association
+   * can still receive frames for the streams of its predecessor.
    */
   takeStreamId(): number {
     this.lastStreamId = this.lastStreamId === 0xffff_ffff ? 1 : this.lastStreamId + 1
     return this.lastStreamId
   }
 
-  /** For the requests to one association, far from those of the one before; see `RequestTable`. */
+  /** Allocates the first generation number for the `RequestTable` of a new association. */
   takeRequestOrigin(): number {
     this.lastRequestOrigin = (this.lastRequestOrigin + REQUEST_ORIGIN_STEP) >>> 0
     return this.lastRequestOrigin
@@ -142,12 +145,15 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     this.emit(letter)
   }
 
-  /** A message that came, and that nobody here gets. */
+  /** Reports an incoming message that no handler will receive as a dead letter. */
   notTaken(reason: 'noHandler' | 'refused', peer: Sender, topic: string, bytes: number): void {
     this.deadLetter({ type: 'deadLetter', reason, peer, topic, bytes, count: 1, maybeDelivered: false })
   }
 
-  /** By a time that is looked up now and then: what has arrived together may take long to handle. */
+  /**
+   * Checks a deadline against a clock reading that is refreshed every `requestsPerClockRead` requests. A
+   * single reading per socket read would go stale under slow handlers, and one per request is too expensive.
+   */
   isPast(deadlineMs: number): boolean {
     const { requestsIn } = this.counters
     if ((requestsIn & (MESSAGING_LIMITS.requestsPerLook - 1)) === 0) {
@@ -157,18 +163,18 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     return this.lookedAtMs >= deadlineMs
   }
 
-  /** By the time itself. */
+  /** Checks, with a fresh clock reading, whether the caller has canceled the request or timed out. */
   isGivenUp(context: InboundContext): boolean {
     return context.isGivenUp(this.ports.nowMs())
   }
 
-  /** A request that nobody waits for any more was not handled. */
+  /** Records a request that was skipped because its caller no longer waits for it. */
   requestExpired(peer: Sender, topic: string, bytes: number): void {
     this.counters.requestsExpired += 1
     this.expired.add(peer, topic, bytes)
   }
 
-  /** Returns what whoever waits is told. */
+  /** Reports an error that a handler threw, and returns the failure code for the caller. */
   handlerFailed(error: unknown, context: MessageContext): FailureCode {
     if (error instanceof GivenUp) this.requestExpired(context.from, error.topic, error.bytes)
     if (error instanceof NotTaken) return FailureCode.noHandler
@@ -177,20 +183,20 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     return refusedIssues(error) === undefined ? FailureCode.remoteError : FailureCode.invalid
   }
 
-  /** An asynchronous interceptor has failed after its message, or its stream, was taken: there is nobody to throw to. */
+  /** Emits the error of an async interceptor that failed after `send` or `stream` had already returned. */
   interceptorFailed(error: unknown, topic: string): void {
     this.counters.handlersFailed += 1
     const { uid, nodeId, address } = this.self!
     this.emit({ type: 'handlerFailed', topic, from: { uid, nodeId, address }, error })
   }
 
-  /** Of a message that nobody waits for. */
+  /** Reports the rejection of an async handler of a one-way message. */
   messageFailed(error: unknown, context: MessageContext, bytes: number): void {
     if (error instanceof NotTaken) this.notTaken('noHandler', context.from, context.topic, bytes)
     else this.handlerFailed(error, context)
   }
 
-  // ---- for the data plane
+  // ---- DataPlaneUser
 
   topicOf(name: string): Topic {
     return this.topics.named(name)
@@ -200,17 +206,16 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     return new PeerLink(this, association)
   }
 
-  /** A data lane was closed because of what came in on it. */
   laneRejected(peer: Sender, lane: DataLane, reason: LaneFault): void {
     this.emit({ type: 'laneRejected', peer, lane, reason })
   }
 
-  /** Of this layer and of the lanes below it; monotonic. */
+  /** Returns the monotonic counters of this layer and of the data plane. */
   allCounters(): Record<string, number> {
     return { ...this.counters, ...this.plane.counters }
   }
 
-  /** Bytes that wait on each lane, to all peers together: not written yet, or not acknowledged. */
+  /** Returns the unsent and unacknowledged bytes per lane, summed over all peers. */
   queuedBytes(): Record<DataLane, number> {
     const bytes = { ordinary: 0, large: 0 }
     for (const { client, ordinary, large } of this.plane.associations()) {
@@ -220,19 +225,24 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     return bytes
   }
 
-  /** Topics of the requests and streams of others that users' code has not answered yet; one for each. */
+  /** Lists the topic of each incoming request or stream that application code has not finished. */
   owed(): readonly string[] {
     return [...this.plane.associations()].flatMap(({ client }) => [...client.owed()])
   }
 
-  /** Whether it begins nothing more for this one. Handlers that still answer others may ask their own node: what they ask can go nowhere else. */
+  /**
+   * Whether new requests from this peer are refused because this node is leaving. Requests from the node to
+   * itself are accepted while handlers still work for other peers, because those handlers may depend on them.
+   */
   isPartingFrom(link: PeerLink): boolean {
     if (!this.isParting) return false
     if (link.sender.uid !== this.self?.uid) return true
     return [...this.plane.associations()].every(({ client }) => client === link || client.owed().next().done)
   }
 
-  /** What tells whether all that was queued until now has been taken; whoever cannot be reached does not count. */
+  /**
+   * Returns a predicate that becomes true once connected peers have acknowledged everything queued so far.
+   */
   arrival(endOf = (lane: Lane<Topic>) => lane.wordsEnd, isExcused = (_: PeerLink) => false): () => boolean {
     const marks = [...this.plane.associations()].flatMap((association) =>
       association.lanes().map((lane) => ({ association, lane, epoch: lane.outbox.epoch, end: endOf(lane) })),
@@ -248,8 +258,9 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
   }
 
   /**
-   * Makes each peer with an open lane owe a word, and returns what tells whether all have given it. Where a link has just been cut, its lanes
-   * go around it for that, and with them what was on it. One to which no way is found is not waited for.
+   * Probes every open lane before this node leaves, and returns a predicate that becomes true once all probes
+   * are acknowledged. If a link has just failed, the probe moves its lanes to a relay, which also delivers
+   * the messages stuck on that link. Peers for which no relay is found are skipped.
    */
   lastCall(): () => boolean {
     const { keeper } = this.plane
@@ -267,7 +278,7 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     )
   }
 
-  /** Sends what is queued, for at most `timeoutMs`; what is left then is given up. */
+  /** Flushes the outboxes for at most `timeoutMs`, then abandons the rest. */
   close(
     schedule: (delayMs: number, task: () => void) => { cancel(): void },
     timeoutMs: number,

@@ -1,4 +1,4 @@
-/** Why a message could not be sent or answered, as errors. */
+/** The errors of sending and requesting, and the encoding of failure frames. */
 
 import { formatAddress } from '../core/model/address.js'
 import { isSkeinError, SkeinError } from '../errors.js'
@@ -9,10 +9,10 @@ import { InboundContext } from './dispatch/message-context.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import type { MessageContext, Sender } from './messaging.js'
 
-/** Thrown by a handler that does not take a request after all: whoever asks is told that there is none. Nothing has failed here. */
+/** Thrown by an internal handler to decline a request. The caller sees `ERR_SKEIN_NO_HANDLER`. */
 export class NotTaken extends Error {}
 
-/** The same of one that nobody waits for any more. `topic`: what is told of it. */
+/** Declines a request whose caller no longer waits. It is reported as an expired request of `topic`. */
 export class GivenUp extends NotTaken {
   constructor(
     readonly topic: string,
@@ -26,7 +26,7 @@ export function peerText(peer: Sender): string {
   return peer.nodeId === '' ? formatAddress(peer.address) : `${peer.nodeId} at ${formatAddress(peer.address)}`
 }
 
-/** What waits for a peer whose association has ended. */
+/** Builds the error for an operation that was pending when its association ended. */
 export function endError(peer: Sender, reason: AssociationEnd, what: string): SkeinError {
   const who = peerText(peer)
   switch (reason) {
@@ -42,7 +42,7 @@ export function endError(peer: Sender, reason: AssociationEnd, what: string): Sk
   }
 }
 
-/** The same for a request of which nothing had left. */
+/** Like `endError`, for a request that was never written to a socket. */
 export function unsentAtEnd(peer: Sender, reason: keyof typeof REASONS, what: string): SkeinError {
   return new UnsentError(peer, `${what}: ${REASONS[reason]} ${peerText(peer)}`)
 }
@@ -63,7 +63,7 @@ export function unreachableError(peer: Sender, what: string): SkeinError {
   )
 }
 
-/** `ERR_SKEIN_UNREACHABLE` of what was refused at once: nothing of it has left this node, so it can be sent again. */
+/** An `ERR_SKEIN_UNREACHABLE` for a request that never left this node and is therefore safe to retry. */
 export class UnsentError extends SkeinError {
   constructor(peer: Sender, why: string) {
     super(
@@ -74,7 +74,7 @@ export class UnsentError extends SkeinError {
   }
 }
 
-/** The same where the peer is known to answer other members: to wait for its successor would be in vain. */
+/** An unsent request to a peer that other members still reach, so no failover is to be expected. */
 export class CutOffError extends UnsentError {
   constructor(peer: Sender, what: string) {
     super(
@@ -86,14 +86,14 @@ export class CutOffError extends UnsentError {
 
 const NO_DESCRIPTORS = 'this process has no file descriptors left (see ulimit -n), and cannot connect to'
 
-/** The same where the peer may be well: this process cannot dial. */
+/** An unsent request to a peer that may be healthy: this process has run out of file descriptors. */
 export class NoDescriptorsError extends UnsentError {
   constructor(peer: Sender, what: string) {
     super(peer, `${what}: ${NO_DESCRIPTORS} ${peerText(peer)}`)
   }
 }
 
-/** What is told in place of an error that blames the peer, or the way to it. */
+/** Replaces an error that blames the peer or the network with one that names descriptor exhaustion. */
 export function forLackOfDescriptors(error: SkeinError, peer: Sender, what: string): SkeinError {
   if (error instanceof UnsentError) return new NoDescriptorsError(peer, what)
   if (error.code !== 'ERR_SKEIN_UNREACHABLE' && error.code !== 'ERR_SKEIN_TIMEOUT') return error
@@ -101,7 +101,7 @@ export function forLackOfDescriptors(error: SkeinError, peer: Sender, what: stri
   return new SkeinError(error.code, message, { retryable: true })
 }
 
-/** The error that a failure frame stands for. */
+/** Converts a failure frame to the caller's error. */
 export function remoteFailure(peer: Sender, topic: string, code: number, text: string): SkeinError {
   const who = peerText(peer)
   if (code === FailureCode.noHandler)
@@ -122,12 +122,12 @@ export function remoteFailure(peer: Sender, topic: string, code: number, text: s
   return new SkeinError('ERR_SKEIN_REMOTE_ERROR', `${JSON.stringify(topic)} failed on ${who}: ${text}`)
 }
 
-/** What a peer says that has not begun to handle it. */
+/** True for the failure codes that guarantee that the handler did not run. */
 export function isRefusal(code: number): boolean {
   return code === FailureCode.noHandler || code === FailureCode.busy || code === FailureCode.invalid
 }
 
-/** Writes into an error what its text says of a message. What it has been told before stands. */
+/** Adds `peer`, `topic` and `maybeHandled` to a `SkeinError`, keeping any values that it already has. */
 export function about<E>(error: E, peer: Sender | undefined, topic: string, maybeHandled: boolean): E {
   if (!isSkeinError(error)) return error
   return Object.assign(error, {
@@ -137,13 +137,13 @@ export function about<E>(error: E, peer: Sender | undefined, topic: string, mayb
   })
 }
 
-/** What whoever asked is told of what a handler has thrown. */
+/** Returns the text of the failure frame for an error that a handler threw. */
 export function failureText(error: unknown): string {
   const issues = refusedIssues(error)
   return issues === undefined ? textOf(error) : encodeIssues(issues)
 }
 
-/** What was thrown, as a text; anything may be thrown, also what has none. */
+/** Converts any thrown value to a string, even one whose conversion throws. */
 export function textOf(error: unknown): string {
   try {
     return String(error instanceof Error ? error.message : error)
@@ -155,7 +155,7 @@ export function textOf(error: unknown): string {
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** Code, then text. */
+/** Encodes the body of a failure frame: a 16-bit code, then the text, truncated to `errorTextBytesMax`. */
 export function failureBody(code: FailureCode, why: string): Uint8Array {
   const bytes = new Uint8Array(FAILURE_BYTES + MESSAGING_LIMITS.errorTextBytesMax)
   bytes[0] = code
@@ -163,7 +163,7 @@ export function failureBody(code: FailureCode, why: string): Uint8Array {
   return bytes.subarray(0, FAILURE_BYTES + written)
 }
 
-/** What a failure's body says; an unknown code reads as `remoteError`. */
+/** Decodes the body of a failure frame. An unknown code is read as `remoteError`. */
 export function readFailure(
   bytes: Uint8Array,
   from: number,
@@ -203,7 +203,7 @@ export function tooManyRequests(peer: Sender): SkeinError {
   )
 }
 
-/** Of a message that has waited for its turn: whether it is to be handled still. One that was only sent always is. */
+/** True if the caller of a queued request has canceled it or timed out. Always false for one-way messages. */
 export function isGivenUp(context: MessageContext, nowMs: number): boolean {
   return context instanceof InboundContext && context.isGivenUp(nowMs)
 }

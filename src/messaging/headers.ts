@@ -1,16 +1,21 @@
-/** Texts that travel beside a message, in a frame before it. Nodes of 9bb8f11 pass that frame over, and take the message without them. */
+/**
+ * Message headers, sent as JSON in a frame of their own just before the message. Version 0.1.0 skips that
+ * frame and delivers the message without headers.
+ */
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
-/** Names are as they were written: letter case counts. */
+/** String metadata sent with a message. Names are case-sensitive. */
 export type MessageHeaders = Readonly<Record<string, string>>
 
-/** Without a prototype, as all that arrive: no name that a peer sends, or leaves out, stands for something else. */
+/**
+ * Received headers have no prototype, so a name such as `constructor` never resolves to an inherited value.
+ */
 export const NO_HEADERS: MessageHeaders = Object.freeze(Object.create(null))
 
 const DECODER = new TextDecoder('utf-8', { fatal: true })
 
-/** Undefined where there are none. Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** Returns undefined if there are no headers. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function encodeHeaders(headers: MessageHeaders | undefined): Uint8Array | undefined {
   if (headers === undefined) return undefined
   const json = JSON.stringify({ ...checkHeaders(headers) })
@@ -21,7 +26,7 @@ export function encodeHeaders(headers: MessageHeaders | undefined): Uint8Array |
   throw new InvalidOptionError('headers', `${bytes.length} bytes`, `at most ${headersBytesMax} as JSON`)
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. Values are not shown: they may be credentials. */
+/** Throws `ERR_SKEIN_INVALID_OPTION`. The error omits header values, which may be credentials. */
 export function checkHeaders(headers: unknown): MessageHeaders {
   if (!isRecord(headers)) throw new InvalidOptionError('headers', typeof headers, 'a plain object of strings')
   for (const name of Object.keys(headers)) {
@@ -31,7 +36,7 @@ export function checkHeaders(headers: unknown): MessageHeaders {
   return headers as MessageHeaders
 }
 
-/** Undefined for what no node would have sent. */
+/** Returns undefined if the headers are malformed or too long. */
 export function decodeHeaders(bytes: Uint8Array): MessageHeaders | undefined {
   if (bytes.length > MESSAGING_LIMITS.headersBytesMax) return undefined
   try {
@@ -42,7 +47,7 @@ export function decodeHeaders(bytes: Uint8Array): MessageHeaders | undefined {
   }
 }
 
-/** A `Map` and the `Headers` of fetch have no entries of their own, and would go as none. */
+/** Rejects iterables such as `Map` and fetch's `Headers`, which would silently serialize as `{}`. */
 function isRecord(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !(Symbol.iterator in value)
 }

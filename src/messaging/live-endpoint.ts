@@ -1,4 +1,4 @@
-/** An endpoint on a real loop: time, turns and randomness are the platform's, or those of whoever tests it. */
+/** Connects an endpoint to a clock, an event loop and a transport, and adds the loopback lanes to itself. */
 import { sameAddress } from '../core/model/address.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
@@ -10,7 +10,7 @@ import type { ResolvedMessagingOptions } from './options.js'
 
 export interface EndpointEnvironment {
   readonly clock: ShellClock
-  /** Runs a task when the turn's own code has run, its promises included. */
+  /** Runs a task after the current synchronous code, before the event loop continues. */
   readonly defer: (run: () => void) => void
   readonly random: () => number
 }
@@ -37,7 +37,7 @@ export class LiveEndpoint {
     this.endpoint = new MessagingEndpoint(options, ports, this.dialler(), emit, topics)
   }
 
-  /** This node itself is a peer like others, over lanes that lead back here. */
+  /** Sets this node's identity. From then on it can address itself like any peer, over in-memory lanes. */
   introduce(self: PeerHello): void {
     this.endpoint.self = self
     this.endpoint.plane.introduce(self)

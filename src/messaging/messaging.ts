@@ -1,10 +1,10 @@
 /**
- * The messaging API, as a cluster and a standalone transport both have it. Bytes or texts in, bytes out; with a `message()` type in place of the topic, values.
+ * The public messaging types, shared by clusters and standalone transports. A string topic carries bytes or
+ * strings; a `message()` type carries values.
  *
- * Delivery: within the ordinary lane of one pair of incarnations messages arrive once and in the order of their sending, also
- * across reconnects. A message above `largeMessageBytes` travels on the large lane,
- * in chunks that take turns with those of others: it may be overtaken, also by a later large one. What cannot be delivered
- * is a dead letter with its reason; whether its last part had arrived may then be unknown.
+ * Between two incarnations, messages on the ordinary lane arrive once and in order, even across reconnects.
+ * Messages above `largeMessageBytes` are sent in interleaved chunks on the large lane, so any later message
+ * can overtake them. A message that cannot be confirmed as delivered is reported as a dead letter.
  */
 import type { Address, Uid } from '../core/model/address.js'
 import type { DataLane } from '../transport/transport.js'
@@ -16,28 +16,29 @@ import type { ListenOptions, Registration } from './registration.js'
 declare const borrowed: unique symbol
 
 /**
- * Bytes in a receive buffer: valid until the handler that was given them returns, or for an asynchronous one until its first
- * `await`. `copyBytes` makes them yours, as `lendBytes: false` does for all. With `debugPoison` they are overwritten (0xDB) as soon as they are no longer valid.
+ * A view into a receive buffer, valid until the handler returns or reaches its first `await`. To keep the
+ * bytes, call `copyBytes` or set `lendBytes: false`. `debugPoison` overwrites them with 0xDB once they become
+ * invalid.
  */
 export type BorrowedBytes = Uint8Array & { readonly [borrowed]: true }
 
-/** The other end of an association. */
+/** Identifies one incarnation of a peer. */
 export interface Sender {
   readonly uid: Uid
   readonly nodeId: string
   readonly address: Address
 }
 
-/** What is known of a message besides its bytes. */
+/** The metadata of an incoming message. */
 export interface MessageContext {
   readonly from: Sender
   readonly topic: string
   readonly lane: DataLane
-  /** As they were sent, or as interceptors have left them; empty where there are none. */
+  /** The sender's headers, with any changes made by interceptors. Empty if there are none. */
   readonly headers: MessageHeaders
-  /** Of a request or a stream: aborted when its sender has given it up, or is gone. Of a message: never. */
+  /** Aborts when the sender cancels the request or stream, or is gone. Never aborts for a one-way message. */
   readonly signal: AbortSignal
-  /** Of a message that came by a session: which, and its number there, from 1. */
+  /** For a message sent through a session: the session's id and the sequence number, starting at 1. */
   readonly session?: SessionPlace | undefined
 }
 
@@ -46,16 +47,21 @@ export interface SessionPlace {
   readonly sequence: number
 }
 
-/** Answers a request with what it returns; of a message the result is ignored. What it throws becomes `ERR_SKEIN_REMOTE_ERROR`. */
+/**
+ * Handles the messages and requests of a topic. The return value is the response to a request, and is ignored
+ * for a one-way message. If the handler throws, the caller gets `ERR_SKEIN_REMOTE_ERROR`.
+ */
 export type Handler = (
   bytes: BorrowedBytes,
   context: MessageContext,
 ) => Payload | undefined | void | Promise<Payload | undefined | void>
 
 /**
- * Chunks in, chunks out; they are the receiver's to keep. Their bytes stay in order, but where a chunk begins and ends is not kept:
- * long ones are cut, small ones may arrive together. Either side may end first; leaving a loop early cancels the stream. A handler
- * that is done and has not begun to read ends it too. What it throws becomes `ERR_SKEIN_REMOTE_ERROR` at the opener's end.
+ * Handles a stream by reading `incoming` and yielding its own chunks. Received chunks may be retained. Byte
+ * order is preserved but chunk boundaries are not: chunks can be split or merged.
+ *
+ * Either direction can end first. Breaking out of the read loop cancels the stream, and returning without
+ * reading ends it. If the handler throws, the opener gets `ERR_SKEIN_REMOTE_ERROR`.
  */
 export type StreamHandler = (
   incoming: AsyncIterable<Uint8Array>,
@@ -63,58 +69,70 @@ export type StreamHandler = (
 ) => AsyncIterable<Payload> | Promise<void>
 
 export interface SendOptions {
-  /** Default: by size. `large` keeps a message from delaying small ones; a message too long for the ordinary lane always takes it. */
+  /**
+   * Use `large` to keep this message from delaying small ones. Messages above `largeMessageBytes` always use
+   * the large lane. Default: chosen by size.
+   */
   readonly lane?: DataLane | undefined
-  /** Texts that go along, for `context.headers` and for interceptors; at most 8 KiB. */
+  /** String metadata for `context.headers` and interceptors. At most 8 KiB as JSON. */
   readonly headers?: MessageHeaders | undefined
 }
 
 export interface RequestOptions extends SendOptions {
-  /** Default 10_000. */
+  /** How long to wait for the response. Default: `messaging.requestTimeoutMs`, 10 s unless configured. */
   readonly timeoutMs?: number | undefined
-  /** Gives the request up: the handler's signal is aborted, and the promise rejects with `ERR_SKEIN_ABORTED`. */
+  /** Cancels the request: the promise rejects with `ERR_SKEIN_ABORTED` and the handler's signal aborts. */
   readonly signal?: AbortSignal | undefined
 }
 
 export interface StreamOptions {
-  /** As those of a message. */
+  /** String metadata for the handler's `context.headers` and for interceptors. At most 8 KiB as JSON. */
   readonly headers?: MessageHeaders | undefined
   /** Cancels the stream, with `ERR_SKEIN_ABORTED`. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** The other half of a stream that this side has opened. Leaving its loop early cancels both directions. Unread, it holds the handler up. */
+/**
+ * The opener's end of a stream. Iterate it to read the handler's chunks; unread chunks apply back-pressure to
+ * the handler. Breaking out of the loop cancels both directions.
+ */
 export interface MessageStream extends AsyncIterable<Uint8Array> {
-  /** Resolves when the peer's reader has taken all that `source` gave, or its handler has ended; rejects with what broke the stream. */
+  /**
+   * Resolves when the peer has read all of `source` or its handler has finished. Rejects if the stream fails.
+   */
   readonly sent: Promise<void>
-  /** Breaks both directions; the handler's signal is aborted. */
+  /** Cancels both directions and aborts the handler's signal. */
   cancel(reason?: string): void
 }
 
-/** A peer under one name: saves the look-up where many messages go to one. */
+/** A handle to one peer. It avoids a lookup per message and exposes back-pressure. */
 export interface Peer {
-  /** Queues a value; returns and throws as for bytes. */
+  /** Sends a typed one-way message. Returns and throws like the overload for bytes. */
   send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: SendOptions): boolean
   /**
-   * Queues a message. True while the outbox is below its high-water mark; false asks for `drain`. The bytes are copied.
-   * Throws `ERR_SKEIN_OUTBOX_FULL`, `ERR_SKEIN_FRAME_TOO_LARGE`, `ERR_SKEIN_CLOSED`; then nothing was queued.
+   * Copies a one-way message into the outbox. Returns false if the outbox is above its high-water mark; await
+   * `drain()` before sending more. Throws `ERR_SKEIN_OUTBOX_FULL`, `ERR_SKEIN_FRAME_TOO_LARGE` or
+   * `ERR_SKEIN_CLOSED` without queueing the message.
    */
   send(topic: string, bytes: Payload, options?: SendOptions): boolean
-  /** Resolves with the answer as a value. Rejects as for bytes, and with `ERR_SKEIN_INVALID_MESSAGE`. */
+  /** Sends a typed request. Rejects like the overload for bytes, or with `ERR_SKEIN_INVALID_MESSAGE`. */
   request<Given, Out>(type: Sendable<Given, Out>, value: Fixed<Given>, options?: RequestOptions): Promise<Out>
   /**
-   * Resolves with the answer, which is the caller's to keep. Rejects with `ERR_SKEIN_UNREACHABLE`, `_QUARANTINED`, `_TIMEOUT`,
-   * `_NO_HANDLER`, `_BUSY`, `_REMOTE_ERROR`, `_ABORTED`, `_OUTBOX_FULL`, `_CLOSED`. `error.maybeHandled` says whether it may have been handled.
+   * Sends a request and resolves with the response, which the caller may retain. Rejects with
+   * `ERR_SKEIN_UNREACHABLE`, `_QUARANTINED`, `_TIMEOUT`, `_NO_HANDLER`, `_BUSY`, `_REMOTE_ERROR`, `_ABORTED`,
+   * `_OUTBOX_FULL` or `_CLOSED`. `error.maybeHandled` is false if the handler certainly did not run.
    */
   request(topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>
   /**
-   * Opens a stream; `source` is read as fast as the peer takes it. Throws `ERR_SKEIN_OUTBOX_FULL`, `_ABORTED`, `_CLOSED`; then nothing was
-   * opened. The stream breaks with `_NO_HANDLER`, `_BUSY`, `_REMOTE_ERROR`, `_STREAM_RESET`, `_ABORTED`, `_UNREACHABLE`, `_QUARANTINED`, `_CLOSED`.
+   * Opens a bidirectional stream and reads `source` as fast as the peer consumes it. Throws
+   * `ERR_SKEIN_OUTBOX_FULL`, `_ABORTED` or `_CLOSED` without opening it. An open stream can fail with
+   * `_NO_HANDLER`, `_BUSY`, `_REMOTE_ERROR`, `_STREAM_RESET`, `_ABORTED`, `_UNREACHABLE`, `_QUARANTINED` or
+   * `_CLOSED`.
    */
   stream(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
-  /** The outbox is above its high-water mark. */
+  /** True while the outbox is above its high-water mark. */
   readonly writableNeedDrain: boolean
-  /** Resolves once the outbox is below its low-water mark, or the peer is given up. */
+  /** Resolves once the outbox is below its low-water mark, or its messages have become dead letters. */
   drain(): Promise<void>
 }
 
@@ -131,31 +149,38 @@ export type DeadLetterReason =
   | 'expired'
   | 'replaced'
 
-/** A message that was not delivered, or not known to be. */
+/** Reports a message that was not delivered, or whose delivery was not confirmed. */
 export interface DeadLetter {
   readonly type: 'deadLetter'
   readonly reason: DeadLetterReason
-  /** The other end: whom it was for or, with `noHandler` and `refused`, whom it came from. */
+  /** The intended recipient. For `noHandler` and `refused`, which the receiver reports, it is the sender. */
   readonly peer: Sender
-  /** Empty where messages are only counted. */
+  /** Empty in an event that sums up messages of several topics. */
   readonly topic: string
   readonly bytes: number
-  /** Messages this event stands for: 1, or what is left after `deadLettersEventsMax` of one incident. */
+  /**
+   * The number of messages that this event covers. After 256 events of one incident, one event sums up the
+   * rest.
+   */
   readonly count: number
-  /** True when it had left this node: it may have been delivered all the same. */
+  /** True if the message had left this node, so the peer may have received it. */
   readonly maybeDelivered: boolean
 }
 
-/** `To` names a peer: a member in a cluster, an address on a standalone transport, or the `from` of a message anywhere. */
+/**
+ * The messaging API. `To` identifies a peer: a member in a cluster, an address on a standalone transport, or
+ * `context.from` on either.
+ */
 export interface Messaging<To> {
-  /** Queues a value of a `message()` type, without an answer; returns and throws as for bytes. */
+  /** Sends a typed one-way message. Returns and throws like the overload for bytes. */
   send<Given>(to: To, type: Sendable<Given>, value: Fixed<Given>, options?: SendOptions): boolean
   /**
-   * Queues bytes, which are copied, or a text, without an answer. False asks for `peer(to).drain()`. Of what does not arrive a `deadLetter` event tells.
-   * Throws `ERR_SKEIN_OUTBOX_FULL`, `_FRAME_TOO_LARGE`, `_NOT_MEMBER`, `_CLOSED`; then nothing was queued.
+   * Copies a one-way message into the outbox. If it returns false, await `peer(to).drain()` before sending
+   * more. An undelivered message is reported as a `deadLetter` event. Throws `ERR_SKEIN_OUTBOX_FULL`,
+   * `_FRAME_TOO_LARGE`, `_NOT_MEMBER` or `_CLOSED` without queueing the message.
    */
   send(to: To, topic: string, bytes: Payload, options?: SendOptions): boolean
-  /** Asks with a value of a `message()` type, and resolves with the answer as a value. Rejects as for bytes, and with `ERR_SKEIN_INVALID_MESSAGE`. */
+  /** Sends a typed request. Rejects like the overload for bytes, or with `ERR_SKEIN_INVALID_MESSAGE`. */
   request<Given, Out>(
     to: To,
     type: Sendable<Given, Out>,
@@ -163,77 +188,84 @@ export interface Messaging<To> {
     options?: RequestOptions,
   ): Promise<Out>
   /**
-   * Asks with bytes or a text, and resolves with bytes to keep: `text(answer)` and `json(answer)` read them. Rejects with `ERR_SKEIN_UNREACHABLE`,
-   * `_QUARANTINED`, `_TIMEOUT` (after 10 s by default), `_NO_HANDLER`, `_BUSY`, `_REMOTE_ERROR`, `_ABORTED`, `_OUTBOX_FULL`, `_NOT_MEMBER`, `_CLOSED`;
-   * `error.maybeHandled` says whether it may have been handled.
+   * Sends a request and resolves with the response bytes; decode them with `text()` or `json()`. Rejects with
+   * `ERR_SKEIN_UNREACHABLE`, `_QUARANTINED`, `_TIMEOUT` (after 10 s by default), `_NO_HANDLER`, `_BUSY`,
+   * `_REMOTE_ERROR`, `_ABORTED`, `_OUTBOX_FULL`, `_NOT_MEMBER` or `_CLOSED`. `error.maybeHandled` is false if
+   * the handler certainly did not run.
    */
   request(to: To, topic: string, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>
-  /** Opens a stream in both directions: `source` is read as fast as the peer takes it, and the result is read with `for await`. Fails as `Peer.stream`. */
+  /** Opens a bidirectional stream. Read the result with `for await`. See `Peer.stream` for the errors. */
   stream(to: To, topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream
-  /** One peer, for many messages and for back-pressure: `await peer(to).drain()`. */
+  /** Returns a handle to one peer, for repeated sends and for back-pressure: `await peer(to).drain()`. */
   peer(to: To): Peer
-  /** Handles the values of a `message()` type, and answers with what `handler` returns. What is invalid does not reach it. */
+  /**
+   * Registers the handler of a `message()` type. Its return value is the response. Invalid input never
+   * reaches it.
+   */
   handle<In, Answered>(
     type: Handleable<In, Answered>,
-    // Around the whole function: around its answer alone, the literals in what it returns would be widened.
+    // `NoInfer` wraps the whole function type. On the return type alone, it would widen returned literals.
     handler: NoInfer<MessageHandler<In, Answered>>,
     options?: ListenOptions,
   ): Registration
   /**
-   * Handles the messages and requests of a topic. The bytes are lent until `handler` returns or first awaits: see `copyBytes`. One handler per topic;
-   * throws `ERR_SKEIN_INVALID_OPTION` for a second. Returns what takes it away again.
+   * Registers the handler of a topic and returns a function that removes it. The bytes are valid until
+   * `handler` returns or first awaits; see `copyBytes`. Throws `ERR_SKEIN_INVALID_OPTION` if the topic
+   * already has a handler.
    */
   handle(topic: string, handler: Handler, options?: ListenOptions): Registration
-  /** Handles the streams of a topic: `handler` reads their chunks, and yields its own. One per topic; returns what takes it away again. */
+  /** Registers the stream handler of a topic (one per topic) and returns a function that removes it. */
   handleStream(topic: string, handler: StreamHandler, options?: ListenOptions): Registration
 }
 
-/** A context as a program may make one by hand: without headers. */
+/** A `MessageContext` whose headers are optional, for applications that construct contexts themselves. */
 export interface ByteContext extends Omit<MessageContext, 'headers'> {
-  /** Every context of a cluster or a transport has them. */
+  /** Always present in a context created by a cluster or transport. */
   readonly headers?: MessageHeaders | undefined
 }
 
-/** A handler that answers with bytes alone, so that a program can call it by hand. */
+/** A handler that responds only with bytes, which makes it easy to call directly. */
 export type ByteHandler = (
   bytes: BorrowedBytes,
   context: ByteContext,
 ) => Uint8Array | undefined | void | Promise<Uint8Array | undefined | void>
 
-/** The same for streams. */
+/** A stream handler that yields only bytes. */
 export type ByteStreamHandler = (
   incoming: AsyncIterable<Uint8Array>,
   context: ByteContext,
 ) => AsyncIterable<Uint8Array> | Promise<void>
 
-/** A peer as far as bytes go: what a program can implement by hand. */
+/** The bytes-only subset of `Peer`, which an application can implement itself. */
 export interface BytePeer extends Pick<Peer, 'writableNeedDrain' | 'drain'> {
-  /** Queues bytes, which are copied, without an answer. False asks for `drain`. */
+  /** Copies a one-way message into the outbox. If it returns false, await `drain()`. */
   send(topic: string, bytes: Uint8Array, options?: SendOptions): boolean
-  /** Asks with bytes, and resolves with bytes to keep. */
+  /** Sends a request and resolves with the response, which the caller may retain. */
   request(topic: string, bytes: Uint8Array, options?: RequestOptions): Promise<Uint8Array>
-  /** Opens a stream in both directions. */
+  /** Opens a bidirectional stream. */
   stream(topic: string, source?: AsyncIterable<Uint8Array>, options?: StreamOptions): MessageStream
 }
 
-/** Messaging as far as bytes go: what stands on it needs no more, and a program can implement it by hand. Clusters and transports take texts and values, too. */
+/**
+ * The bytes-only subset of `Messaging`. Codecs and routers need no more, and an application can implement it.
+ */
 export interface ByteMessaging<To> {
-  /** Queues bytes, which are copied, without an answer. False asks for `peer(to).drain()`. */
+  /** Copies a one-way message into the outbox. If it returns false, await `peer(to).drain()`. */
   send(to: To, topic: string, bytes: Uint8Array, options?: SendOptions): boolean
-  /** Asks with bytes, and resolves with bytes to keep. */
+  /** Sends a request and resolves with the response, which the caller may retain. */
   request(to: To, topic: string, bytes: Uint8Array, options?: RequestOptions): Promise<Uint8Array>
-  /** Opens a stream in both directions: `source` is read as fast as the peer takes it. */
+  /** Opens a bidirectional stream and reads `source` as fast as the peer consumes it. */
   stream(to: To, topic: string, source?: AsyncIterable<Uint8Array>, options?: StreamOptions): MessageStream
-  /** One peer, for many messages and for back-pressure. */
+  /** Returns a handle to one peer, for repeated sends and for back-pressure. */
   peer(to: To): BytePeer
-  /** Handles the messages and requests of a topic; their bytes are lent. Returns what takes it away again. */
+  /** Registers the handler of a topic, which receives borrowed bytes. Returns a function that removes it. */
   handle(topic: string, handler: ByteHandler): () => void
-  /** Handles the streams of a topic. Returns what takes it away again. */
+  /** Registers the stream handler of a topic. Returns a function that removes it. */
   handleStream(topic: string, handler: ByteStreamHandler): () => void
 }
 
-/** A copy that stays: of lent bytes, of a Buffer, of any. */
+/** Copies bytes into new memory, so that a handler can retain them. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
-  // Not `slice`: that of a Buffer copies nothing.
+  // `Buffer.prototype.slice` would return a view, not a copy.
   return new Uint8Array(bytes)
 }

@@ -1,4 +1,7 @@
-/** The messaging API over one endpoint: names are turned into peers and values into bytes, the rest is theirs. */
+/**
+ * Implements the public messaging API: resolves the recipient, encodes the value and delegates to a
+ * `PeerLink`.
+ */
 import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream } from './call-options.js'
 import {
@@ -24,14 +27,16 @@ import type {
 import type { PeerLink } from './peers/peer-link.js'
 import { type ListenOptions, type Registration, registered, signalOf } from './registration.js'
 
-/** What each overload of the public types is: they say which values go with which topic. */
+/** The topic parameter of the implementations. The public overloads tie each topic to its value type. */
 export type AnyTopic = string | AnyMessageType
 
 export abstract class Messenger<To> implements Messaging<To> {
   #topics!: TopicTable
   #resolve!: (to: To) => PeerLink
 
-  /** Once, before anything else. `resolve`: the peer that a name stands for now; throws when there is none. */
+  /**
+   * Must be called once, before any other method. `resolve` looks up a recipient and throws if it is unknown.
+   */
   protected serve(topics: TopicTable, resolve: (to: To) => PeerLink): void {
     this.#topics = topics
     this.#resolve = resolve
@@ -68,7 +73,7 @@ export abstract class Messenger<To> implements Messaging<To> {
     return new NamedPeer(to, this.#resolve, (link) => this.isCurrent(link))
   }
 
-  /** Whether a name that was found to be this peer need not be looked up again. */
+  /** Whether a `Peer` handle can keep using this link without a new lookup. */
   protected isCurrent(link: PeerLink): boolean {
     return link.association.ended === undefined
   }
@@ -99,7 +104,9 @@ export abstract class Messenger<To> implements Messaging<To> {
   }
 }
 
-/** A name and the peer it was found to be; looked up again when that one is no longer current. */
+/**
+ * A `Peer` handle. It caches the link and looks the recipient up again when that link is no longer current.
+ */
 class NamedPeer<To> implements Peer {
   readonly #to: To
   readonly #resolve: (to: To) => PeerLink

@@ -1,37 +1,46 @@
+/** The `messaging` options. `check-options.ts` validates them. */
 import type { Resolved } from '../options/types.js'
 import type { Handler } from './messaging.js'
 
-/** What can be set about messaging, in a cluster and on a standalone transport. Sizes in bytes, times in milliseconds. */
+/** Messaging options of a cluster or standalone transport. Sizes are in bytes, times in milliseconds. */
 export interface MessagingOptions {
-  /** Handlers by topic, there before the first message can come; more are added with `handle`. Default none. */
+  /**
+   * Handlers by topic, registered before the first message can arrive. Add more with `handle`. Default: none.
+   */
   readonly handlers?: Readonly<Record<string, Handler>> | undefined
-  /** Messages longer than this take the large lane. 1 to 65_536. Default 65_536. */
+  /** Messages longer than this use the large lane. 1 to 65_536. Default 65_536. */
   readonly largeMessageBytes?: number | undefined
-  /** The longest message that is sent or taken. 65_536 to 1 GiB. Default 64 MiB. */
+  /** The largest message that this node sends or accepts. 65_536 to 1 GiB. Default 64 MiB. */
   readonly messageBytesMax?: number | undefined
-  /** Bound of each ordinary lane's outbox: what is queued and not yet acknowledged. Default 16 MiB. */
+  /** Limit on unsent and unacknowledged bytes on the ordinary lane to each peer. Default 16 MiB. */
   readonly outboxBytesMax?: number | undefined
-  /** The same of each large lane; at least `messageBytesMax`. Default 128 MiB. */
+  /** The corresponding limit for the large lane; at least `messageBytesMax`. Default 128 MiB. */
   readonly largeOutboxBytesMax?: number | undefined
-  /** Default 262_144. */
+  /** Limit on unsent and unacknowledged messages per lane. Default 262_144. */
   readonly outboxMessagesMax?: number | undefined
-  /** From here on `send` returns false. Default 1 MiB. */
+  /** `send` returns false while a lane has more unsent bytes than this. Default 1 MiB. */
   readonly highWaterBytes?: number | undefined
-  /** From here on `drain` resolves. Default 256 KiB. */
+  /** `drain` resolves once the unsent bytes have fallen to this level. Default 256 KiB. */
   readonly lowWaterBytes?: number | undefined
-  /** Default 10_000. */
+  /** Timeout of requests that do not set `timeoutMs`. Default 10_000. */
   readonly requestTimeoutMs?: number | undefined
-  /** How long messages wait for a peer that cannot be reached, before they are dead letters. Default 10_000. */
+  /** How long messages wait for an unreachable peer before they become dead letters. Default 10_000. */
   readonly unreachableTimeoutMs?: number | undefined
-  /** Default 60_000. */
+  /** A data lane without traffic is closed after this time, and reopens on demand. Default 60_000. */
   readonly laneIdleMs?: number | undefined
-  /** Open data lanes of this node; the one idle for longest is closed for one more. Default 8192. */
+  /** Limit on open data lanes. At the limit, the lane that has been idle longest is closed. Default 8192. */
   readonly lanesMax?: number | undefined
-  /** False: in a cluster no message of this node goes by way of another member where a link is cut, and it passes on none. Default true. */
+  /**
+   * Whether this node routes around a failed link through another member, and relays for others. Default
+   * true.
+   */
   readonly relay?: boolean | undefined
-  /** False: handlers get bytes of their own, which they may keep, at the price of a copy of each message. Default true: they are lent. */
+  /**
+   * Whether handlers get a view into the receive buffer. If false, they get a copy that they may retain.
+   * Default true.
+   */
   readonly lendBytes?: boolean | undefined
-  /** Overwrites memory that was lent to a handler as soon as the loan ends, so that misuse shows. Default false. */
+  /** Overwrites borrowed bytes when the handler returns, to expose code that retains them. Default false. */
   readonly debugPoison?: boolean | undefined
 }
 

@@ -1,23 +1,23 @@
-/** How whatever was registered ends: by a call, at the end of a `using` block, or by a signal. */
+/** Registrations of handlers and listeners, which end by a call, by `using` or by an abort signal. */
 import { abortSignal } from '../options/checks.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 
-/** Call it to take back what was registered, or declare it with `using`. Harmless a second time. */
+/** Call it to unregister, or declare it with `using`. Further calls do nothing. */
 export type Registration = (() => void) & Disposable
 
 export interface ListenOptions {
-  /** Takes it back when it fires. With one that has fired nothing is registered. */
+  /** Unregisters when it aborts. If it is already aborted, nothing is registered. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** Validates the options and returns their signal. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function signalOf(options: ListenOptions | undefined): AbortSignal | undefined {
   if (options === undefined) return undefined
   return new Reader(options, '', ['signal'], new Map()).optional('signal', abortSignal, undefined)
 }
 
-/** `begin` registers, and returns what takes that back; it is called once at most. */
+/** Calls `begin`, unless `signal` is aborted, and wraps the cleanup function that it returns. */
 export function registered(begin: () => () => void, signal?: AbortSignal): Registration {
   let takeBack = signal?.aborted === true ? undefined : begin()
   const end = (): void => {

@@ -1,4 +1,4 @@
-/** Messaging without membership: a transport of its own, peers by address. */
+/** `createTransport`: messaging without cluster membership, with peers identified by address. */
 import { EventEmitter } from 'node:events'
 import { type InspectOptions, inspect } from 'node:util'
 import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
@@ -47,15 +47,17 @@ import { type ListenOptions, type Registration, registered, signalOf } from './r
 
 export interface MessageTransportOptions {
   readonly listen: AddressOption
-  /** The address others dial and name. Default: the address bound. */
+  /** The address that peers use to reach this node. Default: the bound address. */
   readonly advertise?: AddressOption | undefined
-  /** Transports of another name are refused, 1 to 255 bytes. Default `transport`. */
+  /** Peers with a different name are refused. 1 to 255 bytes. Default `transport`. */
   readonly name?: string | undefined
-  /** Default: the advertised `host:port`; with port 0 a name for this incarnation only. */
+  /**
+   * This node's name. Default: the advertised `host:port`, or with port 0 a name unique to this incarnation.
+   */
   readonly nodeId?: string | undefined
   /** Default `auto`: `native` if its binary loads, else `net`. */
   readonly transport?: 'auto' | 'native' | 'net' | TransportFactory | undefined
-  /** False: messages to a peer on this host stay on TCP. Default true: on Linux they take a Unix socket, if the peer agrees. */
+  /** Whether to use Unix sockets to peers on the same Linux host. Both ends must allow it. Default true. */
   readonly unixSockets?: boolean | undefined
   readonly heartbeat?: Partial<HeartbeatOptions> | undefined
   readonly dial?: Partial<DialOptions> | undefined
@@ -66,7 +68,7 @@ export interface MessageTransportOptions {
   readonly logger?: Logger | undefined
 }
 
-/** What a standalone transport tells: of messages, and of its links. */
+/** The message and connection events of a standalone transport. */
 export type MessageTransportEvent =
   | MessagingEvent
   | Exclude<TransportEvent, { type: 'message' | 'laneOpened' | 'laneFailed' }>
@@ -76,42 +78,45 @@ export type MessageTransportEventOf<T extends MessageTransportEvent['type']> = E
   { type: T }
 >
 
-/** A peer by the address that it advertises, or the `from` of one of its messages. */
+/** A peer's advertised address, or the `context.from` of one of its messages. */
 export type PeerAddress = AddressOption | Sender
 
 export interface MessageTransport extends Messaging<PeerAddress>, AsyncDisposable {
   readonly kind: TransportKind
   readonly uid: Uid
   readonly nodeId: string
-  /** As others dial it. */
+  /** The advertised address. */
   readonly address: Address
-  /** Calls `listener` for every later event of this type, until the signal fires or what this returns is called or disposed of. */
+  /** Adds an event listener until the signal aborts or the returned registration is called or disposed. */
   on<T extends MessageTransportEvent['type']>(
     type: T,
     listener: (event: MessageTransportEventOf<T>) => void,
     options: ListenOptions,
   ): Registration
-  /** Calls `listener` for every later event of this type, until `off`. */
+  /** Adds an event listener until `off` removes it. */
   on<T extends MessageTransportEvent['type']>(
     type: T,
     listener: (event: MessageTransportEventOf<T>) => void,
   ): this
-  /** Takes a listener away. */
+  /** Removes an event listener. */
   off<T extends MessageTransportEvent['type']>(
     type: T,
     listener: (event: MessageTransportEventOf<T>) => void,
   ): this
-  /** Puts `interceptor` around every message, request and stream that goes out or comes in; the first one is the outermost. Returns what takes it away. */
+  /**
+   * Adds an interceptor around all incoming and outgoing messages, requests and streams. The first one added
+   * is the outermost. Returns a function that removes it.
+   */
   use(interceptor: Interceptor, options?: ListenOptions): Registration
-  /** Never exchanges anything with this incarnation again. */
+  /** Permanently blocks all communication with this incarnation. */
   quarantine(uid: Uid): void
-  /** What is known of each linked peer. */
+  /** Returns the status of each connected peer. */
   peers(): readonly PeerStatus[]
   /** Monotonic counters of the messaging layer, the lanes and the transport. */
   counters(): Readonly<Record<string, number>>
-  /** New certificates for connections from now on; with `tls` only. */
+  /** Replaces the certificates for new connections. Requires the `tls` option. */
   setTls(tls: CertificateOptions): void
-  /** Sends what is queued, says goodbye, closes. Idempotent. */
+  /** Flushes queued messages, notifies the peers and closes. Idempotent. */
   close(): Promise<void>
 }
 
@@ -142,7 +147,7 @@ export async function createTransport(options: MessageTransportOptions): Promise
   return node
 }
 
-/** A transport that is not started yet, with the options of what stands on it. */
+/** A transport that has not been started, with the resolved options of the layers above it. */
 export interface PreparedTransport {
   readonly transport: Transport
   readonly identity: TransportIdentity
@@ -151,7 +156,10 @@ export interface PreparedTransport {
   readonly messaging: ResolvedMessagingOptions
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_ADDON_LOAD`. */
+/**
+ * Validates the options and creates the transport. Throws `ERR_SKEIN_INVALID_OPTION` or
+ * `ERR_SKEIN_ADDON_LOAD`.
+ */
 export function prepareTransport(options: MessageTransportOptions): PreparedTransport {
   const reader = new Reader(options, '', KNOWN, new Map())
   const name = reader.optional('name', text(TRANSPORT_LIMITS.clusterNameBytesMax), 'transport')
@@ -274,7 +282,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     return options === undefined ? this : registration
   }
 
-  /** Who it is, for logs. */
+  /** Returns only this node's identity, so that logging the transport exposes no secrets. */
   toJSON(): {
     readonly nodeId: string
     readonly uid: Uid
@@ -322,7 +330,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     return this.close()
   }
 
-  /** Listeners are told one by one; one that throws does not starve the others. */
+  /** Calls each listener. A listener's error is rethrown asynchronously, so the other listeners still run. */
   tell(event: MessageTransportEvent): void {
     this.#log.debug({ nodeId: this.nodeId, event }, event.type)
     for (const listener of this.#emitter.rawListeners(event.type)) {
@@ -351,7 +359,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
       this.tell(event)
   }
 
-  /** Once, until a connection has been made again. */
+  /** Logs descriptor exhaustion once, and again only after a connection has succeeded. */
   #noteDescriptors(event: TransportEvent): void {
     if (event.type === 'laneOpened') this.#lacksDescriptors = false
     if (this.#lacksDescriptors || !('reason' in event) || event.reason !== 'noDescriptors') return
@@ -361,7 +369,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.#log.error({ nodeId: this.nodeId }, text)
   }
 
-  /** What is sent to a peer without a socket concerns `Callees`. */
+  /** A send to a disconnected peer must go through `OnDemandDialer`, which triggers the dial. */
   protected override isCurrent(link: PeerLink): boolean {
     return super.isCurrent(link) && link.association.hasSocket
   }

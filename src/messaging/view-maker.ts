@@ -1,13 +1,13 @@
 /**
- * Views into a buffer that many are made of in a row. Asking a typed array for its buffer and its offset costs more than making the
- * view, so it is asked once per buffer.
+ * Creates many views into the same buffer cheaply. Reading `buffer` and `byteOffset` from a typed array costs
+ * more than creating the view, so both are cached.
  */
 export class ViewMaker {
   private last: Uint8Array | undefined
   private buffer: ArrayBufferLike | undefined
   private offset = 0
 
-  /** `bytes[from..to)`, without a copy. */
+  /** Returns `bytes[from..to)` without copying. */
   view(bytes: Uint8Array, from: number, to: number): Uint8Array {
     if (bytes !== this.last) {
       this.last = bytes

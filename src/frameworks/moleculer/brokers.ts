@@ -1,6 +1,7 @@
 /**
- * The other brokers of a namespace: on which member each nodeID runs, and whether it can answer. A broker is known from its offer or from its
- * first packet, whichever comes first, and until it says that it disconnects or its member is removed.
+ * Tracks the other brokers of a namespace: the member that runs each nodeID, and whether it is available. A
+ * broker is added by its registration or first packet, and removed when it disconnects or its member is
+ * removed.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState } from '../../core/model/model.js'
@@ -15,23 +16,23 @@ export interface BrokerListener {
 export interface KnownBroker {
   readonly uid: Uid
   isAlive: boolean
-  /** Its offer was gone at the last review. */
+  /** True if its registration was missing at the last review. */
   isDoubted: boolean
-  /** It may have missed a packet. */
+  /** True if a packet to it may have been lost. */
   isBehind: boolean
-  /** A packet of it has come since the last beat. */
+  /** True if it has sent a packet since the last heartbeat interval. */
   isHeard: boolean
 }
 
 export class KnownBrokers {
   readonly all = new Map<string, KnownBroker>()
   listener: BrokerListener | undefined
-  /** Of each member that offers one, the instance that has been taken note of. */
+  /** The last registered instance id seen for each member. */
   #offered = new Map<Uid, string | undefined>()
   #answering: ReadonlyMap<Uid, boolean> = new Map()
   #judgedFor: ClusterState | undefined
 
-  /** The members have changed, or their offers. */
+  /** Applies a change of the membership or the registry. */
   update(state: ClusterState, offers: readonly Offer[]): void {
     this.#judge(state)
     const before = this.#offered
@@ -44,13 +45,14 @@ export class KnownBrokers {
     for (const { member, metadata } of offers) {
       const { nodeID, instanceID } = metadata
       if (member.uid === state.self.uid || nodeID === undefined) continue
-      // An offer that was seen before may be of a broker that has disconnected since; or of one that had to yield to a namesake.
+      // A known registration may be stale, so use it again only to replace an unavailable broker with that
+      // nodeID.
       const isNew = before.get(member.uid) !== instanceID
       if (isNew || this.all.get(nodeID)?.isAlive === false) this.note(nodeID, member.uid, state)
     }
   }
 
-  /** Where two members have one nodeID, it is that of the one that answers, and else of the younger. */
+  /** Records a broker. If two members claim one nodeID, an available member wins, then the younger one. */
   note(nodeID: string, uid: Uid, state: ClusterState): KnownBroker {
     const known = this.all.get(nodeID)
     if (known?.uid === uid) return known
@@ -66,12 +68,12 @@ export class KnownBrokers {
     return broker
   }
 
-  /** It has said that it disconnects. */
+  /** Removes a broker that has sent DISCONNECT. */
   forget(nodeID: string, uid: Uid): void {
     if (this.all.get(nodeID)?.uid === uid) this.all.delete(nodeID)
   }
 
-  /** Drops those whose offer was gone twice, though they have not said that they disconnect: that word was lost. */
+  /** Removes brokers that had no registration in two consecutive reviews. Their DISCONNECT was lost. */
   review(): void {
     for (const [nodeID, broker] of [...this.all]) {
       const isGone = !this.#offered.has(broker.uid)
@@ -83,7 +85,7 @@ export class KnownBrokers {
     }
   }
 
-  /** This broker has disconnected. */
+  /** Clears all state when the local broker disconnects. */
   reset(): void {
     const all = [...this.all]
     this.all.clear()

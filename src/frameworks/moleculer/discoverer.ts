@@ -1,4 +1,6 @@
-/** Tells a broker which others live, from what the cluster knows. It sends no heartbeats. */
+/**
+ * The moleculer discoverer, which derives broker availability from cluster membership instead of heartbeats.
+ */
 import { Discoverers } from 'moleculer'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { KnownBrokers } from './brokers.js'
@@ -7,11 +9,11 @@ import { BROKERS_OF } from './transporter.js'
 type Base = InstanceType<typeof Discoverers.Base>
 
 /**
- * The `registry.discoverer` of a broker whose transporter is a `SkeinTransporter`; with another one the broker is not made:
- * `ERR_SKEIN_INVALID_OPTION`. Takes the options of moleculer's discoverers.
+ * The `registry.discoverer` of a moleculer broker. It accepts moleculer's discoverer options. The broker must
+ * use a `SkeinTransporter`; otherwise its constructor throws `ERR_SKEIN_INVALID_OPTION`.
  */
 export class SkeinDiscoverer extends Discoverers.Base {
-  /** Undefined where the broker has no transporter, as in tests of its services. */
+  /** Undefined if the broker has no transporter, as in unit tests of services. */
   #brokers: KnownBrokers | undefined
 
   override init(registry: Parameters<Base['init']>[0]): void {
@@ -44,7 +46,8 @@ export class SkeinDiscoverer extends Discoverers.Base {
   }
 
   override processRemoteNodeInfo(nodeID: string, payload: object): ReturnType<Base['processRemoteNodeInfo']> {
-    // Nothing would take back the word of one that is lost already. It is asked again when it is found.
+    // Ignore late INFO from a lost broker, or it would stay available forever. It is rediscovered when it
+    // returns.
     if (this.#brokers?.all.get(nodeID)?.isAlive !== true) return this.registry.nodes.get(nodeID)
     const node = super.processRemoteNodeInfo(nodeID, payload)
     node.cpu ??= 0
@@ -54,22 +57,22 @@ export class SkeinDiscoverer extends Discoverers.Base {
   override remoteNodeDisconnected(nodeID: string, isUnexpected: boolean): void {
     const node = this.registry.nodes.get(nodeID)
     if (node === undefined || node.local) return
-    // Offline nodes are forgotten by this time.
+    // moleculer expires offline nodes relative to this timestamp.
     node.lastHeartbeatTime = Math.round(process.uptime())
     super.remoteNodeDisconnected(nodeID, isUnexpected)
   }
 
-  /** Silence says nothing: the cluster does. */
+  /** Disables moleculer's heartbeat timeout. The cluster's failure detector replaces it. */
   override checkRemoteNodes(): void {}
 
-  /** In place of a heartbeat, it makes up for packets that were lost. As long as none is, it sends nothing. */
+  /** Repairs the effects of lost packets at each heartbeat interval. It sends nothing if none were lost. */
   override async sendHeartbeat(): Promise<void> {
     this.#brokers?.review()
     for (const [nodeID, broker] of this.#brokers?.all ?? []) {
       if (!broker.isAlive) continue
       const node = this.registry.nodes.get(nodeID)
       if (!node?.available) void this.discoverNode(nodeID)
-      // The strategy `CpuUsage` would never again try a node that was last heard under load.
+      // Reset a stale load figure, or the `CpuUsage` strategy would never choose that node again.
       else if (!broker.isHeard && !node.local) node.cpu = 0
       if (broker.isBehind) void this.sendLocalNodeInfo(nodeID)
       broker.isHeard = false

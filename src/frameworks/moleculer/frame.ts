@@ -1,12 +1,15 @@
-/** A packet of moleculer on its way: its kind, the load of its sender's machine, its sender's nodeID, and the bytes of the serializer. */
+/**
+ * The wire format of a moleculer packet: its command, the sender's CPU load and nodeID, and the serialized
+ * data.
+ */
 
-/** By their number on the wire: add to the end only. */
+/** The index is the wire value, so append only. */
 const COMMANDS = ['EVENT', 'REQ', 'RES', 'DISCOVER', 'INFO', 'DISCONNECT', 'HEARTBEAT', 'PING', 'PONG']
 const HEAD_BYTES = 3
 
 export interface BrokerFrame {
   readonly command: string
-  /** Per cent. */
+  /** CPU load in percent. */
   readonly cpu: number
   readonly nodeID: string
   readonly data: Buffer
@@ -24,7 +27,7 @@ export function encodeBrokerFrame(command: string, cpu: number, nodeID: Buffer, 
   return frame
 }
 
-/** Keeps nothing of `bytes`: serializers and middlewares hold on to what they are given. */
+/** Decodes a copy of `bytes`, because serializers and middlewares retain their input. */
 export function decodeBrokerFrame(bytes: Uint8Array): BrokerFrame {
   const frame = Buffer.from(bytes)
   const command = COMMANDS[frame[0]!]

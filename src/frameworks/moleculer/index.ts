@@ -1,6 +1,6 @@
 /**
- * A transporter and a discoverer for moleculer: its nodes talk directly, and the cluster says which of them live. Needs the package
- * `moleculer`.
+ * A transporter and discoverer for moleculer. Brokers communicate directly, and cluster membership replaces
+ * their heartbeats. Requires the package `moleculer`.
  * @module skein/moleculer
  */
 import '../../platform/node-version.js'

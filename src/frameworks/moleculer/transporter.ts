@@ -1,4 +1,4 @@
-/** Carries the packets of one broker. */
+/** The moleculer transporter, which sends one broker's packets through a skein node. */
 import { Transporters } from 'moleculer'
 import { describeOptions } from '../../cluster/options/describe.js'
 import type { Uid } from '../../core/model/address.js'
@@ -15,10 +15,13 @@ import { decodeBrokerFrame, encodeBrokerFrame } from './frame.js'
 
 type Base = InstanceType<typeof Transporters.Base>
 
-/** What the discoverer shares with the transporter of its broker. */
+/** Gives the discoverer access to its transporter's broker table. */
 export const BROKERS_OF = new WeakMap<object, KnownBrokers>()
 
-/** A broker is known by its packets too, so more than the members with an offer matter. */
+/**
+ * Events that affect availability. Registry changes are not enough, since a broker can be known only by its
+ * packets.
+ */
 const CHANGES = [
   'unreachable',
   'reachable',
@@ -29,15 +32,17 @@ const CHANGES = [
 ] as const
 
 /**
- * The `transporter` of a broker. With the options of `joinCluster` it has a node of its own, which joins when the broker starts, joins again
- * when it was downed, and leaves when the broker stops. A node that it is given stays. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * The `transporter` of a moleculer broker. Given `joinCluster` options, it owns a node that joins when the
+ * broker starts, rejoins after being downed and leaves when the broker stops. Given an existing node, it
+ * leaves that node running. Throws `ERR_SKEIN_INVALID_OPTION`.
  *
  * ```js
- * transporter: new SkeinTransporter({ name: 'shop', listen: '10.0.0.1:7355', seeds, downing: keepMajority() })
+ * transporter: new SkeinTransporter({ name: 'shop', listen: '10.0.0.1:7355', seeds, downing: keepMajority()
+ * })
  * ```
  */
 export class SkeinTransporter extends Transporters.Base {
-  // Not in `opts`: the action `$node.options` shows those to whoever asks, and these have the secret.
+  // Kept out of `opts`, which the `$node.options` action exposes, because the options can contain the secret.
   readonly #source: JoinOptions | ClusterSource
   readonly #brokers = new KnownBrokers()
   #topic = ''
@@ -65,7 +70,7 @@ export class SkeinTransporter extends Transporters.Base {
     this.#nodeID = Buffer.from(text(LIMITS.nodeIdBytesMax)(this.nodeID, 'nodeID'))
   }
 
-  /** Where this rejects, moleculer logs why, and calls it again after 5 s. */
+  /** Joins the cluster. If this rejects, moleculer logs the error and retries after 5 s. */
   async connect(): Promise<void> {
     const stop = new AbortController()
     this.#joining ??= { stop, node: this.#join(stop.signal) }
@@ -86,18 +91,18 @@ export class SkeinTransporter extends Transporters.Base {
     const joining = this.#joining
     this.#joining = undefined
     joining?.stop.abort()
-    // Services that have stopped are not told that the others are lost.
+    // Do not report the other brokers as lost to services that have already stopped.
     this.#brokers.listener = undefined
     this.#detach()
     if (joining === undefined || isClusterSource(this.#source)) return
-    // Of a join that has failed `connect` has told.
+    // `connect` has already reported a failed join.
     await joining.node.then(
       (cluster) => cluster.shutdown(),
       () => {},
     )
   }
 
-  /** One topic has all packets of the namespace, and only those for this broker are sent here. */
+  /** Does nothing: one topic carries the whole namespace, and senders address each broker directly. */
   subscribe(): Promise<void> {
     return Promise.resolve()
   }
@@ -112,7 +117,9 @@ export class SkeinTransporter extends Transporters.Base {
     return Promise.resolve()
   }
 
-  /** Resolves when the outbox has room for more: so streams go as fast as their reader's node takes them. */
+  /**
+   * Sends a packet. It resolves when the outbox has room for more, which applies back-pressure to streams.
+   */
   async send(_topic: string, data: Buffer, meta: Record<string, unknown>): Promise<void> {
     const { type, target } = meta['packet'] as { type: string; target?: string | null }
     const cluster = this.#cluster
@@ -185,7 +192,7 @@ export class SkeinTransporter extends Transporters.Base {
     this.receive(command, data)
   }
 
-  /** Also to those that cannot be reached: the packet waits for them for a while. */
+  /** Includes unreachable brokers, whose packets wait for up to `unreachableTimeoutMs`. */
   #sendToAll(cluster: Cluster, frame: Uint8Array): void {
     const errors: unknown[] = []
     for (const { uid } of this.#brokers.all.values()) {

@@ -1,10 +1,13 @@
-/** What a server or a client has registered at its node, from when it opens until it closes; it may open again. */
+/**
+ * Manages the handlers and listeners that a NestJS server or client has on its node. It can reopen after
+ * closing.
+ */
 import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
 import type { ClusterSource } from '../cluster-option.js'
 
-/** `reconnecting`: the node was downed, and joins again. */
+/** The status is `reconnecting` while a downed node rejoins. */
 export type TransportStatus = 'connected' | 'reconnecting' | 'disconnected'
 
 export type ClusterEvents = { [T in ShellEventType]: (event: EventOf<T>) => void }
@@ -17,7 +20,7 @@ export class NodeBinding {
   readonly #listeners: Listening[]
   #cluster: Cluster | undefined
   #opening: Promise<Cluster> | undefined
-  /** Undefined unless it is open. */
+  /** The cleanup functions, or undefined while closed. */
   #ends: (() => void)[] | undefined
 
   constructor(source: ClusterSource, onStatus: (status: TransportStatus) => void) {
@@ -38,7 +41,10 @@ export class NodeBinding {
     )
   }
 
-  /** `register` is called once the node is there, unless this is open already. It returns what takes its registrations back. */
+  /**
+   * Waits for the node and calls `register`, which returns its cleanup functions. Does nothing if already
+   * open.
+   */
   open(register: (cluster: Cluster) => (() => void)[]): Promise<Cluster> {
     if (this.#opening !== undefined) return this.#opening
     const opening: Promise<Cluster> = Promise.resolve(this.#source).then((cluster) => {
@@ -75,7 +81,7 @@ export class NodeBinding {
   }
 }
 
-/** Resolves when `work` has settled, or the time is over. */
+/** Resolves when `work` has settled or `graceMs` has passed. */
 export async function withinGrace(work: PromiseLike<unknown>, graceMs: number): Promise<void> {
   let timer: NodeJS.Timeout | undefined
   const over = new Promise((resolve) => {

@@ -1,4 +1,7 @@
-/** The client's end of a call, and the one handler by which the values of all calls reach a node. */
+/**
+ * The client's state of a NestJS call, and the per-node handler that receives the streamed values of all
+ * calls.
+ */
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { receiveInOrder } from '../in-order.js'
@@ -10,16 +13,16 @@ export interface CallListener {
   onError(error: unknown): void
 }
 
-/** Of the process, by number. */
+/** The open calls of this process, by call number. */
 const OPEN_CALLS = new Map<number, OpenCall>()
 let lastCall = 0
 
-/** They have never fired. To make one costs a good part of a call. */
+/** A pool of controllers that never aborted. Creating one is a large share of the cost of a call. */
 const SPARE_CONTROLLERS: AbortController[] = []
 
 const INBOXES = new WeakMap<Cluster, { clients: number; readonly end: () => void }>()
 
-/** Returns what takes it back; the handler goes with the last client of the node. */
+/** Registers the node's shared handler, with reference counting. Returns a function that releases it. */
 export function receiveValues(cluster: Cluster, onError: (error: unknown) => void): () => void {
   const deliver = (bytes: Uint8Array) => {
     const [call, index, packet] = decodeFrame<ValueFrame>(bytes)
@@ -44,7 +47,7 @@ export class OpenCall {
   readonly #listener: CallListener
   readonly #abort = SPARE_CONTROLLERS.pop() ?? new AbortController()
   #received = 0
-  /** An answer that has overtaken values, and the time that they are given. */
+  /** Set if the final response overtook some values. The timer limits the wait for them. */
   #early: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
 
   constructor(listener: CallListener) {
@@ -86,7 +89,7 @@ export class OpenCall {
     this.#listener.onError(error)
   }
 
-  /** The server unsubscribes from its handler. */
+  /** Cancels the request, which makes the server unsubscribe from the handler's Observable. */
   cancel(): void {
     if (this.#forget()) this.#abort.abort()
   }

@@ -1,4 +1,4 @@
-/** Calls a service, whichever instances it has. */
+/** The NestJS client, which calls the instances of one service. */
 import { Logger } from '@nestjs/common'
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices'
 import type { EventOf, ShellEventType } from '../../cluster/events/events.js'
@@ -35,7 +35,10 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     this.initializeDeserializer(this.#settings.coding)
   }
 
-  /** Resolves when the node has joined, whether the service has an instance or not. `send` and `emit` call it. */
+  /**
+   * Resolves when the node has joined, even if the service has no instance. `send` and `emit` call it
+   * implicitly.
+   */
   connect(): Promise<Cluster> {
     return this.#binding.open((cluster) => {
       const connection = new ServiceConnection(cluster, this.#settings, (error) => this.#logger.error(error))
@@ -44,9 +47,9 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     })
   }
 
-  /** Waits for the events that were emitted, for 10 s at most, and fails the calls that are open. The node stays. */
+  /** Waits up to 10 s for emitted events to arrive, then fails the open calls. The node keeps running. */
   async close(): Promise<void> {
-    // An event of this very turn is still on its way through `connect`.
+    // An event emitted just before this call is still waiting for `connect`.
     await new Promise(setImmediate)
     await withinGrace(Promise.allSettled(this.#events), LIMITS.gracePeriodMs)
     for (const call of [...this.#calls]) call.fail(this.#closed())
@@ -54,19 +57,19 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     this.#binding.close()
   }
 
-  /** Listens to an event of the node, while this client is connected. */
+  /** Adds a listener for a cluster event. It is active while this client is connected. */
   override on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): void
   override on(type: ShellEventType, listener: (event: never) => void): void {
     this.#binding.on(type, listener)
   }
 
-  /** The `Cluster`. */
+  /** Returns the underlying `Cluster`. */
   unwrap<T = Cluster>(): T {
     return this.#binding.cluster as T
   }
 
   protected publish(packet: ReadPacket, callback: (packet: WritePacket) => void): () => void {
-    // A deserializer may take its time, and packets keep their order all the same.
+    // Chain the packets, so that an async deserializer cannot reorder them.
     let told: Promise<unknown> = Promise.resolve()
     const tell = (read: () => WritePacket | Promise<WritePacket>) => {
       told = told.then(read).then(callback, (err) => callback({ err }))
@@ -107,7 +110,7 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
     }
   }
 
-  /** Few subscribe to what `emit` returns. */
+  /** Logs a failed event, because applications rarely subscribe to the result of `emit`. */
   #logLoss(pattern: string, error: unknown): void {
     if (performance.now() - this.#loggedAtMs < LIMITS.warningMs) return
     this.#loggedAtMs = performance.now()

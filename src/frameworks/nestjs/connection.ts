@@ -1,4 +1,4 @@
-/** The instances of one service, as a client that is connected uses them. */
+/** Routes the calls and events of a connected NestJS client to the instances of its service. */
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError } from '../../errors.js'
 import type { Router } from '../../messaging/routing/router.js'
@@ -19,7 +19,9 @@ import { SendQueue } from './send-queue.js'
 
 type Settings = ReturnType<typeof readClientOptions>
 
-/** NestJS sets no time for a call, and a stream may last. An instance that is gone fails what it had all the same. */
+/**
+ * NestJS calls have no timeout, and streams can be long-lived. Calls still fail if their instance is gone.
+ */
 const WITHOUT_END = { timeoutMs: LIMITS.timeoutMsMax }
 
 export class ServiceConnection {
@@ -31,7 +33,7 @@ export class ServiceConnection {
   readonly #failed = new Map<Uid, number[]>()
   readonly #onError: (error: unknown) => void
   readonly #router: Router
-  // Apart, so that events which a blocked instance does not confirm hold no call back.
+  // Separate queues, so that unconfirmed events to a blocked instance do not delay calls.
   readonly #calls: SendQueue
   readonly #events: SendQueue
   readonly #ends: readonly (() => void)[]
@@ -47,7 +49,8 @@ export class ServiceConnection {
     this.#eventsTopic = eventsTopic(service)
     this.#failuresTopic = failuresTopic(service)
     this.#onError = onError
-    // Only what no handler has had is tried again, and an instance that closes refuses all that is on its way to it.
+    // Allow a retry for every request: a closing instance refuses all calls in flight. Handled calls are
+    // never retried.
     this.#router = registry.router(this.#callsTopic, { strategy, includeSelf: true, retryRatio: 1 })
     const hasInstance = () => this.#router.members().length > 0
     this.#calls = new SendQueue(hasInstance, waitMs)
@@ -77,7 +80,7 @@ export class ServiceConnection {
     this.#calls.add(go)
   }
 
-  /** Resolves when it has arrived. */
+  /** Sends an event and resolves when it has arrived. */
   emit(bytes: Uint8Array): Promise<void> {
     return new Promise((resolve) => this.#events.add(() => resolve(this.#emitNow(bytes))))
   }
@@ -99,7 +102,10 @@ export class ServiceConnection {
     )
   }
 
-  /** A server that was only out of reach for a moment would go on with a stream that nobody reads. One message tells it of all. */
+  /**
+   * Reports failed calls to their server in one batch. After a brief outage, it would otherwise keep
+   * streaming.
+   */
   #tellFailure({ number }: OpenCall, error: unknown): void {
     if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_UNREACHABLE' || !error.maybeHandled) return
     if (error.peer === undefined) return
@@ -113,7 +119,7 @@ export class ServiceConnection {
       try {
         this.#cluster.send(uid, this.#failuresTopic, encodeFrame(numbers))
       } catch (error) {
-        // Where either node is no member any more, the server has ended these calls by itself.
+        // If either node is no longer a member, the server has already ended these calls.
         if (!isSkeinError(error) || error.code === 'ERR_SKEIN_OUTBOX_FULL') this.#onError(error)
       }
     })
@@ -129,20 +135,20 @@ export class ServiceConnection {
     } finally {
       this.#eventsInFlight -= 1
       this.#bytesInFlight -= bytes.length
-      // Not from within the turn that has failed at once: many of them would nest.
+      // Defer this, or a series of immediate failures would recurse.
       queueMicrotask(() => this.#events.advance())
     }
   }
 
   async #emitToAll(bytes: Uint8Array): Promise<unknown> {
-    // The router says why there is nobody.
+    // Let the router produce the error that explains why no instance is available.
     if (this.#router.members().length === 0) return this.#router.request(this.#eventsTopic, bytes)
     const offers = this.#cluster.registry.find(this.#callsTopic).filter(({ member }) => canAnswer(member))
     let refusals = 0
     const asked = offers.map(({ member }) =>
       this.#cluster.request(member, this.#eventsTopic, bytes, WITHOUT_END).catch((error) => {
         if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') throw error
-        // One that has just closed is no instance any more; but where all have, nobody has the event.
+        // Ignore an instance that has just closed, unless all of them have.
         refusals += 1
         if (refusals === offers.length) throw error
       }),

@@ -1,6 +1,6 @@
 /**
- * A transport for NestJS microservices: a server for each instance of a service, and a client that shares calls among them. Needs the
- * packages `@nestjs/microservices` and `@nestjs/common`.
+ * A transport for NestJS microservices: a server for each service instance, and a client that load-balances
+ * over them. Requires the packages `@nestjs/microservices` and `@nestjs/common`.
  * @module skein/nestjs
  */
 import '../../platform/node-version.js'

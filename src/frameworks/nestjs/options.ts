@@ -1,4 +1,4 @@
-/** What can be set about the two ends of the transport. */
+/** The options of the NestJS server and client, and their validation. */
 import type { Deserializer, Serializer } from '@nestjs/microservices'
 import { type Check, integer, oneOf, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -7,18 +7,18 @@ import { type ClusterSource, clusterSource } from '../cluster-option.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 
 interface NestOptions {
-  /** The node, or the promise of it. Servers and clients of a process share one; whoever has started it ends it. */
+  /** The node, or a promise for it. Servers and clients can share one. The application must shut it down. */
   readonly cluster: ClusterSource
-  /** What the instances of one service have in common, and their clients ask for. At most 56 bytes. */
+  /** The service name, shared by its instances and their clients. At most 56 bytes. */
   readonly service: string
-  /** As for the transports of NestJS. What it returns travels as JSON. */
+  /** A NestJS serializer. Its result is sent as JSON. */
   readonly serializer?: Serializer | undefined
-  /** As for the transports of NestJS. */
+  /** A NestJS deserializer. */
   readonly deserializer?: Deserializer | undefined
 }
 
 export interface NestServerOptions extends NestOptions {
-  /** How long `close` waits for the calls and events that run, before it ends the calls with an error. Default 10_000. */
+  /** How long `close` waits for running calls and events before it fails the calls. Default 10_000. */
   readonly gracePeriodMs?: number | undefined
 }
 
@@ -27,7 +27,7 @@ export interface NestClientOptions extends NestOptions {
   readonly strategy?: 'powerOfTwoChoices' | 'leastInFlight' | 'roundRobin' | undefined
   /** Whether an event goes to one instance or to all. Default `one`. */
   readonly emitTo?: 'one' | 'all' | undefined
-  /** How long calls and events wait while no instance can take them. Default 10_000. */
+  /** How long calls and events wait for an available instance. Default 10_000. */
   readonly waitMs?: number | undefined
 }
 

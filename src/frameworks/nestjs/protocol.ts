@@ -1,19 +1,21 @@
 /**
- * What clients and servers say, all of it JSON. A call is one request, which stays open while its handler gives values: so routers
- * count it, a node that leaves waits for it, and either end learns when the other is gone. Its last packet is the answer; the
- * packets before that are messages. An event is a request that is answered as soon as it has arrived.
+ * The JSON wire format of the NestJS transport.
+ *
+ * A call is one request that stays open while its handler emits values. Routers therefore count it, a leaving
+ * node waits for it, and each end notices if the other is gone. The last packet is the response; earlier
+ * packets are one-way messages. An event is a request that is answered on arrival.
  */
 
-/** The number of the call in its client's process, and the packet of NestJS. */
+/** A call: its number, unique in the client's process, and the NestJS packet. */
 export type CallFrame = readonly [call: number, packet: unknown]
-/** A packet of a call that is not its last; they count from 0. */
+/** A streamed value other than the last. `index` starts at 0. */
 export type ValueFrame = readonly [call: number, index: number, packet: unknown]
-/** The answer: how many packets went before it, and the last one. */
+/** The response: the number of preceding values, and the final packet. */
 export type EndFrame = readonly [count: number, packet: unknown]
 
 export const VALUES_TOPIC = 'nestjs-values'
 
-/** Also the key under which its instances are registered. */
+/** The topic for calls. It is also the registry key of the service's instances. */
 export function callsTopic(service: string): string {
   return `nestjs/${service}`
 }
@@ -22,7 +24,7 @@ export function eventsTopic(service: string): string {
   return `nestjs-events/${service}`
 }
 
-/** For the numbers of calls that have failed at their client, while it could not reach their server. */
+/** The topic on which a client reports the calls that it failed while the server was unreachable. */
 export function failuresTopic(service: string): string {
   return `nestjs-failures/${service}`
 }

@@ -1,4 +1,4 @@
-/** The way back of one call: the values of its handler, as fast as the client's node takes them, and then the answer. */
+/** Sends the result of one NestJS call: the handler's values, with back-pressure, then the final response. */
 import type { WritePacket } from '@nestjs/microservices'
 import type { Uid } from '../../core/model/address.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
@@ -8,7 +8,7 @@ import { sendInOrder } from '../in-order.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { type EndFrame, encodeFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'
 
-/** As much of an Observable as is needed. */
+/** The subset of an RxJS Observable that is used here. */
 export interface Values {
   subscribe(observer: { next(value: unknown): void; error(error: unknown): void; complete(): void }): {
     unsubscribe(): void
@@ -23,7 +23,7 @@ export interface ReplyPorts {
   onError(error: unknown): void
 }
 
-/** What NestJS says of an error that is not meant for clients. */
+/** The error that NestJS sends in place of one that clients must not see. */
 export const INTERNAL_ERROR = { status: 'error', message: 'Internal server error' }
 
 export class CallReply {
@@ -32,13 +32,15 @@ export class CallReply {
   readonly #ports: ReplyPorts
   #resolve!: (bytes: Uint8Array) => void
   #subscription: { unsubscribe(): void } | undefined
-  /** A first value waits for the end of its turn: most handlers have no other, and then it goes with the answer. */
+  /**
+   * The first value is held for a microtask. Most handlers emit only one, which then travels in the response.
+   */
   #first: WritePacket | undefined
   #count = 0
   #unsent: Uint8Array[] = []
   #unsentBytes = 0
   #isSending = false
-  /** The handler has ended so, and values are still to be sent. */
+  /** The final packet, held until the queued values have been sent. */
   #last: WritePacket | undefined
   #isOver = false
 
@@ -53,7 +55,7 @@ export class CallReply {
     return this.#ports.message.from.uid === client && (calls?.has(this.#ports.call) ?? true)
   }
 
-  /** Nobody waits for it any more. */
+  /** Ends the call because the client no longer waits for it. */
   giveUp(): void {
     this.#finish({ err: INTERNAL_ERROR })
   }
@@ -67,7 +69,7 @@ export class CallReply {
     })
     if (this.#isOver) return subscription.unsubscribe()
     this.#subscription = subscription
-    // A signal is dear, and a call that is over by then needs none.
+    // Creating the signal is expensive, so skip it for calls that finish within this loop iteration.
     setImmediate(() => {
       if (this.#isOver) return
       const { signal } = this.#ports.message
@@ -76,7 +78,7 @@ export class CallReply {
     })
   }
 
-  /** Behind the values so far. */
+  /** Ends the call after the queued values have been sent. */
   end(last: WritePacket): void {
     if (this.#isOver || this.#last !== undefined) return
     if (this.#first !== undefined && last.err === undefined) return this.#finish(this.#first)
@@ -85,7 +87,7 @@ export class CallReply {
     void this.#send()
   }
 
-  /** At once: what was not sent is given up. */
+  /** Ends the call with an error immediately, discarding unsent values. */
   fail(error: unknown): void {
     if (this.#isOver) return
     this.#ports.onError(error)
@@ -142,7 +144,7 @@ export class CallReply {
     this.#isSending = false
   }
 
-  /** False: the outbox asks for a pause. */
+  /** Sends queued values. Returns false if the outbox must drain first. */
   #sendSome(): boolean {
     const { cluster, message } = this.#ports
     if (cluster.peer(message.from.uid).writableNeedDrain) return false

@@ -1,4 +1,6 @@
-/** What a client cannot send yet, in its order: a service may be starting, restarting or blocked for a moment. */
+/**
+ * Queues a NestJS client's calls or events, in order, while its service is starting, restarting or stalled.
+ */
 import { SkeinError } from '../../errors.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 
@@ -10,14 +12,17 @@ export class SendQueue {
   readonly #hasInstance: () => boolean
   readonly #hasRoom: () => boolean
 
-  /** While `hasRoom` says no, all wait until `advance` is called. */
+  /** While `hasRoom` returns false, the queue waits for the next call to `advance`. */
   constructor(hasInstance: () => boolean, waitMs: number, hasRoom = () => true) {
     this.#hasRoom = hasRoom
     this.#hasInstance = hasInstance
     this.#waitMs = waitMs
   }
 
-  /** Where no instance comes in time `send` is called all the same, and the router says why there is none. Throws `ERR_SKEIN_OUTBOX_FULL`. */
+  /**
+   * Runs `send` once an instance is available, or after `waitMs`, so that it fails. Throws
+   * `ERR_SKEIN_OUTBOX_FULL`.
+   */
   add(send: () => void): void {
     const count = this.#waiting.length - this.#next
     if (count === 0 && this.#hasRoom() && this.#hasInstance()) return send()
@@ -29,7 +34,7 @@ export class SendQueue {
     if (count === 0) this.advance()
   }
 
-  /** Instances or room may have come. */
+  /** Sends what can be sent. Call it when an instance or capacity may have become available. */
   advance(): void {
     if (this.#waiting.length === 0) return
     clearTimeout(this.#timer)
@@ -49,7 +54,7 @@ export class SendQueue {
     this.#next = 0
   }
 
-  /** No instance is waited for any more. */
+  /** Stops waiting for an instance. */
   end(): void {
     this.#waitMs = 0
     this.advance()

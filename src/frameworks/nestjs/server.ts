@@ -1,4 +1,4 @@
-/** One instance of a service. */
+/** The NestJS server, which runs one instance of a service. */
 import {
   type CustomTransportStrategy,
   type IncomingRequest,
@@ -24,10 +24,12 @@ import {
 } from './protocol.js'
 import { CallReply } from './reply.js'
 
-/** For handlers of a hybrid application that are for this transport alone: `@MessagePattern('sum', SKEIN_TRANSPORT)`. */
+/**
+ * Restricts a handler in a hybrid application to this transport: `@MessagePattern('sum', SKEIN_TRANSPORT)`.
+ */
 export const SKEIN_TRANSPORT: symbol = Symbol.for('skein.nestjs')
 
-/** In the words of NestJS: clients compare them. */
+/** Must match the text of NestJS's own transports, because clients compare it. */
 const NO_HANDLER = 'There is no matching message handler defined in the remote service.'
 
 /**
@@ -59,7 +61,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
     this.#binding.open((cluster) => this.#offer(cluster)).then(() => callback(), callback)
   }
 
-  /** Takes nothing new, so that clients ask another instance, and finishes what it has taken. The node stays. */
+  /** Unregisters this instance and waits for its running calls and events. The node keeps running. */
   async close(): Promise<void> {
     this.#binding.close()
     const running = [this.#finishEvents(), ...[...this.#replies].map(({ answer }) => answer)]
@@ -68,13 +70,13 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
     for (const reply of this.#replies) reply.fail(new SkeinError('ERR_SKEIN_CLOSED', why))
   }
 
-  /** Listens to an event of the node, while this server listens. */
+  /** Adds a listener for a cluster event. It is active while this server listens. */
   on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): void
   on(type: ShellEventType, listener: (event: never) => void): void {
     this.#binding.on(type, listener)
   }
 
-  /** The `Cluster`. */
+  /** Returns the underlying `Cluster`. */
   unwrap<T = Cluster>(): T {
     return this.#binding.cluster as T
   }
@@ -95,14 +97,17 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
       cluster.handle(failuresTopic(this.#service), (bytes, { from }) => {
         this.#giveUp(from.uid, new Set(decodeFrame<number[]>(bytes)))
       }),
-      // A node that leaves waits for open requests, and that of an event is answered when it arrives.
+      // Events are answered on arrival, so a leaving node would not otherwise wait for their handlers.
       cluster.beforeExit(() => withinGrace(this.#finishEvents(), this.#gracePeriodMs)),
-      // Else a stream to a client that was killed would run until somebody downs its node.
+      // Without this, a stream to a crashed client would run until the client's node is downed.
       cluster.on('deadLetter', (letter) => isOfLostValues(letter) && this.#giveUp(letter.peer.uid), {}),
     ]
   }
 
-  /** Behind an interceptor a handler is an Observable, which `handleEvent` does not wait for. NestJS counts those from 12 on. */
+  /**
+   * Waits for event handlers. `handleEvent` does not await those behind an interceptor; NestJS 12 tracks them
+   * separately.
+   */
   async #finishEvents(): Promise<void> {
     const untilMs = performance.now() + this.#gracePeriodMs
     await Promise.all(this.#events)
@@ -145,7 +150,7 @@ export class SkeinServer extends Server<ClusterEvents, TransportStatus> implemen
         await reply.answer
         this.onProcessingEndHook?.(this.transportId, context)
       })
-      // Hooks are the user's: the one at the end fails when the call is answered already.
+      // An application hook can fail, even after the call has been answered.
       Promise.resolve(processed).catch((error) => {
         this.logger.error(error)
         reply.giveUp()

@@ -1,6 +1,7 @@
 /**
- * The adapter of one namespace. Socket.IO's cluster adapter does what other servers ask for. Asking is done here, since that adapter counts
- * answers, and so waits for a server that has died until its time is over.
+ * The adapter of one Socket.IO namespace. The base class serves requests from other servers. Outgoing
+ * requests are implemented here, because the base class only counts responses and would wait for a dead
+ * server until the timeout.
  */
 import {
   Adapter,
@@ -17,13 +18,13 @@ type Answer = NonNullable<AdapterMessage['data']>
 
 type AckFlags = { readonly timeout?: number; readonly expectSingleResponse?: true }
 
-/** A request to all other servers. */
+/** Collects the responses to a request that was sent to all other servers. */
 interface Gathering {
-  /** True when that server has said all. */
+  /** Handles one response. Returns true if it was that server's last. */
   take(type: MessageType, answer: Answer, from: Uid): boolean
-  /** It has said all, or never will. */
+  /** The server has finished responding or is gone. */
   onSettled?(server: Uid): void
-  /** Once. */
+  /** Called once, when all servers have finished or the request fails. */
   onEnd(error?: unknown): void
 }
 
@@ -40,7 +41,7 @@ const ANSWERS = [
   MessageType.BROADCAST_ACK,
 ]
 
-/** Of the process: a late answer to a namespace that was closed and made again must match no request. */
+/** Unique per process, so that a late response cannot match a request of a recreated namespace. */
 let lastRequestId = 0
 
 export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
@@ -64,7 +65,8 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     return Promise.resolve(1 + this.#group.answering.size)
   }
 
-  // The cluster adapter does these four here only a moment later, so that `socket.emit` would overtake `io.emit`.
+  // The base class applies these four locally only after an await, which would let `socket.emit` overtake
+  // `io.emit`.
 
   override async broadcast(packet: unknown, options: BroadcastOptions): Promise<void> {
     this.#tell(MessageType.BROADCAST, { packet }, options)
@@ -110,8 +112,9 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   }
 
   /**
-   * Socket.IO waits for a count from each of `serverCount()` servers, and for as many acknowledgements as they add up to. So it is given
-   * the count of another server only when that has said all or is gone: what has come from it by then.
+   * Socket.IO waits for a client count from each of `serverCount()` servers, then for that many
+   * acknowledgements. To avoid waiting for a dead server, its count is reported only when it has finished or
+   * is gone, as the number of acknowledgements actually received.
    */
   override broadcastWithAck(
     packet: unknown,
@@ -121,7 +124,8 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   ): void {
     if (options.flags?.local) for (const _ of this.#group.answering) onCount(0)
     else this.#gatherAcks(packet, options, onCount, ack)
-    // With no other server there is no count of theirs to withhold from who asks one client, so the own one is.
+    // A request to one absent client must time out. With no other server, withhold the local count to achieve
+    // that.
     const { expectSingleResponse } = (options.flags ?? {}) as AckFlags
     const needsClient = expectSingleResponse && this.#group.answering.size === 0
     const onOwnCount = (count: number) => {
@@ -138,7 +142,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
       const open = this.#open.get(requestId!)
       if (open?.missing.has(from) && open.gathering.take(type, data!, from)) this.#settle(requestId!, from)
     } else if (type === MessageType.BROADCAST && requestId === undefined) {
-      // Not by `onMessage`: with `connectionStateRecovery` that adds an offset to the event, and there is none.
+      // Bypass `onMessage`, which would add an offset to the event under `connectionStateRecovery`.
       const { rooms, except, flags } = data!['opts'] as Required<ReturnType<typeof plain>>
       const options = { rooms: new Set(rooms), except: new Set(except), flags: flags ?? {} }
       Adapter.prototype.broadcast.call(this, data!['packet'], options)
@@ -152,7 +156,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
 
   protected override doPublish(message: ClusterMessage): Promise<string> {
     this.#group.publish(this.nsp.name, message)
-    // No offset: nothing is kept that a client could go on from.
+    // Broadcasts do not use this method, so no offset is needed.
     return Promise.resolve('')
   }
 
@@ -175,7 +179,8 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     const { timeout, expectSingleResponse } = options.flags as AckFlags
     const expected = new Map<Uid, number>()
     const received = new Map<Uid, number>()
-    // Who asks one client must not take silence for its answer: without this count the time runs out.
+    // For a request to one client, withhold the counts until it responds. Otherwise silence would look like
+    // success.
     let withheld = expectSingleResponse ? 0 : undefined
     this.#gather(MessageType.BROADCAST, { packet, opts: plain(options) }, timeout, {
       take(type, answer, from) {
@@ -206,7 +211,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     const timer = setTimeout(onTimeout, timeoutMs || this.#timeoutMs)
     this.#open.set(requestId, { gathering, missing, timer })
     this.#group.publish(this.nsp.name, { type, data: { ...data, requestId } }, (error) => {
-      // Whom it was not for anyway does not fail it; and Socket.IO has no way to fail a broadcast early.
+      // Ignore a failure for a server that is not awaited. Socket.IO cannot fail a broadcast early.
       const { peer } = error as { peer?: { uid: Uid } }
       const isOfNoConcern = peer !== undefined && !missing.has(peer.uid)
       if (isOfNoConcern || type === MessageType.BROADCAST) this.#group.report(error, this.nsp.name)

@@ -1,3 +1,4 @@
+/** The public factory of the Socket.IO adapter, and its options. */
 import type { Adapter } from 'socket.io-adapter'
 import type { Cluster } from '../../node/skein-node.js'
 import { integer, text } from '../../options/checks.js'
@@ -11,14 +12,16 @@ import { ServerGroup } from './server-group.js'
 export interface SocketIoAdapterOptions {
   /** Servers with the same key share their clients. At most 56 bytes. Default `default`. */
   readonly key?: string | undefined
-  /** How long `fetchSockets` and `serverSideEmitWithAck` wait for a server that lives and does not answer. Default 5000. */
+  /**
+   * How long `fetchSockets` and `serverSideEmitWithAck` wait for a reachable server to respond. Default 5000.
+   */
   readonly requestTimeoutMs?: number | undefined
 }
 
 const KNOWN = namesOf<SocketIoAdapterOptions>({ key: true, requestTimeoutMs: true })
 
 /**
- * What one Socket.IO server takes as its `adapter`. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * Creates the `adapter` option for one Socket.IO server. Throws `ERR_SKEIN_INVALID_OPTION`.
  *
  * ```ts
  * const io = new Server(3000, { adapter: createAdapter(cluster) })
@@ -34,7 +37,7 @@ export function createAdapter(
   const group = new ServerGroup(cluster, reader.optional('key', text(LIMITS.nameBytesMax), 'default'))
   const timeoutCheck = integer(1, LIMITS.timeoutMsMax)
   const timeoutMs = reader.optional('requestTimeoutMs', timeoutCheck, LIMITS.gatherTimeoutMs)
-  // No arrow: Socket.IO calls it with `new`.
+  // Socket.IO calls this with `new`, so it cannot be an arrow function.
   return function adapterOf(namespace) {
     return new SkeinAdapter(namespace, group, timeoutMs)
   }

@@ -1,5 +1,5 @@
 /**
- * An adapter for Socket.IO: its servers reach each other's clients through the cluster. Needs the package `socket.io-adapter`.
+ * A Socket.IO adapter that connects servers through the cluster. Requires the package `socket.io-adapter`.
  * @module skein/socket.io
  */
 import '../../platform/node-version.js'

@@ -1,6 +1,7 @@
 /**
- * Values as Socket.IO carries them: JSON, with binary data anywhere in it. A value without any is its JSON text. Else a zero and the
- * length of the text come first, the text says where each binary part belongs, and the parts follow it.
+ * Encodes Socket.IO values: JSON that can contain binary data anywhere. A value without binary data is plain
+ * JSON. Otherwise the format is a zero byte, the JSON length, JSON with the path and length of each binary
+ * part, then the parts.
  */
 
 type Path = readonly (string | number)[]
@@ -19,7 +20,7 @@ export function encodePacket(value: readonly unknown[]): Buffer {
   return Buffer.concat([head, text, ...parts.map(([, bytes]) => bytes)])
 }
 
-/** Keeps nothing of `bytes`. Throws for what `encodePacket` has not made. */
+/** Decodes a packet without retaining `bytes`. Throws if it is malformed. */
 export function decodePacket(bytes: Uint8Array): unknown {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   if (view[0] !== WITH_PARTS) return JSON.parse(view.toString())
@@ -33,7 +34,7 @@ export function decodePacket(bytes: Uint8Array): unknown {
   return value
 }
 
-/** `value` itself where nothing in it has to change. */
+/** Replaces binary data with null and collects it in `parts`. Only the objects that change are copied. */
 function withoutBinary(value: unknown, path: (string | number)[], parts: Part[]): unknown {
   if (typeof value !== 'object' || value === null) return value
   const bytes = bytesOf(value)
@@ -64,7 +65,7 @@ function bytesOf(value: object): Uint8Array | undefined {
   return value instanceof ArrayBuffer ? new Uint8Array(value) : undefined
 }
 
-/** Own properties only: a path must not lead to a prototype. */
+/** Inserts a binary part. It follows only own properties, to prevent prototype pollution. */
 function putAt(value: unknown, path: Path, part: Buffer): void {
   let holder = value as Record<string | number, unknown>
   for (const [depth, key] of path.entries()) {

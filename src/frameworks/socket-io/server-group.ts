@@ -1,6 +1,6 @@
 /**
- * The Socket.IO servers with one key, as one of them sees the others. The cluster is told of the server, not of its namespaces: those may
- * come and go by thousands.
+ * Connects one Socket.IO server to the others with the same key. The registry has one entry per server, not
+ * per namespace, because dynamic namespaces can number in the thousands.
  */
 import { MessageType } from 'socket.io-adapter'
 import type { Uid } from '../../core/model/address.js'
@@ -23,7 +23,7 @@ export interface AdapterMessage {
 export interface GroupAdapter {
   readonly nsp: { readonly name: string; readonly server: unknown }
   receive(message: AdapterMessage, from: Uid): void
-  /** Only these servers can answer from now on. */
+  /** Stops waiting for responses from any server that is not in `servers`. */
   keepWaitingFor(servers: ReadonlySet<Uid>): void
   listenerCount(event: 'error'): number
   emit(event: 'error', error: unknown): unknown
@@ -31,7 +31,7 @@ export interface GroupAdapter {
 
 interface Others {
   readonly of: readonly Offer[]
-  /** The unreachable ones too: what is sent waits for them, so that a short cut loses nothing. */
+  /** Includes unreachable servers. Their messages stay queued, so a short partition loses nothing. */
   readonly all: readonly Uid[]
   readonly answering: ReadonlySet<Uid>
 }
@@ -41,7 +41,7 @@ const REQUESTS = [MessageType.BROADCAST, MessageType.FETCH_SOCKETS, MessageType.
 export class ServerGroup {
   readonly #cluster: Cluster
   readonly #key: string
-  /** Of the messages, and of the offer. */
+  /** The message topic, which is also the registry key. */
   readonly #topic: string
   readonly #adapters = new Map<string, GroupAdapter>()
   #ends: (() => void)[] = []
@@ -54,7 +54,7 @@ export class ServerGroup {
     this.#topic = `socket.io/${key}`
   }
 
-  /** The other servers that an answer can be expected of. */
+  /** The other servers that can be expected to respond. */
   get answering(): ReadonlySet<Uid> {
     return this.#look().answering
   }
@@ -70,14 +70,14 @@ export class ServerGroup {
     const { name } = adapter.nsp
     if (this.#adapters.get(name) !== adapter) return
     this.#adapters.delete(name)
-    // The others learn of a node that has closed from the cluster.
+    // If the node has closed, the other servers learn that from the cluster.
     this.publish(name, { type: MessageType.ADAPTER_CLOSE }, (error) => {
       if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_CLOSED') this.report(error, name)
     })
     if (this.#adapters.size === 0) for (const end of this.#ends.splice(0)) end()
   }
 
-  /** Whatever stands in the way of one server, the others are sent theirs. */
+  /** Sends a message to all other servers. A failure for one server does not affect the others. */
   publish(
     namespace: string,
     { type, data }: AdapterMessage,
@@ -108,7 +108,10 @@ export class ServerGroup {
     }
   }
 
-  /** To those who listen at the adapter of the namespace, or else at that of the main one. */
+  /**
+   * Emits an error on the namespace's adapter, or else on the main adapter. Without a listener, it becomes a
+   * warning.
+   */
   report(error: unknown, namespace = '/'): void {
     for (const name of [namespace, '/']) {
       const adapter = this.#adapters.get(name)

@@ -1,4 +1,6 @@
-/** Asks all members at once; on a member it also answers, and passes on, what others ask of all. */
+/**
+ * Implements `requestAll`. On a member, it also answers and forwards the `requestAll` calls of other members.
+ */
 import type { Uid } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import type { Member } from '../../core/model/model.js'
@@ -39,7 +41,7 @@ export class AllMembers {
   private readonly delegate: Delegate
   private readonly takeBack: (() => void) | undefined
 
-  /** Whoever is no member asks each member itself: none speaks for a stranger. */
+  /** A node that is not a member sends every request directly, because delegates act only for members. */
   constructor(
     private readonly ports: AskingPorts,
     private readonly isMember: boolean,
@@ -49,12 +51,12 @@ export class AllMembers {
     this.takeBack = isMember ? ports.endpoint.topics.handle(ASK_TOPIC, this.hear) : undefined
   }
 
-  /** The topics outlive an incarnation. */
+  /** Removes the handler, because the topic table outlives this incarnation. */
   close(): void {
     this.takeBack?.()
   }
 
-  /** This node is no member any more: handlers are told that nobody waits for them. */
+  /** Aborts the running handlers when this node's membership ends. */
   stop(): void {
     this.respondent.close()
   }
@@ -63,14 +65,14 @@ export class AllMembers {
     for (const gathering of [...this.gatherings]) for (const { uid } of members) gathering.giveUp(uid)
   }
 
-  /** It is no member any more. */
+  /** Clears the state of a removed member. */
   forget(uid: Uid): void {
     this.numbering.earlier.delete(uid)
     this.respondent.forget(uid)
     this.delegate.forget(uid)
   }
 
-  /** Throws for what nobody could be asked; then nobody was. */
+  /** Sends the request to all selected members. Throws for invalid arguments, before anything is sent. */
   ask(given: AnyTopic, value: unknown, options: RequestAllOptions): Answers<unknown> {
     const { endpoint } = this.ports
     const type = typeof given === 'string' ? undefined : typeOf(given)
@@ -118,7 +120,7 @@ export class AllMembers {
     })
   }
 
-  /** Undefined where this question cannot go by way of others. */
+  /** Returns undefined if this request cannot be delegated. */
   private delegationOf(asked: Asked, count: number): Delegation | undefined {
     const { relay, messageBytesMax } = this.ports.endpoint.options
     const fits = asked.bytes.length <= messageBytesMax / 2
@@ -131,7 +133,10 @@ export class AllMembers {
     return this.ports.state().quarantined.every((node) => node.uid !== uid)
   }
 
-  /** Interceptors and tracers see a request to this member, as if it went there directly. */
+  /**
+   * Sends one member's request through a delegate. To interceptors and tracers it looks like a direct
+   * request.
+   */
   private async askByDelegate(
     delegation: Delegation,
     member: Member,

@@ -1,4 +1,4 @@
-/** What `requestAll` takes and returns. */
+/** The option and result types of `requestAll`. */
 import type { Member } from '../../core/model/model.js'
 import type { MessageHeaders } from '../headers.js'
 
@@ -9,15 +9,17 @@ export interface RequestAllOptions {
   readonly zone?: string | undefined
   /** Only members for which this returns true. */
   readonly where?: ((member: Member) => boolean) | undefined
-  /** Whether this node is asked too. Default true. */
+  /** Whether this node also gets the request. Default true. */
   readonly includeSelf?: boolean | undefined
-  /** For all answers together. Default 10_000. */
+  /** The timeout for all responses together. Default 10_000. */
   readonly timeoutMs?: number | undefined
-  /** Gives up what is not answered yet; the loop throws `ERR_SKEIN_ABORTED`. */
+  /** Cancels the pending requests. The iteration then throws `ERR_SKEIN_ABORTED`. */
   readonly signal?: AbortSignal | undefined
-  /** Texts that go along to each member. */
+  /** Headers sent to each member. */
   readonly headers?: MessageHeaders | undefined
-  /** Up to so many members are asked directly; more by way of some of them, which read what passes. Default 64. */
+  /**
+   * With more recipients than this, some of them forward the request and can read the responses. Default 64.
+   */
   readonly directMax?: number | undefined
 }
 
@@ -26,28 +28,33 @@ export interface Answer<T = Uint8Array> {
   readonly value: T
 }
 
-/** `busy`: it refused for lack of room, or its event loop stood still to the end. `failed`: its handler threw, or a value was invalid. */
+/**
+ * Why a member did not respond. `busy`: a queue was full, or the member's event loop was stalled at the
+ * timeout. `failed`: its handler threw, or a value was invalid.
+ */
 export type SilenceReason = 'unreachable' | 'busy' | 'noHandler' | 'timedOut' | 'failed'
 
-/** A member that gave no answer. */
+/** A member that did not respond successfully. */
 export interface Silence {
   readonly member: Member
   readonly reason: SilenceReason
-  /** False where it is certain that its handler has not had the request. */
+  /** False if the member's handler certainly did not run. */
   readonly maybeHandled: boolean
-  /** What a request to this member alone would have been rejected with. */
+  /** The error with which a direct request to this member would have rejected. */
   readonly error: unknown
 }
 
 /**
- * The answers as they come, for one loop. It ends when each member has answered or is in `silent`. Leaving it early gives up the rest. It throws
- * `ERR_SKEIN_ABORTED`, or `ERR_SKEIN_CLOSED` where this node ends, after the answers that had come.
+ * The responses in arrival order; it can be iterated once. Iteration ends when every member has responded or
+ * is listed in `silent`. Breaking out early cancels the remaining requests. After an abort or a local
+ * shutdown, it yields the responses received so far and then throws `ERR_SKEIN_ABORTED` or
+ * `ERR_SKEIN_CLOSED`.
  */
 export interface Answers<T = Uint8Array> extends AsyncIterable<Answer<T>> {
-  /** All who are meant, whether they can be reached or not. */
+  /** All selected members, including unreachable ones. */
   readonly members: readonly Member[]
-  /** Who has given no answer, and why. It grows while the answers come, and is complete when the loop has ended. */
+  /** The members that did not respond, with the reasons. The list is complete once iteration has ended. */
   readonly silent: readonly Silence[]
-  /** In place of a loop: waits for the end. */
+  /** Waits for all members and returns the results, as an alternative to iterating. */
   collect(): Promise<{ readonly answers: readonly Answer<T>[]; readonly silent: readonly Silence[] }>
 }

@@ -1,4 +1,6 @@
-/** One `requestAll`: every member that is meant ends as an answer or as a silence, once. */
+/**
+ * Collects the results of one `requestAll`. Each selected member yields exactly one `Answer` or `Silence`.
+ */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
@@ -19,7 +21,7 @@ export interface GatheringPorts {
   readonly topic: string
   readonly signal: AbortSignal | undefined
   isStalled(uid: Uid): boolean
-  /** Called once: nothing is waited for any more. */
+  /** Called once, when no more responses are awaited. */
   ended(): void
 }
 
@@ -39,7 +41,7 @@ export class Gathering<T> implements Answers<T> {
     this.#ports = ports
   }
 
-  /** `ask` is called for each member that can be reached. */
+  /** Calls `ask` for each member that is not unreachable. */
   begin(ask: (member: Member) => Promise<T>): void {
     const { signal, topic } = this.#ports
     if (signal?.aborted === true) return this.#onAbort()
@@ -56,7 +58,7 @@ export class Gathering<T> implements Answers<T> {
     }
   }
 
-  /** The cluster has found it unreachable: nobody waits for a timeout to say the same. */
+  /** Fails a member that has become unreachable, without waiting for the timeout. */
   giveUp(uid: Uid): void {
     const member = this.#awaited.get(uid)
     if (member !== undefined)

@@ -1,4 +1,7 @@
-/** Asks a group of members for another one, and keeps their replies until that one fetches them: it gets no more at once than it asks for. */
+/**
+ * The delegate's side of `requestAll`. It forwards a request to a group of members and buffers their replies
+ * until the caller fetches them, which gives the caller flow control.
+ */
 import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
@@ -8,7 +11,10 @@ import { ASKING_LIMITS as LIMITS } from './limits.js'
 import { type AskingPorts, memberOf } from './ports.js'
 import { type Head, type Pass, type PlacedReply, pack, packReplies, REPLY, reply } from './protocol.js'
 
-/** What only spares the other end some work, which else ends by its deadline. A request, since a message that is lost is a dead letter. */
+/**
+ * Sends a best-effort cancellation. It is sent as a request, because a lost message would produce a dead
+ * letter.
+ */
 export function tell(link: PeerLink, head: Head): void {
   link.request(ASK_TOPIC, pack(head)).catch(() => {})
 }
@@ -18,7 +24,7 @@ export class Delegate {
 
   constructor(private readonly ports: AskingPorts) {}
 
-  /** `bytes` are lent. Throws `NotTaken`; then nobody was asked. */
+  /** Forwards the borrowed `bytes` to a group and returns the first replies. Throws `NotTaken` to decline. */
   pass(asker: Uid, pass: Pass, bytes: Uint8Array): Promise<Uint8Array> {
     const { options, isParting } = this.ports.endpoint
     const key = `${asker} ${pass.id}`
@@ -33,7 +39,7 @@ export class Delegate {
 
   more(asker: Uid, id: number): Promise<Uint8Array> {
     const group = this.groups.get(`${asker} ${id}`)
-    // A node that leaves does not stay for the handlers of others.
+    // A leaving node does not delay its exit for handlers on other members.
     if (group === undefined || this.ports.endpoint.isParting) throw new NotTaken()
     return group.fetch()
   }
@@ -42,7 +48,7 @@ export class Delegate {
     this.groups.get(`${asker} ${id}`)?.cancel()
   }
 
-  /** It is no member any more. */
+  /** Cancels the groups of a removed member. */
   forget(asker: Uid): void {
     for (const group of [...this.groups.values()]) if (group.asker === asker) group.cancel()
   }
@@ -50,7 +56,7 @@ export class Delegate {
 
 class Group {
   private readonly replies: PlacedReply[] = []
-  /** Those that have not replied, by their place. */
+  /** The members that have not replied, by their index in `pass.to`. */
   private readonly awaited = new Map<number, PeerLink>()
   private readonly controller = new AbortController()
   private readonly expiry = new Deadline(() => this.end())

@@ -1,8 +1,10 @@
 /**
- * One question to many members, by way of delegates. Members fall into about as many groups as each has members, the same for all who ask, and
- * one of each group asks the rest. So every node needs connections to about the root of their number, and the same ones each time.
+ * The caller's side of a delegated `requestAll`. It hashes n members into about sqrt(n) groups, identically
+ * on all callers, and one delegate per group forwards the request. Each node therefore needs a stable set of
+ * about sqrt(n) connections.
  *
- * No answer depends on a delegate: where one fails or falls silent another one is asked beside it, and whom none has reached is asked directly.
+ * If a delegate fails or stays silent, another is tried in parallel. Members that no delegate reaches get a
+ * direct request.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -19,11 +21,11 @@ import { ASKING_LIMITS as LIMITS } from './limits.js'
 import { type AskingPorts, linkTo, memberOf } from './ports.js'
 import { type Pass, pack, REPLY, unpackReplies } from './protocol.js'
 
-/** What one node keeps from one question to the next. */
+/** State shared by all delegated requests of one node: sequence numbers and peer capabilities. */
 export class Numbering {
-  /** Members of a release that knows no delegates. */
+  /** Members whose release does not support delegation. */
   readonly earlier = new Set<Uid>()
-  /** Of each delegation under way a number below all of its own; the lowest first. */
+  /** A lower bound on the sequence numbers of each delegation in progress, in ascending order. */
   readonly open = new Set<number>()
   private last = 0
 
@@ -39,10 +41,10 @@ export class Numbering {
 
 export interface Asked {
   readonly topic: string
-  /** They stay as they are. */
+  /** Must not be modified while the request is pending. */
   readonly bytes: Uint8Array
   readonly untilMs: number
-  /** Aborted in the end, however it comes. */
+  /** Aborts when the `requestAll` ends, for any reason. */
   readonly signal: AbortSignal
 }
 
@@ -52,18 +54,18 @@ interface Errand {
   readonly headers: MessageHeaders | undefined
   readonly resolve: (bytes: Uint8Array) => void
   readonly reject: (error: unknown) => void
-  /** Where it was asked directly. */
+  /** Set once the request has been sent directly. */
   link?: PeerLink
 }
 
-/** What one delegate was given. */
+/** The requests assigned to one delegate. */
 interface Mandate {
   readonly id: number
   readonly link: PeerLink
   readonly errands: readonly Errand[]
-  /** It, and those before it. */
+  /** This delegate and those tried before it. */
   readonly tried: readonly Uid[]
-  /** Replies that it owes. */
+  /** The number of outstanding replies. */
   owed: number
   quietLooks: number
   isHeard: boolean
@@ -79,20 +81,20 @@ export class Delegation {
   private readonly mandates: Mandate[] = []
   private unsent: Errand[] = []
   private readonly groups: number
-  /** A third of the time, and longer than a delegate holds a request. */
+  /** The longest silence tolerated from a delegate: a third of the timeout, but more than `holdMs`. */
   private readonly thirdLooks: number
   /** The longest that a delegate has taken to reply. */
   private slowestLooks = 0
   private readonly looking = new Deadline(() => this.look())
 
-  /** `count`: how many will be asked. */
+  /** `count` is the number of recipients. */
   constructor(
     private readonly ports: AskingPorts,
     private readonly numbering: Numbering,
     private readonly asked: Asked,
     count: number,
   ) {
-    // A power of two, so that groups stay while members come and go.
+    // Use a power of two, so that the groups stay stable under small membership changes.
     this.groups = 2 ** Math.round(Math.log2(count) / 2)
     this.thirdLooks = Math.max(this.leftMs / 3, LIMITS.holdMs + LIMITS.lookMs) / LIMITS.lookMs
     const first = numbering.next()
@@ -103,7 +105,7 @@ export class Delegation {
     })
   }
 
-  /** Settles as a request to this member would. Those of one turn go together. */
+  /** Settles like a direct request to the member. Calls made before the next microtask are batched. */
   ask(member: Member, headers: MessageHeaders | undefined): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       encodeHeaders(headers)
@@ -161,7 +163,7 @@ export class Delegation {
     this.follow(mandate).catch(() => this.replace(mandate))
   }
 
-  /** Each asker has an order of its own, so that no member is the delegate of all. */
+  /** Chooses a group's delegate. The ranking differs per caller, to spread the load. */
   private choose(group: readonly Errand[], tried: readonly Uid[]): Member | undefined {
     if (tried.length >= LIMITS.delegatesMax) return undefined
     const seed = hashText(this.ports.endpoint.self!.nodeId, 4)
@@ -172,11 +174,11 @@ export class Delegation {
     const isLeft = ({ uid }: Member) => !tried.includes(uid) && !this.isGone(uid)
     const isQuick = (member: Member) =>
       isLeft(member) && memberOf(this.ports, member.uid)?.reachability === 'reachable'
-    // Where all are stalled, to ask each directly would be no faster.
+    // Fall back to a stalled member: if all are stalled, direct requests would be no faster.
     return ranked.find(isQuick) ?? ranked.find(isLeft)
   }
 
-  /** A refused connection tells it before the cluster does. */
+  /** True if the member is unreachable or dials to it fail, which shows before the cluster state changes. */
   private isGone(uid: Uid): boolean {
     const association = this.ports.endpoint.plane.get(uid)
     if (association?.gatedUntilMs !== undefined && !association.hasSocket) return true
@@ -250,14 +252,14 @@ export class Delegation {
       if (reply !== undefined) return this.take(errand, reply)
     } catch (error) {
       if (isSkeinError(error) && error.code === 'ERR_SKEIN_TIMEOUT') return this.timeOut(errand)
-      // A delegate may have reached it.
+      // A delegate may have delivered the request already.
       return this.fail(
         errand,
         isSkeinError(error) ? Object.assign(error, { topic, maybeHandled: true }) : error,
         true,
       )
     }
-    // It knows nothing of delegates, so none has had it handled there.
+    // The member does not support delegation, so it cannot have handled the request. Send a plain one.
     this.numbering.earlier.add(member.uid)
     if (!this.open.delete(errand)) return
     errand.link.requests
@@ -274,7 +276,7 @@ export class Delegation {
     this.fail(errand, timeoutError(senderOf(errand.member), this.asked.topic), true)
   }
 
-  /** True where the time is over; then nothing is open any more. */
+  /** If the deadline has passed, times out all pending requests and returns true. */
   private expire(): boolean {
     if (this.ports.endpoint.plane.nowMs() < this.asked.untilMs) return false
     for (const errand of [...this.open]) this.timeOut(errand)
@@ -303,7 +305,10 @@ export class Delegation {
     this.lookLater()
   }
 
-  /** In looks. Where all are late, more requests would make them later: a delegate is held against what the others have needed. */
+  /**
+   * Returns the silent ticks after which a delegate is replaced. It scales with the other delegates' latency,
+   * because extra requests would only add load to a cluster that is slow everywhere.
+   */
   private patience(): number {
     const heard = this.mandates.filter(({ isHeard }) => isHeard).length
     if (2 * heard < this.mandates.length) return this.thirdLooks

@@ -1,22 +1,24 @@
-/** Every bound of asking everybody. Times in milliseconds. */
+/** Limits of `requestAll`. Times are in milliseconds. */
 export const ASKING_LIMITS = {
-  /** Default of `directMax`: so many members are asked each over a connection of its own. */
+  /** Default number of recipients up to which no delegates are used. */
   directMax: 64,
-  /** Delegates are looked at so often. Silence is counted in looks, so that a pause of this process is charged to nobody. */
+  /**
+   * Interval between checks of the delegates. Counting ticks avoids blaming them for a local process pause.
+   */
   lookMs: 50,
-  /** After so many looks without a word another member is asked beside a delegate; later where all are slow, and after a third of the time at the latest. */
+  /** Silence before a second delegate is tried. It grows if all are slow, up to a third of the timeout. */
   silentLooks: 16,
-  /** Delegates of one group, one after the other. Then its members are asked directly. */
+  /** Delegates tried per group before its members get direct requests. */
   delegatesMax: 3,
-  /** A delegate holds an answer back so long for others to go with it, and says after the second that it has none. */
+  /** A delegate batches replies for `gatherMs`. After `holdMs` without any, it returns an empty batch. */
   gatherMs: 5,
   holdMs: 150,
-  /** What a delegate returns at once, unless it is one answer. */
+  /** Size of one batch of replies. A single larger reply is sent alone. */
   batchBytesMax: 60 * 1024,
-  /** Members that a delegate is given at once, and groups that it asks at a time. It refuses more, and another one is chosen. */
+  /** Members per group, and concurrent groups per delegate. Beyond these, the delegate declines. */
   groupMax: 1024,
   groupsMax: 4096,
-  /** Questions that a member remembers, of all who ask, and the bytes of their answers. */
+  /** Capacity of a member's deduplication cache over all callers, in requests and in response bytes. */
   rememberedMax: 16_384,
   rememberedBytesMax: 16 * 1024 * 1024,
 } as const

@@ -1,4 +1,4 @@
-/** The world as those need it who ask everybody, pass a question on, or answer it. */
+/** The dependencies and member lookups shared by the caller, delegate and responder of `requestAll`. */
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterState, Member } from '../../core/model/model.js'
 import type { MessagingEndpoint } from '../endpoint.js'
@@ -7,18 +7,18 @@ import type { PeerLink } from '../peers/peer-link.js'
 export interface AskingPorts {
   readonly endpoint: MessagingEndpoint
   state(): Pick<ClusterState, 'members' | 'quarantined'>
-  /** Where more is to be done than to look it up. */
+  /** Overrides the default lookup of a member's link. */
   linkTo?(member: Member): PeerLink
 }
 
-/** Throws where nothing can be sent to it. */
+/** Returns the link to a member. Throws if nothing can be sent to it. */
 export function linkTo(ports: AskingPorts, member: Member): PeerLink {
   return (
     ports.linkTo?.(member) ?? ports.endpoint.plane.ensure(member.uid, member.address, member.nodeId).client
   )
 }
 
-/** Undefined for a stranger, and for one with which nothing is exchanged any more. */
+/** Returns undefined for an unknown, downed or quarantined node. */
 export function memberOf(ports: AskingPorts, uid: Uid): Member | undefined {
   const { members, quarantined } = ports.state()
   if (quarantined.some((node) => node.uid === uid)) return undefined

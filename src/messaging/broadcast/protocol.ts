@@ -1,18 +1,24 @@
-/** What members say to each other to ask many: a head of JSON behind its length, then bytes. */
-
+/**
+ * The wire format of delegated `requestAll`: a length-prefixed JSON head, then the payload. The property
+ * names of the heads are part of the protocol.
+ */
 import { isUid, type Uid } from '../../core/model/address.js'
 import { jsonKeys } from '../../wire/json-keys.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { ASKING_LIMITS } from './limits.js'
 
-/** What all questions of one `requestAll` share. Its asker numbers each question, and waits for none below `floor` any more. */
+/**
+ * Fields shared by all requests of one call. The caller no longer waits for sequence numbers below `floor`.
+ */
 interface Terms {
   readonly topic: string
   readonly timeoutMs: number
   readonly floor: number
 }
 
-/** To a delegate: ask these members. Each has the number of its question, and the place of its headers in `headers`. */
+/**
+ * Tells a delegate to forward the request. Each recipient has a sequence number and an index into `headers`.
+ */
 export interface Pass extends Terms {
   readonly kind: 'pass'
   readonly id: number
@@ -20,7 +26,7 @@ export interface Pass extends Terms {
   readonly headers: readonly string[]
 }
 
-/** To the member that is to answer, from a delegate or from the asker itself. */
+/** The request to one member, sent by a delegate or by the caller itself. */
 export interface Question extends Terms {
   readonly kind: 'question'
   readonly asker: Uid
@@ -32,12 +38,15 @@ export interface Question extends Terms {
 export type Head =
   | Pass
   | Question
-  /** To a delegate: the next replies; nobody waits for them any more. */
+  /** To a delegate: `more` fetches the next replies, and `end` cancels the group. */
   | { readonly kind: 'more' | 'end'; readonly id: number }
-  /** Nobody waits for the answer to this question any more. */
+  /** To a responder: cancels one request. */
   | { readonly kind: 'cancel'; readonly asker: Uid; readonly number: number }
 
-/** The first byte of a member's reply. Behind `failed` stands the body of a failure. `askYourself`: the delegate has no reply of it. */
+/**
+ * The first byte of a reply. A failure body follows `failed`. `askYourself` tells the caller to send
+ * directly.
+ */
 export const REPLY = { answered: 0, failed: 1, askYourself: 2 } as const
 
 export const NO_BYTES = new Uint8Array(0)
@@ -71,7 +80,7 @@ export function pack(head: Head, bytes: Uint8Array = NO_BYTES): Uint8Array {
   return whole
 }
 
-/** Throws for what no node would have sent. `bytes` is a view of `whole`. */
+/** Decodes a message, or throws if it is malformed. `bytes` is a view into `whole`. */
 export function unpack(whole: Uint8Array): { readonly head: Head; readonly bytes: Uint8Array } {
   const buffer = Buffer.from(whole.buffer, whole.byteOffset, whole.length)
   const end = 4 + buffer.readUInt32LE()
@@ -109,10 +118,10 @@ function isSound(head: Head): boolean {
   }
 }
 
-/** A member's reply, with its place in the `to` of the delegate. */
+/** A member's reply, with the member's index in `Pass.to`. */
 export type PlacedReply = readonly [place: number, reply: Uint8Array]
 
-/** For each: u16 place, u32 length, the reply. */
+/** Encodes each reply as a u16 index, a u32 length and its bytes. */
 export function packReplies(replies: readonly PlacedReply[]): Uint8Array {
   const whole = Buffer.allocUnsafe(replies.reduce((sum, [, { length }]) => sum + 6 + length, 0))
   let at = 0
@@ -124,7 +133,7 @@ export function packReplies(replies: readonly PlacedReply[]): Uint8Array {
   return whole
 }
 
-/** Throws where they are cut short. */
+/** Decodes a batch of replies. Throws if it is truncated. */
 export function* unpackReplies(whole: Uint8Array): Generator<PlacedReply> {
   const view = new DataView(whole.buffer, whole.byteOffset, whole.length)
   for (let at = 0; at < whole.length; ) {

@@ -1,6 +1,6 @@
 /**
- * Answers questions that may come by way of delegates. Where a delegate fails, the same question comes again by another way: so each is
- * remembered with its reply, and its handler is called once.
+ * The recipient's side of a delegated `requestAll`. After a delegate fails, the same request can arrive again
+ * by another path. Requests and replies are therefore cached, so that the handler runs at most once.
  */
 import type { Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -17,7 +17,7 @@ import { type AskingPorts, memberOf } from './ports.js'
 import { NO_BYTES, type Question, REPLY, reply } from './protocol.js'
 
 interface Asker {
-  /** What comes with a lower number is late: it is not handled. */
+  /** Requests with a lower sequence number are stale and are not handled. */
   floor: number
   readonly questions: Map<number, Remembered>
 }
@@ -27,7 +27,7 @@ interface Remembered {
   readonly number: number
   readonly context: InboundContext
   readonly deadline: Deadline
-  /** A promise while its handler runs; undefined once the reply is given up. */
+  /** A promise while the handler runs, and undefined once the reply has been discarded. */
   reply: Uint8Array | Promise<Uint8Array> | undefined
 }
 
@@ -35,14 +35,14 @@ const failed = (code: FailureCode, why: string) => reply(REPLY.failed, failureBo
 
 export class Respondent {
   private readonly askers = new Map<Uid, Asker>()
-  /** The oldest first. */
+  /** All cached requests, oldest first. */
   private readonly remembered = new Set<Remembered>()
   private rememberedBytes = 0
   private handling = 0
 
   constructor(private readonly ports: AskingPorts) {}
 
-  /** `bytes` are lent. */
+  /** Runs the handler with the borrowed `bytes`, or returns the cached reply to a duplicate. */
   answer(question: Question, bytes: Uint8Array, carrier: MessageContext): Uint8Array | Promise<Uint8Array> {
     const from = this.senderOf(question, carrier.from)
     if (from === undefined) return reply(REPLY.askYourself)
@@ -68,7 +68,7 @@ export class Respondent {
     if (one !== undefined && this.senderOf({ asker }, from) !== undefined) this.giveUp(one)
   }
 
-  /** It is no member any more. */
+  /** Clears the state of a removed member. */
   forget(uid: Uid): void {
     for (const one of this.askers.get(uid)?.questions.values() ?? []) this.drop(one)
     this.askers.delete(uid)
@@ -78,7 +78,10 @@ export class Respondent {
     for (const uid of [...this.askers.keys()]) this.forget(uid)
   }
 
-  /** Only a member may speak for another, and only for a member. */
+  /**
+   * Resolves the original caller. A forwarded request is accepted only if both delegate and caller are
+   * members.
+   */
   private senderOf({ asker }: Pick<Question, 'asker'>, carrier: Sender): Sender | undefined {
     if (asker === carrier.uid) return carrier
     if (!this.ports.endpoint.options.relay || memberOf(this.ports, carrier.uid) === undefined)
@@ -91,7 +94,7 @@ export class Respondent {
     const asker = this.askers.get(uid) ?? { floor: 0, questions: new Map() }
     this.askers.delete(uid)
     this.askers.set(uid, asker)
-    // No removal tells of the end of those that never were members.
+    // Evict the least recent caller, because non-members never produce a removal event.
     if (this.askers.size > LIMITS.rememberedMax) this.forget(this.askers.keys().next().value!)
     return asker
   }
@@ -108,7 +111,7 @@ export class Respondent {
     one.asker.questions.set(one.number, one)
     this.remembered.add(one)
     if (this.remembered.size <= LIMITS.rememberedMax) return
-    // Its handler goes on, and whoever waits for it gets the reply. Only a repetition is refused.
+    // Evict the oldest entry. Its handler still runs and replies; only a duplicate is now refused.
     const oldest = this.remembered.values().next().value!
     oldest.asker.floor = Math.max(oldest.asker.floor, oldest.number + 1)
     if (oldest.reply instanceof Promise) oldest.reply = undefined
@@ -152,7 +155,9 @@ export class Respondent {
     return outcome
   }
 
-  /** Its number stays, so that a delegate that wakes up late has it not handled again. */
+  /**
+   * Discards the reply but keeps the sequence number, so that a late delegate cannot run the handler again.
+   */
   private giveUp(one: Remembered): void {
     const { reply: kept } = one
     one.reply = undefined

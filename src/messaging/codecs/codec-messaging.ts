@@ -1,4 +1,4 @@
-/** Messaging with values in place of bytes; one view per pair of codecs, any number of them over one messaging. */
+/** `withCodec`: wraps a byte messaging API so that it sends and receives values. */
 
 import { NO_HEADERS } from '../headers.js'
 import type {
@@ -13,47 +13,60 @@ import type {
 import { type Codec, decodeValue, encodeValue } from './codec.js'
 import { decodeStream, encodeStream } from './value-stream.js'
 
-/** See `Handler`. Of a codec that borrows, `value` is valid as long as borrowed bytes are. */
+/**
+ * A `Handler` for values. If the codec sets `borrows`, `value` is valid only as long as borrowed bytes are.
+ */
 export type TypedHandler<In, Out> = (
   value: In,
   context: MessageContext,
 ) => Out | undefined | void | Promise<Out | undefined | void>
 
-/** See `StreamHandler`. */
+/** A `StreamHandler` for values. */
 export type TypedStreamHandler<In, Out> = (
   incoming: AsyncIterable<In>,
   context: MessageContext,
 ) => AsyncIterable<Out> | Promise<void>
 
-/** See `MessageStream`. What cannot be decoded throws `CodecError` into its loop, which cancels the stream. */
+/**
+ * A `MessageStream` of values. An undecodable value throws `CodecError` in the read loop and cancels the
+ * stream.
+ */
 export interface TypedStream<Out> extends AsyncIterable<Out> {
-  /** Resolves when the peer's reader has taken all that `source` gave. */
+  /** Resolves when the peer has read all of `source`. */
   readonly sent: Promise<void>
-  /** Breaks both directions. */
+  /** Cancels both directions. */
   cancel(reason?: string): void
 }
 
 /**
- * See `Messaging`. `In` is what is sent and asked, `Out` what is answered. What cannot be encoded throws or rejects with `CodecError` and is not
- * sent, and so does an answer that cannot be decoded. A message that cannot be decoded does not reach its handler: it counts as a
- * handler that failed, with a `CodecError`, and of a request the sender gets `ERR_SKEIN_REMOTE_ERROR`.
+ * `Messaging` for values: `In` is the type of messages and requests, `Out` the type of responses.
+ *
+ * A call fails with `CodecError` if its value cannot be encoded or its response cannot be decoded. If the
+ * receiver cannot decode a message, it skips the handler and emits `handlerFailed`; a request then rejects
+ * with `ERR_SKEIN_REMOTE_ERROR`.
  */
 export interface TypedMessaging<To, In, Out> {
-  /** Queues a value, without an answer. False asks for `peer(to).drain()` of what it was made from. */
+  /**
+   * Sends a one-way message. If it returns false, await `peer(to).drain()` on the wrapped cluster or
+   * transport.
+   */
   send(to: To, topic: string, value: In, options?: SendOptions): boolean
-  /** Asks with a value, and resolves with the decoded answer. */
+  /** Sends a request and resolves with the decoded response. */
   request(to: To, topic: string, value: In, options?: RequestOptions): Promise<Out>
-  /** Opens a stream of values in both directions; each arrives whole. */
+  /** Opens a bidirectional stream of values. Value boundaries are preserved. */
   stream(to: To, topic: string, source?: AsyncIterable<In>, options?: StreamOptions): TypedStream<Out>
-  /** Handles the values of a topic; returns what takes it away. Of an answer of `undefined` the sender gets no bytes, as from a handler of bytes. */
+  /**
+   * Registers a handler and returns a function that removes it. A result of `undefined` is sent as zero
+   * bytes.
+   */
   handle(topic: string, handler: TypedHandler<In, Out>): () => void
-  /** Handles the streams of a topic: `handler` reads values, and yields its own. Returns what takes it away. */
+  /** Registers a stream handler that reads and yields values. Returns a function that removes it. */
   handleStream(topic: string, handler: TypedStreamHandler<In, Out>): () => void
 }
 
-/** A cluster or a transport that sends and answers values of one codec, on any topic. For a type of each topic there is `message()`. */
+/** Wraps a cluster or transport to use one codec on all topics. For a type per topic, use `message()`. */
 export function withCodec<To, T>(messaging: ByteMessaging<To>, codec: Codec<T>): TypedMessaging<To, T, T>
-/** The same where answers are of another type than what is asked. */
+/** Wraps a cluster or transport with separate codecs for requests and responses. */
 export function withCodec<To, In, Out>(
   messaging: ByteMessaging<To>,
   codec: Codec<In>,
@@ -109,7 +122,7 @@ class CodecMessaging<To, In, Out> implements TypedMessaging<To, In, Out> {
   }
 }
 
-/** Messaging that was written by hand may know of none. */
+/** Adds empty headers to a context from a custom `ByteMessaging`, which may omit them. */
 function withHeaders(context: ByteContext): MessageContext {
   if (context.headers !== undefined) return context as MessageContext
   const { from, topic, lane, signal } = context

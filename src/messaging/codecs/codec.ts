@@ -1,21 +1,23 @@
-/** Values instead of bytes: what a codec is, and how its failures are told. Codecs sit above messaging, which knows none. */
+/** The `Codec` interface, which converts between values and bytes, and its errors. */
 import { SkeinError } from '../../errors.js'
 import type { BorrowedBytes } from '../messaging.js'
 
 export interface Codec<T> {
-  /** For errors, as in `json`. */
+  /** The name shown in error messages, for example `json`. */
   readonly name: string
-  /** True when a decoded value refers to its bytes: a handler's value is then borrowed as bytes are. Default false. */
+  /**
+   * True if decoded values refer to the input bytes. A handler must then not retain its value. Default false.
+   */
   readonly borrows?: boolean | undefined
-  /** Bytes that nobody writes to afterwards. Throws for what it cannot encode. */
+  /** Encodes a value or throws. The codec must not modify the returned bytes later. */
   encode(value: T): Uint8Array
-  /** Throws for bytes of a peer that are no `T`. Unless the codec borrows, nothing of the value refers to `bytes`. */
+  /** Decodes a value or throws. The result must not refer to `bytes` unless `borrows` is true. */
   decode(bytes: BorrowedBytes | Uint8Array): T
 }
 
 /**
- * A codec and a value, or a peer's bytes, do not fit. `ERR_SKEIN_INVALID_OPTION`: the value could not be encoded, nothing was
- * sent. `ERR_SKEIN_REMOTE_ERROR`: what came could not be decoded; it was delivered, and a request may have been handled.
+ * A codec failed. With `ERR_SKEIN_INVALID_OPTION`, a value could not be encoded and nothing was sent. With
+ * `ERR_SKEIN_REMOTE_ERROR`, received bytes could not be decoded, and the request may have been handled.
  */
 export class CodecError extends SkeinError {
   readonly codec: string
@@ -36,7 +38,7 @@ export class CodecError extends SkeinError {
   }
 }
 
-/** Throws `CodecError`, whatever the codec throws. */
+/** Encodes a value and wraps any failure in a `CodecError`. */
 export function encodeValue<T>(
   codec: Pick<Codec<T>, 'name' | 'encode'>,
   topic: string,
@@ -54,7 +56,7 @@ export function encodeValue<T>(
   throw new CodecError('ERR_SKEIN_INVALID_OPTION', codec.name, topic, why)
 }
 
-/** Throws `CodecError`, whatever the codec throws. */
+/** Decodes a value and wraps any failure in a `CodecError`. */
 export function decodeValue<T>(codec: Codec<T>, topic: string, bytes: BorrowedBytes | Uint8Array): T {
   try {
     return codec.decode(bytes)

@@ -1,32 +1,35 @@
-/** Values as FlatBuffers, by the generated code of the user's own schema. */
+/** A FlatBuffers codec that uses the code generated from the application's schema. */
 import { Builder, ByteBuffer, type Offset } from 'flatbuffers'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { spellingOf } from '../../options/spelling.js'
 import type { Codec } from './codec.js'
 
 export interface FlatbuffersCodecOptions<T> {
-  /** For errors. Default `flatbuffers`. */
+  /** The name shown in error messages. Default `flatbuffers`. */
   readonly name?: string | undefined
   /** Writes the root table and returns its offset; the codec finishes the buffer. */
   encode(builder: Builder, value: T): Offset
-  /** Reads a root, as `Order.getRootAsOrder(buffer)`, or makes something of it. */
+  /** Reads the root table, for example with `Order.getRootAsOrder(buffer)`, and optionally converts it. */
   decode(buffer: ByteBuffer): T
   /**
-   * Asked before `decode`, which follows whatever offsets it finds: false for bytes that are not a whole, valid buffer. Leave it out only
-   * where every peer is trusted: from bad bytes the reader makes up values, and may not come to an end.
+   * Runs before `decode` and returns false for an invalid buffer. Omit it only if all peers are trusted:
+   * FlatBuffers readers follow offsets unchecked, so invalid bytes can yield wrong values or an endless loop.
    */
   readonly verify?: ((bytes: Uint8Array) => boolean) | undefined
-  /** The schema's `file_identifier`, four characters: written, and required of a peer's bytes. */
+  /** The schema's four-character `file_identifier`. It is written on encoding and required on decoding. */
   readonly identifier?: string | undefined
-  /** True: `decode` reads a handler's bytes where they lie, and what it returns is borrowed. Default false: it reads a copy. */
+  /**
+   * If true, `decode` reads the receive buffer in place and handlers must not retain the value. Default
+   * false.
+   */
   readonly borrows?: boolean | undefined
-  /** What a builder begins with. Default 1024. */
+  /** The initial size of the builder. Default 1024. */
   readonly initialBytes?: number | undefined
 }
 
 const INITIAL_BYTES = 1024
 const IDENTIFIER = /^[\x20-\x7e]{4}$/
-/** Offset of the root, then the identifier or part of the root's vtable: no buffer is shorter. */
+/** The shortest valid buffer: the root offset, then the identifier or the start of the root's vtable. */
 const BYTES_MIN = 8
 
 const spelling = spellingOf<FlatbuffersCodecOptions<unknown>>({
@@ -39,7 +42,7 @@ const spelling = spellingOf<FlatbuffersCodecOptions<unknown>>({
   initialBytes: true,
 })
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for an identifier that is none. */
+/** Creates a FlatBuffers codec. Throws `ERR_SKEIN_INVALID_OPTION` for an invalid identifier. */
 export function flatbuffersCodec<T>(options: FlatbuffersCodecOptions<T>): Codec<T> {
   spelling(options)
   const { identifier, borrows = false, initialBytes = INITIAL_BYTES } = options

@@ -1,16 +1,18 @@
-/** A value that is not what its message type says: as an error at both ends, and as the text of a failure between them. */
+/** Validation errors of typed messages, and their encoding in failure frames. */
 import { SkeinError } from '../../errors.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
 export interface MessageIssue {
   readonly message: string
-  /** Keys from the value to what is wrong in it; empty for the value as a whole. */
+  /** The path to the invalid property. Empty if the issue concerns the whole value. */
   readonly path: readonly (string | number)[]
 }
 
-/** `ERR_SKEIN_INVALID_MESSAGE`. Of an input `maybeHandled` is false; of an answer true. */
+/**
+ * `ERR_SKEIN_INVALID_MESSAGE`. `maybeHandled` is false for invalid input and true for an invalid response.
+ */
 export class InvalidMessageError extends SkeinError {
-  /** The first ones; those of a peer are as many as fit 1 KiB. */
+  /** The first issues found. Issues reported by a peer are truncated to 1 KiB. */
   readonly issues: readonly MessageIssue[]
 
   constructor(what: string, issues: readonly MessageIssue[], outcome: string, cause?: unknown) {
@@ -19,10 +21,10 @@ export class InvalidMessageError extends SkeinError {
   }
 }
 
-/** Not those that a handler has met with as it asked others: its own input was sound. */
+/** Errors about a handler's own input, as opposed to errors that it let through from its own requests. */
 const refusedHere = new WeakSet<object>()
 
-/** For a handler to throw. */
+/** Builds the error that rejects the input of a handler. */
 export function refusedInput(
   topic: string,
   issues: readonly MessageIssue[],
@@ -34,17 +36,19 @@ export function refusedInput(
   return Object.assign(error, { topic, maybeHandled: false })
 }
 
-/** Undefined for anything else that a handler has thrown; also where a unit has wrapped it. */
+/**
+ * Returns the issues of a `refusedInput` error, even if a unit has wrapped it, or undefined for other errors.
+ */
 export function refusedIssues(error: unknown): readonly MessageIssue[] | undefined {
   const thrown = error instanceof Error && 'thrown' in error ? error.thrown : error
   return thrown instanceof InvalidMessageError && refusedHere.has(thrown) ? thrown.issues : undefined
 }
 
-/** Of a message or a key: a schema may quote the value. */
+/** Maximum length of an issue's message or key, since a schema may quote a long value. */
 const WORDS_MAX = 120
 const KEYS_MAX = 16
 
-/** As JSON, within the text of a failure. */
+/** Encodes issues as JSON, truncated to fit a failure frame. */
 export function encodeIssues(issues: readonly MessageIssue[]): string {
   const short = (words: string) => (words.length > WORDS_MAX ? `${words.slice(0, WORDS_MAX)}…` : words)
   const told = issues.map(({ message, path }) => ({
@@ -57,14 +61,14 @@ export function encodeIssues(issues: readonly MessageIssue[]): string {
   return JSON.stringify(told)
 }
 
-/** What is no list of issues is one itself. */
+/** Decodes issues. Malformed text becomes the message of a single issue. */
 export function decodeIssues(text: string): readonly MessageIssue[] {
   const isKey = (key: unknown) => typeof key === 'string' || typeof key === 'number'
   try {
     const issues = (JSON.parse(text) as MessageIssue[]).map(({ message, path }) => ({ message, path }))
     if (issues.every(({ message, path }) => typeof message === 'string' && path.every(isKey))) return issues
   } catch {
-    // Told as it came.
+    // Fall through to the raw text.
   }
   return [{ message: text, path: [] }]
 }

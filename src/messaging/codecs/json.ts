@@ -1,20 +1,24 @@
-/** Values as JSON, UTF-8. */
+/** The JSON codec, which is the default encoding of typed messages. */
 import { spellingOf } from '../../options/spelling.js'
 import type { Codec } from './codec.js'
 
 export interface JsonCodecOptions<T> {
-  /** Turns what was parsed into a `T`, or throws. Without it a peer's JSON is taken for a `T` unseen. */
+  /** Converts the parsed value to a `T`, or throws. Without it, values are not validated. */
   readonly validate?: ((value: unknown) => T) | undefined
 }
 
 const ENCODER = new TextEncoder()
-/** A byte order mark is no part of JSON, so it is left in for the parser to refuse. */
+/** Preserves a byte order mark so that the parser rejects it: it is not valid JSON. */
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const NO_BYTES = new Uint8Array(0)
 
 const spelling = spellingOf<JsonCodecOptions<unknown>>({ validate: true })
 
-/** `undefined` is no bytes at all, so that a handler that answers nothing can be asked. Without a type its values are as those of `JSON.parse`. */
+/**
+ * Creates a codec that uses `JSON.stringify` and `JSON.parse`. A `Date` arrives as a string, a `Map` or `Set`
+ * as `{}` and `NaN` as `null`; a `bigint` throws. `undefined` is encoded as zero bytes, so a handler may
+ * return nothing.
+ */
 // biome-ignore lint/suspicious/noExplicitAny: with `unknown` no handler could look into its value
 export function jsonCodec<T = any>(options: JsonCodecOptions<T> = {}): Codec<T> {
   spelling(options)

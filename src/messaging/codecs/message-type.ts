@@ -1,4 +1,4 @@
-/** A topic with the types of what is sent to it and of what is answered: said once, and used by both ends. */
+/** `message()`: declares a topic with its request and response types, for use by both sender and handler. */
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import { isAsked } from '../dispatch/message-context.js'
@@ -8,15 +8,16 @@ import { InvalidMessageError, refusedInput } from './invalid-message.js'
 import { type Coding, codingOf, type Shape } from './shape.js'
 
 export interface MessageOptions<In = unknown, Out = unknown, Given = In, Answered = Out> {
-  /** Of what is sent; checked where it arrives. Default: JSON, unchecked. */
+  /** A schema or codec for the message. The receiver validates it. Default: no validation. */
   readonly input?: Shape<In, Given> | undefined
-  /** Of what is answered; checked where it arrives. Default: JSON, unchecked. */
+  /** A schema or codec for the response. The caller validates it. Default: no validation. */
   readonly output?: Shape<Out, Answered> | undefined
 }
 
 /**
- * Handlers get an `In`, and whoever asks gets an `Out`. `Given` and `Answered` are what the other end hands in: the same, unless a schema fills in
- * defaults or converts.
+ * A typed topic. The handler receives `In` and the caller receives `Out`. The caller passes `Given` and the
+ * handler returns `Answered`; these differ from `In` and `Out` only if a schema applies defaults or
+ * transforms.
  */
 export interface MessageType<In = unknown, Out = unknown, Given = In, Answered = Out> {
   readonly topic: string
@@ -24,24 +25,25 @@ export interface MessageType<In = unknown, Out = unknown, Given = In, Answered =
   readonly output: Coding<Out, Answered>
 }
 
-/** The type says what a value must be, and not the value what the type is. */
+/** Blocks type inference from an argument, so that the message type alone determines `T`. */
 export type Fixed<T> = [T][T extends unknown ? 0 : never]
 
-/** A message type, as whoever sends it needs it. */
+/** A message type as seen by the sender. */
 export type Sendable<Given, Out = unknown> = MessageType<unknown, Out, Given, never>
 
-/** A message type, as whoever handles it needs it. */
+/** A message type as seen by the handler. */
 export type Handleable<In, Answered> = MessageType<In, unknown, never, Answered>
 
-/** What it returns is the answer to a request; of a message it is ignored. */
+/** A typed handler. The return value is the response to a request, and is ignored for a one-way message. */
 export type MessageHandler<In, Answered> = (
   value: In,
   context: MessageContext,
 ) => Answered | Promise<Answered>
 
 /**
- * Names a topic with its types. It stands for the topic wherever one is taken, and values stand for bytes. An input that does not fit reaches no handler:
- * whoever asked gets `ERR_SKEIN_INVALID_MESSAGE`. Throws `ERR_SKEIN_INVALID_OPTION`.
+ * Declares a typed topic. Pass it in place of a topic name to send and handle values instead of bytes. Input
+ * that fails its schema never reaches the handler, and the caller gets `ERR_SKEIN_INVALID_MESSAGE`. Throws
+ * `ERR_SKEIN_INVALID_OPTION` for an invalid topic or option.
  *
  * ```ts
  * const getOrder = message<{ id: string }, Order>('order.get', { input: z.object({ id: z.string() }) })
@@ -59,17 +61,17 @@ export function message<In = unknown, Out = unknown, Given = In, Answered = Out>
   return Object.freeze({ topic, input, output: codingOf(options.output, topic, 'output') })
 }
 
-/** As the code below the public types has them. */
+/** A message type with its value types erased, for internal use. */
 export type AnyMessageType = MessageType<unknown, unknown, never, never>
 
-/** Of what is no string. Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** Checks that a non-string topic is a message type. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function typeOf(type: AnyMessageType): MessageType {
   if (typeof type?.input?.encode === 'function') return type as MessageType
   if (typeof type !== 'object' || type === null) checkTopic(type as unknown as string)
   throw new InvalidOptionError('topic', type, 'a string, or what message() returns')
 }
 
-/** `ask` gets the topic and the bytes. */
+/** Encodes a value, sends it with `ask` and decodes the response. */
 export async function askTyped(
   given: AnyMessageType,
   value: unknown,
@@ -79,7 +81,7 @@ export async function askTyped(
   return readAnswer(type, await ask(type.topic, type.input.encode(value)))
 }
 
-/** The value in an answer. Throws, or rejects with, `ERR_SKEIN_INVALID_MESSAGE`. */
+/** Decodes and validates a response. Throws or rejects with `ERR_SKEIN_INVALID_MESSAGE`. */
 export function readAnswer({ topic, output }: MessageType, bytes: Uint8Array): unknown {
   return output.read(bytes, (issues, cause) => {
     const what = `the answer to ${JSON.stringify(topic)} is invalid`
@@ -88,7 +90,7 @@ export function readAnswer({ topic, output }: MessageType, bytes: Uint8Array): u
   })
 }
 
-/** Calls `take` with the input in `bytes`, unless that is invalid: then it throws, or rejects. */
+/** Decodes and validates the input, then passes it to `take`. Throws or rejects if it is invalid. */
 export function withInput<T>(
   { topic, input }: MessageType,
   bytes: Uint8Array,
@@ -98,7 +100,7 @@ export function withInput<T>(
   return value instanceof Promise ? value.then(take) : take(value)
 }
 
-/** The bytes of what a handler has returned. */
+/** Encodes a handler's result, awaiting it first if it is a promise. */
 export function answerOf(
   type: MessageType,
   result: unknown,
@@ -112,7 +114,7 @@ export function handlerOf(type: MessageType, handler: MessageHandler<unknown, un
   if (typeof handler !== 'function') throw new InvalidOptionError('handler', handler, 'a function')
   return (bytes, context) => {
     const result = withInput(type, bytes, (value) => handler(value, context))
-    // What nobody has asked for need not be something that can be sent.
+    // The result for a one-way message is never sent, so it need not be encodable.
     return isAsked(context) ? answerOf(type, result) : (result as undefined)
   }
 }

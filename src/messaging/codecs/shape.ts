@@ -1,4 +1,6 @@
-/** What a value looks like: said by a codec, or by a schema of any library that speaks Standard Schema, whose values travel as JSON. */
+/**
+ * Turns the `input` or `output` of a message type, a codec or a Standard Schema, into an encoder and decoder.
+ */
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { isThenable } from '../bytes.js'
 import { textOf } from '../failures.js'
@@ -15,7 +17,10 @@ type SchemaResult<Value> =
   | { readonly value: Value; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] }
 
-/** Version 1 of Standard Schema, as far as it is used here. `Given`: what it takes; `Value`: what it makes of that. */
+/**
+ * The part of Standard Schema version 1 that skein uses. `Given` is the schema's input type, `Value` its
+ * output type.
+ */
 export interface StandardSchema<Given = unknown, Value = Given> {
   readonly '~standard': {
     readonly version: 1
@@ -24,32 +29,32 @@ export interface StandardSchema<Given = unknown, Value = Given> {
   }
 }
 
-/** A codec, or a schema of zod, valibot, arktype or their like. */
+/** A codec, or a Standard Schema from a library such as zod, valibot or arktype. */
 export type Shape<Value, Given = Value> = StandardSchema<Given, Value> | Codec<Value>
 
-/** Makes the error for bytes that are no such value. */
+/** Builds the error for bytes that fail decoding or validation. */
 export type Refuse = (issues: readonly MessageIssue[], cause?: unknown) => Error
 
-/** A shape, ready for use. */
+/** The encoder and validating decoder of one direction of a message type. */
 export interface Coding<Value, Given = Value> {
   /** Throws `CodecError`. */
   readonly encode: (value: Given) => Uint8Array
-  /** Reads `bytes` before it returns; a promise only where the schema is asynchronous. */
+  /** Decodes `bytes` synchronously. Returns a promise only if the schema validates asynchronously. */
   readonly read: (bytes: Uint8Array, refuse: Refuse) => Value | Promise<Value>
 }
 
-/** A value with a fault in each of a million elements is told by its first. */
+/** Limits the issues reported, since every element of a large array can have one. */
 const ISSUES_MAX = 16
 
 const JSON_CODEC = jsonCodec<unknown>()
 
-/** Without a shape: JSON, unchecked. Throws `ERR_SKEIN_INVALID_OPTION` of `path`. */
+/** Builds the coding for the option at `path`. Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function codingOf<Value, Given>(
   shape: Shape<Value, Given> | undefined,
   topic: string,
   path: string,
 ): Coding<Value, Given> {
-  // Asked first: the schemas of zod have `encode` and `decode`, too.
+  // Test for a schema first, because zod schemas also have `encode` and `decode`.
   const schema = (shape as Partial<StandardSchema<Given, Value>> | null | undefined)?.['~standard']
   const codec = (shape === undefined || schema !== undefined ? JSON_CODEC : shape) as Codec<unknown> | null
   const isSchema = schema === undefined || (schema.version === 1 && typeof schema.validate === 'function')
@@ -81,7 +86,7 @@ function decode(codec: Codec<unknown>, bytes: Uint8Array, refuse: Refuse): unkno
 function checked<Value>(result: SchemaResult<Value>, refuse: Refuse): Value {
   if (result.issues === undefined) return result.value
   const issues: MessageIssue[] = []
-  // Not `map` and `slice`: some libraries have arrays of classes of their own.
+  // Avoid `map` and `slice`: some libraries return array subclasses with incompatible constructors.
   for (const { message, path = [] } of result.issues)
     if (issues.push({ message, path: Array.from(path, keyOf) }) === ISSUES_MAX) break
   throw refuse(issues)

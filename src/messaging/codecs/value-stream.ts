@@ -1,6 +1,6 @@
 /**
- * Values over a stream of chunks, whose borders mean nothing: each value is its length, 4 bytes little-endian, and its
- * bytes. A length above `messageBytesMax` ends the stream before anything is kept for it.
+ * Frames values in a byte stream, each as a 4-byte little-endian length followed by its bytes. A length above
+ * `messageBytesMax` fails the stream before any memory is allocated for it.
  */
 
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -10,7 +10,7 @@ const LENGTH_BYTES = 4
 const NOTHING = new Uint8Array(0)
 const VALUE_BYTES_MAX = MESSAGING_LIMITS.messageBytesMax
 
-/** One chunk per value. Throws `CodecError` for what cannot be encoded, or is too long; then nothing of it was given. */
+/** Yields one chunk per value. Throws `CodecError` for a value that cannot be encoded or is too long. */
 export async function* encodeStream<T>(
   codec: Codec<T>,
   topic: string,
@@ -26,7 +26,10 @@ export async function* encodeStream<T>(
   }
 }
 
-/** Throws `CodecError` for what cannot be decoded, is too long, or ends within a value. Chunks are its to keep. */
+/**
+ * Yields the values in `chunks`, which it may retain. Throws `CodecError` for an invalid, oversized or
+ * truncated value.
+ */
 export async function* decodeStream<T>(
   codec: Codec<T>,
   topic: string,
@@ -69,8 +72,8 @@ function tooLong<T>(
 }
 
 /**
- * What has come and was not taken yet. What lies within one chunk is not copied; what does not is gathered in memory that grows with
- * what has really come, so that neither a false length nor a great many small chunks cost more than twice their bytes.
+ * Reassembles byte ranges from chunks. A range within one chunk is not copied. Other ranges go into a buffer
+ * that grows with the data received, so a false length or many small chunks cost at most twice their bytes.
  */
 class Gathered {
   #chunk: Uint8Array = NOTHING
@@ -82,13 +85,16 @@ class Gathered {
     return this.#filled === 0
   }
 
-  /** Only after `take` has asked for more than there is: then all of the chunk before is held. */
+  /** Supplies the next chunk. Call it only after `take` has returned undefined. */
   add(chunk: Uint8Array): void {
     this.#chunk = chunk
     this.#at = 0
   }
 
-  /** The next `count` bytes; undefined while they are not all there. Then ask for the same again after `add`. */
+  /**
+   * Returns the next `count` bytes, or undefined if some are missing. In that case repeat the call after
+   * `add`.
+   */
   take(count: number): Uint8Array | undefined {
     const rest = this.#chunk.length - this.#at
     if (this.#filled === 0 && rest >= count) {

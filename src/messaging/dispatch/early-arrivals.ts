@@ -1,6 +1,6 @@
 /**
- * What comes for a topic before the program has had a turn to say what it handles: others may see a member that is up a moment before
- * `joinCluster` resolves on it. It waits for that turn, within bounds.
+ * Buffers messages that arrive before the application has had a chance to register its handlers. Peers can
+ * see a member as up shortly before `joinCluster` resolves on that member.
  */
 import { GivenUp, NotTaken } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -16,18 +16,21 @@ export class EarlyArrivals {
     this.begin = resolve
   })
 
-  /** `current`: the topic as it is handled by then; `subscribed`: what takes its messages where nothing does. */
+  /**
+   * `current` looks up a topic's handlers again after the wait. `subscribed` finds its subscribers, the
+   * fallback.
+   */
   constructor(
     private readonly current: (topic: Topic) => Topic,
     private readonly subscribed: (topic: Topic) => Handler | undefined = () => undefined,
   ) {}
 
-  /** What waits goes on, in the order in which it came, before anything that comes after. */
+  /** Releases the buffered messages in arrival order, ahead of any later message. */
   end(): void {
     this.begin()
   }
 
-  /** Stands in for the handler that a topic may yet get. Undefined: there is no room for another message of this length. */
+  /** Returns a placeholder that waits for the topic's real handler, or undefined if the buffer is full. */
   handlerOf(topic: Topic, bytes: number): Handler | undefined {
     const { earlyMessagesMax, earlyBytesMax } = MESSAGING_LIMITS
     if (this.count >= earlyMessagesMax || this.bytes + bytes > earlyBytesMax) return undefined
@@ -45,7 +48,7 @@ export class EarlyArrivals {
     }
   }
 
-  /** The same for a stream, which is not accepted before. */
+  /** Waits for the topic's stream handler. The stream is not accepted until then. */
   async streamHandlerOf(topic: Topic): Promise<StreamHandler | undefined> {
     await this.begun
     return this.current(topic).streamHandler

@@ -1,4 +1,4 @@
-/** Messages of one peer, for which nobody waits: handed to the handlers of their topics. */
+/** Dispatches the one-way messages of one peer to their handlers. */
 import type { DataLane } from '../../transport/transport.js'
 import { isThenable } from '../bytes.js'
 import type { MessageHeaders } from '../headers.js'
@@ -14,7 +14,7 @@ export class InboundMessages {
 
   constructor(private readonly link: PeerLink) {}
 
-  /** `lent`: the bytes lie in a receive buffer, and go back to it when the handler returns. */
+  /** `lent` is true if the bytes are in a receive buffer, which is reused after the handler returns. */
   onMessage(
     lane: DataLane,
     named: Topic | undefined,
@@ -46,12 +46,12 @@ export class InboundMessages {
     if (lent && endpoint.options.debugPoison) view.fill(POISON)
   }
 
-  /** Apart from the above, where a closure would cost every message something. */
+  /** A separate method, because a closure in `onMessage` would cost an allocation for every message. */
   private hearOut(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
     Promise.resolve(result).catch((error) => this.link.endpoint.messageFailed(error, context, bytes))
   }
 
-  /** Of messages there is nothing to tell apart but where they came by: those of one topic share it. */
+  /** Reuses one context for consecutive messages without headers on the same topic and lane, for speed. */
   private contextOf(topic: Topic, lane: DataLane): InboundContext {
     const last = this.lastContext
     if (last !== undefined && this.lastContextOf === topic && last.lane === lane) return last

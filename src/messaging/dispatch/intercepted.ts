@@ -1,4 +1,4 @@
-/** What goes out to one peer, by way of the interceptors. */
+/** Passes outgoing messages, requests and streams through the interceptors. */
 import { bytesFor, bytesOfText, isBytes, type Payload } from '../bytes.js'
 import type { MessageStream, RequestOptions, SendOptions, StreamOptions } from '../messaging.js'
 import type { PeerLink } from '../peers/peer-link.js'

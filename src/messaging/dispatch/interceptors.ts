@@ -1,6 +1,6 @@
 /**
- * What stands around every message of users, on its way out and in. A node without interceptors asks one flag on the way out, and nothing on the way in:
- * handlers are wrapped when the first one is added.
+ * The interceptor chain around application messages. Without interceptors, sending checks one flag and
+ * receiving costs nothing, because handlers are wrapped only when the first interceptor is added.
  */
 import { SkeinError } from '../../errors.js'
 import { callable } from '../../options/checks.js'
@@ -11,50 +11,53 @@ import { MESSAGING_LIMITS } from '../limits.js'
 import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../messaging.js'
 import { InterceptedContext, isAsked } from './message-context.js'
 
-/** One message, request or stream. */
+/** Describes the message, request or stream being intercepted. */
 export interface Call {
-  /** `out`: this node sends it. `in`: a handler here is about to get it. */
+  /** `out` if this node is sending, `in` if a local handler is about to run. */
   readonly direction: 'in' | 'out'
   readonly kind: 'message' | 'request' | 'stream'
-  /** Of what is sent to units `skein:unit`, and of what is published `skein:topic`. */
+  /** The topic. It is `skein:unit` for messages to units and `skein:topic` for published messages. */
   readonly topic: string
-  /** Whom it is for, or who has sent it. */
+  /** The recipient of an outgoing call, or the sender of an incoming one. */
   readonly peer: Sender
-  /** What is written into them before `next()` is sent along, or shown to the handler. */
+  /** Changes made before `next()` are sent to the peer or passed to the handler. */
   readonly headers: Record<string, string>
 }
 
 /**
- * `next()` goes on, and returns what `send`, `request` or `stream` would, or the handler. Return that or nothing, and it stands; return something
- * else to answer in its place, or throw: the call then fails. It may be asynchronous; but messages keep their order only where it calls `next()` before its
- * first `await`, as it must for a stream that goes out.
+ * Wraps a call. `next()` continues the chain and returns the result of `send`, `request`, `stream` or the
+ * handler. Return that result or `undefined` to keep it, return another value to replace it, or throw to fail
+ * the call.
+ *
+ * An interceptor may be async, but message order is preserved only if it calls `next()` before its first
+ * `await`. For an outgoing stream it must do so.
  */
 export type Interceptor = (call: Call, next: () => unknown) => unknown
 
-/** What nodes begin with that are made from now on. */
+/** Interceptors that every node created from now on starts with. */
 export const FOR_NEW_NODES = new Set<Interceptor>()
 
 export class Interceptors {
   isOn = FOR_NEW_NODES.size > 0
-  /** Never changed in place: a call goes through those that it began with. */
+  /** Copied on write, so that a call in progress keeps the chain that it started with. */
   private list: readonly Interceptor[] = [...FOR_NEW_NODES]
 
-  /** `changed`: `isOn` may be different. */
+  /** `changed` is called whenever an interceptor is added or removed. */
   constructor(private readonly changed: () => void) {}
 
-  /** The first one is the outermost. Returns what takes it away. */
+  /** Adds an interceptor inside the existing ones. Returns a function that removes it. */
   add(interceptor: Interceptor): () => void {
     callable()(interceptor, 'interceptor')
     const { interceptorsMax } = MESSAGING_LIMITS
     if (this.list.length >= interceptorsMax)
       throw new InvalidOptionError('interceptor', interceptor, `no more than ${interceptorsMax} on one node`)
-    // A function of its own, so that the same one may be added twice.
+    // Wrap it, so that two registrations of the same function can be removed separately.
     const own: Interceptor = (call, next) => interceptor(call, next)
     this.set([...this.list, own])
     return () => this.set(this.list.filter((other) => other !== own))
   }
 
-  /** `failed`: told of what goes wrong once this has returned. */
+  /** Intercepts an outgoing message. `failed` receives errors that occur after this method has returned. */
   send(
     call: Call,
     bytes: Uint8Array,
@@ -64,7 +67,7 @@ export class Interceptors {
     let kept = bytes
     const sent = new CallOutcome(() => send(kept))
     const result = this.run(call, sent)
-    // Its caller may write into them from now on.
+    // The caller may reuse its buffer before a delayed `next()` reads it.
     if (sent.mayComeAfter(result)) kept = new Uint8Array(bytes)
     return sent.atOnce(result, failed) ?? true
   }
@@ -97,11 +100,11 @@ export class Interceptors {
       let kept = bytes
       const handled = new CallOutcome(() => {
         const answer = handler(kept, new InterceptedContext(context, call.headers))
-        // It may be the lent bytes, or memory that the handler uses again, and an interceptor may hold it back.
+        // Copy the response: it may be borrowed or reused memory, and an interceptor may delay sending it.
         return kind === 'request' && isBytes(answer) ? Buffer.from(answer) : answer
       })
       const result = this.run(call, handled)
-      // The loan ends here. What came by the large lane is not lent.
+      // Copy borrowed bytes for a delayed `next()`. Messages on the large lane own their memory.
       if (context.lane !== 'large' && handled.mayComeAfter(result))
         kept = new Uint8Array(bytes) as BorrowedBytes
       return result as ReturnType<Handler>
@@ -115,7 +118,7 @@ export class Interceptors {
       const result = this.run(call, handled)
       if (!isThenable(result) || result === handled.value) return result as ReturnType<StreamHandler>
       const late = Promise.resolve(result)
-      // Of a stream that is over at once nobody reads the chunks.
+      // Avoid an unhandled rejection if the stream ends before its chunks are read.
       late.catch(() => {})
       return chunksOf(late) as ReturnType<StreamHandler>
     }
@@ -138,7 +141,9 @@ export class Interceptors {
   }
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for what are no headers. */
+/**
+ * Creates a `Call` with a mutable copy of the headers. Throws `ERR_SKEIN_INVALID_OPTION` for invalid headers.
+ */
 export function callOf(
   direction: Call['direction'],
   kind: Call['kind'],
@@ -150,7 +155,7 @@ export function callOf(
   return { direction, kind, topic, peer, headers: Object.assign(Object.create(null), given) }
 }
 
-/** What `next()` has come to when it was last called. */
+/** Runs one step of the chain and records its latest result or error. */
 class CallOutcome<T> {
   value: T | undefined
   private isRun = false
@@ -170,7 +175,7 @@ class CallOutcome<T> {
     }
   }
 
-  /** The same outcome, without the step. */
+  /** Returns or throws the recorded outcome without running the step again. */
   again(): T | undefined {
     if (this.thrown !== undefined) throw this.thrown.error
     return this.value
@@ -181,7 +186,10 @@ class CallOutcome<T> {
     return !this.isRun || (result !== this.value && isThenable(result))
   }
 
-  /** For a caller who cannot wait, though an interceptor may have made a promise of it. Throws what the step has thrown; of any other failure `failed` is told. */
+  /**
+   * Returns or throws the step's outcome for a synchronous caller. A later interceptor error goes to
+   * `failed`.
+   */
   atOnce(result: unknown, failed: (error: unknown) => void): T | undefined {
     if (!isThenable(result)) return this.value
     const { thrown } = this

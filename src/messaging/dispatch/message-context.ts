@@ -1,4 +1,6 @@
-/** What a handler is told besides the bytes. Made for each message, so it stays small. */
+/**
+ * The `MessageContext` implementations. One is allocated per request, so its abort signal is created lazily.
+ */
 import { sharedController } from '../../options/signals.js'
 import type { DataLane } from '../../transport/transport.js'
 import { type MessageHeaders, NO_HEADERS } from '../headers.js'
@@ -16,11 +18,11 @@ export class InboundContext implements MessageContext {
     readonly lane: DataLane,
     readonly abortable: boolean,
     readonly headers: MessageHeaders = NO_HEADERS,
-    /** When its sender has given it up at the latest, by the owner's clock. */
+    /** The local time by which the caller will have timed out. */
     private readonly deadlineMs = Number.POSITIVE_INFINITY,
   ) {}
 
-  /** Nobody waits for an answer any more. */
+  /** True if the caller has canceled the request or timed out. */
   isGivenUp(nowMs: number): boolean {
     return this.aborted || nowMs >= this.deadlineMs
   }
@@ -34,14 +36,15 @@ export class InboundContext implements MessageContext {
     return this.controller.signal
   }
 
-  /** Its sender does not wait any more. */
   abort(): void {
     this.aborted = true
     this.controller?.abort()
   }
 }
 
-/** With the headers as interceptors have left them. Whether its sender still waits only `original` is told. */
+/**
+ * A context with the headers that interceptors produced. It delegates cancellation to the original context.
+ */
 export class InterceptedContext extends InboundContext {
   declare readonly session?: SessionPlace
 
@@ -62,7 +65,7 @@ export class InterceptedContext extends InboundContext {
   }
 }
 
-/** Somebody waits for what its handler returns. */
+/** True if the sender expects a response. */
 export function isAsked(context: MessageContext): boolean {
   return context instanceof InboundContext && context.abortable
 }

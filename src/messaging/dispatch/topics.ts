@@ -1,4 +1,4 @@
-/** Topics by name: what handles them here. Peers' numbers lead straight to these objects. */
+/** The registry of handlers by topic. Lanes map topic numbers directly to its `Topic` objects. */
 
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
@@ -7,23 +7,25 @@ import type { BorrowedBytes, Handler, StreamHandler } from '../messaging.js'
 import { EarlyArrivals } from './early-arrivals.js'
 import { Interceptors } from './interceptors.js'
 
-/** Topics of what stands on a member begin with this. What becomes of their messages is told by it, or they are sent again. */
+/**
+ * The prefix of internal topics. Their services retransmit or report losses, so they produce no dead letters.
+ */
 export const RESERVED_TOPICS = 'skein:'
-/** What is published travels on this one. Nobody sends it again, so its losses are told like those of any message. */
+/** Carries published messages. These are not retransmitted, so losses do produce dead letters. */
 export const PUBLISHED_TOPIC = 'skein:topic'
-/** Members look for ways around a cut link on this one, and carry lanes. */
+/** Carries relay queries and the tunnels around a failed link. */
 export const RELAY_TOPIC = 'skein:relay'
-/** Members ask many by way of each other on this one: users' code answers. */
+/** Carries delegated `requestAll` requests, which application handlers answer. */
 export const ASK_TOPIC = 'skein:ask'
-/** What units are asked on: users' code answers. */
+/** Carries messages to units, which application code handles. */
 export const UNIT_TOPIC = 'skein:unit'
 
-/** It carries what users send, or is theirs. */
+/** True for application topics and for the internal topics that interceptors see. */
 export function isOfUsers(topic: string): boolean {
   return !topic.startsWith(RESERVED_TOPICS) || topic === PUBLISHED_TOPIC || topic === UNIT_TOPIC
 }
 
-/** Its handlers are as they are to be called: within interceptors, where there are any. */
+/** A topic's current handlers, already wrapped in any interceptors. */
 export interface Topic {
   readonly name: string
   handler: Handler | undefined
@@ -33,15 +35,15 @@ export interface Topic {
 export class TopicTable {
   readonly interceptors = new Interceptors(() => this.wrapAll())
   private readonly handled = new Map<string, Topic>()
-  /** As they were given. */
+  /** The handlers as registered, without interceptors. */
   private readonly handlers = new Map<string, Handler>()
   private readonly streamHandlers = new Map<string, StreamHandler>()
-  /** What hands messages to the subscribers of a topic. */
+  /** For each topic with subscribers, the handler that fans out to them. */
   private readonly subscribed = new Map<string, Handler>()
-  /** Of a program that has not had its turn yet. */
+  /** Set until the application has had a chance to register its handlers. */
   private early: EarlyArrivals | undefined
 
-  /** `awaitsProgram`: more handlers may come until `settle`, and what is for them waits. */
+  /** With `awaitsProgram`, messages for unknown topics are buffered until `settle` is called. */
   constructor(
     handlers: Readonly<Record<string, Handler>> = {},
     awaitsProgram = false,
@@ -55,30 +57,33 @@ export class TopicTable {
     for (const [topic, handler] of Object.entries(handlers)) this.handle(topic, handler)
   }
 
-  /** What a peer's name stands for. Names that nothing handles are not kept here: a peer may send many. */
+  /**
+   * Resolves a topic name from a peer. Unknown names are not stored, because a peer could send any number of
+   * them.
+   */
   named(name: string): Topic {
     return this.handled.get(name) ?? { name, handler: undefined, streamHandler: undefined }
   }
 
-  /** The topic as it is handled now; the peer may have named it before there was a handler. */
+  /** Refreshes a `Topic`, which a lane may have resolved before its handler was registered. */
   current(topic: Topic): Topic {
     if (topic.handler !== undefined || topic.streamHandler !== undefined) return topic
     return this.handled.get(topic.name) ?? topic
   }
 
-  /** What a message of so many bytes goes to; undefined where nothing handles it. */
+  /** Returns the handler for a request of this size, if there is one. */
   handlerOf(topic: Topic, bytes: number): Handler | undefined {
     return this.current(topic).handler ?? this.early?.handlerOf(topic, bytes)
   }
 
-  /** The same for a message that nobody waits for: subscribers take it where nothing else does. */
+  /** Returns the handler for a one-way message, falling back to the topic's subscribers. */
   messageHandlerOf(topic: Topic, bytes: number): Handler | undefined {
     return (
       this.current(topic).handler ?? this.subscribersOf(topic.name) ?? this.early?.handlerOf(topic, bytes)
     )
   }
 
-  /** For whoever keeps it for many messages: its `handler` is that of the moment. */
+  /** Returns an object to cache across messages. Its `handler` follows later changes of the registration. */
   ofMessages(name: string): Pick<Topic, 'handler'> {
     const topic = this.named(name)
     if (topic.handler !== undefined || !this.subscribed.has(name)) return topic
@@ -90,12 +95,12 @@ export class TopicTable {
     }
   }
 
-  /** The same for streams; a promise while a handler may yet come. */
+  /** Returns the stream handler, or a promise for it while the application may still register one. */
   streamHandlerOf(topic: Topic): StreamHandler | Promise<StreamHandler | undefined> | undefined {
     return this.current(topic).streamHandler ?? this.early?.streamHandlerOf(topic)
   }
 
-  /** The program has had its turn: what nothing handles now is refused. */
+  /** Releases the early messages. From now on, messages without a handler are refused. */
   settle(): void {
     this.early?.end()
     this.early = undefined
@@ -115,7 +120,7 @@ export class TopicTable {
     return () => this.release(topic, this.streamHandlers, handler)
   }
 
-  /** Undefined: the topic has no subscribers any more. */
+  /** Sets the fan-out handler of a topic. Pass undefined when its last subscriber is gone. */
   setSubscribers(name: string, handler: Handler | undefined): void {
     if (handler === undefined) this.subscribed.delete(name)
     else if (!name.startsWith(RESERVED_TOPICS)) this.subscribed.set(name, handler)
@@ -142,7 +147,7 @@ export class TopicTable {
 
   private wrapped(name: string, handler: Handler): Handler {
     if (!isOfUsers(name)) return handler
-    // Units get a copy in any case.
+    // Units copy their messages anyway.
     const own = this.lendsBytes || name === UNIT_TOPIC ? handler : withOwnBytes(handler)
     return this.interceptors.isOn ? this.interceptors.around(own) : own
   }
@@ -170,13 +175,13 @@ export class TopicTable {
   }
 }
 
-/** What came by the large lane was put together in memory of its own. */
+/** Wraps a handler so that it gets a copy. Messages on the large lane already own their memory. */
 function withOwnBytes(handler: Handler): Handler {
   return (bytes, context) =>
     handler(context.lane === 'large' ? bytes : (new Uint8Array(bytes) as BorrowedBytes), context)
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for what is not a topic's name. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` for an invalid topic name. */
 export function checkTopic(name: string): void {
   if (typeof name === 'string' && name !== '' && Buffer.byteLength(name) <= DATA_LIMITS.topicBytesMax) return
   throw new SkeinError(

@@ -1,4 +1,4 @@
-/** The dead letters of one incident: told one by one up to a bound, then as one sum. Every one of them is counted. */
+/** Emits the dead letters of one incident: individually up to `deadLettersEventsMax`, then as one summary. */
 
 import { PUBLISHED_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
 import { MESSAGING_LIMITS } from '../limits.js'

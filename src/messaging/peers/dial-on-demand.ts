@@ -1,7 +1,10 @@
 /**
- * The peers of a transport without membership. Nobody watches them, and nobody says when one is back or has been replaced. So whoever has
- * something for a peer that was out of reach dials it now, and does not wait out a back-off; a peer for which nothing waits is not dialled
- * at all; and what was sent to an address while nobody could be reached there goes to whoever is found there in the end.
+ * The dial policy of a standalone transport, which has no membership to tell it that a peer is back or
+ * replaced.
+ *
+ * - A send to a disconnected peer dials promptly instead of waiting out the backoff.
+ * - A peer with nothing queued is not redialed.
+ * - Messages queued for an address during an outage go to the incarnation that is eventually found there.
  */
 import { type Address, addressKey, parseAddress, type Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -12,25 +15,28 @@ import type { Sender } from '../messaging.js'
 import type { PeerLink } from './peer-link.js'
 import { isAhead, type Mark, markOf, passOn, takeUnsent, type Unsent } from './unsent.js'
 
-/** Of a peer that has been without a socket. */
+/** The dial state of a peer that is or was disconnected. */
 interface Outage {
-  /** Where that begins which was queued meanwhile. */
+  /** The outbox position of the first message queued during the outage. */
   mark: Mark | undefined
-  /** Some of it is meant for this incarnation, and for no other. */
+  /** True if a queued message names this incarnation, so the queue must not move to a successor. */
   isPersonal: boolean
   failedAtMs: number
-  /** Somebody is there and will not have us: asking more often would only fill its log. */
+  /**
+   * True if the peer refuses the handshake. The backoff then applies, because redials would only fill its
+   * log.
+   */
   isRefusing: boolean
-  /** The dial that is about to be told as failed has been refused, or has found a successor. */
+  /** The handshake result that explains the next `gated` event. */
   answer: 'refusal' | 'successor' | undefined
   readonly redial: Deadline
 }
 
 export class Callees {
   private readonly outages = new WeakMap<PeerLink, Outage>()
-  /** Under which this node has dialled itself. */
+  /** Addresses that turned out to be aliases of this node. */
   private readonly ownNames = new Set<string>()
-  /** Between the end of one association and the beginning of the next. */
+  /** Unsent messages in transit between an ended association and its successor. */
   private estate: { readonly unsent: readonly Unsent[]; readonly heir: () => PeerLink } | undefined
 
   constructor(
@@ -39,9 +45,9 @@ export class Callees {
     private readonly dial: DialOptions,
   ) {}
 
-  /** Whoever lives at an address; something is about to be sent there. */
+  /** Returns the link to whichever incarnation is at this address, and prepares it for a send. */
   at(address: Address): PeerLink {
-    // A listener of dead letters does not overtake what is being passed on.
+    // Finish first, so that a send from a dead-letter listener cannot overtake the messages being moved.
     this.settleEstate()
     const { plane, self } = this.endpoint
     const isOwn = this.ownNames.size > 0 && this.ownNames.has(addressKey(address))
@@ -50,7 +56,7 @@ export class Callees {
     return link
   }
 
-  /** This incarnation; something is about to be sent to it. */
+  /** Returns the link to one specific incarnation, and prepares it for a send. */
   of({ uid, address, nodeId }: Sender): PeerLink {
     this.settleEstate()
     const link = this.endpoint.plane.ensure(uid, address, nodeId).client
@@ -58,7 +64,7 @@ export class Callees {
     return link
   }
 
-  /** Every event of the transport, on its way to the data plane. */
+  /** Inspects a transport event and forwards it to the data plane. */
   onTransportEvent(event: TransportEvent): void {
     switch (event.type) {
       case 'gated':
@@ -107,20 +113,21 @@ export class Callees {
     const outage = this.outageOf(link)
     if (!isAhead(outage.mark, link)) {
       outage.mark = markOf(link)
-      // Nothing before the mark is passed on. The large lane has no mark.
+      // Messages before the mark are never moved, so they no longer pin the queue. The large lane has no
+      // mark.
       if (association.large?.isNeeded !== true) outage.isPersonal = false
     }
     if (!association.hasUnacked && link.waitingBytes === 0) outage.isPersonal = false
     const { gatedUntilMs } = association
     if (gatedUntilMs === undefined || (outage.isRefusing && plane.nowMs() < gatedUntilMs)) return outage
-    // A request waits for the outcome of a dial, instead of being refused for that of an old one.
+    // Let the request wait for a new dial instead of failing because of the previous one.
     association.gatedUntilMs = undefined
     if (association.wanted && !outage.isRefusing)
       plane.set(outage.redial, outage.failedAtMs + this.dial.backoffMinMs)
     return outage
   }
 
-  /** A wish that is new waits for no back-off. */
+  /** Releases the link and requests it again, which resets the transport's backoff. */
   private redial({ association }: PeerLink): void {
     const { plane } = this.endpoint
     if (association.linked || association.ended !== undefined) return
@@ -140,7 +147,7 @@ export class Callees {
     const outage = this.outageOf(link)
     const answer = event.reason === 'handshake' ? outage.answer : undefined
     outage.answer = undefined
-    // That dial was for the one before.
+    // The failed dial was meant for the previous incarnation.
     if (answer === 'successor') return
     outage.isRefusing = answer === 'refusal'
     outage.failedAtMs = plane.nowMs()
@@ -154,7 +161,9 @@ export class Callees {
       plane.set(outage.redial, outage.failedAtMs + backoffWatchedMaxMs)
   }
 
-  /** A host that has started anew has said nothing on the old link, which seems to stand. A lane that fails beside it is the first sign. */
+  /**
+   * Probes a peer's identity after a lane handshake fails. After a host reboot the old link still looks open.
+   */
   private askWhoIsThere(uid: Uid): void {
     const association = this.endpoint.plane.get(uid)
     if (association !== undefined) this.transport.probe(uid, association.address)
@@ -164,7 +173,7 @@ export class Callees {
     const { plane } = this.endpoint
     const link = this.linkAt(address)
     if (link?.association.isReplacedBy(peer.uid) !== true) return
-    // Where the successor is quarantined it all comes back to the link that has ended, which tells of each as lost.
+    // If the successor is quarantined, the messages return to the ended link, which reports them as lost.
     this.handOver(link, () => plane.ensureIfRoom(peer.uid, address, peer.nodeId)?.client ?? link)
   }
 
@@ -187,11 +196,11 @@ export class Callees {
     if (estate === undefined) return
     this.estate = undefined
     const heir = estate.heir()
-    // It may be replaced in its turn before anything has left.
+    // Start a new outage record: the successor may also be replaced before anything is sent.
     if (!heir.association.hasSocket) this.onWanted(heir)
     passOn(estate.unsent, heir)
   }
 }
 
-/** Of a peer that ends, or has too much to do for a moment. */
+/** Transient refusals, which do not slow down redialing. */
 const PASSING_REFUSALS: ReadonlySet<string> = new Set(['shuttingDown', 'busy'])

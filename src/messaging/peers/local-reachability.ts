@@ -1,23 +1,28 @@
-/** What this node alone knows of the way to each member. The cluster's state is the common view: by it one bad link makes nobody unreachable. */
+/**
+ * This node's own view of how well it reaches each member. It complements the cluster state, in which a
+ * single failed link does not make a member unreachable.
+ */
 import type { Uid } from '../../core/model/address.js'
 
 /**
- * The lower the better. `relayed`: by way of another member. `silent`: it owes a word, and may be busy. `lost`: silent for long, or known
- * to be out of reach.
+ * Route quality; lower is better.
+ * - `relayed`: reached through another member.
+ * - `silent`: an acknowledgement is overdue, but the member may only be busy.
+ * - `lost`: silent for a long time, or known to be unreachable from here.
  */
 export const DISTANCE = { direct: 0, relayed: 1, silent: 2, lost: 3 } as const
 export type Distance = (typeof DISTANCE)[keyof typeof DISTANCE]
 
 export interface Reach {
-  /** Changes whenever an answer may have. */
+  /** Changes whenever a distance may have changed. */
   readonly version: number
-  /** Nobody is further than `direct`. */
+  /** True if all members are `direct`. */
   readonly isClear: boolean
-  /** One that is lost is tried again now and then, and at once when somebody asks. */
+  /** Returns a member's distance. Asking about a `lost` member also probes it. */
   distanceOf(uid: Uid): Distance
 }
 
-/** Those of `all` that are least far; the same list where that is all of them. */
+/** Returns the entries with the lowest distance, or `all` itself if their distances are equal. */
 export function nearestOf<T>(all: readonly T[], distanceOf: (one: T) => Distance): readonly T[] {
   const distances = all.map(distanceOf)
   const least = distances.reduce<number>((a, b) => Math.min(a, b), DISTANCE.lost)

@@ -1,6 +1,6 @@
 /**
- * One peer, as the messaging layer sees it: what is sent to it, and what comes from it, handed to whoever it is for.
- * It lives as long as its association.
+ * The messaging state for one peer. It queues outgoing frames and dispatches incoming ones to the request,
+ * stream and transfer tables. It lives as long as its association.
  */
 import { SkeinError } from '../../errors.js'
 import type { Association, AssociationEnd } from '../../transport/data/association.js'
@@ -45,7 +45,7 @@ const NO_BYTES = new Uint8Array(0)
 
 export class PeerLink implements AssociationClient<Topic> {
   readonly requests: OutboundRequests
-  /** It answers other members and not this node, and there is no way around. */
+  /** True if the peer responds to other members but not to this node, and no relay is available. */
   isCutOff = false
   private readonly messages = new InboundMessages(this)
   private inboundMade: InboundRequests | undefined
@@ -53,9 +53,9 @@ export class PeerLink implements AssociationClient<Topic> {
   private streamsMade: StreamTable | undefined
   private drainWaiters: (() => void)[] = []
   private letters: DeadLetterBox | undefined
-  /** What handlers are told of the peer. */
+  /** The cached value of `sender`. */
   private known: Sender | undefined
-  /** Of the frame that comes next on each lane; undefined until a peer has sent any. */
+  /** The headers for the next frame on each lane. Undefined until the peer first sends headers. */
   private announced: Partial<Record<DataLane, MessageHeaders | undefined>> | undefined
 
   constructor(
@@ -65,7 +65,7 @@ export class PeerLink implements AssociationClient<Topic> {
     this.requests = new OutboundRequests(this, endpoint.takeRequestOrigin())
   }
 
-  /** What most peers never need is made on first use. */
+  /** Created lazily, like `transfers` and `streams`, because most peers never need it. */
   private get inbound(): InboundRequests {
     this.inboundMade ??= new InboundRequests(this)
     return this.inboundMade
@@ -91,12 +91,12 @@ export class PeerLink implements AssociationClient<Topic> {
     return this.association.laneOf(name) ?? this.endpoint.plane.lane(this.association, name)
   }
 
-  /** Something was appended to a lane. */
+  /** Schedules a flush after a frame was appended to the lane. */
   queued(lane: Lane<Topic>): void {
     this.endpoint.plane.queued(this.association, lane)
   }
 
-  // ---- out
+  // ---- outgoing
 
   send(topic: string, bytes: Payload, options?: SendOptions): boolean {
     const { endpoint } = this
@@ -111,7 +111,7 @@ export class PeerLink implements AssociationClient<Topic> {
     return this.sendNow(topic, bytes, options)
   }
 
-  /** Behind all interceptors. */
+  /** Sends a message, bypassing the interceptors. */
   sendNow(topic: string, bytes: Payload, options: SendOptions | undefined): boolean {
     try {
       this.refuseIfClosing('send')
@@ -133,7 +133,7 @@ export class PeerLink implements AssociationClient<Topic> {
     return this.streamNow(topic, source, options)
   }
 
-  /** Behind all interceptors. */
+  /** Opens a stream, bypassing the interceptors. */
   streamNow(topic: string, source?: AsyncIterable<Payload>, options?: StreamOptions): MessageStream {
     try {
       this.refuseIfClosing('stream')
@@ -155,18 +155,18 @@ export class PeerLink implements AssociationClient<Topic> {
     return this.waitingBytes > highWaterBytes
   }
 
-  /** Something here waits for a word of the peer. */
+  /** True if a request or stream depends on the peer. */
   get isWaiting(): boolean {
     return this.requests.size > 0 || (this.association.large?.held ?? 0) > 0
   }
 
-  /** Topics of what the peer has asked and still waits for. */
+  /** Yields the topic of each unfinished request or stream from the peer. */
   *owed(): Generator<string> {
     if (this.inboundMade !== undefined) yield* this.inboundMade.owed()
     if (this.streamsMade !== undefined) yield* this.streamsMade.owed()
   }
 
-  /** Of large messages that are not cut into chunks yet. */
+  /** Bytes of large messages that have not been chunked into the outbox yet. */
   get waitingBytes(): number {
     return this.transfersMade?.waitingBytes ?? 0
   }
@@ -176,7 +176,7 @@ export class PeerLink implements AssociationClient<Topic> {
     return new Promise((resolve) => this.drainWaiters.push(resolve))
   }
 
-  /** Queues a message, request or response on the lane it belongs to, and returns which. Throws; then nothing was queued. */
+  /** Queues a message, request or response and returns the lane used. If it throws, nothing was queued. */
   post(
     kind: number,
     topic: string,
@@ -190,8 +190,8 @@ export class PeerLink implements AssociationClient<Topic> {
   }
 
   /**
-   * The usual case, short enough for V8 to compile it into its callers: bytes that fit, to a topic that the ordinary lane has carried before.
-   * False: nothing was queued, and `postAny` has to see why.
+   * The fast path, kept short so that V8 inlines it: a small payload for a topic that the ordinary lane
+   * already knows. Returns false, without queueing, if the general path is needed.
    */
   private postAgain(
     kind: number,
@@ -242,12 +242,14 @@ export class PeerLink implements AssociationClient<Topic> {
     return 'ordinary'
   }
 
-  /** The frame that they belong to must follow at once. */
+  /** Queues a headers frame. The caller must append the frame that they belong to immediately afterwards. */
   announce(lane: Lane<Topic>, headers: Uint8Array): void {
     lane.outbox.append(HEADERS, 0, 0, 0, headers, 0, headers.length)
   }
 
-  /** Number of a topic on a lane. Throws for what is no topic, and for one topic too many. */
+  /**
+   * Returns or assigns a topic's number on a lane. Throws if the topic is invalid or the lane has too many.
+   */
   numberOf(lane: Lane<Topic>, topic: string): number {
     const known = lane.knownTopic(topic)
     if (known !== undefined) return known
@@ -270,12 +272,12 @@ export class PeerLink implements AssociationClient<Topic> {
     )
   }
 
-  /** Behind the request, on the same lane: it would mean nothing before it. */
+  /** Queues a cancellation. It must use the lane of the request, so that it cannot overtake it. */
   writeCancel(lane: Lane<Topic>, correlation: number): void {
     const { outboxBytesMax, largeOutboxBytesMax } = this.endpoint.options
     const bytesMax = lane.name === 'large' ? largeOutboxBytesMax : outboxBytesMax
     const { unackedBytes } = lane.outbox
-    // Not worth a connection that is not made for the request as well, nor more room than there is.
+    // Cancellation is best effort: do not open a connection or exceed the outbox limit for it.
     if ((lane.socket === undefined && unackedBytes === 0) || unackedBytes > bytesMax) return
     lane.outbox.append(CANCEL, 0, 0, correlation, NO_BYTES, 0, 0)
     this.queued(lane)
@@ -286,13 +288,13 @@ export class PeerLink implements AssociationClient<Topic> {
     if (ended !== undefined) throw endError(this.sender, ended, what)
   }
 
-  /** Of what begins here; what was begun before `close` may still be answered. */
+  /** Refuses new operations once the node is closing. Responses to earlier requests are still allowed. */
   refuseIfClosing(what: string): void {
     this.refuseIfEnded(what)
     if (this.endpoint.plane.isClosing) throw endError(this.sender, 'closed', what)
   }
 
-  // ---- in
+  // ---- incoming
 
   onFrame(
     lane: Lane<Topic>,
@@ -325,7 +327,10 @@ export class PeerLink implements AssociationClient<Topic> {
     }
   }
 
-  /** What this node sends by way of the peer as it closes needs credit and acks. What it only carries for others ends here. */
+  /**
+   * Handles a frame that arrives while this node closes. Only tunnel frames count, and only if one of this
+   * node's own lanes is relayed through the peer: that lane needs credit and acknowledgements to flush.
+   */
   onMutedFrame(
     kind: number,
     flags: number,
@@ -347,14 +352,17 @@ export class PeerLink implements AssociationClient<Topic> {
     this.announced = { ...this.announced, [lane]: headers }
   }
 
-  /** Whatever frame comes takes them: a request that was given up before it left has become a `cancel`. */
+  /**
+   * The next frame consumes the headers whatever its kind, because a withdrawn request is rewritten as a
+   * `cancel`.
+   */
   private takeAnnounced(lane: DataLane): MessageHeaders | undefined {
     const headers = this.announced?.[lane]
     if (headers !== undefined) this.announced![lane] = undefined
     return headers
   }
 
-  /** Requests that wait for a less busy loop go before a message that has come behind them. */
+  /** Runs the peer's backlogged requests now, so that a later message does not overtake them. */
   beginWaiting(): void {
     this.inboundMade?.beginWaiting()
   }
@@ -364,12 +372,15 @@ export class PeerLink implements AssociationClient<Topic> {
     try {
       this.post(RESPONSE, topic, correlation, bytes, undefined)
     } catch (error) {
-      // Too long, too many, or not bytes at all: the one who waits is told. It was handled, so this is not `busy`.
+      // The response is invalid or does not fit. The handler has run, so `busy` would invite an unsafe retry.
       this.fail(correlation, FailureCode.remoteError, `handled, but not answered: ${textOf(error)}`)
     }
   }
 
-  /** Small, and sent though an outbox is full, so that nobody waits in vain; not to a peer that asks on and takes no answer. */
+  /**
+   * Queues a failure frame. It may exceed the outbox limit, so that the caller need not wait for its timeout,
+   * but only up to twice the limit, which bounds memory if the peer never reads.
+   */
   fail(correlation: number, code: FailureCode, why: string): void {
     if (this.association.ended !== undefined) return
     this.endpoint.counters.requestsFailedIn += 1
@@ -412,7 +423,7 @@ export class PeerLink implements AssociationClient<Topic> {
     else if (whole.kind === RESPONSE) this.requests.onWholeResponse(whole.correlation, whole.bytes)
   }
 
-  /** What came in parts and is not taken: whoever waits for it is told, and of a message this side. */
+  /** Reports a refused large message: as a local dead letter, or to the caller of the request. */
   onRefusedTransfer(
     kind: number,
     topic: Topic | undefined,
@@ -425,7 +436,7 @@ export class PeerLink implements AssociationClient<Topic> {
     if (kind === RESPONSE) this.requests.onRefused(correlation, code, text)
   }
 
-  // ---- what happens to the association
+  // ---- association events
 
   onRoom(lane: Lane<Topic>): void {
     if (lane.name === 'large') {
@@ -435,7 +446,7 @@ export class PeerLink implements AssociationClient<Topic> {
     this.releaseIfLow()
   }
 
-  /** Whoever awaits `drain` goes on. */
+  /** Resolves the pending `drain` calls if both lanes are at or below the low-water mark. */
   releaseIfLow(): void {
     if (this.drainWaiters.length === 0) return
     const { lowWaterBytes } = this.endpoint.options
@@ -450,7 +461,7 @@ export class PeerLink implements AssociationClient<Topic> {
       this.transfersMade?.onPeerReset()
       this.streamsMade?.onPeerReset()
     }
-    // Whatever this side is busy with for it, it does not know any more.
+    // The peer has lost its state and no longer waits for these responses.
     this.inboundMade?.abortAll()
     this.requests.rejectAll((what) => endError(this.sender, 'peerReset', what))
   }
@@ -461,13 +472,15 @@ export class PeerLink implements AssociationClient<Topic> {
     this.requests.rejectAll((what) => unreachableError(this.sender, why(what)))
   }
 
-  /** What is on the link waits on: it is answered if that heals. */
+  /** Fails the unsent requests. Those already sent stay pending, because the link may heal. */
   onCutOff(): void {
     this.isCutOff = true
     this.withdrawUnsent((what) => new CutOffError(this.sender, what))
   }
 
-  /** What has not left never will: whoever asks can ask elsewhere. */
+  /**
+   * Rewrites unsent requests as cancellations and rejects them, so that callers can safely retry elsewhere.
+   */
   private withdrawUnsent(error: (what: string) => SkeinError): void {
     this.association.ordinary?.outbox.turnUnsent(REQUEST, CANCEL, (correlation) =>
       this.requests.reject(correlation, error),
@@ -475,10 +488,10 @@ export class PeerLink implements AssociationClient<Topic> {
   }
 
   onUnacked(frame: UnackedFrame, topic: string, reason: AssociationEnd): void {
-    // One that never left can be asked elsewhere, whatever it does.
+    // An unsent request is safe to retry elsewhere, even if it is not idempotent.
     if (frame.kind === REQUEST && !frame.sent && reason !== 'closed' && reason !== 'quarantined')
       return this.requests.reject(frame.correlation, (what) => unsentAtEnd(this.sender, reason, what))
-    // Requests are told by their promise, chunks and streams by their own.
+    // Requests, transfers and streams report their own failures.
     if (frame.kind !== MESSAGE) return
     this.deadLetters(reason).add(topic, frame.to - frame.from, frame.sent)
   }
@@ -488,13 +501,13 @@ export class PeerLink implements AssociationClient<Topic> {
     return this.letters
   }
 
-  /** The dead letters of one incident are complete. */
+  /** Ends the current incident and emits its summary of dead letters. */
   closeLetters(): void {
     this.letters?.close()
     this.letters = undefined
   }
 
-  /** Our stream on a lane starts over, without what was in it. */
+  /** The lane's outbox was discarded and restarts empty. */
   onAbandoned(lane: Lane<Topic>, reason: AssociationEnd): void {
     if (lane.name === 'large') {
       this.transfersMade?.onAbandoned(reason)
@@ -502,7 +515,7 @@ export class PeerLink implements AssociationClient<Topic> {
     }
     this.requests.rejectAll((what) => endError(this.sender, reason, what))
     this.closeLetters()
-    // Those of which nothing had left go with the new stream.
+    // Large messages that had not started continue in the new outbox.
     if (this.association.ended === undefined && lane.name === 'large') this.transfersMade?.pump()
     this.releaseIfLow()
   }

@@ -1,7 +1,8 @@
 /**
- * Messages too long for one frame, to and from one peer. They travel in chunks on the large lane, one chunk of each in
- * turn, so that several progress together. Received ones are put together within a bound, and the sender begins no more
- * than fit: the peer takes frames in order, so what it has half received is what has begun here and not yet ended.
+ * Sends and reassembles the messages of one peer that exceed one frame. Chunks of several messages are
+ * interleaved on the large lane. Reassembly memory is bounded, and the sender stays within that bound by
+ * limiting the transfers in progress: frames arrive in order, so these are exactly the ones that the peer
+ * holds.
  */
 import type { AssociationEnd } from '../../transport/data/association.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
@@ -19,12 +20,14 @@ import { MESSAGING_LIMITS } from '../limits.js'
 import type { PeerLink } from './peer-link.js'
 
 const CHUNK_BYTES = DATA_LIMITS.frameBodyBytesMax - CHUNK_HEAD_BYTES
-/** Chunks wait here rather than in the outbox: only so much is handed over that the lane stays busy. */
+/**
+ * Unsent bytes to keep in the outbox: enough to keep the lane busy, while new messages can still interleave.
+ */
 const LANE_BYTES = 8 * DATA_LIMITS.frameBodyBytesMax
-/** Of messages begun at once; far below what a peer takes. */
+/** Total size of the transfers in progress. It is well below the receiver's limit. */
 const BEGUN_BYTES = MESSAGING_LIMITS.assemblyBytesMax / 4
 
-/** A message or a request, as it was queued. */
+/** A queued message or request. */
 export interface Queued {
   readonly kind: number
   readonly topic: string
@@ -37,11 +40,13 @@ interface Outgoing extends Queued {
   readonly id: number
   readonly patience: number
   sent: number
-  /** Nobody waits for its answer any more; its last chunk is on its way all the same, or the peer would wait for it. */
+  /**
+   * True if the request was canceled midway. Its chunks are still sent, so that the peer can free its buffer.
+   */
   isCanceled: boolean
 }
 
-/** A message that the lane has taken whole; remembered until the peer has. */
+/** A message that is completely in the outbox. It is tracked until acknowledged, in case of a dead letter. */
 interface HandedOver {
   readonly id: number
   readonly topic: string
@@ -55,19 +60,19 @@ interface Incoming {
   readonly correlation: number
   readonly patience: number
   readonly headers: MessageHeaders | undefined
-  /** Undefined: refused, the rest is passed over. */
+  /** Undefined if the transfer was refused. Its remaining chunks are then skipped. */
   readonly bytes: Uint8Array | undefined
   readonly total: number
   taken: number
 }
 
-/** Why a message that came in parts is not taken. */
+/** The reason why an incoming transfer was refused. */
 export interface Refusal {
   readonly code: FailureCode
   readonly text: string
 }
 
-/** A message that has come in whole. */
+/** A fully reassembled message. */
 export interface WholeMessage {
   readonly kind: number
   readonly topic: Topic | undefined
@@ -78,14 +83,14 @@ export interface WholeMessage {
 }
 
 export class Transfers {
-  /** Queued and not yet cut into chunks. */
+  /** Bytes queued but not yet chunked. */
   waitingBytes = 0
-  /** Those that take turns, and those that wait until they may begin. */
+  /** The transfers in progress. `waiting` holds those that have not started. */
   private begun: Outgoing[] = []
   private begunBytes = 0
   private waiting: Outgoing[] = []
   private handed: HandedOver[] = []
-  /** Queued while the peer had no socket, and since the lane has last sent anything: where it stood then. */
+  /** Messages queued while the peer was disconnected. Cleared once the lane writes past `unsentAt`. */
   private unsent: Outgoing[] = []
   private unsentAt = 0
   private turn = 0
@@ -95,7 +100,7 @@ export class Transfers {
 
   constructor(private readonly link: PeerLink) {}
 
-  /** Queues a message; its bytes are copied. Throws; then nothing was queued. */
+  /** Copies and queues a message. If it throws, nothing was queued. */
   send(
     kind: number,
     topic: string,
@@ -109,7 +114,7 @@ export class Transfers {
     const lane = this.link.lane('large')
     const queued = this.waitingBytes + lane.outbox.unackedBytes
     if (queued > 0 && queued + bytes.length > options.largeOutboxBytesMax) throw this.link.outboxFull(lane)
-    // Before anything is queued: it may throw.
+    // Assign the topic number first, because that can throw.
     this.link.numberOf(lane, topic)
     const message = {
       id: this.takeId(),
@@ -117,7 +122,7 @@ export class Transfers {
       topic,
       correlation,
       patience,
-      // Not `slice`: that of a Buffer copies nothing.
+      // `Buffer.prototype.slice` would return a view, not a copy.
       bytes: new Uint8Array(bytes),
       headers,
       sent: 0,
@@ -130,7 +135,7 @@ export class Transfers {
     this.pump()
   }
 
-  /** Hands chunks to the lane, one of each message in turn, while it has room. */
+  /** Appends chunks to the outbox, round-robin over the transfers in progress, while it has room. */
   pump(): void {
     const lane = this.link.lane('large')
     this.forgetSent()
@@ -148,7 +153,9 @@ export class Transfers {
     this.link.queued(lane)
   }
 
-  /** A request is given up: not sent, if nothing of it was; else its handler is told, behind the last chunk. */
+  /**
+   * Cancels a request. An unstarted transfer is removed; otherwise a `cancel` frame follows its last chunk.
+   */
   cancel(correlation: number): void {
     const isMeant = (message: Outgoing) =>
       message.kind === DataKind.request && message.correlation === correlation
@@ -161,11 +168,13 @@ export class Transfers {
     this.begunBytes -= this.begun.includes(message) ? message.bytes.length : 0
     this.begun = this.begun.filter((other) => other !== message)
     this.waiting = this.waiting.filter((other) => other !== message)
-    // Those behind it may begin now.
+    // Waiting transfers may fit now.
     this.pump()
   }
 
-  /** The whole message, when this was its last chunk. What does not fit is refused, and its sender told. */
+  /**
+   * Adds a chunk, and returns the message if it is now complete. A transfer that exceeds a limit is refused.
+   */
   onChunk(
     flags: number,
     topic: Topic | undefined,
@@ -199,13 +208,13 @@ export class Transfers {
     return undefined
   }
 
-  /** The peer's stream started over: what was half received will not be completed. */
+  /** Discards partly received messages, because the peer has restarted its outbox. */
   onPeerReset(): void {
     this.incoming.clear()
     this.assemblyBytes = 0
   }
 
-  /** Our stream starts over: a message of which a part is gone is a dead letter, the others wait for the new stream. */
+  /** Reports started messages as dead letters after the outbox was discarded. Unstarted ones stay queued. */
   onAbandoned(reason: AssociationEnd): void {
     for (const { topic, bytes } of this.handed) this.link.deadLetters(reason).add(topic, bytes, true)
     this.handed = []
@@ -213,7 +222,10 @@ export class Transfers {
     this.giveUp(reason, (message) => message.sent > 0)
   }
 
-  /** Takes out what was queued while the peer had no socket, if nothing has left since. The link must be ended next. */
+  /**
+   * Removes the messages queued during an outage, if nothing was written since. The caller must then end the
+   * link.
+   */
   takeUnsent(): readonly Queued[] {
     this.forgetSent()
     const taken = new Set(this.unsent.map(({ id }) => id))
@@ -230,7 +242,7 @@ export class Transfers {
     this.unsentAt = sentMostPosition
   }
 
-  /** Nothing more goes out, and what was half received will not be completed. */
+  /** Abandons all transfers in both directions. */
   end(reason: AssociationEnd): void {
     this.onAbandoned(reason)
     this.giveUp(reason, () => true)
@@ -254,7 +266,7 @@ export class Transfers {
       const { length } = this.waiting[0]!.bytes
       const hasRoom =
         this.begun.length < MESSAGING_LIMITS.transfersBegunMax && this.begunBytes + length <= BEGUN_BYTES
-      // One alone always may: it may be longer than the bound.
+      // A single transfer can always start, even if it exceeds the limit.
       if (!hasRoom && this.begun.length > 0) return
       this.begun.push(this.waiting.shift()!)
       this.begunBytes += length
@@ -265,7 +277,7 @@ export class Transfers {
     this.begun.splice(this.turn, 1)
     this.begunBytes -= message.bytes.length
     if (message.isCanceled) this.link.writeCancel(this.link.lane('large'), message.correlation)
-    // Of requests and responses their promises tell.
+    // A lost request or response rejects the caller's promise, so it needs no dead letter.
     if (message.kind !== DataKind.message) return
     this.handed.push({ id: message.id, topic: message.topic, bytes: message.bytes.length, endPosition })
   }
@@ -356,7 +368,7 @@ export class Transfers {
   }
 }
 
-/** Its headers go with the first chunk. */
+/** Returns the bytes not yet chunked, including the headers until the first chunk is written. */
 function unsentOf({ bytes, headers, sent }: Outgoing): number {
   return bytes.length - sent + (sent === 0 ? (headers?.length ?? 0) : 0)
 }

@@ -1,4 +1,7 @@
-/** What was queued for a peer and has never left, on its way to another peer: the one that is found at the address in the end. */
+/**
+ * Moves messages that were never sent from one link to another, after a new incarnation is found at the
+ * address.
+ */
 import { DataKind } from '../../wire/data-frame.js'
 import { decodeHeaders } from '../headers.js'
 import type { PendingRequest } from '../requests/request-table.js'
@@ -7,15 +10,15 @@ import type { Queued } from './transfers.js'
 
 export interface Unsent extends Queued {
   readonly isLarge: boolean
-  /** Of a request. */
+  /** Set if the message is a request. */
   readonly pending: PendingRequest | undefined
 }
 
-/** A place in the stream of the ordinary lane, between two messages. */
+/** A position between two messages in the outbox of the ordinary lane. */
 export interface Mark {
   readonly epoch: number
   readonly position: number
-  /** How much had come from the peer by then, on either lane. */
+  /** The arrival count of both lanes when the mark was taken. */
   readonly arrivals: number
 }
 
@@ -28,20 +31,26 @@ function arrivalsOf({ association }: PeerLink): number {
   return (association.ordinary?.arrivals ?? 0) + (association.large?.arrivals ?? 0)
 }
 
-/** Whether nothing behind the mark has left, and the peer has been silent since: while it has a socket nobody notes for whom a message is meant. */
+/**
+ * True if nothing after the mark has been sent and nothing has arrived since. An arrival means that the peer
+ * was connected, and sends to a connected peer do not record whether they name a specific incarnation.
+ */
 export function isAhead(mark: Mark | undefined, link: PeerLink): mark is Mark {
   if (mark?.arrivals !== arrivalsOf(link)) return false
   const { epoch, sentMostPosition } = link.lane('ordinary').outbox
   return mark.epoch === epoch && mark.position >= sentMostPosition
 }
 
-/** Takes out of a link what was queued while it had no socket, on the ordinary lane from `mark` on. The link must be ended next. */
+/**
+ * Removes the messages queued during an outage (on the ordinary lane, from `mark` on). The caller must then
+ * end the link.
+ */
 export function takeUnsent(link: PeerLink, mark: Mark | undefined): Unsent[] {
   const large = link.association.large === undefined ? [] : link.transfers.takeUnsent()
   return [...takeOrdinary(link, mark), ...large].flatMap((queued, at, all) => {
     const isRequest = queued.kind === DataKind.request
     const pending = isRequest ? link.requests.take(queued.correlation) : undefined
-    // A request that is given up waits in the outbox all the same, and an answer is for the one who has asked.
+    // Skip canceled requests, and responses, which only the old incarnation could use.
     if (pending === undefined && queued.kind !== DataKind.message) return []
     return { ...queued, pending, isLarge: at >= all.length - large.length }
   })
@@ -64,7 +73,7 @@ function takeOrdinary(link: PeerLink, mark: Mark | undefined): Queued[] {
   return taken
 }
 
-/** Queues it all again, in its order. Interceptors have seen it already. */
+/** Queues the messages on the new link, in order. They have already passed the interceptors. */
 export function passOn(unsent: readonly Unsent[], link: PeerLink): void {
   for (const { topic, bytes, headers, isLarge, pending } of unsent) {
     const options = {
@@ -78,7 +87,7 @@ export function passOn(unsent: readonly Unsent[], link: PeerLink): void {
     try {
       link.post(DataKind.message, topic, 0, bytes, options)
     } catch {
-      // There is no room, and nobody to throw at.
+      // The original `send` has returned, so report the failure as a dead letter.
       link.deadLetters('peerReset').add(topic, bytes.length, false)
     }
   }

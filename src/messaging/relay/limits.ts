@@ -1,44 +1,61 @@
-/** Every bound of the ways around a link that has failed. Times in milliseconds. */
+/** Timing and limits of relaying around a failed link. Times are in milliseconds, or in ticks of `tickMs`. */
 export const DETOUR_LIMITS = {
-  /** Peers that owe a word are looked at so often. Silence is counted in looks, so that a pause of this process is charged to nobody. */
+  /**
+   * Interval between route checks. Silence is counted in ticks, so a local process pause is not blamed on a
+   * peer.
+   */
   lookMs: 100,
-  /** After so many looks without a word a peer comes last where there is a choice. Several times `ackDelayMs`. */
+  /** Silence after which routers prefer other members. It is several times `ackDelayMs`. */
   silentLooks: 4,
-  /** After so many other members are asked whether they reach it; twice as many each time that it was only slow, up to the second. */
+  /**
+   * Silence before a relay search starts. It doubles, up to the maximum, each time the peer was only slow.
+   */
   searchLooks: 5,
   searchLooksMax: 20,
-  /** So long that is remembered. */
+  /** How long that longer threshold applies. */
   slowKeptMs: 30_000,
-  /** For so many looks after it was late itself, a process asks others only after the second. */
+  /** For `busyTicks` after local event loop lag, the search threshold is `searchTicksBusy`. */
   busyLooks: 10,
   searchLooksBusy: 50,
-  /** Twice as many, too, for each change of the way after which nothing was acknowledged: on a slow one a frame takes long. */
+  /**
+   * The threshold also doubles, up to this, for each route switch without progress, since the new route may
+   * be slow.
+   */
   switchLooksMax: 160,
-  /** A peer that was only busy answers both ways at once. Its own word has so long to come after that of another member. */
+  /**
+   * Wait for a direct acknowledgement after a relay is found. A peer that was only busy responds on both
+   * paths.
+   */
   graceLooks: 2,
-  /** From the end of one search in vain to the next. */
+  /** Pause after a failed search. */
   againLooks: 10,
-  /** Where there was a way a moment ago, so many searches follow each other before what waits for an answer is given up. */
+  /** Failed searches for a replacement relay before pending requests are rejected. */
   missesMax: 3,
-  /** Silent for so long while it answers another member, and with no way around: requests are refused. */
+  /** Silence after which requests are refused, if the peer responds to other members and none can relay. */
   cutOffLooks: 20,
-  /** Silent for so long it loses its keys in routers, whatever others say. */
+  /** Silence after which routers move the peer's keys, whatever other members report. */
   lostLooks: 50,
-  /** A probe alone starts a search after so many looks, by when the common view tells of one that is gone; then after twice as many, up to the second. */
+  /**
+   * Search threshold and its backoff limit if only probes are pending. It leaves the failure detector time to
+   * act.
+   */
   probeLooks: 50,
   probeLooksMax: 300,
-  /** One that is lost is probed so often, also while nobody asks about it. */
+  /** Interval between probes of a lost peer. */
   lostProbeMs: 30_000,
-  /** The direct way is tried again after so many looks, then after twice as many each time, up to the second. */
+  /** Initial and maximum backoff between attempts to restore the direct connection. */
   directLooks: 10,
   directLooksMax: 80,
-  /** The log tells of a detour that has outlasted the first of these tries: a peer that was busy is back by then. */
+  /** Delay before relaying is logged. A peer that was only busy is back on a direct connection by then. */
   toldLooks: 20,
-  /** At once. Where many peers fall silent together a cut has struck them, and each search would have others dial across it. */
+  /**
+   * Concurrent searches. Many silent peers suggest a partition, and each search would make others dial across
+   * it.
+   */
   searchesMax: 2,
-  /** Members that one search asks, and how long it waits for them. */
+  /** Members queried per search, and the timeout of a query. */
   askedMax: 3,
   askTimeoutMs: 2500,
-  /** What a lane may have written that its stream has not taken yet. */
+  /** Bytes buffered between a lane and its tunnel stream. */
   tunnelBytesMax: 256 * 1024,
 } as const

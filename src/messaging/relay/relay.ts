@@ -1,4 +1,7 @@
-/** What members say to each other to carry a lane around a link: whether one reaches another, and the stream that is its socket then. */
+/**
+ * The relay protocol: queries about whether a member reaches a peer, and the streams that tunnel a lane
+ * through it.
+ */
 import { isUid, type Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
@@ -12,26 +15,31 @@ import type { PeerLink } from '../peers/peer-link.js'
 import { DETOUR_LIMITS } from './limits.js'
 import { TunnelSocket } from './tunnel-socket.js'
 
-/** A request holds the uid of whoever is to be reached; a stream names its two ends in headers. */
+/** A request carries the uid of the target. A stream names both ends of the tunnel in its headers. */
 const TOPIC = RELAY_TOPIC
 
-/** A question ends with its association. A `cancel` would look like a message that somebody wants delivered. */
+/**
+ * Queries end only with their association. A timeout would queue a `cancel`, which counts as application
+ * traffic.
+ */
 const UNTIL_ITS_END = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
 
-/** `reaches`: it answers there, and one of the two carries no lanes. */
+/**
+ * Query results. `reaches` means that the target responds, but a node on the path does not support relaying.
+ */
 export const WORD = { no: 0, reaches: 1, carries: 2 } as const
 export type Word = (typeof WORD)[keyof typeof WORD]
 
 export interface RelayPorts {
   member(uid: Uid): Member | undefined
-  /** Nothing is known against the direct way to it. */
+  /** True if this node knows of no problem with its direct route to the member. */
   isDirect(uid: Uid): boolean
-  /** A lane of this peer has been given a tunnel. */
+  /** A lane to this peer now uses a tunnel. */
   onTunnel(link: PeerLink): void
 }
 
 export class Relay {
-  /** One question to each peer serves all who ask meanwhile. */
+  /** The pending probe of each target, shared by all queries about it. */
   private readonly calls = new Map<PeerLink, Promise<Word>>()
   private readonly takeBack: readonly (() => void)[]
 
@@ -50,22 +58,23 @@ export class Relay {
     ]
   }
 
-  /** The topics outlive an incarnation. */
+  /** Removes the handlers, because the topic table outlives this incarnation. */
   close(): void {
     for (const takeBack of this.takeBack) takeBack()
   }
 
-  /** Requests to it that are this node's own question. */
+  /** Counts this relay's own probes among the pending requests to a peer. */
   callsTo(link: PeerLink): number {
     return this.calls.has(link) ? 1 : 0
   }
 
-  /** Whether `via` reaches `to` now. Members of releases that know no such question say no. */
+  /** Asks `via` whether it reaches `to`. A release without relay support counts as `no`. */
   async ask(via: Member, to: Uid): Promise<Word> {
     const { plane } = this.endpoint
     try {
       const link = this.linkTo(via)
-      // As a probe: where all are slow, each question would else begin a search of its own, with three more questions.
+      // Send it as a probe. Otherwise, in a slow cluster, each query would trigger a search with more
+      // queries.
       const asked = link.lane('ordinary').asProbe(() => link.request(TOPIC, to, UNTIL_ITS_END))
       const [word] = await new Promise<Uint8Array>((resolve, reject) => {
         const late = new Deadline(reject as () => void)
@@ -79,7 +88,7 @@ export class Relay {
     }
   }
 
-  /** Gives a lane to `peer` a socket by way of `via`. False where no stream can be opened to that one. */
+  /** Tunnels a lane to `peer` through `via`. Returns false if the stream cannot be opened. */
   open(peer: Member, name: DataLane, via: Member): boolean {
     const { plane, self } = this.endpoint
     const socket = new TunnelSocket(via.uid)
@@ -125,7 +134,9 @@ export class Relay {
     return call
   }
 
-  /** What is not taken ends at once, and its opener looks for another way. */
+  /**
+   * Accepts a tunnel as its target or relay. Returns undefined to refuse it; the opener then searches again.
+   */
   private take(incoming: AsyncIterable<Uint8Array>, context: MessageContext) {
     const { from = '', to = '', lane, dial } = context.headers
     const { self, options } = this.endpoint
@@ -150,7 +161,7 @@ export class Relay {
     try {
       yield* this.linkTo(target).stream(TOPIC, incoming, { headers, signal })
     } catch (error) {
-      // The end of a tunnel is no failure of a handler here: its two ends find out by themselves.
+      // A broken tunnel is not a handler failure. Both of its ends notice and recover.
       if (!isSkeinError(error)) throw error
     }
   }

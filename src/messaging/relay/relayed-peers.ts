@@ -1,7 +1,9 @@
 /**
- * Finds members that this node cannot reach though others can, and leads their lanes around the link, by way of a member that reaches both.
- * Acks tell, not heartbeats: they come from every peer that is sent to, observed or not. A lane resumes over its new socket, so what was on the
- * link is neither lost nor handled twice.
+ * Detects members that this node cannot reach although others can, and relays their lanes through a third
+ * member.
+ *
+ * Detection uses missing acknowledgements, because heartbeats come only from monitored members. A lane
+ * resumes over its new socket, so messages in flight are neither lost nor duplicated.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -29,19 +31,25 @@ const ADVICE = 'Check the network between the two: routes, firewalls, network po
 
 export class Detours implements WayKeeper<PeerLink> {
   private readonly ways = new Map<PeerLink, Way>()
-  /** Of those that are further than `direct`. One that is lost stays so beyond its association, until it is heard. */
+  /** Distances other than `direct`. A `lost` entry outlives its association, until the peer responds. */
   private readonly distances = new Map<Uid, Distance>()
-  /** Grown where a search was needless; it outlives the way, which ends whenever nothing is owed. */
+  /**
+   * Search thresholds raised after a needless search. They outlive the `Route`, which ends when all is
+   * acknowledged.
+   */
   private readonly patience = new WeakMap<PeerLink, { readonly looks: number; readonly untilMs: number }>()
-  /** Lost ones that the log has told of: once, though each probe may have a way of its own. */
+  /** Lost peers that have been logged. Each probe can create a new `Route`, which must not log them again. */
   private readonly toldLost = new Set<Uid>()
   private readonly deadline = new Deadline(() => this.lookAtAll())
   private readonly lostDeadline = new Deadline(() => this.probeLost())
   private readonly relay: Relay
-  /** How late this process had been in all at the last look, and for how many more looks it counts as busy. */
+  /**
+   * Cumulative event loop lag at the last tick, and the remaining ticks for which this process counts as
+   * busy.
+   */
   private lateMs = 0
   private busyLooks = 0
-  /** Under way, with somebody to ask. */
+  /** Searches in progress that query at least one member. */
   private searches = 0
 
   constructor(
@@ -71,7 +79,7 @@ export class Detours implements WayKeeper<PeerLink> {
     return distance
   }
 
-  /** It is no member any more. */
+  /** Clears the state of a removed member. */
   forget(uid: Uid): void {
     this.note(uid, DISTANCE.direct)
   }
@@ -92,7 +100,7 @@ export class Detours implements WayKeeper<PeerLink> {
 
   takesOver(link: PeerLink): boolean {
     if (link.requests.size <= this.relay.callsTo(link) || !this.mayFindWay(link)) return false
-    // Requests that were acknowledged need a way for their answers, too.
+    // Acknowledged requests still need a route for their responses, so trigger a search with a probe.
     const lane = link.lane('ordinary')
     if (!lane.isWanted) lane.probe()
     link.queued(lane)
@@ -115,7 +123,7 @@ export class Detours implements WayKeeper<PeerLink> {
   }
 
   private patienceWith(link: PeerLink): number {
-    // The silence may be this process's own, and each search opens more lanes.
+    // Local overload may explain the silence, and a search would add load by opening lanes.
     if (this.busyLooks > 0) return LIMITS.searchLooksBusy
     const grown = this.patience.get(link)
     return grown !== undefined && grown.untilMs > this.endpoint.plane.nowMs()
@@ -132,7 +140,7 @@ export class Detours implements WayKeeper<PeerLink> {
     const { plane } = this.endpoint
     this.busyLooks = plane.lateMs > this.lateMs ? LIMITS.busyLooks : Math.max(0, this.busyLooks - 1)
     this.lateMs = plane.lateMs
-    // Whoever reads nothing hears nobody.
+    // While this node does not read its sockets, silence says nothing about the peers.
     if (!plane.isClosing && !plane.isHeld) for (const way of [...this.ways.values()]) this.look(way)
     if (this.ways.size > 0) this.lookLater()
   }
@@ -160,12 +168,12 @@ export class Detours implements WayKeeper<PeerLink> {
     association.isWatched = false
     association.isBetweenWays = false
     link.isCutOff = false
-    // A probe alone costs nobody its keys.
+    // An unanswered probe alone does not mark a peer as lost.
     const isMissed = waited > 0 || this.distances.get(uid) === DISTANCE.lost
-    // Of one that nobody reaches the common view tells, also when it is back.
+    // The cluster state already tracks a member that is unreachable for all, including its recovery.
     const isLost = ended === 'unreachable' && isMissed && this.member(uid)?.reachability === 'reachable'
     this.note(uid, isLost ? DISTANCE.lost : DISTANCE.direct)
-    // Whoever still asks about it has it tried again.
+    // Make routers query the distance again, which triggers a new probe.
     if (isLost) this.ports.changed()
   }
 
@@ -184,7 +192,10 @@ export class Detours implements WayKeeper<PeerLink> {
       plane.set(this.lostDeadline, plane.nowMs() + LIMITS.lostProbeMs)
   }
 
-  /** The mark must not outlive its cause where routers are idle: their next request would go astray. */
+  /**
+   * Probes lost peers periodically. Otherwise an idle router would misroute its next request after a
+   * recovery.
+   */
   private probeLost(): void {
     for (const [uid, distance] of this.distances) {
       if (distance !== DISTANCE.lost) continue
@@ -193,7 +204,9 @@ export class Detours implements WayKeeper<PeerLink> {
     }
   }
 
-  /** Makes it owe a word, so that no message of a user has to find out whether it is back. */
+  /**
+   * Sends a frame that the peer must acknowledge, to detect recovery without risking an application message.
+   */
   private probe(uid: Uid): void {
     const { plane } = this.endpoint
     if (plane.isClosing || plane.get(uid)?.hasWork === true) return
@@ -219,7 +232,9 @@ export class Detours implements WayKeeper<PeerLink> {
     way.told = undefined
   }
 
-  /** A tunnel ends before the member that carries it does, and with the peer that it leads to. */
+  /**
+   * Closes tunnels whose relay is leaving or whose target is gone, and periodically retries the direct route.
+   */
   private tendTunnels(way: Way): void {
     const { association } = way.link
     const isGone = (this.member(association.uid)?.reachability ?? 'unreachable') === 'unreachable'
@@ -243,11 +258,13 @@ export class Detours implements WayKeeper<PeerLink> {
     return this.ports.members().filter(isFit)
   }
 
-  /** By chance, so that one member does not carry all. Whoever carries it now has just failed. */
+  /**
+   * Picks random relay candidates, to spread the load. The current relays have just failed and are excluded.
+   */
   private draw(way: Way): Member[] {
     const { vias } = way
     const all = this.candidates(way.link.association.uid).filter(({ uid }) => !vias.includes(uid))
-    // Where there are enough, those that cost no new connection.
+    // Prefer members that are already connected, if there are enough of them.
     const open = all.filter(({ uid }) => this.endpoint.plane.get(uid)?.hasSocket === true)
     const rest = way.misses === 0 && open.length >= 2 * LIMITS.askedMax ? open : all
     const drawn: Member[] = []

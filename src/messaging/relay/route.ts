@@ -1,4 +1,6 @@
-/** What is known of the way to one peer, for as long as it owes a word or is reached by way of another member. Times are counted in looks. */
+/**
+ * Tracks the route to one peer while it has unacknowledged data or is relayed. Times are counted in ticks.
+ */
 import type { Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import type { Lane } from '../../transport/data/lane.js'
@@ -8,7 +10,7 @@ import type { PeerLink } from '../peers/peer-link.js'
 import { DETOUR_LIMITS as LIMITS } from './limits.js'
 import type { Word } from './relay.js'
 
-/** What a search has come to, and the silence that it was about. */
+/** The result of a relay search, and the ticks for which it has been held back. */
 export interface Finding {
   readonly word: Word
   readonly via: Member | undefined
@@ -16,27 +18,27 @@ export interface Finding {
 }
 
 export class Way {
-  /** Looks since the lane that is silent for longest had a word. */
+  /** Ticks of silence on the lane that has been silent longest. */
   quiet = 0
-  /** Those of them in which more than probes waited. */
+  /** The part of `quiet` during which application traffic, not only probes, was waiting. */
   waited = 0
   isSearching = false
   finding: Finding | undefined
-  /** A search has been in vain, and the peer was not heard since. */
+  /** True if a search has failed and the peer has been silent since. */
   isHopeless = false
-  /** Searches in vain since then. */
+  /** Failed searches since the peer last responded. */
   misses = 0
-  /** Looks until the next search may begin. */
+  /** Ticks until the next search may start. */
   rest = 0
-  /** It has had a tunnel, and no direct socket since. */
+  /** True from the first tunnel until all lanes are direct again. */
   isAround = false
   aroundLooks = 0
-  /** What the log has said of it last. */
+  /** The last state that was logged. */
   told: 'relayed' | 'cutOff' | undefined
   private readonly arrivals = [0, 0]
   private readonly quiets = [0, 0]
   private switches = 0
-  /** How long it was silent when the last search began. */
+  /** The value of `quiet` when the last search started. */
   private searchedAt = 0
   private ackedAtSwitch = 0
   private directIn: number = LIMITS.directLooks
@@ -52,33 +54,35 @@ export class Way {
     return this.link.association.lanes()
   }
 
-  /** Members that carry a lane of it. */
+  /** The members that currently relay a lane to this peer. */
   get vias(): Uid[] {
     return this.lanes.flatMap(({ socket }) => socket?.via ?? [])
   }
 
-  /** Dials fail, and no lane is open. */
+  /** True if dials fail and no lane is open. */
   get isGated(): boolean {
     const { gatedUntilMs, hasSocket } = this.link.association
     return gatedUntilMs !== undefined && !hasSocket
   }
 
-  /** Probes alone are no reason to ask others soon, who would probe and ask in their turn. */
+  /**
+   * True if application traffic is stuck. Probes alone must not trigger early searches, which would cascade.
+   */
   get isWanted(): boolean {
     return this.lanes.some((lane) => lane.isWanted && this.quiets[indexOf(lane)]! > 0)
   }
 
-  /** Lanes that get nowhere as they are. */
+  /** The lanes that are needed but make no progress. */
   get silentLanes(): Lane<Topic>[] {
     return this.lanes.filter((lane) => this.quiets[indexOf(lane)]! > 0 && lane.isNeeded)
   }
 
-  /** There is no socket on which it might yet speak, and no dial to hope for. */
+  /** True if a silent lane has no socket and no dial is likely to succeed, so waiting is pointless. */
   get isKnownCut(): boolean {
     return (this.isAround || this.isGated) && this.silentLanes.some(({ socket }) => socket === undefined)
   }
 
-  /** Whether a search is to begin. `patience`: after how many looks of silence. */
+  /** Whether a search should start. `threshold` is the base number of silent ticks. */
   isDue(patience: number): boolean {
     if (this.isSearching || this.finding !== undefined || this.rest > 0) return false
     if (!this.isWanted || this.isOpening) return this.quiet - this.searchedAt >= this.probePatience
@@ -86,13 +90,19 @@ export class Way {
     return this.quiet >= Math.min(LIMITS.switchLooksMax, patience * 2 ** this.switches)
   }
 
-  /** Its handshake has just come through, so the link is whole. A first lane takes several turns of both loops, which is long where they are busy. */
+  /**
+   * True if the control link has just connected and the first lane is still opening, which is slow on busy
+   * nodes.
+   */
   private get isOpening(): boolean {
     const { linked, hasSocket, failures } = this.link.association
     return !this.wasLinked && linked && !hasSocket && failures === 0 && !this.isAround
   }
 
-  /** A first search has to come before the association is given up. */
+  /**
+   * The search threshold for probes. The first search must start before `unreachableTimeoutMs` ends the
+   * association.
+   */
   private get probePatience(): number {
     const halfLooks = this.link.endpoint.options.unreachableTimeoutMs / LIMITS.lookMs / 2
     const first = Math.max(LIMITS.searchLooks, Math.min(LIMITS.probeLooks, halfLooks))
@@ -104,7 +114,7 @@ export class Way {
     this.searchedAt = this.quiet
   }
 
-  /** Nothing is owed, and nothing to be told of it. */
+  /** True if the route needs no more tracking: all is acknowledged, with no search or tunnel. */
   get isSettled(): boolean {
     const isOwed = this.lanes.some((lane) => owesWord(lane))
     return !isOwed && !this.isSearching && this.vias.length === 0
@@ -127,7 +137,7 @@ export class Way {
     if (this.rest > 0) this.rest -= 1
   }
 
-  /** The new socket gets its own time. */
+  /** Restarts the silence counters for the new socket. */
   onTunnel(): void {
     this.isAround = true
     this.switches += 1
@@ -135,7 +145,7 @@ export class Way {
     this.rest = LIMITS.graceLooks
   }
 
-  /** Called once a look while it is relayed. */
+  /** Counts down to the next direct dial. Call it once per tick while the peer is relayed. */
   isTimeForDirect(): boolean {
     this.directIn -= 1
     if (this.directIn > 0) return false

@@ -1,10 +1,13 @@
-/** A lane's socket whose bytes travel in a stream to another member, which passes them on. The lane resumes over it as over any other. */
+/**
+ * A `LaneSocket` whose bytes travel in a stream through a relay. A lane resumes over it like over any new
+ * socket.
+ */
 import type { Uid } from '../../core/model/address.js'
 import type { LaneSocket, LaneSocketHandler } from '../../transport/lane-socket.js'
 import { DETOUR_LIMITS } from './limits.js'
 
 export class TunnelSocket implements LaneSocket {
-  /** What is taken is copied. */
+  /** `write` copies its input, so the socket never refers to outbox memory. */
   readonly hasUnwritten = false
   private handler: LaneSocketHandler | undefined
   private pieces: Uint8Array[] = []
@@ -18,7 +21,7 @@ export class TunnelSocket implements LaneSocket {
 
   constructor(readonly via: Uid) {}
 
-  /** The source of its stream. */
+  /** Yields the written bytes, as the source of the tunnel stream. */
   async *outgoing(): AsyncGenerator<Uint8Array> {
     while (!this.isOver) {
       const { pieces, bytes } = this
@@ -37,7 +40,7 @@ export class TunnelSocket implements LaneSocket {
     }
   }
 
-  /** What comes by its stream; before `attach`. */
+  /** Sets the stream to read from. Call it before `attach`. */
   readFrom(incoming: AsyncIterable<Uint8Array>): void {
     this.incoming = incoming[Symbol.asyncIterator]()
   }
@@ -66,7 +69,7 @@ export class TunnelSocket implements LaneSocket {
     this.breakOff()
   }
 
-  /** Ends it as its stream would: the lane is told. */
+  /** Destroys the socket and reports a reset to the lane. */
   breakOff(): void {
     const { handler } = this
     this.destroy()
@@ -80,14 +83,14 @@ export class TunnelSocket implements LaneSocket {
     this.pieces = []
     this.wakeWriter?.()
     this.wakeReader?.()
-    // Not in the midst of what the data plane does: the stream is on a lane of the same one.
+    // Defer this to avoid re-entering the data plane, which also runs the lane that carries the stream.
     queueMicrotask(() => void this.incoming?.return?.())
   }
 
   private async read(incoming: AsyncIterator<Uint8Array>): Promise<void> {
     let rest: Uint8Array | undefined
     for (;;) {
-      // However the stream ends, the lane looks for another socket.
+      // An error is treated like a normal end: the lane looks for another socket.
       const next = await incoming.next().catch(() => undefined)
       while (!this.isReading && !this.isOver) {
         await new Promise<void>((resolve) => {
@@ -95,7 +98,7 @@ export class TunnelSocket implements LaneSocket {
         })
       }
       if (this.handler === undefined || next === undefined || next.done === true) return this.breakOff()
-      // No Buffer: handlers are lent views of it, and `slice` must copy.
+      // Use a plain Uint8Array: handlers get views of it and expect `slice` to copy.
       const whole = new Uint8Array((rest?.length ?? 0) + next.value.length)
       if (rest !== undefined) whole.set(rest)
       whole.set(next.value, rest?.length ?? 0)

@@ -1,46 +1,48 @@
 /**
- * Requests that wait while slow handlers keep the loop busy. Unread they would wait in the kernel's buffers, and behind them the word that nobody
- * wants an answer any more. So this node reads on, and handles a few of them in each turn of the loop.
+ * Queues incoming requests while slow handlers saturate the event loop, and runs a batch per iteration.
+ *
+ * Without it, requests would wait in kernel buffers with their cancellations behind them, and an overloaded
+ * node would spend its time on requests that have already timed out.
  */
 import type { EventLoop } from '../../time/clock.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
 export interface WaitingRequest {
-  /** Undefined once it waits no more. */
+  /** Undefined once the request has been run or canceled. */
   bytes: Uint8Array | undefined
-  /** False: it came too late to be handled. */
+  /** Runs the handler. Returns false if the request has expired instead. */
   run(bytes: Uint8Array): boolean
 }
 
 export class Backlog {
-  /** Requests are to wait here. */
+  /** True while new requests must be queued instead of being handled immediately. */
   isOpen = false
   private queue: WaitingRequest[] = []
   private next = 0
   private bytes = 0
   private isPosted = false
-  /** How many a turn may begin, and when the last one began. */
+  /** The current batch size, and the start time of the previous batch. */
   private perTurn: number = MESSAGING_LIMITS.backlogPerTurn
   private turnAtMs: number | undefined
-  /** When it was last looked how busy the loop is, how long it had been idle by then, and how many requests had come. */
+  /** The previous load sample: its time, the cumulative idle time and the cumulative request count. */
   private lookedAtMs: number | undefined
   private idleMs = 0
   private requests = 0
 
-  /** `loop`: undefined where time is simulated; then nothing waits. */
+  /** `loop` is undefined under simulated time, in which case the backlog never opens. */
   constructor(
     private readonly nowMs: () => number,
     private readonly loop: EventLoop | undefined,
   ) {}
 
-  /** To be called now and then while requests come. `requests`: how many, ever. */
+  /** Samples the event loop's load and opens the backlog if needed. `requests` is the cumulative count. */
   look(nowMs: number, requests: number): void {
     if (this.loop === undefined) return
     const passedMs = nowMs - (this.lookedAtMs ?? nowMs)
     if (this.lookedAtMs !== undefined && passedMs < MESSAGING_LIMITS.backlogLookMs) return
     const idleMs = this.loop.idleMs()
     const isBusy = idleMs - this.idleMs < passedMs * MESSAGING_LIMITS.backlogIdleShare
-    // Quick handlers keep the loop busy too, and are done with a full buffer in no time.
+    // Fast handlers can also saturate the loop, but they empty the socket buffer quickly and need no queue.
     const isSlow = requests - this.requests < passedMs * MESSAGING_LIMITS.backlogRequestsPerMs
     if (isBusy && isSlow) this.isOpen = true
     this.lookedAtMs = nowMs
@@ -48,7 +50,7 @@ export class Backlog {
     this.requests = requests
   }
 
-  /** Where there is no room the first ones are handled at once, so that nobody is refused. */
+  /** Queues a request. If the backlog is full, the oldest requests run first to make room. */
   add(request: WaitingRequest): void {
     const { length } = request.bytes!
     const { backlogRequestsMax, backlogBytesMax } = MESSAGING_LIMITS
@@ -59,7 +61,7 @@ export class Backlog {
     if (!this.isPosted) this.post()
   }
 
-  /** It waits no more. Returns its bytes, or undefined where it did not wait. */
+  /** Marks a request as dequeued. Returns its bytes, or undefined if it was dequeued already. */
   take(request: WaitingRequest): Uint8Array | undefined {
     const { bytes } = request
     request.bytes = undefined
@@ -67,7 +69,7 @@ export class Backlog {
     return bytes
   }
 
-  /** With those that were taken before their turn, and are passed over. */
+  /** The queue length, including canceled entries that have not been skipped yet. */
   private get size(): number {
     return this.queue.length - this.next
   }
@@ -95,7 +97,9 @@ export class Backlog {
     this.turnAtMs = undefined
   }
 
-  /** What handlers do later in a turn counts as well: so it is whole turns that are to be neither long nor idle. */
+  /**
+   * Adapts the batch size to the length of a whole loop iteration, which includes the handlers' async work.
+   */
   private adapt(nowMs: number): void {
     const { backlogTurnMs, backlogRequestsMax } = MESSAGING_LIMITS
     const tookMs = nowMs - (this.turnAtMs ?? nowMs - backlogTurnMs)
@@ -104,7 +108,7 @@ export class Backlog {
     else if (tookMs > 2 * backlogTurnMs) this.perTurn = Math.max(1, this.perTurn >> 1)
   }
 
-  /** True when one was handled. */
+  /** Returns true if a handler ran. */
   private runNext(): boolean {
     const request = this.queue[this.next]!
     this.next += 1

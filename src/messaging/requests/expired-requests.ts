@@ -1,4 +1,4 @@
-/** Requests that came too late to be handled: counted one by one, told as one dead letter a second for each peer and topic. */
+/** Reports requests that expired before their handler ran, as one dead letter per second, peer and topic. */
 import { Deadline } from '../../time/deadlines.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { DeadLetter, Sender } from '../messaging.js'
@@ -32,7 +32,7 @@ export class ExpiredRequests {
     if (this.next.index < 0) this.ports.set(this.next, this.ports.nowMs() + MESSAGING_LIMITS.expiredToldMs)
   }
 
-  /** Also at the end, so that none is missing. */
+  /** Emits the accumulated dead letters. The endpoint also calls it on close. */
   tell(): void {
     const sums = [...this.sums.values()]
     this.sums.clear()

@@ -1,4 +1,4 @@
-/** Requests of one peer, from when they come until they are answered or nobody waits for the answer any more. */
+/** Tracks the incoming requests of one peer until they are answered, canceled or expired. */
 import type { DataLane } from '../../transport/transport.js'
 import { decodePatience, FailureCode } from '../../wire/data-frame.js'
 import { isThenable, type Payload } from '../bytes.js'
@@ -15,16 +15,16 @@ export const POISON = 0xdb
 const NO_BYTES = new Uint8Array(0)
 
 export class InboundRequests {
-  /** Those that asynchronous handlers are busy with, by correlation. */
+  /** Requests whose async handler is running, by correlation id. */
   private readonly busy = new Map<number, InboundContext>()
-  /** Asynchronous handlers that have not settled: also those whose request was given up. */
+  /** The number of async handlers running, including those of canceled requests. */
   private handling = 0
-  /** Those that wait until the loop is less busy. */
+  /** Requests in the backlog, by correlation id. */
   private readonly waiting = new Map<number, Waiting>()
 
   constructor(private readonly link: PeerLink) {}
 
-  /** `patience`: how long its sender waits, see `decodePatience`. `lent`: the bytes lie in a receive buffer. */
+  /** `patience` is the caller's encoded timeout. `lent` is true if the bytes are in a receive buffer. */
   onRequest(
     lane: DataLane,
     named: Topic | undefined,
@@ -39,7 +39,7 @@ export class InboundRequests {
     const { link } = this
     const { endpoint } = link
     endpoint.counters.requestsIn += 1
-    // No answer could be told from that of the first.
+    // Ignore a duplicate correlation id: the caller could not tell the two responses apart.
     if (this.handling > 0 && this.busy.has(correlation)) return this.noteRepeated()
     const handler =
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.handlerOf(named, to - from))
@@ -52,7 +52,7 @@ export class InboundRequests {
     if (endpoint.isPast(deadlineMs)) return endpoint.requestExpired(link.sender, topic, to - from)
     const context = new InboundContext(link.sender, topic, lane, true, headers, deadlineMs)
     if (endpoint.backlog.isOpen && !topic.startsWith(RESERVED_TOPICS)) {
-      // Not `slice`: that of a Buffer copies nothing.
+      // `Buffer.prototype.slice` would return a view, not a copy.
       const kept = lent ? new Uint8Array(bytes.subarray(from, to)) : bytes
       return this.wait(new Waiting(this, handler, correlation, context, kept))
     }
@@ -71,7 +71,7 @@ export class InboundRequests {
     this.link.endpoint.backlog.add(request)
   }
 
-  /** Before what comes behind them. */
+  /** Runs this peer's backlogged requests now, so that a later message does not overtake them. */
   beginWaiting(): void {
     for (const request of [...this.waiting.values()]) {
       const bytes = this.link.endpoint.backlog.take(request)
@@ -79,7 +79,7 @@ export class InboundRequests {
     }
   }
 
-  /** False: nobody waits for it any more. */
+  /** Runs a backlogged request. Returns false if it has expired instead. */
   endWait({ handler, correlation, context }: Waiting, bytes: Uint8Array): boolean {
     this.waiting.delete(correlation)
     const isInTime = !this.link.endpoint.isGivenUp(context)
@@ -116,7 +116,7 @@ export class InboundRequests {
     context.abort()
   }
 
-  /** Nobody waits for any of them. */
+  /** Aborts the running requests and discards the backlogged ones, because the caller is gone. */
   abortAll(): void {
     for (const context of this.busy.values()) context.abort()
     this.busy.clear()
@@ -124,7 +124,7 @@ export class InboundRequests {
     this.waiting.clear()
   }
 
-  /** Topics of those that users' code has not answered yet. */
+  /** Yields the topic of each request that application code has not answered yet. */
   *owed(): Generator<string> {
     for (const { context } of this.waiting.values()) yield context.topic
     for (const { topic } of this.busy.values())
@@ -157,7 +157,10 @@ export class InboundRequests {
     )
   }
 
-  /** The answer to a search for a way is a probe as well: on a slow link it would else begin the next search. */
+  /**
+   * Marks the response to a relay query as a probe. Otherwise, on a slow link, it would trigger another
+   * search.
+   */
   private answerProbe(correlation: number, bytes: Payload): void {
     const { link } = this
     link.lane('ordinary').asProbe(() => link.answer(correlation, RELAY_TOPIC, bytes))

@@ -1,4 +1,4 @@
-/** Requests to one peer, from when they are made until they are answered or given up. */
+/** Tracks the outgoing requests to one peer until they are answered, canceled or timed out. */
 import { SkeinError } from '../../errors.js'
 import { whenAborted } from '../../options/signals.js'
 import { Deadline } from '../../time/deadlines.js'
@@ -37,19 +37,19 @@ export class OutboundRequests {
     this.table = new RequestTable(origin)
   }
 
-  /** Those that wait. */
+  /** The number of pending requests. */
   get size(): number {
     return this.table.size
   }
 
-  /** Made on first use: most peers are never asked. */
+  /** The timer that scans for timeouts. It is created lazily, because most peers never get a request. */
   private get sweep(): Deadline {
     this.sweepMade ??= new Deadline(() => this.giveUpDue())
     return this.sweepMade
   }
 
   ask(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
-    // A search for a way is no request of the application, and fails as a matter of course.
+    // Relay queries are internal and routinely fail, so they are not traced.
     if (requestChannel.hasSubscribers && topic !== RELAY_TOPIC) return this.askTraced(topic, bytes, options)
     return this.askNow(topic, bytes, options)
   }
@@ -113,12 +113,12 @@ export class OutboundRequests {
     if (deadlineMs < this.sweep.atMs) plane.set(this.sweep, deadlineMs)
   }
 
-  /** It waits no longer here, and is not told so: another link takes it over. */
+  /** Removes a pending request without settling it, so that another link can take it over. */
   take(correlation: number): PendingRequest | undefined {
     return this.table.take(correlation)
   }
 
-  /** Asks what has never left another link, in the time that is left of it. */
+  /** Sends a request that another link never sent, with the remainder of its timeout. */
   takeOver(pending: PendingRequest, bytes: Uint8Array, options: RequestOptions): void {
     const { topic, deadlineMs, signal, resolve, reject } = pending
     const { plane, counters } = this.link.endpoint
@@ -188,7 +188,7 @@ export class OutboundRequests {
     else pending.resolve(this.link.endpoint.slab.copy(bytes, from, to))
   }
 
-  /** An answer that came in parts lies in memory of its own already. */
+  /** Resolves a request with a reassembled large response, which needs no further copy. */
   onWholeResponse(correlation: number, bytes: Uint8Array): void {
     const pending = this.table.take(correlation)
     if (pending === undefined) this.link.endpoint.counters.answersLate += 1
@@ -205,7 +205,7 @@ export class OutboundRequests {
     this.fail(pending, remoteFailure(this.link.sender, pending.topic, code, text), !isRefusal(code))
   }
 
-  /** It was handled, and its answer, which came in parts, was not taken. */
+  /** Rejects a request that was handled, but whose large response this node refused. */
   onRefused(correlation: number, code: FailureCode, why: string): void {
     const pending = this.table.take(correlation)
     if (pending === undefined) return
@@ -228,7 +228,7 @@ export class OutboundRequests {
     this.table.takeAll((pending) => this.fail(pending, error(whatOf(pending))))
   }
 
-  /** There is nobody to ask any more. */
+  /** Stops the timer and rejects all requests, because the association has ended. */
   end(error: (what: string) => SkeinError): void {
     if (this.sweepMade !== undefined) this.link.endpoint.plane.clear(this.sweepMade)
     this.rejectAll(error)

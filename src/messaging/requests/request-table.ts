@@ -1,6 +1,6 @@
 /**
- * Requests of one peer that wait for an answer. A correlation names a slot and how often the slot was used, so that a late
- * answer to a request that was given up never settles another one.
+ * The pending requests to one peer. A correlation id consists of a slot index and the slot's generation, so a
+ * late response to a canceled request does not settle the next request in that slot.
  */
 import { forgetAbort } from '../../options/signals.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -14,10 +14,10 @@ export interface PendingRequest {
   readonly deadlineMs: number
   readonly resolve: (bytes: Uint8Array) => void
   readonly reject: (error: unknown) => void
-  /** The caller's signal, and our listener on it. */
+  /** The caller's signal and the listener attached to it. */
   readonly signal: AbortSignal | undefined
   onAbort: (() => void) | undefined
-  /** It went by the large lane. */
+  /** True if the request was sent on the large lane. */
   isLarge?: boolean
 }
 
@@ -27,10 +27,13 @@ export class RequestTable {
   private readonly free: number[] = []
   size = 0
 
-  /** `origin`: where the count of uses begins, so that a table is not answered what another one asked of the same peer. */
+  /**
+   * `origin` is the first generation. It differs between tables, so responses meant for an earlier table do
+   * not match.
+   */
   constructor(private readonly origin = 0) {}
 
-  /** The correlation of a new request; undefined when `requestsInFlightMax` wait. */
+  /** Stores a request and returns its correlation id, or undefined at `requestsInFlightMax`. */
   add(request: PendingRequest): number | undefined {
     let slot = this.free.pop()
     if (slot === undefined) {
@@ -44,7 +47,7 @@ export class RequestTable {
     return ((this.uses[slot]! << SLOT_BITS) | slot) >>> 0
   }
 
-  /** Removes and returns the request that a correlation names, if it still waits. */
+  /** Removes and returns the request with this correlation id, if it is still pending. */
   take(correlation: number): PendingRequest | undefined {
     const slot = correlation & SLOT_MASK
     const request = this.slots[slot]
@@ -57,7 +60,7 @@ export class RequestTable {
     return request
   }
 
-  /** Removes the requests that are due; returns the earliest deadline left. */
+  /** Removes the requests that have timed out, and returns the earliest remaining deadline. */
   takeDue(nowMs: number, each: (correlation: number, request: PendingRequest) => void): number {
     let earliest = Number.POSITIVE_INFINITY
     for (let slot = 0; slot < this.slots.length; slot += 1) {
@@ -74,7 +77,6 @@ export class RequestTable {
     return earliest
   }
 
-  /** Removes all of them. */
   takeAll(each: (request: PendingRequest) => void): void {
     this.takeDue(Number.POSITIVE_INFINITY, (_, request) => each(request))
   }

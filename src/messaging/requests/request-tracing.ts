@@ -1,4 +1,4 @@
-/** Requests on `node:diagnostics_channel`: `tracing:skein:request:start` and so on. */
+/** The `node:diagnostics_channel` tracing channel for requests (`tracing:skein:request:start` and so on). */
 import { tracingChannel } from 'node:diagnostics_channel'
 import type { MessageHeaders } from '../headers.js'
 import type { Sender } from '../messaging.js'
@@ -7,7 +7,7 @@ export interface RequestTrace {
   readonly from: Sender
   readonly to: Sender
   readonly topic: string
-  /** What a subscriber of `start` puts here is sent instead. */
+  /** A `start` subscriber can replace the headers that are sent. */
   headers?: MessageHeaders | undefined
   /** Set before `asyncEnd`, unless the request failed. */
   readonly result?: Uint8Array

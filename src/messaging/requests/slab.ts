@@ -1,4 +1,4 @@
-/** Copies of small answers, cut from shared pieces: an allocation of their own costs several times as much. */
+/** Copies small responses into shared buffers, which is several times faster than an allocation for each. */
 import { ViewMaker } from '../view-maker.js'
 
 const SLAB_BYTES = 16 * 1024
@@ -10,10 +10,10 @@ export class Slab {
   private at = 0
   private readonly views = new ViewMaker()
 
-  /** `bytes[from..to)` as bytes that stay; they may share an ArrayBuffer with others. */
+  /** Returns a copy of `bytes[from..to)`. It may share its ArrayBuffer with other copies. */
   copy(bytes: Uint8Array, from: number, to: number): Uint8Array {
     const length = to - from
-    // Not `slice`, which fills its memory with zeros first.
+    // `slice` would zero the new memory first.
     if (length > SHARED_BYTES_MAX) return new Uint8Array(bytes.subarray(from, to))
     if (this.at + length > SLAB_BYTES) {
       this.buffer = new ArrayBuffer(SLAB_BYTES)
@@ -21,7 +21,7 @@ export class Slab {
       this.at = 0
     }
     const start = this.at
-    // Views of the next copy begin at a multiple of eight, so that typed arrays of any kind can be laid over them.
+    // Align copies to 8 bytes, so that callers can view them as any typed array.
     this.at = (start + length + 7) & ~7
     this.whole.set(this.views.view(bytes, from, to), start)
     return new Uint8Array(this.buffer, start, length)

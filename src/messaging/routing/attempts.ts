@@ -1,4 +1,4 @@
-/** The failed attempts of one request, and the one error they come to. */
+/** Combines the failed attempts of a routed request into one error. */
 
 import type { Member } from '../../core/model/model.js'
 import { isSkeinError, SkeinError } from '../../errors.js'
@@ -8,20 +8,20 @@ import type { Routee } from './routee.js'
 
 export interface Attempt {
   readonly routee: Routee
-  /** As the cluster knew it then. */
+  /** The member's state at the time of the attempt. */
   readonly member: Member
   readonly error: unknown
 }
 
 /**
- * The only error itself; of several one with the code that says most of the outcome: an attempt that may have been handled weighs
- * more than one that was certainly not, and what ends the request for good (an answer, an abort) more than either.
+ * Returns the error that best describes the outcome. A final error, such as a handler's error or an abort,
+ * takes precedence. Next comes the latest attempt that may have been handled, then the last attempt.
  */
 export function requestFailed(topic: string, role: string, failed: readonly Attempt[]): unknown {
   const last = failed.at(-1)!
   const rule = retryRule(last.error)
   if (failed.length === 1) return last.error
-  // An earlier attempt may have been handled, whatever became of the last.
+  // An earlier attempt may have been handled even if the last one was not.
   const maybeHandled = failed.some(
     ({ error }) => !isSkeinError(error) || (error.maybeHandled ?? retryRule(error)?.maybeHandled ?? true),
   )

@@ -1,9 +1,12 @@
-/** Hashes for rendezvous: the same on every node and platform. Not cryptographic. */
+/**
+ * Non-cryptographic hashes for rendezvous routing. They must be identical on every node, platform and
+ * release.
+ */
 import { mix } from '../../core/model/hash.js'
 
 const STEP = 0x9e3779b1
 
-/** 32 bits of a text; another `seed` gives another, independent hash. */
+/** Hashes a string to 32 bits. Different seeds give independent hashes. */
 export function hashText(text: string, seed: number): number {
   let hash = mix(seed + text.length)
   for (let i = 0; i < text.length; i++) {
@@ -13,7 +16,10 @@ export function hashText(text: string, seed: number): number {
   return mix(hash)
 }
 
-/** What `key` and a place come to together, 32 bits. The place has 64: two equal ones would leave one without any key. */
+/**
+ * Returns a member's 32-bit weight for a key. Member hashes have 64 bits, because a collision would starve
+ * one member.
+ */
 export function weightOf(key: number, placeHigh: number, placeLow: number): number {
   return mix(mix(key ^ placeLow) ^ placeHigh)
 }

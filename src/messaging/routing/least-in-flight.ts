@@ -1,9 +1,11 @@
-/** Whoever has the fewest unanswered requests of this router; among equals, one after the other. */
+/** Chooses the member with the fewest pending requests from this router. Ties are broken round-robin. */
 import type { Routee, RoutingStrategy } from './routee.js'
 
 export class LeastInFlight implements RoutingStrategy {
   readonly keyed = false
-  /** Where the search begins: without it the first of the equals would get all there is at low load. */
+  /**
+   * The index at which the search starts. It rotates, or the first member would get all traffic at low load.
+   */
   #from: number
 
   constructor(random: () => number) {

@@ -1,23 +1,23 @@
-/** Every default and bound of routers. Times in milliseconds. */
+/** Defaults and limits of routers. Times are in milliseconds. */
 export const ROUTING_LIMITS = {
-  /** Default and ceiling of `attemptsMax`: how often one request is tried, the first time included. */
+  /** Default and maximum number of attempts per request, including the first. */
   attemptsMax: 3,
   attemptsCeiling: 16,
-  /** Default of `retryRatio`: retries that one request earns for all. */
+  /** Default number of retries that each request adds to the budget. */
   retryRatio: 0.2,
-  /** Default and ceiling of `retryPerSecondMin`: retries that are granted however few requests there are. */
+  /** Default and maximum of the retries per second that are allowed regardless of traffic. */
   retryPerSecondMin: 10,
   retryPerSecondCeiling: 1_000_000,
-  /** What requests have earned and retries have spent counts for this long. */
+  /** Length of the retry budget's sliding window. */
   retryWindowMs: 10_000,
-  /** The window moves on by such a part of itself. */
+  /** Number of buckets in that window. */
   retryWindowSlots: 10,
-  /** Default and ceiling of `setAsideMs`: how long a member that could not be sent to is passed over where others can be. */
+  /** Default and maximum time for which a member is avoided after a failed send. */
   setAsideMs: 500,
   setAsideCeilingMs: 60_000,
-  /** Default and ceiling of `zoneInFlightMax`: unanswered requests with which a member of the own zone has no room. */
+  /** Default and maximum number of pending requests per member before traffic spills to other zones. */
   zoneInFlightMax: 16,
   zoneInFlightCeiling: 1_000_000,
-  /** Members that an error names. */
+  /** Members listed in one error message. */
   namedMembersMax: 10,
 } as const

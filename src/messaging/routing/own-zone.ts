@@ -1,12 +1,12 @@
 /**
- * Another strategy, among the members of the own zone while one of them has room; then among those of other zones that have; then among all. Whoever
- * cannot be sent to, is stalled or has a full outbox is not offered in the first place.
+ * Adds zone preference to another strategy. It chooses among the members with spare capacity in the local
+ * zone, then among those in any zone, then among all members.
  */
 import type { Routee, RoutingStrategy } from './routee.js'
 
 export class OwnZoneFirst implements RoutingStrategy {
   readonly keyed = false
-  /** One for each side: turns that are taken abroad must not disturb those at home. */
+  /** Separate instances, so that spillover does not disturb the rotation within the local zone. */
   readonly #home: RoutingStrategy
   readonly #abroad: RoutingStrategy
   readonly #zone: string
@@ -14,7 +14,7 @@ export class OwnZoneFirst implements RoutingStrategy {
   #all: readonly Routee[] | undefined
   #near: readonly Routee[] = []
 
-  /** `inFlightMax`: with so many unanswered requests of this router a member has no room. */
+  /** A member has spare capacity while it has fewer than `inFlightMax` pending requests from this router. */
   constructor(make: () => RoutingStrategy, zone: string, inFlightMax: number) {
     this.#home = make()
     this.#abroad = make()

@@ -1,6 +1,7 @@
 /**
- * The less busy of two members drawn at random (Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing"):
- * nearly as even as asking all, and many routers do not rush to one member together.
+ * Chooses the less busy of two random members (Mitzenmacher, "The Power of Two Choices in Randomized Load
+ * Balancing"). It balances almost as well as a full scan, and independent routers do not herd onto one
+ * member.
  */
 import type { Routee, RoutingStrategy } from './routee.js'
 

@@ -1,6 +1,6 @@
 /**
- * Consistent choice by key (Thaler and Ravishankar, "highest random weight"): every router in the cluster that sees the
- * same members chooses the same one; who comes or goes moves the keys that are its own, and no others.
+ * Rendezvous hashing (Thaler and Ravishankar, "highest random weight"). Routers that see the same members map
+ * a key to the same member. When a member joins or leaves, only its own keys move.
  */
 import { hashText, weightOf } from './hash.js'
 import type { Routee, RoutingStrategy } from './routee.js'

@@ -1,13 +1,11 @@
 /**
- * How many retries there may be, so that they cannot double the load of a service that is failing under it: a
- * share of the requests, and a few per second besides (as Finagle's `RetryBudget`).
- *
- * With every retry that is granted, the retries of the `retryWindowMs` up to it, as the slots count them, come to at most
- * `retryRatio` x requests + `retryPerSecondMin` x seconds. Time is an argument.
+ * Limits retries so that they cannot multiply the load on a failing service, like Finagle's `RetryBudget`.
+ * Within the sliding `retryWindowMs`, it grants at most `retryRatio` x requests + `retryPerSecondMin` x
+ * seconds.
  */
 import { ROUTING_LIMITS } from './limits.js'
 
-/** Whole numbers only, so that nothing is gained or lost by rounding. */
+/** The budget is counted in integer units to avoid rounding drift. */
 const UNITS_PER_RETRY = 1000
 
 export interface RetryBudgetOptions {
@@ -19,7 +17,7 @@ export class RetryBudget {
   readonly #depositUnits: number
   readonly #reserveUnits: number
   readonly #slotMs = ROUTING_LIMITS.retryWindowMs / ROUTING_LIMITS.retryWindowSlots
-  /** Earned less spent in each slot of the window, and their sum. */
+  /** Deposits minus withdrawals for each bucket of the window. `#balanceUnits` is their sum. */
   readonly #slots = new Float64Array(ROUTING_LIMITS.retryWindowSlots)
   #balanceUnits = 0
   /** Number of the newest slot, counted from the first call. */
@@ -32,12 +30,12 @@ export class RetryBudget {
     this.#reserveUnits = Math.round(options.retryPerSecondMin * windowSeconds * UNITS_PER_RETRY)
   }
 
-  /** A request is made; its retries do not count as requests. */
+  /** Credits the budget for one request. Retries do not count as requests. */
   deposit(nowMs: number): void {
     this.#put(nowMs, this.#depositUnits)
   }
 
-  /** Takes one retry out; false when there is none, and then nothing is taken. */
+  /** Spends one retry, or returns false if the budget is exhausted. */
   withdraw(nowMs: number): boolean {
     this.#turnTo(nowMs)
     if (this.#balanceUnits + this.#reserveUnits < UNITS_PER_RETRY) return false
@@ -52,7 +50,9 @@ export class RetryBudget {
     this.#balanceUnits += units
   }
 
-  /** Forgets what has left the window. A clock that steps back stays in the newest slot. */
+  /**
+   * Expires the buckets that have left the window. If the clock steps back, the newest bucket stays current.
+   */
   #turnTo(nowMs: number): void {
     this.#originMs ??= nowMs
     const slot = Math.floor((nowMs - this.#originMs) / this.#slotMs)

@@ -1,15 +1,17 @@
-/** What a failed attempt says about the next one. */
+/** Classifies errors by whether, and where, a router may retry the request. */
 import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
 import { UnsentError } from '../failures.js'
 
 export interface RetryRule {
-  /** Whether the request may have been handled all the same; then only an idempotent one is tried again. */
+  /** True if the handler may have run. Only idempotent requests are then retried. */
   readonly maybeHandled: boolean
-  /** Whether asking the same member again, where there is no other, can end otherwise. */
+  /** True if a retry on the same member can succeed. It is used only if no other member is left. */
   readonly sameMember: boolean
 }
 
-/** Failures after which another attempt makes sense. All others are final: an answer, a wrong argument, a caller who gave up. */
+/**
+ * The retryable errors. All others, such as a handler's error, an invalid argument or an abort, are final.
+ */
 const RULES: Partial<Record<SkeinErrorCode, RetryRule>> = {
   ERR_SKEIN_UNREACHABLE: { maybeHandled: true, sameMember: true },
   ERR_SKEIN_TIMEOUT: { maybeHandled: true, sameMember: true },
@@ -23,7 +25,7 @@ const RULES: Partial<Record<SkeinErrorCode, RetryRule>> = {
 
 const UNSENT: RetryRule = { maybeHandled: false, sameMember: true }
 
-/** Undefined: never again. */
+/** Returns undefined for a final error. */
 export function retryRule(error: unknown): RetryRule | undefined {
   if (error instanceof UnsentError) return UNSENT
   return isSkeinError(error) ? RULES[error.code] : undefined

@@ -1,4 +1,6 @@
-/** One after the other in the order of addresses. Who comes or goes disturbs nobody's turn but its own. */
+/**
+ * Chooses members in address order. A membership change does not disturb the rotation of the other members.
+ */
 import { compareAddress } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import type { Routee, RoutingStrategy } from './routee.js'
@@ -6,7 +8,7 @@ import type { Routee, RoutingStrategy } from './routee.js'
 export class RoundRobin implements RoutingStrategy {
   readonly keyed = false
   readonly #random: () => number
-  /** Where `#last` stands in `#list`; only valid for that very list. */
+  /** The index of `#last` in `#list`. */
   #at = 0
   #list: readonly Routee[] | undefined
   #last: Member | undefined
@@ -23,7 +25,7 @@ export class RoundRobin implements RoutingStrategy {
     return chosen
   }
 
-  /** Who comes next after the last one chosen, which need not be in this list. */
+  /** Finds the member after the last one chosen, which may no longer be in the list. */
   #successor(routees: readonly Routee[]): number {
     const last = this.#last
     if (last === undefined) return Math.floor(this.#random() * routees.length)

@@ -1,22 +1,22 @@
-/** A member as one router sees it: whom it may choose, and what it has learned of it by sending. */
+/** A router's state for one member, and the interface of routing strategies. */
 import type { Member } from '../../core/model/model.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import { hashText } from './hash.js'
 
 export class Routee {
-  /** Replaced when the cluster's word on the member changes. */
+  /** Replaced whenever the member's entry in the cluster state changes. */
   member: Member
-  /** Requests of this router that are not answered yet. */
+  /** Pending requests from this router. */
   inFlight = 0
-  /** Until then it is passed over where another can be chosen. */
+  /** Until this time, the router prefers other members. */
   setAsideUntilMs = Number.NEGATIVE_INFINITY
-  /** How this node reaches it. */
+  /** The quality of this node's route to the member. */
   distance: Distance = DISTANCE.direct
-  /** Quarantined: nothing will ever go to this incarnation. */
+  /** True if this incarnation is quarantined. */
   lost = false
   /**
-   * Its place for rendezvous, 64 bits in two halves. Of the nodeId, which survives a restart: keys come home to the next
-   * incarnation.
+   * The two halves of the member's 64-bit rendezvous hash. It derives from `nodeId`, so keys return after a
+   * restart.
    */
   readonly placeHigh: number
   readonly placeLow: number
@@ -28,10 +28,13 @@ export class Routee {
   }
 }
 
-/** How a router chooses among the members it may choose. A strategy sees nothing else, and sends nothing. */
+/** Chooses one of the eligible members. A strategy does no I/O. */
 export interface RoutingStrategy {
-  /** True when a key decides: what belongs together must then stay together, so nothing but a failed request goes elsewhere. */
+  /**
+   * True if the key determines the member. The router then preserves that affinity, except to retry a
+   * request.
+   */
   readonly keyed: boolean
-  /** One of `routees`: at least one, each once, ordered by address. `key` is empty for a strategy without keys. */
+  /** `routees` is non-empty, distinct and ordered by address. Only keyed strategies use `key`. */
   choose(routees: readonly Routee[], key: string): Routee
 }

@@ -1,7 +1,7 @@
 /**
- * Whom a router may choose, by the cluster's newest state: members of its role that are up, reachable and not stalled.
- * Of them those come last that this node reaches by way of another member, or not at all.
- * Lists are ordered by address, and the same array until something changes, so that asking again costs nothing.
+ * Tracks the members that a router may choose: those with its role that are up, reachable and not stalled.
+ * Members that this node reaches directly are preferred. The lists are ordered by address and cached until
+ * something changes.
  */
 import { formatAddress, type Uid } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
@@ -9,7 +9,7 @@ import { DISTANCE, nearestOf, type Reach } from '../peers/local-reachability.js'
 import { ROUTING_LIMITS } from './limits.js'
 import { Routee } from './routee.js'
 
-/** The cluster as far as a router reads it. `self` need not be a member. */
+/** The part of the cluster state that a router reads. `self` need not be a member. */
 export interface RoutedState {
   readonly self: Pick<Member, 'uid' | 'zone' | 'dataCenter'>
   readonly members: readonly Member[]
@@ -18,7 +18,7 @@ export interface RoutedState {
 export class Routees {
   readonly #role: string
   readonly #includeSelf: boolean
-  /** Every member of the role, eligible or not, so that unanswered requests stay counted through an outage. */
+  /** All members with the role, including ineligible ones, so that `inFlight` counts survive an outage. */
   #known = new Map<Uid, Routee>()
   #builtFor: RoutedState | undefined
   #eligible: readonly Routee[] = []
@@ -26,7 +26,7 @@ export class Routees {
   #measuredAt: number | undefined
   #inReach: readonly Routee[] = []
   #preferred: readonly Routee[] = []
-  /** The first moment at which `#preferred` may be another list; only a change of state comes sooner. */
+  /** The time at which the cached `#preferred` expires, unless the state changes first. */
   #preferredUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(role: string, includeSelf: boolean, reach?: Reach) {
@@ -35,25 +35,27 @@ export class Routees {
     this.#includeSelf = includeSelf
   }
 
-  /** All that may be chosen. */
   eligible(state: RoutedState): readonly Routee[] {
     if (state !== this.#builtFor) this.#build(state)
     if (this.#reach?.version !== this.#measuredAt) this.#measure(this.#reach!)
     return this.#eligible
   }
 
-  /** The same without those that this node has lost; all of them when nobody else is left. */
+  /** Returns the eligible members that are not `lost`, or all of them if every one is. */
   inReach(state: RoutedState): readonly Routee[] {
     this.eligible(state)
     return this.#inReach
   }
 
-  /** Those that are passed over for their distance, and can be asked when the near ones have failed. */
+  /** Returns the members without a direct route, for retries after the nearer ones have failed. */
   distant(state: RoutedState): readonly Routee[] {
     return this.inReach(state).filter(({ distance }) => distance !== DISTANCE.direct)
   }
 
-  /** The nearest of those that are not set aside; of all of them when nobody else is left. Asks for the time only when somebody is. */
+  /**
+   * Returns the nearest members that are not set aside, unless all are. Reads the clock only if some are set
+   * aside.
+   */
   preferred(state: RoutedState, nowMs: () => number): readonly Routee[] {
     const eligible = this.inReach(state)
     if (this.#preferredUntilMs === Number.POSITIVE_INFINITY) return this.#preferred
@@ -61,19 +63,19 @@ export class Routees {
     return at < this.#preferredUntilMs ? this.#preferred : this.#prefer(eligible, at)
   }
 
-  /** It could not be sent to: others come first until then, or until the cluster has news of it. */
+  /** Avoids a member until `untilMs`, or until its entry in the cluster state changes. */
   setAside(routee: Routee, untilMs: number): void {
     routee.setAsideUntilMs = untilMs
     this.#preferredUntilMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Nothing goes to this incarnation any more. */
+  /** Excludes a quarantined incarnation permanently. */
   lose(routee: Routee): void {
     routee.lost = true
     this.#builtFor = undefined
   }
 
-  /** Why each member of the role cannot be chosen, for the one who finds nobody; bounded, whatever the cluster's size. */
+  /** Explains why no member can be chosen, naming at most `namedMembersMax` members. */
   why(state: RoutedState): string {
     const members = state.members.filter(({ roles }) => roles.includes(this.#role))
     if (members.length === 0) return 'no member has it'
@@ -127,7 +129,7 @@ export class Routees {
     this.#preferredUntilMs = Number.NEGATIVE_INFINITY
   }
 
-  /** What stands against choosing a member of the role; undefined: nothing. */
+  /** Returns the reason why a member is ineligible, or undefined if it is eligible. */
   #obstacle(member: Member, state: RoutedState, routee = this.#known.get(member.uid)): string | undefined {
     if (member.status !== 'up') return `is ${member.status}`
     if (member.reachability !== 'reachable') return `is ${member.reachability}`

@@ -1,4 +1,4 @@
-/** What can be set about a router and about one request through it. Times in milliseconds. */
+/** The options of routers and routed calls, and their validation. Times are in milliseconds. */
 
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { type Check, flag, integer, oneOf, real, text } from '../../options/checks.js'
@@ -13,29 +13,32 @@ import { ROUTING_LIMITS as LIMITS } from './limits.js'
 import { ROUTING_STRATEGIES, type RoutingStrategyName } from './strategy.js'
 
 export interface RouterOptions {
-  /** Default `powerOfTwoChoices`. */
+  /** How the router chooses a member. Default `powerOfTwoChoices`. */
   readonly strategy?: RoutingStrategyName | undefined
-  /** Whether this node may be chosen too, where it has the role. Default false. */
+  /**
+   * Whether the router may choose this node, if it has the role. A single-node cluster needs it. Default
+   * false.
+   */
   readonly includeSelf?: boolean | undefined
-  /** How often one request is tried, the first time included. 1 to 16; 1 turns retries off. Default 3. */
+  /** Attempts per request, including the first. 1 to 16; 1 disables retries. Default 3. */
   readonly attemptsMax?: number | undefined
-  /** Retries that each request earns for the router as a whole. 0 to 1. Default 0.2. */
+  /** The retry budget, as a fraction of this router's requests. 0 to 1. Default 0.2. */
   readonly retryRatio?: number | undefined
-  /** Retries granted besides, on average over 10 s. 0 to 1_000_000. Default 10. */
+  /** Additional retries per second, averaged over 10 s. 0 to 1_000_000. Default 10. */
   readonly retryPerSecondMin?: number | undefined
   /**
-   * How long a member that could not be sent to comes after all others; over at once when the cluster has news of it. Not with
+   * How long to avoid a member after a failed send, unless its cluster state changes first. Ignored by
    * `rendezvous`. 0 to 60_000. Default 500.
    */
   readonly setAsideMs?: number | undefined
   /**
-   * Where this node has a zone, members of that zone are chosen while one of them has room. Not with `rendezvous`: a key means the same member in all
-   * zones. Default true.
+   * Whether to prefer members in this node's zone while one of them is below `zoneInFlightMax`. Ignored by
+   * `rendezvous`, which maps a key to the same member from every zone. Default true.
    */
   readonly preferZone?: boolean | undefined
-  /** With so many unanswered requests of this router a member has no room. 1 to 1_000_000. Default 16. */
+  /** Pending requests per local member before traffic spills to other zones. 1 to 1_000_000. Default 16. */
   readonly zoneInFlightMax?: number | undefined
-  /** The data centre whose members are chosen from. Default: the own one. */
+  /** The data center to route to. Default: this node's. */
   readonly dataCenter?: string | undefined
 }
 
@@ -43,17 +46,17 @@ export type ResolvedRouterOptions = Resolved<Omit<RouterOptions, 'dataCenter'>> 
   Pick<RouterOptions, 'dataCenter'> & { readonly role: string }
 
 export interface RouterSendOptions extends SendOptions {
-  /** With `rendezvous`: what decides. Required there, ignored elsewhere. */
+  /** The routing key. Required by `rendezvous` and ignored by other strategies. */
   readonly key?: string | undefined
 }
 
-/** `timeoutMs` is for all attempts together. */
+/** Options of a routed request. `timeoutMs` covers all attempts together. */
 export interface RouterRequestOptions extends RequestOptions {
-  /** With `rendezvous`: what decides. Required there, ignored elsewhere. */
+  /** The routing key. Required by `rendezvous` and ignored by other strategies. */
   readonly key?: string | undefined
-  /** Handling it twice does the same as once: it may be tried again after a failure that leaves open whether it was. Default false. */
+  /** Allows a retry even if an earlier attempt may have been handled. Default false. */
   readonly idempotent?: boolean | undefined
-  /** Bound of each attempt, so that time is left for another one. Default: all that is left of `timeoutMs`. */
+  /** Timeout of each attempt, which leaves time for a retry. Default: the remainder of `timeoutMs`. */
   readonly attemptTimeoutMs?: number | undefined
 }
 

@@ -1,8 +1,8 @@
 /**
- * Requests and messages to a role instead of a member. The router chooses by its strategy among the members that can be
- * sent to now, and tries a request again elsewhere where that is safe, in time, and within a budget.
+ * Load-balances messages and requests over the members with a role. A failed request is retried if that is
+ * safe and its timeout and the retry budget allow it.
  *
- * It reads the cluster's state at each choice and owns no timer: attempts are bounded by the timeouts they are given.
+ * The router reads the cluster state for each choice. It has no timer: each attempt carries its own timeout.
  */
 
 import type { Member } from '../../core/model/model.js'
@@ -30,15 +30,15 @@ import {
 } from './router-options.js'
 import { routingStrategy } from './strategy.js'
 
-/** All monotonic. */
+/** Monotonic counters of one router. */
 export interface RouterCounters {
   readonly requests: number
   readonly sends: number
   /** Attempts after the first. */
   readonly retries: number
-  /** Retries that were not made for want of budget. */
+  /** Retries skipped because the retry budget was exhausted. */
   readonly retriesOverBudget: number
-  /** Requests and sends that found nobody to go to. */
+  /** Requests and sends that found no eligible member. */
   readonly withoutMember: number
 }
 
@@ -47,32 +47,39 @@ export interface Router {
   /** Sends a value of a `message()` type to a member of the role. */
   send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: RouterSendOptions): boolean
   /**
-   * Sends to a member of the role, see `Messaging.send`. Unless a key decides, another member is taken where an outbox is full. Throws
-   * `ERR_SKEIN_UNREACHABLE` when there is nobody to send to, with the reasons; then nothing was queued.
+   * Sends to a member with the role; see `Messaging.send`. If its outbox is full, the router tries another
+   * member, except with `rendezvous`. Throws `ERR_SKEIN_UNREACHABLE`, with the reasons, if no member is
+   * eligible.
    */
   send(topic: string, bytes: Payload, options?: RouterSendOptions): boolean
-  /** Asks a member of the role with a value of a `message()` type; tried again as for bytes. */
+  /** Sends a typed request to a member with the role. Retries like the overload for bytes. */
   request<Given, Out>(
     type: Sendable<Given, Out>,
     value: Fixed<Given>,
     options?: RouterRequestOptions,
   ): Promise<Out>
   /**
-   * Asks a member of the role, see `Messaging.request`. Tried again elsewhere after `ERR_SKEIN_OUTBOX_FULL`, `_BUSY`, `_NO_HANDLER`,
-   * `_NOT_MEMBER` and where nothing of it had left this node, and if it is `idempotent` after `_UNREACHABLE`, `_QUARANTINED`, `_TIMEOUT` of an attempt and `_CLOSED`.
-   * Later attempts read `bytes` again: they must stay as they are until the promise has settled.
+   * Sends a request to a member with the role; see `Messaging.request`. The router retries:
+   * - any request that was never sent, or failed with `ERR_SKEIN_OUTBOX_FULL`, `_BUSY`, `_NO_HANDLER` or
+   *   `_NOT_MEMBER`;
+   * - an `idempotent` request also after `_UNREACHABLE`, `_QUARANTINED`, `_CLOSED` or an attempt's
+   *   `_TIMEOUT`.
+   *
+   * Retries read `bytes` again, so do not modify them until the promise has settled.
    */
   request(topic: string, bytes: Payload, options?: RouterRequestOptions): Promise<Uint8Array>
-  /** Whom it would choose from now, ordered by address. */
+  /** Returns the members that the router currently chooses from, ordered by address. */
   members(): readonly Member[]
   counters(): RouterCounters
-  /** Takes nothing more: `ERR_SKEIN_CLOSED`. Requests under way end with the attempt they are at. Idempotent. */
+  /**
+   * Refuses further calls with `ERR_SKEIN_CLOSED`. Pending requests finish their current attempt. Idempotent.
+   */
   close(): void
 }
 
-/** The world as a router needs it. */
+/** The dependencies of a router. */
 export interface RouterPorts {
-  /** The same object until something changes. */
+  /** Must return the same object until the state changes. */
   state(): RoutedState
   /** Monotonic milliseconds. */
   nowMs(): number
@@ -80,7 +87,7 @@ export interface RouterPorts {
   random(): number
   readonly messaging: Pick<ByteMessaging<Member>, 'send' | 'request'>
   readonly reach?: Reach | undefined
-  /** Where a request says nothing. */
+  /** The timeout of requests without `timeoutMs`. */
   readonly requestTimeoutMs: number
 }
 
@@ -93,7 +100,7 @@ function strategyOf(options: ResolvedRouterOptions, ports: RouterPorts): Routing
   const plain = make()
   if (!options.preferZone || plain.keyed) return plain
   const { zone, dataCenter } = ports.state().self
-  // Zones of another centre are far away, whatever their names.
+  // A zone in another data center is remote, even if it has the same name.
   return zone === undefined || (options.dataCenter ?? dataCenter) !== dataCenter
     ? plain
     : new OwnZoneFirst(make, zone, options.zoneInFlightMax)
@@ -198,7 +205,10 @@ class RoleRouter implements Router {
     this.#closed = true
   }
 
-  /** What a key decides is not moved by what only this router has met with, for as long as there is any way to its member. */
+  /**
+   * Keyed strategies ignore this router's own failures, so that all routers agree while any route to a member
+   * exists.
+   */
   #pool(): readonly Routee[] {
     const state = this.#ports.state()
     return this.#strategy.keyed ? this.#routees.inReach(state) : this.#routees.preferred(state, this.#nowMs)
@@ -223,8 +233,8 @@ class RoleRouter implements Router {
   }
 
   /**
-   * Remembers that a member cannot be sent to, so that the next message does not run into the same wall. What it was asked before
-   * the cluster's latest news of it says nothing any more.
+   * Records a failed attempt, so that the next calls avoid the member. A failure is stale, and ignored, if
+   * the member's state has changed since the attempt began.
    */
   #note({ routee, member, error }: Attempt): void {
     const code = isSkeinError(error) ? error.code : undefined
@@ -236,7 +246,9 @@ class RoleRouter implements Router {
     }
   }
 
-  /** Whom a message goes to after failed attempts: nothing was queued anywhere, so this repeats nothing. */
+  /**
+   * Chooses the next member for a one-way message. Failed sends queued nothing, so this cannot duplicate it.
+   */
   #afterSend(failed: readonly Attempt[]): Routee | undefined {
     const rule = retryRule(failed.at(-1)!.error)
     if (rule === undefined || rule.maybeHandled || this.#strategy.keyed) return undefined
@@ -244,7 +256,10 @@ class RoleRouter implements Router {
     return this.#another(failed, '')
   }
 
-  /** Whom a request goes to after failed attempts; undefined when it has failed for good. The budget is asked last: it is spent by asking. */
+  /**
+   * Chooses the member for a retry, or returns undefined. The budget is checked last, because the check
+   * spends it.
+   */
   #afterRequest(failed: readonly Attempt[], options: RouterRequestOptions): Routee | undefined {
     const rule = retryRule(failed.at(-1)!.error)
     if (rule === undefined || (rule.maybeHandled && options.idempotent !== true)) return undefined
@@ -261,7 +276,10 @@ class RoleRouter implements Router {
     return next
   }
 
-  /** First those that have not failed, then those that may do better now, the last one that failed only when alone. */
+  /**
+   * Prefers untried members, then members whose failure may be transient, and last the member that has just
+   * failed.
+   */
   #another(failed: readonly Attempt[], key: string): Routee | undefined {
     const pool = this.#pool()
     const isUntried = (routee: Routee) => failed.every((attempt) => attempt.routee !== routee)
@@ -284,7 +302,7 @@ class RoleRouter implements Router {
   }
 }
 
-/** Only what messaging knows. */
+/** Strips the options that only the router understands. */
 function attemptOptions({ lane, signal, headers }: RouterRequestOptions, timeoutMs: number): RequestOptions {
   if (lane === undefined && signal === undefined && headers === undefined) return { timeoutMs }
   return {

@@ -1,4 +1,4 @@
-/** The strategies that a router may be given, by name. */
+/** Creates routing strategies by name. */
 import { LeastInFlight } from './least-in-flight.js'
 import { PowerOfTwoChoices } from './power-of-two-choices.js'
 import { Rendezvous } from './rendezvous.js'
@@ -8,7 +8,7 @@ import type { RoutingStrategy } from './routee.js'
 export const ROUTING_STRATEGIES = ['roundRobin', 'leastInFlight', 'rendezvous', 'powerOfTwoChoices'] as const
 export type RoutingStrategyName = (typeof ROUTING_STRATEGIES)[number]
 
-/** `random` gives numbers in [0, 1); it also spreads the first choices of routers that start together. */
+/** `random` returns numbers in [0, 1). It also staggers the first choices of routers that start together. */
 export function routingStrategy(name: RoutingStrategyName, random: () => number): RoutingStrategy {
   switch (name) {
     case 'roundRobin':

@@ -1,13 +1,13 @@
-/** Received chunks that wait for their reader. Small ones are put together, so that memory stays near the bytes it holds. */
+/** Buffers received stream chunks for their reader. Small chunks are merged to limit the memory overhead. */
 
-/** Up to here; on their way, too. */
+/** The maximum size of a merged chunk, both here and in the sender's outbox. */
 export const JOINED_BYTES = 4096
 const SPENT_MAX = 64
 
 export class ChunkQueue {
   private chunks: Uint8Array[] = []
   private head = 0
-  /** Of which the last of `chunks` is the filled part; undefined: that one is as it was received. */
+  /** The merge buffer behind the last entry of `chunks`, or undefined if that entry is not merged. */
   private joined: Uint8Array | undefined
   private filled = 0
 
@@ -17,7 +17,7 @@ export class ChunkQueue {
 
   /** Copies `bytes[from..to)`. */
   push(bytes: Uint8Array, from: number, to: number): void {
-    // A reader that keeps up gets chunks as they came.
+    // A reader that keeps up gets the chunks unmerged.
     if (this.isEmpty || to - from >= JOINED_BYTES / 2) {
       this.joined = undefined
       this.chunks.push(bytes.slice(from, to))
@@ -36,7 +36,7 @@ export class ChunkQueue {
       this.chunks.splice(0, SPENT_MAX)
       this.head = 0
     }
-    // Whoever keeps a few bytes shall not keep a long buffer with them.
+    // Copy a small chunk, so that retaining it does not pin a mostly empty buffer.
     return chunk.length * 2 < chunk.buffer.byteLength ? chunk.slice() : chunk
   }
 

@@ -1,13 +1,13 @@
 /**
- * What this end of a stream receives. It waits here until it is read, and never exceeds the window: the peer sends what it
- * was given credit for, and credit is given back as the reader takes.
+ * The receiving half of a stream, with credit-based flow control. The peer may send one window ahead, and
+ * gets new credit as the reader consumes data.
  */
 
 import { MESSAGING_LIMITS } from '../limits.js'
 import { ChunkQueue } from './chunk-queue.js'
 
 const WINDOW_BYTES = MESSAGING_LIMITS.streamWindowBytes
-/** Less than this is not worth a frame. */
+/** Credit is batched up to this amount, to save frames. */
 const GRANT_BYTES_MIN = WINDOW_BYTES / 4
 
 type Result = IteratorResult<Uint8Array, undefined>
@@ -18,22 +18,22 @@ interface Reader {
 }
 
 export interface IncomingOwner {
-  /** The reader has taken so much that the peer may send as much more. */
+  /** Sends the peer credit for bytes that the reader has consumed. */
   grant(bytes: number): void
-  /** The reader wants no more, and there was more to come. */
+  /** The reader stopped before the end of the stream. */
   onLeft(): void
 }
 
 export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined> {
-  /** Somebody reads, or has read. */
+  /** True once the application has started reading. */
   isClaimed = false
-  /** The peer has sent all it had. */
+  /** True once the peer has ended its direction. */
   isEnded = false
   private readonly waiting = new ChunkQueue()
   private readers: Reader[] = []
-  /** What the peer may still send. */
+  /** Bytes that the peer may still send. */
   private creditBytes: number = WINDOW_BYTES
-  /** Taken by the reader, and not given back as credit. */
+  /** Bytes consumed but not yet returned as credit. */
   private owedBytes = 0
   private failure: { readonly error: unknown } | undefined
   private isLeft = false
@@ -45,7 +45,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     return this
   }
 
-  /** What has come is given out before the failure that came after it. After a failure every reader is told of it. */
+  /** Returns buffered chunks first. After those, every call on a failed stream rejects. */
   next(): Promise<Result> {
     this.isClaimed = true
     const chunk = this.waiting.shift()
@@ -59,7 +59,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     return new Promise((resolve, reject) => this.readers.push({ resolve, reject }))
   }
 
-  /** The loop was left early. */
+  /** Called when the reader breaks out of its loop. */
   return(): Promise<Result> {
     const isComplete = this.isEnded && this.waiting.isEmpty
     if (!this.isLeft && this.failure === undefined) {
@@ -72,7 +72,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     return Promise.resolve({ done: true, value: undefined })
   }
 
-  /** Copies `bytes[from..to)`. False when the peer had no credit for them, or had ended. */
+  /** Copies `bytes[from..to)`. Returns false if the peer exceeded its credit or sent data after its end. */
   take(bytes: Uint8Array, from: number, to: number): boolean {
     const size = to - from
     if (size > this.creditBytes || this.isEnded) return false
@@ -95,7 +95,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
     this.finishReaders()
   }
 
-  /** Nothing more comes. What came whole before stays whole, unless it is to be discarded. */
+  /** Fails this direction. Buffered chunks remain readable unless `discard` is set. */
   fail(error: unknown, discard: boolean): void {
     if (discard) this.waiting.clear()
     else if (this.isEnded) return
@@ -113,7 +113,7 @@ export class IncomingHalf implements AsyncIterableIterator<Uint8Array, undefined
 
   private noteTaken(bytes: number): void {
     this.owedBytes += bytes
-    // After the end the sender needs no room, but wants to know when all is taken.
+    // After the end, one final credit tells the sender that everything has been read.
     if (this.isEnded ? this.waiting.isEmpty : this.owedBytes >= GRANT_BYTES_MIN) this.giveBack()
   }
 

@@ -1,38 +1,38 @@
 /**
- * What this end of a stream sends. Its source is asked for a chunk only while the peer has room and the lane too, and a
- * chunk is let go of as soon as it is written.
+ * The sending half of a stream. It pulls from the source only while it has credit and the lane has room, and
+ * releases each chunk as soon as it is written.
  */
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { isBytes, notBytes, PAYLOAD, type Payload } from '../bytes.js'
 
 export interface OutgoingOwner {
-  /** The lane has room, and nobody else waits for it. */
+  /** True if the lane has room and no other stream is waiting for it. */
   readonly isFree: boolean
-  /** There is something to do once the lane has room. */
+  /** Requests a call to `step` when the lane has room. */
   onReady(): void
   write(bytes: Uint8Array, from: number, to: number): void
   /** The source is exhausted. */
   onSourceEnd(): void
-  /** It threw; also after `stop`, when it cannot end quietly. */
+  /** The source threw. This can also happen after `stop`, during its cleanup. */
   onSourceFailed(error: unknown): void
 }
 
 export class OutgoingHalf {
-  /** All is written, the end too. */
+  /** True once the end frame has been written. */
   isEnded = false
-  /** On the table's list of those that wait for the lane. */
+  /** True while the stream is in the table's ready queue. */
   isQueued = false
   private source: AsyncIterator<Payload> | undefined
   private isReading = false
   private chunk: Uint8Array | undefined
   private chunkAt = 0
   private creditBytes = 0
-  /** Written, and not yet taken by the peer's reader. */
+  /** Bytes written that the peer has not read yet. */
   private unreadBytes = 0
 
   constructor(private readonly owner: OutgoingOwner) {}
 
-  /** Without a source the stream ends at once in this direction. */
+  /** Starts pulling from the source. Without a source, this direction ends immediately. */
   start(source: AsyncIterable<Payload> | undefined): void {
     if (source === undefined) return this.owner.onSourceEnd()
     try {
@@ -43,12 +43,12 @@ export class OutgoingHalf {
     this.wake()
   }
 
-  /** The peer's reader has taken all that was written. */
+  /** True if the peer has read everything written so far. */
   get isRead(): boolean {
     return this.unreadBytes <= 0
   }
 
-  /** What the peer takes before anything was sent. */
+  /** Grants the initial window. */
   open(windowBytes: number): void {
     this.creditBytes += windowBytes
     this.wake()
@@ -64,11 +64,11 @@ export class OutgoingHalf {
     return this.source !== undefined && !this.isReading && this.creditBytes > 0
   }
 
-  /** With room on the lane: writes a part of the chunk at hand, or asks for the next one. */
+  /** Writes one frame of the current chunk, or pulls the next chunk. The lane must have room. */
   step(): void {
     if (!this.isReady) return
     const { chunk, chunkAt: from } = this
-    // It is empty, or whoever gave it has transferred its memory elsewhere meanwhile.
+    // The chunk can also be empty because the application has transferred its ArrayBuffer.
     if (chunk === undefined || from >= chunk.length) void this.read(this.source!)
     else this.writePart(chunk, from)
   }
@@ -82,7 +82,7 @@ export class OutgoingHalf {
     if (this.chunkAt >= chunk.length) this.chunk = undefined
   }
 
-  /** Nothing more is sent: the source is told, and what it may answer is of no interest. */
+  /** Stops sending and closes the source iterator. */
   stop(): void {
     const { source } = this
     this.source = undefined
@@ -95,7 +95,7 @@ export class OutgoingHalf {
     if (this.isReady) this.owner.onReady()
   }
 
-  /** One chunk after the other, for as long as each can be written at once: streams of small ones cost little more than their source. */
+  /** Pulls chunks in a loop while each can be written immediately, which keeps small chunks cheap. */
   private async read(source: AsyncIterator<Payload>): Promise<void> {
     this.isReading = true
     this.chunk = undefined
@@ -137,7 +137,7 @@ export class OutgoingHalf {
   }
 }
 
-/** A promise in any case: sources are the user's, and may throw or answer at once. */
+/** Calls application code and converts a synchronous result or exception to a promise. */
 function call<T>(what: () => Promise<T>): Promise<T> {
   try {
     return Promise.resolve(what())

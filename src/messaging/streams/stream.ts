@@ -1,6 +1,6 @@
 /**
- * One stream, as each of its two ends sees it: two directions that end separately, and break together. The end that opened it
- * and the end that has accepted it differ in who is told of what.
+ * The state of one stream. Its two directions end independently but fail together. `OpenedStream` reports to
+ * the caller of `stream()`, and `AcceptedStream` runs the handler.
  */
 import { SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
@@ -14,12 +14,12 @@ import { IncomingHalf, type IncomingOwner } from './incoming.js'
 import { OutgoingHalf, type OutgoingOwner } from './outgoing.js'
 import type { StreamTable } from './streams.js'
 
-/** How a stream breaks: what this end's readers are told, and what the other end is. */
+/** A stream failure: the error for local readers, and the reset frame for the peer. */
 interface Break {
   readonly error: unknown
-  /** Nothing that waits is of interest any more. */
+  /** Whether to drop buffered chunks. */
   readonly discard?: boolean
-  /** Left out: the peer knows, or cannot be told. */
+  /** Omitted if no reset is to be sent, because the peer already knows or is gone. */
   readonly code?: FailureCode
   readonly text?: string
 }
@@ -36,9 +36,9 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     readonly isOpener: boolean,
   ) {}
 
-  /** What a reset from the peer stands for. */
+  /** Handles a reset frame from the peer. */
   protected abstract onResetBy(peer: Sender, code: FailureCode, text: string): void
-  /** `broken`: not by both ends having ended. */
+  /** Called once when the stream is over. `broken` is undefined after a normal end. */
   protected abstract onOver(broken: Break | undefined): void
 
   // ---- frames
@@ -61,7 +61,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     this.onResetBy(this.table.peer, code, text)
   }
 
-  /** The peer does not keep to the protocol: this stream is given up, others are not. */
+  /** Resets this stream after a protocol violation by the peer. Other streams are unaffected. */
   breach(what: string): void {
     const text = `stream ${JSON.stringify(this.topic)}: ${peerText(this.table.peer)} sent ${what}`
     this.breakOff({
@@ -71,7 +71,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     })
   }
 
-  // ---- the two halves
+  // ---- IncomingOwner and OutgoingOwner
 
   grant(bytes: number): void {
     if (!this.isOver) this.table.writeCredit(this, DataKind.streamCredit, bytes)
@@ -100,7 +100,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
 
   abstract onSourceFailed(error: unknown): void
 
-  /** Breaks both directions. */
+  /** Fails both directions. */
   breakOff(how: Break): void {
     if (this.isOver) return
     this.isOver = true
@@ -144,7 +144,7 @@ export class OpenedStream extends Stream implements MessageStream {
       this.resolveSent = resolve
       this.rejectSent = reject
     })
-    // Not everybody looks at it.
+    // Awaiting `sent` is optional, so it must not cause an unhandled rejection.
     this.sent.catch(() => {})
   }
 
@@ -189,7 +189,7 @@ export class OpenedStream extends Stream implements MessageStream {
   }
 
   protected onResetBy(peer: Sender, code: FailureCode, text: string): void {
-    // Its handler has given all and reads no more: that is an end, not a failure.
+    // The handler finished without reading the input, which is a normal end.
     if (code === FailureCode.closed && this.incoming.isEnded) this.finish()
     else {
       const maybeHandled = this.isAccepted || !isRefusal(code)
@@ -200,7 +200,7 @@ export class OpenedStream extends Stream implements MessageStream {
   protected onOver(broken: Break | undefined): void {
     forgetAbort(this.signal, this.onAbort)
     if (broken === undefined) return this.resolveSent()
-    // What its source has thrown is not about this stream.
+    // Leave an error from the source unchanged: it may concern another peer or topic.
     const isOfSource = broken.code === FailureCode.remoteError
     this.rejectSent(isOfSource ? broken.error : about(broken.error, this.table.peer, this.topic, true))
   }
@@ -230,7 +230,7 @@ export class AcceptedStream extends Stream {
     }
   }
 
-  /** It came before its handler, if there is one. */
+  /** Starts or refuses a stream that arrived before the application had registered its handlers. */
   startLate(handler: StreamHandler | undefined): void {
     if (this.isOver) return
     if (handler !== undefined) return this.start(handler)
@@ -248,7 +248,7 @@ export class AcceptedStream extends Stream {
 
   override onSourceEnd(): void {
     super.onSourceEnd()
-    // Who has never begun to read will not when the handler is done.
+    // The handler finished without starting to read, so tell the opener to stop sending.
     if (!this.isOver && !this.incoming.isClaimed) {
       this.table.writeReset(this, FailureCode.closed, '')
       this.incoming.fail(
@@ -260,7 +260,7 @@ export class AcceptedStream extends Stream {
   }
 
   onSourceFailed(error: unknown): void {
-    // What the handler was told by us is no failure of its own.
+    // A handler that rethrows the stream's own error has not failed.
     if (this.isOver && error === this.failure) return
     this.table.handlerFailed(error, this.context)
     this.breakOff({ error, code: FailureCode.remoteError, text: textOf(error) })
@@ -268,7 +268,7 @@ export class AcceptedStream extends Stream {
 
   private startSource(source: AsyncIterable<Uint8Array>): void {
     this.outgoing.start(source)
-    // The handler itself may have left the stream.
+    // The handler may already have canceled the stream.
     if (this.isOver) this.outgoing.stop()
   }
 

@@ -1,6 +1,6 @@
 /**
- * Streams of chunks, to and from one peer, on the large lane. A stream's number is its opener's; numbers are not used again
- * by a node, so that what is still under way for a stream that is over is recognised and passed over.
+ * Multiplexes the streams of one peer over the large lane. The opener assigns the stream id and does not
+ * reuse it, so late frames of a finished stream are recognized and ignored.
  */
 import { SkeinError } from '../../errors.js'
 import type { Lane } from '../../transport/data/lane.js'
@@ -17,18 +17,23 @@ import { JOINED_BYTES } from './chunk-queue.js'
 import { AcceptedStream, abortedError, isAsyncIterable, OpenedStream, type Stream } from './stream.js'
 
 const NO_BYTES = new Uint8Array(0)
-/** Chunks wait with their sources rather than in the outbox: beside other traffic, so much is handed over at a time. */
+/**
+ * Stream bytes appended to the outbox per round. The rest stays in the sources, so that other traffic can
+ * interleave.
+ */
 const LANE_BYTES = 4 * DATA_LIMITS.frameBodyBytesMax
 
-/** What a frame of a stream says of where it belongs. */
+/** The fields that identify a stream in a frame. */
 type StreamName = Pick<Stream, 'id' | 'isOpener'>
 
 export class StreamTable {
   private readonly opened = new Map<number, OpenedStream>()
   private readonly accepted = new Map<number, AcceptedStream>()
-  /** Those that have credit, each for one frame in turn. */
+  /** Streams with credit, served round-robin with one frame each. */
   private ready: Stream[] = []
-  /** Ours in the outbox since all before had left it: up to where, and how much. */
+  /**
+   * The end position and size of the current round. A new round starts once the lane has written this one.
+   */
   private roundEnd = 0
   private roundBytes = 0
 
@@ -38,7 +43,7 @@ export class StreamTable {
     return this.link.sender
   }
 
-  /** Throws; then nothing was opened. */
+  /** Opens a stream. If it throws, nothing was queued. */
   open(
     topic: string,
     source: AsyncIterable<Payload> | undefined,
@@ -77,7 +82,7 @@ export class StreamTable {
       return
     }
     const stream = isOpener ? this.opened.get(correlation) : this.accepted.get(correlation)
-    // Sent before its sender knew that the stream is over.
+    // The frame was sent before the peer learned that the stream is over.
     if (stream === undefined) return
     switch (kind) {
       case DataKind.streamData:
@@ -94,13 +99,13 @@ export class StreamTable {
     }
   }
 
-  /** Whether a frame belongs to a stream that is open, and has a lane in it. */
+  /** True if the frame belongs to an open stream that tunnels a relayed lane. */
   isOfTunnel(kind: number, flags: number, correlation: number): boolean {
     const streams = (flags & DataFlag.fromOpener) === 0 ? this.opened : this.accepted
     return kind !== DataKind.streamOpen && streams.get(correlation)?.topic === RELAY_TOPIC
   }
 
-  /** The large lane may have room: one frame of each stream that waits, in turn. */
+  /** Serves the ready streams while the large lane has room. */
   pump(): void {
     const { lane } = this
     while (this.ready.length > 0 && this.hasRoom(lane)) {
@@ -112,7 +117,10 @@ export class StreamTable {
     }
   }
 
-  /** The peer's stream of frames started over. It may yet receive what we have sent, so it is told. */
+  /**
+   * Fails all streams after the peer restarted its outbox. Resets are sent, since earlier frames may still
+   * reach it.
+   */
   onPeerReset(): void {
     const error = () => endError(this.peer, 'peerReset', 'stream')
     for (const stream of this.all()) stream.breakOff({ error: error(), code: FailureCode.closed })
@@ -124,14 +132,14 @@ export class StreamTable {
     for (const stream of this.all()) stream.breakOff({ error: error() })
   }
 
-  /** Topics of those that the peer has opened. */
+  /** Yields the topic of each application stream that the peer has open. */
   *owed(): Generator<string> {
     for (const { topic } of this.accepted.values()) if (!topic.startsWith(RESERVED_TOPICS)) yield topic
   }
 
-  // ---- for its streams
+  // ---- StreamHost
 
-  /** The lane has room, and none of them waits for it. */
+  /** True if the lane has room and no stream is waiting for it. */
   get isFree(): boolean {
     return this.ready.length === 0 && this.hasRoom(this.lane)
   }
@@ -163,7 +171,7 @@ export class StreamTable {
     const { lane } = this
     const { outbox } = lane
     const flags = stream.isOpener ? DataFlag.fromOpener : 0
-    // Small chunks of one turn travel as one frame.
+    // Merge consecutive small chunks into one frame.
     if (outbox.extend(DataKind.streamData, flags, stream.id, bytes, from, to, JOINED_BYTES))
       this.link.queued(lane)
     else this.write(stream, DataKind.streamData, bytes, from, to)
@@ -225,7 +233,7 @@ export class StreamTable {
     if (windowBytes === undefined) return this.refuse(id, FailureCode.remoteError, 'the opening is too short')
     if (this.link.endpoint.isPartingFrom(this.link) && !topic!.name.startsWith(RESERVED_TOPICS))
       return this.refuse(id, FailureCode.noHandler, 'it leaves the cluster')
-    // Even an acceptance is a frame. A peer that takes none gets none, and opens nothing.
+    // With a full outbox the peer is not reading, so even an accept frame would grow memory without bound.
     if (this.isFull(this.lane)) return this.noteReset()
     if (this.size >= MESSAGING_LIMITS.streamsMax)
       return this.refuse(id, FailureCode.busy, `there are ${this.size} streams with one peer`)
@@ -239,7 +247,7 @@ export class StreamTable {
 
   private refuse(id: number, code: FailureCode, text: string): void {
     this.noteReset()
-    // A peer that opens and opens, and takes no answer, gets none.
+    // Bound memory if the peer keeps opening streams without reading the resets.
     if (!this.isFull(this.lane)) this.writeReset({ id, isOpener: false }, code, text)
   }
 
@@ -255,7 +263,7 @@ export class StreamTable {
     this.noteHeld()
   }
 
-  /** Even while nothing is under way a stream needs its peer to be there. */
+  /** Keeps the lane open while it has streams, even idle ones. */
   private noteHeld(): void {
     this.lane.held = this.size
   }
