@@ -1,4 +1,4 @@
-/** A process that asks a cluster without being a member, as users hold it. */
+/** The public types of a cluster client: a process that calls members without joining the cluster. */
 
 import type { Membership } from '../cluster/membership.js'
 import type { NodeReference } from '../cluster/messaging/member-lookup.js'
@@ -11,43 +11,48 @@ import type { MessageTransportOptions } from '../messaging/standalone.js'
 import type { AddressOption } from '../options/types.js'
 
 export interface ConnectOptions extends Omit<MessageTransportOptions, 'name' | 'listen' | 'heartbeat'> {
-  /** That of the cluster. */
+  /** The cluster name. */
   readonly name: string
-  /** Addresses of 1 to 64 members, under any name that leads there. One that answers is enough. */
+  /** The addresses of 1 to 64 members, under any host name that reaches them. One must respond. */
   readonly contacts: readonly AddressOption[]
-  /** Members may dial it to mend a connection. Default: a free port of the interface that leads to the contacts. */
+  /** Members may connect here to restore a connection. Default: a free port on the route to the contacts. */
   readonly listen?: AddressOption | undefined
-  /** Where this process runs, for the `preferZone` of routers. Default none. */
+  /** The zone of this process, for the `preferZone` option of routers. Default: none. */
   readonly zone?: string | undefined
-  /** How long to try until a member has told who the members are. Default 10_000. */
+  /** How long to wait for the first member list, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number | undefined
-  /** Gives up connecting, with `ERR_SKEIN_ABORTED`. */
+  /** Aborts the connection attempt with `ERR_SKEIN_ABORTED`. */
   readonly signal?: AbortSignal | undefined
 }
 
 export type ClientEvent =
   | MessagingEvent
-  /** The members, or something of one of them, have changed. */
+  /** A member was added, removed or changed. */
   | { readonly type: 'membersChanged'; readonly members: readonly Member[] }
-  /** Another member tells of the cluster now. Undefined: none does, and the last members that were told are used until one is found. */
+  /**
+   * A different member supplies the member list. While `contact` is undefined, the last list stays in use.
+   */
   | { readonly type: 'contactChanged'; readonly contact: Member | undefined }
 
 export interface ClusterClient
   extends Pick<Messaging<NodeReference>, 'send' | 'request' | 'stream' | 'peer'>,
     Pick<Membership, 'router' | 'requestAll' | 'use' | 'setTls' | 'peers' | 'counters'>,
     AsyncDisposable {
-  /** As `contact` sees them; the same list until something changes. */
+  /** The members as `contact` sees them. The array is replaced on each change. */
   readonly members: readonly Member[]
-  /** The member that tells of the cluster; undefined while none does. */
+  /** The member that supplies the member list, if any. */
   readonly contact: Member | undefined
-  /** Resolves with the members as soon as `predicate` holds for them. Rejects with what it throws, `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`. */
+  /**
+   * Resolves with the members once `predicate` returns true. Rejects with the predicate's error,
+   * `ERR_SKEIN_TIMEOUT`, `ERR_SKEIN_ABORTED` or `ERR_SKEIN_CLOSED`.
+   */
   until(predicate: (members: readonly Member[]) => unknown, options?: WaitOptions): Promise<readonly Member[]>
-  /** Calls `listener` for every later event of this type. Returns what ends that. */
+  /** Calls `listener` for each event of this type. Returns a function that unsubscribes. */
   on<T extends ClientEvent['type']>(
     type: T,
     listener: (event: Extract<ClientEvent, { type: T }>) => void,
     options?: ListenOptions,
   ): Registration
-  /** Sends what is queued, and closes. Requests that wait fail with `ERR_SKEIN_CLOSED`. Idempotent. */
+  /** Flushes queued messages and closes. Pending requests fail with `ERR_SKEIN_CLOSED`. Idempotent. */
   close(): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** `connectCluster`: a transport without membership, whose peers are the members that a contact tells of. */
+/** `connectCluster`: validates a client's options, starts it and waits for its first member list. */
 import { JoinDiary } from '../cluster/lifecycle/join-failure.js'
 import { type Address, formatAddress } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
@@ -36,9 +36,11 @@ const KNOWN = namesOf<ConnectOptions>({
 })
 
 /**
- * Connects to a cluster without joining it, and resolves once a member has told who the members are. Nobody watches or counts this process.
+ * Connects to a cluster without joining it, and resolves once the member list has arrived. A client is not
+ * monitored and does not count towards a quorum.
  *
- * Rejects with `ERR_SKEIN_INVALID_OPTION`, `_ADDON_LOAD`, `_BIND`, `_UNREACHABLE` or `_ABORTED`; whatever it had started is closed by then.
+ * Rejects with `ERR_SKEIN_INVALID_OPTION`, `_ADDON_LOAD`, `_BIND`, `_UNREACHABLE` or `_ABORTED`, after
+ * releasing all resources.
  *
  * ```ts
  * await using client = await connectCluster({ name: 'shop', contacts: ['10.0.0.5:7355'], secret })
@@ -56,7 +58,7 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
   const timeoutMs = reader.optional('timeoutMs', timeoutCheck, CLIENT_LIMITS.connectMs)
   const signal = reader.optional('signal', abortSignal, undefined)
   const { contacts: _contacts, zone: _zone, timeoutMs: _timeoutMs, signal: _signal, ...rest } = options
-  // A cluster that is back is found within a second.
+  // Use a short backoff, so that the client finds a restarted cluster within a second.
   const dial = options.dial ?? { backoffMaxMs: DIAL_DEFAULTS.backoffWatchedMaxMs }
   const diary = new JoinDiary(contacts)
   const client = new LiveClient(
@@ -74,7 +76,7 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
       }
       giveUp = () =>
         reject(
-          new SkeinError('ERR_SKEIN_ABORTED', 'connecting was given up by its signal. Nothing is connected'),
+          new SkeinError('ERR_SKEIN_ABORTED', 'connecting was aborted by its signal. Nothing is connected'),
         )
       if (signal?.aborted === true) return giveUp()
       whenAborted(signal, giveUp)
@@ -84,12 +86,12 @@ export async function connectCluster(options: ConnectOptions): Promise<ClusterCl
       const refusing = new Set<string>()
       client
         .start((event) => {
-          // What the diary says of a link that stands is meant for a join.
+          // Skip `linkUp`: its diagnostic text applies only to joins.
           if (event.type !== 'linkUp') diary.note(event)
           if (event.type === 'gated' && event.reason === 'handshake' && diary.isRefusing(event.address))
             refusing.add(formatAddress(event.address))
           if (refusing.size === contacts.length)
-            fail(`no contact of ${JSON.stringify(name)} lets this process in`, false)
+            fail(`no contact of ${JSON.stringify(name)} accepts this client`, false)
         })
         .then(resolve, reject)
     })

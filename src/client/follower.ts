@@ -1,5 +1,9 @@
-/** Follows the membership by way of one member, the contact, and looks for another when that one fails, leaves, or may be cut off from the rest. */
+/**
+ * Keeps a client's member list current by long-polling one member, the contact. Switches to another member if
+ * the contact fails, leaves or may be on the minority side of a partition.
+ */
 import { VIEW_KEYS, VIEW_TOPIC, type View } from '../cluster/messaging/client-views.js'
+
 import { isUid, type Uid } from '../core/model/address.js'
 import type { Member } from '../core/model/model.js'
 import { isSkeinError } from '../errors.js'
@@ -13,18 +17,18 @@ export interface FollowerPorts {
   readonly clock: ShellClock
   random(): number
   request(to: Sender, topic: string, version: string, options: { timeoutMs: number }): Promise<Uint8Array>
-  /** Whether the addresses that the user has given are to be dialled. */
+  /** Starts or stops dialling the configured contact addresses. */
   dialContacts(isWanted: boolean): void
-  /** Whom there is a link to. */
+  /** Returns the connected peers. */
   linked(): readonly Sender[]
-  /** The view or the contact is another one. */
+  /** Called when the view or the contact may have changed. */
   changed(): void
 }
 
 export class Follower {
   view: View = { version: '', isDoubtful: true, members: [] }
   contact: Sender | undefined
-  /** Why the last one that was asked has told nothing. */
+  /** Why the most recent failed poll failed. */
   fault: string | undefined
   private readonly asking = new Set<Uid>()
   private searching: { cancel(): void } | undefined
@@ -32,7 +36,7 @@ export class Follower {
 
   constructor(private readonly ports: FollowerPorts) {}
 
-  /** Until there is a contact that can be relied on. */
+  /** Polls random members until one qualifies as the contact. */
   search(): void {
     if (this.searching !== undefined || this.isStopped) return
     const round = () => {
@@ -44,7 +48,7 @@ export class Follower {
     round()
   }
 
-  /** Asks it, where a contact is looked for. */
+  /** Polls `peer` as a candidate, if a search is in progress. */
   consider(peer: Sender): void {
     if (this.searching === undefined || this.asking.has(peer.uid)) return
     this.asking.add(peer.uid)
@@ -85,7 +89,7 @@ export class Follower {
     } catch (error) {
       const isRefusal = isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
       this.fault = isRefusal
-        ? `${peerText(peer)} is no member yet, or of a release that serves no clients`
+        ? `${peerText(peer)} is not a member yet, or runs version 0.1.0, which does not serve clients`
         : textOf(error)
       if (this.contact !== peer) return
       this.contact = undefined
@@ -94,13 +98,13 @@ export class Follower {
     }
   }
 
-  /** Undefined: it has the same one. */
+  /** Resolves with undefined if the peer's view still has this version. */
   private async ask(peer: Sender, version = ''): Promise<View | undefined> {
     const bytes = await this.ports.request(peer, VIEW_TOPIC, version, { timeoutMs: LIMITS.silentMs })
     if (bytes.length === 0 && version !== '') return undefined
     const view = VIEW_KEYS.read(json(bytes)) as View
     if (typeof view.version !== 'string' || !view.members.every(isMember))
-      throw new Error(`${peerText(peer)} has told of members that are none`)
+      throw new Error(`${peerText(peer)} sent an invalid member list`)
     return view
   }
 

@@ -1,13 +1,13 @@
-/** Every bound of a client from outside. Times in milliseconds. */
+/** The limits and timeouts of a cluster client. Times are in milliseconds. */
 export const CLIENT_LIMITS = {
   contactsMax: 64,
   /** Default of `timeoutMs`. */
   connectMs: 10_000,
-  /** A contact that has not answered for so long is given up: three times as long as it holds a question. */
+  /** The timeout of a poll: three times as long as a member holds it open. */
   silentMs: 3000,
-  /** Between the news of a change and the next question: many changes come as one. */
+  /** The delay between polls, which batches bursts of changes. */
   restMs: 20,
-  /** While there is no contact, so many members are asked so often, beside the contacts. */
+  /** A search polls this many connected peers, and as many members, every `searchMs`. */
   askedMax: 3,
   searchMs: 250,
 } as const

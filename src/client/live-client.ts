@@ -1,4 +1,4 @@
-/** A client on its transport: messaging as on a member, over the members that its follower knows. */
+/** Implements `ClusterClient`: messaging to the members that a `Follower` reports. */
 import { type InspectOptions, inspect } from 'node:util'
 import { LinkWishes } from '../cluster/lifecycle/link-refs.js'
 import { findMember, type NodeReference } from '../cluster/messaging/member-lookup.js'
@@ -52,10 +52,10 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
   readonly #follower: Follower
   readonly #linked = new Map<Uid, Sender>()
   readonly #listeners = new Set<(event: ClientEvent) => void>()
-  /** Called when the members have changed, or this client has closed. */
+  /** Wake the pending `until` calls when the members change or the client closes. */
   readonly #looks = new Set<() => void>()
   #state: RoutedState
-  /** As listeners were told. */
+  /** The contact that was last reported to listeners. */
   #contact: Uid | undefined
   #starting: Promise<unknown> | undefined
   #closing: Promise<void> | undefined
@@ -106,12 +106,12 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     return contact && this.members.find(({ uid }) => uid === contact.uid)
   }
 
-  /** Why the last one that was asked has not told who the members are. */
+  /** Why the member list could not be fetched. */
   get fault(): string | undefined {
     return this.#follower.fault
   }
 
-  /** Resolves when it knows the members. `note` is shown the events of the transport until then. */
+  /** Resolves once the members are known. Until then, `note` receives the transport's events. */
   async start(note: (event: TransportEvent) => void): Promise<void> {
     const starting = this.#parts.transport.start((batch) => {
       for (const event of batch) {
@@ -170,14 +170,14 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
         if (signal?.aborted === true)
           throw new SkeinError(
             'ERR_SKEIN_ABORTED',
-            'the wait of until() was aborted by its signal; the client goes on',
+            'the wait of until() was aborted by its signal; the client is still open',
           )
         if (holds(this.members)) return this.members
         this.#refuseIfClosed()
         if (isLate)
           throw new SkeinError(
             'ERR_SKEIN_TIMEOUT',
-            `the members that until() asks for have not come within ${timeoutMs} ms; the client goes on`,
+            `the condition of until() was not met within ${timeoutMs} ms; the client is still open`,
             { retryable: true },
           )
         await new Promise<void>((resolve) => {
@@ -225,7 +225,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     return this.close()
   }
 
-  /** Who it is, for logs; nothing of its insides, and no secret. */
+  /** Identifies the client in logs, without internal state or secrets. */
   toJSON(): Readonly<Record<string, string | number | undefined>> {
     return { ...this.#parts.identity, contact: this.contact?.nodeId, members: this.members.length }
   }
@@ -234,7 +234,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     return `ClusterClient ${inspect(this.toJSON(), options)}`
   }
 
-  /** What is sent to a member without a socket concerns `Callees`. */
+  /** A link without a socket must be looked up again, because the lookup triggers a dial. */
   protected override isCurrent(link: PeerLink): boolean {
     return super.isCurrent(link) && link.association.hasSocket
   }
@@ -272,18 +272,18 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     if (contact?.uid !== this.#contact) {
       this.#contact = contact?.uid
       const { log } = this.#parts
-      if (contact !== undefined) log.info(this.toJSON(), `${peerText(contact)} tells who the members are`)
-      else
-        log.warn(
-          this.toJSON(),
-          `no member tells who the members are (${this.fault}); the last ones are used meanwhile`,
-        )
+      if (contact !== undefined)
+        log.info(this.toJSON(), `receiving the member list from ${peerText(contact)}`)
+      else log.warn(this.toJSON(), `cannot update the member list (${this.fault}); using the last known one`)
       this.#tell({ type: 'contactChanged', contact })
     }
     for (const look of [...this.#looks]) look()
   }
 
-  /** The last answers of one that has left may be behind the word of its removal. Not for good: another contact may merely not know of it yet. */
+  /**
+   * Ends the association with a removed member after a grace period, since its last responses may still
+   * arrive. The uid is not banned: a new contact may simply not know the member yet.
+   */
   #endLater(uid: Uid): void {
     const { plane } = this.#endpoint
     const association = plane.get(uid)
@@ -292,7 +292,7 @@ export class LiveClient extends Messenger<NodeReference> implements ClusterClien
     plane.set(new Deadline(end), plane.nowMs() + MESSAGING_LIMITS.farewellMs)
   }
 
-  /** A listener that throws does not starve the others. */
+  /** Calls all listeners, even if one throws. */
   #tell(event: ClientEvent): void {
     this.#parts.log.debug({ nodeId: this.#parts.identity.nodeId, event }, event.type)
     for (const listener of [...this.#listeners]) {

@@ -1,4 +1,4 @@
-/** Where a client listens that was not told where, and what it calls itself. */
+/** Chooses the default listen and advertised hosts of a client. */
 import { X509Certificate } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -7,7 +7,7 @@ import { SkeinError } from '../errors.js'
 import { textOf } from '../messaging/failures.js'
 import { isForHost } from '../transport/certificate-hosts.js'
 
-/** The address of this machine by which a contact is reached. No packet is sent to find it. */
+/** Returns the local address that routes to a contact. Connecting a UDP socket sends no packet. */
 export async function hostTowards(contacts: readonly Address[]): Promise<string> {
   const { createSocket } = await import('node:dgram')
   const towards = async ({ host, port }: Address) => {
@@ -22,12 +22,15 @@ export async function hostTowards(contacts: readonly Address[]): Promise<string>
     }
   }
   return Promise.any(contacts.map(towards)).catch(({ errors }: AggregateError) => {
-    const why = `there is no way to any contact (${errors.map(textOf).join('; ')}). Nothing was started`
+    const why = `there is no route to any contact (${errors.map(textOf).join('; ')}). Nothing was started`
     throw new SkeinError('ERR_SKEIN_UNREACHABLE', why, { retryable: true })
   })
 }
 
-/** Members let in who advertises a host that its certificate names: `host` if it does, else the first that it names. */
+/**
+ * Members require the advertised host to match the certificate. Returns `host` if it matches, and otherwise
+ * the certificate's first name.
+ */
 export function hostOfCertificate(pem: string, host: string): string {
   const certificate = new X509Certificate(pem)
   if (isForHost(certificate, host)) return host

@@ -1,12 +1,12 @@
-/** Whom an operator gives up, so that the rest may go on: checked first, since it cannot be taken back. */
+/** Validates the argument of `goOnWithout`, which cannot be undone. */
 import type { ClusterState } from '../core/model/model.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { findMember, type NodeReference } from './messaging/member-lookup.js'
 import { nodeText } from './text/events.js'
 
 /**
- * Throws unless `nodes` are all members that cannot be reached: who has come back was not meant, and who has fallen silent since they were
- * listed was not thought of.
+ * Throws unless `nodes` are exactly the unreachable members. Safety: reachability may have changed since the
+ * operator listed them.
  */
 export function checkGivenUp(
   { members, unreachable }: ClusterState,
@@ -26,6 +26,6 @@ export function checkGivenUp(
     throw new InvalidOptionError(
       path,
       [],
-      'somebody who cannot be reached, and everybody can be. Nothing changed',
+      'at least one unreachable member, but all are reachable. Nothing changed',
     )
 }

@@ -1,4 +1,4 @@
-/** What `cluster.watch` returns: a promise for the end of another node. */
+/** Implements `cluster.watch`, which reports the termination of another node. */
 import type { Uid, UniqueAddress } from '../core/model/address.js'
 import type { Input } from '../core/model/machine-io.js'
 import type { TerminationCause } from '../core/model/model.js'
@@ -6,8 +6,8 @@ import { Deferred } from '../time/deferred.js'
 
 export interface WatchOptions {
   /**
-   * Declares the node failed when it has been unreachable for this long, and quarantines it: it must restart to come back.
-   * Default: never, only its goodbye or its removal counts. 1 s to 1 h.
+   * Declares the node failed, and quarantines it, once it has been unreachable for this long (1 s to 1 h). It
+   * must then restart to return. By default, only a graceful exit or a removal ends the watch.
    */
   readonly failAfterMs?: number | undefined
 }
@@ -18,7 +18,7 @@ export interface Termination {
 }
 
 export interface DeathWatchHandle {
-  /** Resolves when the node has ended, with the cause; undefined when the watch was given up, or this node closed. */
+  /** Resolves when the node terminates. Resolves with undefined after `unwatch`, or if this node closes. */
   readonly terminated: Promise<Termination | undefined>
   unwatch(): void
 }
@@ -28,7 +28,7 @@ interface Watcher {
   readonly end: Deferred<Termination | undefined>
 }
 
-/** Any number of watchers of a node stand behind one watch of this process: the least patient one decides when it has failed. */
+/** Combines all watchers of a node into one watch in the core. The smallest `failAfterMs` applies. */
 export class DeathWatches {
   readonly #submit: (input: Input) => void
   readonly #watchers = new Map<Uid, Set<Watcher>>()
@@ -59,8 +59,7 @@ export class DeathWatches {
   }
 
   /**
-   * This node goes on as another incarnation, among these. Returns who is none of them any more: that was the end of it, and whoever watches it
-   * has been told.
+   * Restores the watches after a rejoin. Fires those of nodes that are no longer members, and returns them.
    */
   goOnWith(members: readonly UniqueAddress[]): readonly UniqueAddress[] {
     const living = new Set(members.map(({ uid }) => uid))
@@ -90,8 +89,8 @@ export class DeathWatches {
       this.#submit({ type: 'unwatchDeath', uid })
       return
     }
-    const patience = watchers.flatMap(({ failAfterMs }) => failAfterMs ?? [])
-    const failAfterMs = patience.length === 0 ? undefined : Math.min(...patience)
+    const timeouts = watchers.flatMap(({ failAfterMs }) => failAfterMs ?? [])
+    const failAfterMs = timeouts.length === 0 ? undefined : Math.min(...timeouts)
     this.#submit({ type: 'watchDeath', uid, failAfterMs })
   }
 }

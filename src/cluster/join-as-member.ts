@@ -1,4 +1,4 @@
-/** `joinAsMember`: options in, a member out, on which nothing stands yet. */
+/** Builds a member from its options (transport, state machine and node) and joins the cluster. */
 
 import { Machine } from '../core/machine.js'
 import type { Address, Uid } from '../core/model/address.js'
@@ -27,7 +27,7 @@ import { configurationOf } from './options/shared-config.js'
 
 const wireCodec: MessageCodec = { encode: encodeMessage, decode: decodeMessage }
 
-/** What a test may replace, and what may come before the join. */
+/** Injected dependencies and hooks for a join. */
 export interface JoinEnvironment {
   readonly clock?: ShellClock | undefined
   readonly loadAddon?: AddonLoader
@@ -38,21 +38,12 @@ export interface JoinEnvironment {
   readonly setup?: NodeParts['setup']
 }
 
-/**
- * Starts a node and resolves once it is a member: up, or weakly up while somebody is unreachable.
- *
- * Rejects with `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_ADDON_LOAD`, `ERR_SKEIN_BIND`, `ERR_SKEIN_JOIN_TIMEOUT`,
- * `ERR_SKEIN_JOIN_REFUSED`, `ERR_SKEIN_DUPLICATE_NODE_ID` or `ERR_SKEIN_ABORTED`; whatever it had started is closed by then.
- *
- * ```ts
- * await using cluster = await joinAsMember({ name: 'orders', listen: '127.0.0.1:7355' })
- * ```
- */
+/** Like `joinCluster`, but with only membership and messaging: no storage, services or management server. */
 export function joinAsMember(given: MemberOptions, environment: JoinEnvironment = {}): Promise<Membership> {
   return startMember((...made) => new MemberNode(...made), environment, given)
 }
 
-/** The same with a node of the caller's making. */
+/** Like `joinAsMember`, but `make` constructs the node, which may be a subclass. */
 export async function startMember<Node extends MemberNode>(
   make: (...made: ConstructorParameters<typeof MemberNode>) => Node,
   environment: JoinEnvironment,
@@ -116,18 +107,18 @@ function isKnownElsewhere({ listen, advertise, transport }: ResolvedOptions): bo
   return (listen.port !== 0 || advertise.port !== 0) && !isLoopback(advertise.host)
 }
 
-/** Where the last incarnation was: others know it there. */
+/** Returns the addresses for a rejoin. The node keeps its address, because its peers know it. */
 function placeAgain(
   { listen, advertise }: ResolvedOptions,
   address: Address | undefined,
 ): Pick<ResolvedOptions, 'listen' | 'advertise'> {
   if (address === undefined) return { listen, advertise }
-  // A port that was left open is the one that was bound; it is advertised as that, unless it was given.
+  // If the port was ephemeral and advertised as such, bind the same port again.
   const isBound = listen.port === 0 && advertise.port === 0
   return { listen: isBound ? { host: listen.host, port: address.port } : listen, advertise: address }
 }
 
-/** The version is part of the request to be let in, so nothing is started before it is known. */
+/** Awaits `appVersion` before anything starts, because the join request contains it. */
 async function awaitVersion({ appVersion, signal }: ResolvedOptions): Promise<string> {
   if (typeof appVersion === 'string') return appVersion
   const aborted = new Deferred<never>()
@@ -150,10 +141,10 @@ function loads(load: AddonLoader): boolean {
   }
 }
 
-/** Names that options and settings have in common: each of these must be handed over. */
+/** The names common to options and machine settings. The compiler checks that each is forwarded. */
 type SharedName = keyof ResolvedOptions & keyof MachineSettings
 
-/** What the options say, and what they deliberately do not offer. */
+/** Converts options to the state machine's settings. Settings without an option keep their defaults. */
 function machineSettings(
   options: ResolvedOptions & { readonly appVersion: string },
   self: Parameters<NodeParts['makeMachine']>[0],

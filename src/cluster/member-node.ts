@@ -1,6 +1,6 @@
 /**
- * A node as its users hold it: listeners, handlers, watches and tasks, and whatever stands on it. Its incarnations come and go behind that
- * (`incarnations.ts`); what they need of it they are given by `StayingNode`, so that nothing is ever registered twice.
+ * Implements `Membership`. It owns what survives a rejoin (listeners, handlers, watches and exit tasks), and
+ * shares that with each incarnation through `StayingNode`. See `lifecycle/supervisor.ts`.
  */
 import { type InspectOptions, inspect } from 'node:util'
 import { decideAll, type WhatIf } from '../core/downing/decide-all.js'
@@ -75,7 +75,7 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #incarnations: Incarnations
   readonly #health: HealthWatch
   #isSetUp = false
-  /** As set last. */
+  /** The latest metadata, which the next incarnation inherits. */
   #metadata: Metadata
 
   constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts) {
@@ -99,7 +99,7 @@ export class MemberNode extends NodeEvents implements Membership {
     serveView(this)
   }
 
-  /** Starts, and resolves once this node is up or weakly up. Rejects when that cannot be, and is closed by then. */
+  /** Resolves once this node is up or weakly up. If the join fails, closes the node and rejects. */
   async join(fallbackReason?: string): Promise<void> {
     try {
       await this.#incarnations.join(fallbackReason)
@@ -107,10 +107,10 @@ export class MemberNode extends NodeEvents implements Membership {
       await this.closed
       throw error
     }
-    // Its program goes on first, and says what it handles.
+    // Let the application register its handlers before early messages are rejected.
     this.#parts.defer(() => this.topics.settle())
     if (fallbackReason === undefined) return
-    // A task later, so that a listener added as soon as the join resolves hears of it.
+    // Defer by one task, so that a listener added right after the join receives the event.
     setImmediate(() => {
       this.#hub.publish({ type: 'transportFallback', from: 'native', to: 'net', reason: fallbackReason })
     })
@@ -124,7 +124,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#incarnations.state
   }
 
-  /** The present incarnation. */
+  /** The current incarnation. */
   get #life(): Incarnation {
     return this.#incarnations.current
   }
@@ -133,7 +133,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#health.of(this.#incarnations.ending === undefined ? this.state : undefined)
   }
 
-  /** Who this node is, for logs; nothing of its insides, and no secret. */
+  /** Identifies the node in logs, without internal state or secrets. */
   toJSON(): Readonly<Record<string, string | number | readonly string[]>> {
     const { address, identity } = this.#life
     const who = { cluster: this.#options.name, ...identity, roles: this.#options.roles }
@@ -211,7 +211,7 @@ export class MemberNode extends NodeEvents implements Membership {
     await this.closed
   }
 
-  /** Bound, since it is handed to `process.on` as it is. */
+  /** An arrow function, so that it can be passed directly to `process.on`. */
   readonly shutdown = (options: ShutdownOptions = {}): Promise<Closed> => {
     METHOD_SPELLING.shutdown(options)
     const timeoutMs = shutdownTimeoutCheck(options.timeoutMs ?? SHELL_LIMITS.shutdownTimeoutMs, 'timeoutMs')
@@ -226,12 +226,12 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   quarantine(node: NodeReference): void {
-    const { uid } = this.#another(node, 'leave() or close() end this one')
+    const { uid } = this.#another(node, 'use leave() or close() to stop this node')
     this.#life.submit({ type: 'quarantine', uid })
   }
 
   watch(node: NodeReference, options: WatchOptions = {}): DeathWatchHandle {
-    const member = this.#another(node, '`closed` tells of the end of this one')
+    const member = this.#another(node, 'use `closed` to watch this node')
     METHOD_SPELLING.watch(options)
     const { failAfterMs } = options
     if (failAfterMs !== undefined) failAfterCheck(failAfterMs, 'failAfterMs')
@@ -305,7 +305,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return { ...this.#incarnations.counters(), ...this.#hub.counters(), joinMs }
   }
 
-  /** What stands on a node is given this of it. */
+  /** Returns the interface through which services use this node. */
   protected runtime(): ServiceRuntime {
     const { clock, random } = this.#parts
     const { logger } = this.#options
@@ -328,17 +328,17 @@ export class MemberNode extends NodeEvents implements Membership {
     }
   }
 
-  /** Something that `until` may ask about has changed, and no event tells of it. */
+  /** Re-evaluates pending `until` predicates after a change that has no event. */
   protected changed(): void {
     this.#hub.changed()
   }
 
-  /** For each incarnation, once its address is known. */
+  /** Called for each incarnation, once its address is known. */
   protected identityRules(_self: UniqueAddress): IdentityRules {
     return {}
   }
 
-  /** Tells to stop whatever this node may do as a member only. */
+  /** Called when membership ends. Subclasses stop all work that requires it. */
   protected stopWork(): void {}
 
   protected refuseIfEnded(): void {
@@ -362,7 +362,7 @@ export class MemberNode extends NodeEvents implements Membership {
           this,
           self,
           (event) => this.#hub.publish(event),
-          // A member that is told to join goes on as it is, and calls there.
+          // An existing member treats `join` as a request to contact those addresses.
           (seeds) => this.#life.submit({ type: 'join', seeds }),
           seeker,
         ),
@@ -387,7 +387,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return this.#members.linkTo(to)
   }
 
-  /** A member that is not this node. */
+  /** Looks up a member, and throws if it is this node. */
   #another(node: NodeReference, instead: string): Member {
     this.refuseIfEnded()
     const member = findMember(this.state.members, node)
@@ -396,7 +396,7 @@ export class MemberNode extends NodeEvents implements Membership {
     return member
   }
 
-  /** What is told to a cluster needs one. */
+  /** Throws unless this node is currently in a cluster. */
   #refuseOutside(): void {
     this.refuseIfEnded()
     if (!this.#life.isInside) throw outside()

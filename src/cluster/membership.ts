@@ -1,4 +1,4 @@
-/** The handle of a running node, as users see it. `MemberNode` implements it. */
+/** The public membership and messaging API of a node. `MemberNode` implements it. */
 import type { WhatIf } from '../core/downing/decide-all.js'
 import type { ClusterState, Member } from '../core/model/model.js'
 import type { Troubles } from '../core/view/troubles.js'
@@ -24,9 +24,9 @@ import type { Operator } from './operator.js'
 import type { WaitOptions } from './waits.js'
 
 export interface EventsOptions {
-  /** Unread items an iterator holds before it is ended with `ERR_SKEIN_EVENTS_OVERFLOW`. Default 10_000. */
+  /** The most unread items before the iterator ends with `ERR_SKEIN_EVENTS_OVERFLOW`. Default: 10,000. */
   readonly bufferMax?: number | undefined
-  /** Ends the iterator when it fires, as leaving the loop would. */
+  /** Ends the iteration without an error when aborted. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -43,15 +43,15 @@ export interface ShutdownOptions {
 export interface SendToAllOptions {
   /** Only members with this role. */
   readonly role?: string | undefined
-  /** This node too. Default false. */
+  /** Also send to this node. Default: false. */
   readonly includeSelf?: boolean | undefined
-  /** Texts that travel beside the message. */
+  /** String key-value pairs that are sent with the message. */
   readonly headers?: MessageHeaders | undefined
 }
 
 /**
- * It stays the same while incarnations of the node come and go (`rejoin`): what was registered goes on. From the event `rejoining` to `rejoined` there
- * are no members, and what takes one throws `ERR_SKEIN_NOT_MEMBER`, which is `retryable`.
+ * A running node. The object and its registrations stay valid across a `rejoin`. Between the `rejoining` and
+ * `rejoined` events, calls that need a member throw a retryable `ERR_SKEIN_NOT_MEMBER`.
  */
 export interface Membership extends Messaging<NodeReference>, AsyncDisposable, EventTarget {
   /** This node, as a member. */
@@ -59,68 +59,75 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   /** The cluster as this node sees it: immutable, and the same object until something changes. */
   readonly state: ClusterState
   /**
-   * Resolves with the state as soon as `predicate` holds for it: now, or after a change. Rejects with what it throws, `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`.
+   * Resolves with the state once `predicate` returns true. It is evaluated now and after each change. Rejects
+   * with the predicate's error, `ERR_SKEIN_TIMEOUT`, `ERR_SKEIN_ABORTED` or `ERR_SKEIN_CLOSED`.
    *
    * ```ts
    * await cluster.until((state) => state.members.length >= 3, { timeoutMs: 10_000 })
    * ```
    */
   until(predicate: (state: ClusterState) => unknown, options?: WaitOptions): Promise<ClusterState>
-  /** Whether this node is to be given work, and why not: what `/health/ready` answers, for a server of one's own. */
+  /** Returns this node's readiness, like `/health/ready`. Use it in your own health endpoint. */
   health(): Health
-  /** For those who run or measure a cluster. */
+  /** Diagnostics for operators and benchmarks. */
   readonly operator: Operator
-  /** Why the cluster is as it is: who blocks convergence, who accuses whom, what the downing strategy waits for. */
+  /** Explains the current state: convergence blockers, suspicions and pending downing decisions. */
   explain(): ClusterExplanation
   /** @deprecated `cluster.operator.troubles()` */
   troubles(): Troubles
-  /** How crashes are detected: what was asked for, what is set, and what it achieves, with what other thresholds would have done. */
+  /** Returns the targets, settings and measured accuracy of failure detection. */
   detection(): DetectionReport
   /** @deprecated `cluster.operator.whatIf()` */
   whatIf(): readonly WhatIf[]
-  /** Resolves when the node has ended and does not come back, with the reason. Never rejects. */
+  /** Resolves with the reason once the node has stopped permanently. Never rejects. */
   readonly closed: Promise<Closed>
 
   /**
-   * A snapshot, then every later event in order. Ends when the node has closed; iterators are independent, and
-   * leaving the loop unsubscribes. Throws `ERR_SKEIN_EVENTS_OVERFLOW` into a reader that falls behind.
+   * Yields a snapshot of the state, then all later events in order, until the node closes. Leaving the loop
+   * unsubscribes. The iterator throws `ERR_SKEIN_EVENTS_OVERFLOW` if its reader falls too far behind.
    */
   events(options?: EventsOptions): AsyncIterableIterator<StreamItem, undefined> & Disposable
 
-  /** Calls `listener` for every later event of this type: until the signal fires, or what this returns is called or disposed. */
+  /**
+   * Calls `listener` for each event of this type, until the signal aborts or the result is called or
+   * disposed.
+   */
   on<T extends ShellEventType>(
     type: T,
     listener: (event: EventOf<T>) => void,
     options: ListenOptions,
   ): Registration
   /**
-   * Calls `listener` for every later event of this type, until `off`. An error it throws is logged and thrown again from a
-   * task of its own (`uncaughtException`); the node and other listeners are unaffected.
+   * Calls `listener` for each event of this type, until `off`. If it throws, the error is logged and rethrown
+   * as an uncaught exception. The node and other listeners are unaffected.
    */
   on<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this
   /** Resolves with the next event of this type. Rejects with `ERR_SKEIN_TIMEOUT`, `_ABORTED` or `_CLOSED`. */
   once<T extends ShellEventType>(type: T, options?: WaitOptions): Promise<EventOf<T>>
   /** Calls `listener` for the next event of this type. */
   once<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this
-  /** Takes a listener away. */
+  /** Removes a listener. */
   off<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this
 
-  /** Puts `interceptor` around every message, request and stream that goes out or comes in; the first one is the outermost. Returns what takes it away. */
+  /**
+   * Adds middleware for all inbound and outbound messages, requests and streams. The first interceptor is the
+   * outermost. Returns a function that removes it.
+   */
   use(interceptor: Interceptor, options?: ListenOptions): Registration
 
   /**
-   * Declares a member down: it is removed for good and quarantined. Irrevocable for that incarnation; its nodeId may
-   * come back as a new one. The word spreads by itself; `memberRemoved` tells when it is done.
+   * Marks a member as down. That incarnation is permanently removed and quarantined, but the node can join
+   * again as a new one. `memberRemoved` reports completion.
    *
-   * Throws `ERR_SKEIN_NOT_MEMBER`, `ERR_SKEIN_CLOSED`.
+   * Throws `ERR_SKEIN_NOT_MEMBER` or `ERR_SKEIN_CLOSED`.
    */
   down(node: NodeReference): void
 
   /**
-   * An operator's word to the survivors of a lost majority: the members in reach go on without `nodes`, however few they are, and are a
-   * cluster of their own from then on. `nodes` must be all that cannot be reached, as `state.unreachable` has them.
+   * Forces the reachable members to continue as a new cluster after losing their majority. `nodes` must match
+   * `state.unreachable`. This causes split brain if those nodes are still running.
    *
-   * Throws `ERR_SKEIN_NOT_MEMBER`, `ERR_SKEIN_CLOSED`, `ERR_SKEIN_INVALID_OPTION`.
+   * Throws `ERR_SKEIN_NOT_MEMBER`, `ERR_SKEIN_CLOSED` or `ERR_SKEIN_INVALID_OPTION`.
    */
   goOnWithout(nodes: readonly NodeReference[]): void
 
@@ -131,8 +138,8 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   found(): boolean
 
   /**
-   * The end of a service: leaves, and closes if that takes longer than `timeoutMs`. Resolves with how the node has ended, `left` or not, and never rejects.
-   * May be called at any time, and again. Throws `ERR_SKEIN_INVALID_OPTION` at once.
+   * Leaves gracefully, or closes abruptly after `timeoutMs`. Resolves with the outcome and never rejects. It
+   * can be called at any time, and repeatedly. Throws `ERR_SKEIN_INVALID_OPTION` synchronously.
    *
    * ```ts
    * process.once('SIGTERM', () => cluster.shutdown())
@@ -141,75 +148,81 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   shutdown(options?: ShutdownOptions): Promise<Closed>
 
   /**
-   * Leaves gracefully: resolves once this node is removed and closed. Nobody is quarantined. Called again, it
-   * waits for the same removal; on a closed node it resolves at once. Requests and streams that it has taken are answered first, within the 10 s
-   * that `beforeExit` has; so a handler that awaits this waits for itself.
+   * Leaves gracefully, and resolves once this node is removed and closed. Idempotent. Accepted requests and
+   * streams finish first, within the time limit of `beforeExit`, so do not await this in a handler.
    *
-   * Rejects with `ERR_SKEIN_LEAVE_TIMEOUT` (still leaving), `ERR_SKEIN_CLOSED` (ended otherwise meanwhile).
+   * Rejects with `ERR_SKEIN_LEAVE_TIMEOUT` if the node is still leaving, or with `ERR_SKEIN_CLOSED` if it
+   * stopped for another reason.
    */
   leave(options?: LeaveOptions): Promise<void>
   /** Asks another member to leave, and waits for its removal. Rejects with `ERR_SKEIN_NOT_MEMBER` too. */
   leave(node: NodeReference, options?: LeaveOptions): Promise<void>
 
   /**
-   * Quarantines a member as seen from here: this node never exchanges anything with that incarnation again, and tells it so; it
-   * must restart to come back. Membership is not touched: it becomes unreachable, and `down` or the strategy ends it.
-   * Throws `ERR_SKEIN_NOT_MEMBER`, `ERR_SKEIN_CLOSED`, `ERR_SKEIN_INVALID_OPTION` (of this node itself).
+   * Permanently stops all communication between this node and the member's incarnation, and notifies the
+   * member. It becomes unreachable, but stays a member until it is downed.
+   *
+   * Throws `ERR_SKEIN_NOT_MEMBER`, `ERR_SKEIN_CLOSED`, or `ERR_SKEIN_INVALID_OPTION` for this node itself.
    */
   quarantine(node: NodeReference): void
 
   /**
-   * Tells of the end of another member: its goodbye, its removal or, with `failAfterMs`, its silence. Being unreachable alone
-   * never fires it. Watches are independent of each other. Throws `ERR_SKEIN_NOT_MEMBER`, `ERR_SKEIN_CLOSED`, `ERR_SKEIN_INVALID_OPTION`.
+   * Watches for another member's exit or removal. Unreachability counts only with `failAfterMs`.
+   *
+   * Throws `ERR_SKEIN_NOT_MEMBER`, `ERR_SKEIN_CLOSED` or `ERR_SKEIN_INVALID_OPTION`.
    */
   watch(node: NodeReference, options?: WatchOptions): DeathWatchHandle
 
   /**
-   * What this node tells of itself from now on, in place of what it told before: `member.metadata` everywhere, and a
-   * `metadataChanged` event. At most 32 pairs, 1 KiB. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_CLOSED`.
+   * Replaces this node's metadata (at most 32 pairs and 1 KiB). All members update `member.metadata` and emit
+   * `metadataChanged`. Throws `ERR_SKEIN_INVALID_OPTION` or `ERR_SKEIN_CLOSED`.
    */
   setMetadata(metadata: Readonly<Record<string, string>>): void
 
   /**
-   * A `broadcast` event on every member, this one included, once each; also on those that this node has no connection to.
-   * Carried by gossip, so at most 512 bytes, and at most 16 in ten seconds: for news, not for data; `sendToAll` sends
-   * data. Throws `ERR_SKEIN_BROADCASTS_FULL`, `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_CLOSED`.
+   * Emits one `broadcast` event on every member, including this one. It spreads by gossip, so it needs no
+   * direct connection, but is limited to 512 bytes and to 16 broadcasts in 10 s. Use `sendToAll` for more.
+   *
+   * Throws `ERR_SKEIN_BROADCASTS_FULL`, `ERR_SKEIN_INVALID_OPTION` or `ERR_SKEIN_CLOSED`.
    */
   broadcast(name: string, bytes: Payload): void
 
   /**
-   * Prepares to shut down the whole cluster: from now on nobody joins or comes up. `state.shutdown` is `ready`, and the event
-   * `shutdownReady`, once every member knows; then all may leave in any order. There is no way back but a new cluster.
+   * Prepares a shutdown of the whole cluster: no more members join or come up. After `shutdownReady`
+   * (`state.shutdown` is `ready`), members may leave in any order. This cannot be undone.
    */
   prepareShutdown(): void
 
   /**
-   * Runs `task` when this node is exiting, before it is removed: the cluster waits for it, at most 10 s. Returns what takes
-   * it back.
+   * Runs `task` when this node exits gracefully. The removal waits for it for at most 10 s. Returns a
+   * function that unregisters the task.
    */
   beforeExit(task: ExitTask): Registration
-  /** The same; what `task` returns or resolves with is ignored. */
+  /** Runs `task` when this node exits gracefully, and ignores its result. */
   beforeExit(task: () => unknown): Registration
 
   /** Closes abruptly: peers see this node become unreachable, and it stays a member until it is down. Idempotent. */
   close(): Promise<void>
 
-  /** Sends a value of a `message()` type to every other member that is up and reachable; returns and throws as for bytes. */
+  /** Sends a typed message to every other member that is up and reachable. Returns their number. */
   sendToAll<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: SendToAllOptions): number
   /**
-   * Sends to every other member that is up and reachable, and returns to how many. Fire and forget: of a member that there is no room for a dead letter
-   * tells. Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_FRAME_TOO_LARGE`, `ERR_SKEIN_CLOSED`; then nothing was sent.
+   * Sends to every other member that is up and reachable, and returns the number of messages queued. A full
+   * outbox causes a `deadLetter` event for that member.
+   *
+   * Throws `ERR_SKEIN_INVALID_OPTION`, `ERR_SKEIN_FRAME_TOO_LARGE` or `ERR_SKEIN_CLOSED` before sending.
    */
   sendToAll(topic: string, bytes: Payload, options?: SendToAllOptions): number
-  /** Asks every member with a value of a `message()` type; the answers are values. Else as for bytes. */
+  /** Sends a typed request to every member, and yields the decoded responses. */
   requestAll<Given, Out>(
     type: Sendable<Given, Out>,
     value: Fixed<Given>,
     options?: RequestAllOptions,
   ): Answers<Out>
   /**
-   * Asks every member that is up or weakly up, this one too, and gives the answers as they come; in the end `silent` says who gave none, and why. Throws
-   * `ERR_SKEIN_INVALID_OPTION`, `_FRAME_TOO_LARGE`, `_NOT_MEMBER`, `_CLOSED`; then nobody was asked.
+   * Sends a request to every member that is up or weakly up, including this one, and yields responses as they
+   * arrive. Afterwards, `silent` lists the members that did not respond. Throws `ERR_SKEIN_INVALID_OPTION`,
+   * `_FRAME_TOO_LARGE`, `_NOT_MEMBER` or `_CLOSED` before sending.
    *
    * ```ts
    * const answers = cluster.requestAll('load', '', { role: 'worker', timeoutMs: 1000 })
@@ -218,25 +231,34 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
    * ```
    */
   requestAll(topic: string, bytes: Payload, options?: RequestAllOptions): Answers
-  /** Sends and asks whoever of a role can be reached. Throws `ERR_SKEIN_INVALID_OPTION`. */
+  /** Creates a load balancer over the reachable members with `role`. Throws `ERR_SKEIN_INVALID_OPTION`. */
   router(role: string, options?: RouterOptions): Router
-  /** New certificates for connections from now on; with `tls` only, else throws `ERR_SKEIN_INVALID_OPTION`. */
+  /**
+   * Replaces the certificates for new connections. Requires the `tls` option.
+   *
+   * Throws `ERR_SKEIN_INVALID_OPTION`, and keeps the old certificate, if the new one is expired, not yet
+   * valid, not for the advertised host or not signed by `ca`. A fault that the old one shares is only
+   * reported.
+   */
   setTls(tls: CertificateOptions): void
 
-  /** What the transport knows of each peer; empty once closed. */
+  /** Returns the transport's status of each peer. Empty once closed. */
   peers(): readonly PeerStatus[]
 
-  /** What waits in this node's outboxes, to all peers together: not written yet, or on the data lanes not acknowledged. */
+  /** Returns the outbound bytes for all peers that are unwritten or, on data lanes, unacknowledged. */
   queuedBytes(): Readonly<Record<'control' | DataLane, number>>
 
   /** @deprecated `cluster.operator.recordBeats(listener)` */
   recordBeats(listener: BeatListener): () => void
 
   /**
-   * Monotonic counters: the transport's own, `badInput.<reason>`, `events.<type>`, `effects.<type>`,
-   * `messagesDropped.<reason>`, `deadLetters.<reason>`, `quarantined.<reason>`, `downingDecisions.<decision>`,
-   * `eventListenerErrors`, `eventStreamOverflows`, `gossipIn` and `gossipOut` (membership messages; `messagesIn` and `messagesOut` are the
-   * application's), and `joinMs`: how long this node took to become a member.
+   * Returns monotonic counters:
+   * - those of the transport, and `badInput.<reason>`;
+   * - `events.<type>`, `effects.<type>`, `eventListenerErrors` and `eventStreamOverflows`;
+   * - `messagesDropped.<reason>`, `deadLetters.<reason>`, `quarantined.<reason>`,
+   *   `downingDecisions.<decision>`;
+   * - `gossipIn` and `gossipOut` for membership, `messagesIn` and `messagesOut` for the application;
+   * - `joinMs`, the time that this node took to join.
    */
   counters(): Readonly<Record<string, number>>
 }

@@ -1,16 +1,18 @@
-/** What those ask of a node who run it, or measure it; a service needs none of it. */
+/** The diagnostic API at `cluster.operator`, for operating and benchmarking tools. */
 import type { WhatIf } from '../core/downing/decide-all.js'
 import type { Troubles } from '../core/view/troubles.js'
 import type { BeatListener } from './diagnostics/heartbeat-recorder.js'
 
 export interface Operator {
-  /** For how long members have been unreachable or stalled, and convergence blocked. Cheap in a cluster of any size. */
+  /**
+   * Returns how long members have been unreachable or stalled, and convergence blocked. Cheap at any size.
+   */
   troubles(): Troubles
-  /** What each downing strategy would decide about what this node sees now, the one in force first. Nothing is done. */
+  /** A dry run of every downing strategy on the current view. The configured strategy comes first. */
   whatIf(): readonly WhatIf[]
   /**
-   * Hands `listener` every beat that arrives from the members watched by this node, at once, until the function that it returns is
-   * called. `skein accuracy record` writes traces of them. Throws `ERR_SKEIN_CLOSED`.
+   * Calls `listener` for each heartbeat from a monitored member, until the returned function is called.
+   * `skein accuracy record` uses this. Throws `ERR_SKEIN_CLOSED`.
    */
   recordBeats(listener: BeatListener): () => void
 }

@@ -1,4 +1,4 @@
-/** Waits for members to be gone. A removal may wait for others for ever, so every wait for one has an end that says whom it waits for. */
+/** Waits for a member's removal. Other members can block it indefinitely, so a timeout names the blockers. */
 import type { ClusterState, Member } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import type { ShellClock } from '../time/clock.js'
@@ -18,7 +18,7 @@ export class Removals {
     this.#state = state
   }
 
-  /** Of another member; rejects when this node closes before. */
+  /** Waits until another member is removed. Rejects if this node closes or rejoins first. */
   async of(subject: Member, timeoutMs: number): Promise<void> {
     const removal = new Deferred<void>()
     const onRemoved = (event: EventOf<'memberRemoved'>) => {
@@ -48,7 +48,7 @@ export class Removals {
     const late = new Deferred<never>()
     const timer = this.#clock.schedule(timeoutMs, () => {
       const { blockers } = this.#state()
-      const why = blockers.length === 0 ? '' : ` Convergence waits: ${blockersText(blockers)}.`
+      const why = blockers.length === 0 ? '' : ` Convergence is blocked: ${blockersText(blockers)}.`
       late.reject(
         new SkeinError(
           'ERR_SKEIN_LEAVE_TIMEOUT',

@@ -1,5 +1,6 @@
-/** What a node gives to whatever stands on it: sessions, the directory, units. */
+/** The interface that a node provides to its services, such as sessions, the directory and units. */
 import type { FormationFacts } from '../core/founding/formation-facts.js'
+
 import type { Uid } from '../core/model/address.js'
 import type { Affiliation, ToldDate } from '../core/model/model.js'
 import type { Handler } from '../messaging/messaging.js'
@@ -12,9 +13,9 @@ import type { Membership } from './membership.js'
 export type { Affiliation }
 
 export interface ServiceRuntime {
-  /** Its state can be read from the event `listening` on. */
+  /** Its state is available from the `listening` event on. */
   readonly cluster: Membership
-  /** Undefined where the common view is all there is. */
+  /** Local reachability of peers. If undefined, only the cluster-wide view is available. */
   readonly reach?: Reach
   readonly clock: ShellClock
   /** From 0 to 1. */
@@ -24,8 +25,8 @@ export interface ServiceRuntime {
   readonly formation?: FormationFacts
   publish(event: ShellEvent): void
   affiliationOf?(uid: Uid): Affiliation
-  /** That of the member which has let this node in. */
+  /** The date reported by the member that admitted this node. */
   toldDate?(): ToldDate | undefined
-  /** What is sent to this topic goes to `handler` while nothing else handles it; undefined ends that. */
+  /** Sets the fallback handler of a topic, or removes it if `handler` is undefined. */
   setSubscribers?(topic: string, handler: Handler | undefined): void
 }

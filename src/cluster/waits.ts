@@ -1,4 +1,4 @@
-/** Promises of a state or an event. Each ends: by what it waits for, its time, its signal, or the end of the node. */
+/** Implements `until` and the promise form of `once`, with timeouts, abort signals and rejection on close. */
 import type { ClusterState } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import { abortSignal, callable, integer } from '../options/checks.js'
@@ -12,14 +12,14 @@ import { EVENT_TYPES } from './events/types.js'
 import { SHELL_LIMITS } from './limits.js'
 
 export interface WaitOptions {
-  /** Rejects with `ERR_SKEIN_TIMEOUT` after so long. Default: waits for as long as the node runs. */
+  /** Rejects with `ERR_SKEIN_TIMEOUT` after this many milliseconds. Default: no timeout. */
   readonly timeoutMs?: number | undefined
-  /** Rejects with `ERR_SKEIN_ABORTED` when it fires. */
+  /** Rejects with `ERR_SKEIN_ABORTED` when aborted. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Begins to look out, and returns what ends that. */
-type Look<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void
+/** Subscribes to a condition, and returns a function that unsubscribes. */
+type Subscribe<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void
 
 const timeoutCheck = integer(0, SHELL_LIMITS.timerDelayMaxMs)
 
@@ -36,7 +36,7 @@ export class Waits {
     this.#state = state
     hub.on('closed', (closed) => {
       this.#closed = closed
-      // A moment later: those that wait for this very event, or for the last state, come first.
+      // Defer the rejections, so that waits for this event or the final state resolve first.
       queueMicrotask(() => {
         for (const giveUp of [...this.#giveUps]) giveUp(closed)
       })
@@ -70,7 +70,7 @@ export class Waits {
     })
   }
 
-  #wait<T>(what: string, options: WaitOptions, look: Look<T>): Promise<T> {
+  #wait<T>(what: string, options: WaitOptions, subscribe: Subscribe<T>): Promise<T> {
     const reader = new Reader(options, '', ['timeoutMs', 'signal'], new Map())
     const timeoutMs = reader.optional('timeoutMs', timeoutCheck, undefined)
     const signal = reader.optional('signal', abortSignal, undefined)
@@ -78,7 +78,7 @@ export class Waits {
     const waited = new Promise<T>((resolve, reject) => {
       const onAbort = () => reject(aborted(what, signal?.reason))
       if (signal?.aborted === true) return onAbort()
-      ends.push(look(resolve, reject))
+      ends.push(subscribe(resolve, reject))
       const giveUp = (closed: EventOf<'closed'>) => reject(closedBefore(what, closed))
       if (this.#closed !== undefined) return giveUp(this.#closed)
       this.#giveUps.add(giveUp)
@@ -99,12 +99,12 @@ export class Waits {
   }
 }
 
-/** A promise is truthy, whatever it comes to. */
+/** Rejects an async predicate, whose promise would always be truthy. */
 function asynchronous(answer: Promise<unknown>): SkeinError {
   answer.catch(() => {})
   return new SkeinError(
     'ERR_SKEIN_INVALID_OPTION',
-    'the predicate of until() has returned a promise, expected true or false at once; the wait is over',
+    'the predicate of until() returned a promise; it must be synchronous',
   )
 }
 
@@ -112,7 +112,7 @@ function late(what: string, timeoutMs: number, { members, unreachable }: Cluster
   const up = members.filter(({ status }) => status === 'up').length
   return new SkeinError(
     'ERR_SKEIN_TIMEOUT',
-    `${what} has not come within ${timeoutMs} ms. The node goes on; of ${members.length} member(s) ${up} are up and ${unreachable.length} unreachable`,
+    `${what} did not occur within ${timeoutMs} ms. The node is still running; of ${members.length} member(s) ${up} are up and ${unreachable.length} unreachable`,
     { retryable: true },
   )
 }
@@ -120,7 +120,7 @@ function late(what: string, timeoutMs: number, { members, unreachable }: Cluster
 function aborted(what: string, cause: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_ABORTED',
-    `the wait for ${what} was aborted by its signal; the node goes on`,
+    `the wait for ${what} was aborted by its signal; the node is still running`,
     {
       cause,
     },
@@ -128,5 +128,5 @@ function aborted(what: string, cause: unknown): SkeinError {
 }
 
 function closedBefore(what: string, { reason }: EventOf<'closed'>): SkeinError {
-  return new SkeinError('ERR_SKEIN_CLOSED', `this node has ended (${reason}) before ${what} came`)
+  return new SkeinError('ERR_SKEIN_CLOSED', `this node has ended (${reason}) before ${what} occurred`)
 }

@@ -1,6 +1,6 @@
 /**
- * The kinds of value an option may have. A check returns the value as the rest of the shell wants it, or says
- * what it expected; it never guesses. Undefined means "not given" everywhere and never reaches a check.
+ * Validators for option values. Each returns a normalized value or throws an error that says what it
+ * expected.
  */
 import { isIP } from 'node:net'
 import { type Address, normalHost, parseAddress } from '../core/model/address.js'
@@ -11,10 +11,10 @@ import type { Logger } from './types.js'
 /** Turns a given value into a valid one or throws `InvalidOptionError`. */
 export type Check<T> = (value: unknown, path: string) => T
 
-/** Names end up in logs and terminals; lone surrogates have no UTF-8. */
+/** Control characters would corrupt logs and terminals, and lone surrogates cannot be encoded as UTF-8. */
 const UNPRINTABLE = /[\p{Cc}\p{Surrogate}]/u
 
-/** `bytesMax` counts UTF-8, as the wire does. */
+/** Accepts a non-empty printable string of at most `bytesMax` UTF-8 bytes. */
 export function text(bytesMax: number): Check<string> {
   return (value, path) => {
     const valid =
@@ -23,7 +23,11 @@ export function text(bytesMax: number): Check<string> {
       Buffer.byteLength(value) <= bytesMax &&
       !UNPRINTABLE.test(value)
     if (!valid) {
-      throw new InvalidOptionError(path, value, `a text of 1 to ${bytesMax} bytes without control characters`)
+      throw new InvalidOptionError(
+        path,
+        value,
+        `a string of 1 to ${bytesMax} bytes without control characters`,
+      )
     }
     return value
   }
@@ -51,7 +55,7 @@ export function integer(min: number, max: number): Check<number> {
   }
 }
 
-/** A time after which something is done, or `false`: never. */
+/** Extends a timeout check to accept `false`, which disables the timeout. */
 export function orNever(check: Check<number>): Check<number | false> {
   return (value, path) => {
     if (value === false) return false
@@ -64,7 +68,7 @@ export function orNever(check: Check<number>): Check<number | false> {
   }
 }
 
-/** Bounds are inclusive; NaN is outside of all. */
+/** Bounds are inclusive. NaN is rejected. */
 export function real(min: number, max: number): Check<number> {
   return (value, path) => {
     if (typeof value !== 'number' || !(value >= min && value <= max)) {
@@ -92,7 +96,7 @@ export function address(portMin: 0 | 1): Check<Address> {
       throw new InvalidOptionError(
         path,
         value,
-        `a port behind the IPv6 address, and brackets around it: '[${value}]:7355'`,
+        `a port after the IPv6 address, and brackets around it: '[${value}]:7355'`,
       )
     if (parsed === undefined || !isHost(parsed.host)) throw new InvalidOptionError(path, value, expectation)
     if (!Number.isInteger(parsed.port) || parsed.port < portMin || parsed.port > 65_535) {
@@ -109,13 +113,13 @@ function addressOf(value: unknown, path: string): Address | undefined {
   return typeof host === 'string' && typeof port === 'number' ? { host, port } : undefined
 }
 
-/** An address whose port may be left to a default of the reader's. */
+/** An address with an optional port. */
 export interface Endpoint {
   readonly host: string
   readonly port?: number | undefined
 }
 
-/** As `address`, and a host alone: `'host'`, `'v6'`, `'[v6]'` or `{ host }`. */
+/** Like `address`, but also accepts a host without a port: `'host'`, `'v6'`, `'[v6]'` or `{ host }`. */
 export const endpoint: Check<Endpoint> = (value, path) => {
   const alone = typeof value === 'string' ? hostAlone(value) : undefined
   if (alone !== undefined) return { host: alone }
@@ -153,7 +157,7 @@ export function isUnspecified(host: string): boolean {
   return /^(?:0\.0\.0\.0|::(?:%.*)?)$/.test(normalHost(host))
 }
 
-/** A list whose repetitions say nothing and are dropped; `key` tells what is a repetition. */
+/** Validates a list and drops duplicates, which `key` identifies. */
 export function listOf<T>(
   check: Check<T>,
   min: number,
@@ -191,7 +195,7 @@ export const logger: Check<Logger> = (value, path) => {
   return value as Logger
 }
 
-/** The platform's own class: anything else would have to be trusted to forget its listeners. */
+/** Requires a real `AbortSignal`, because a look-alike might leak its listeners. */
 export const abortSignal: Check<AbortSignal> = (value, path) => {
   if (!(value instanceof AbortSignal)) throw new InvalidOptionError(path, value, 'an AbortSignal')
   return value

@@ -1,12 +1,12 @@
-/** The one error of option validation, and the words it is made of. */
+/** The error that option validation throws, and helpers for unknown option names. */
 import { inspect } from 'node:util'
 import { SkeinError } from '../errors.js'
 import { meantBy, nearest } from './nearest.js'
 
-/** Characters of an option's value quoted in an error. */
+/** An error quotes at most this many characters of a value. */
 const QUOTED_VALUE_MAX = 80
 
-/** `ERR_SKEIN_INVALID_OPTION`: which option, what it is, what was expected. Nothing was started. */
+/** The error with code `ERR_SKEIN_INVALID_OPTION`. It names the option, its value and what was expected. */
 export class InvalidOptionError extends SkeinError {
   /** Dotted path, as in `heartbeat.intervalMs` or `seeds[1]`. */
   readonly path: string
@@ -21,7 +21,7 @@ export class InvalidOptionError extends SkeinError {
   }
 }
 
-/** Enough of a value to recognise it, and never a page of it. */
+/** Formats a value on one line and truncates it. */
 function quote(value: unknown): string {
   const text = inspect(value, { depth: 1, breakLength: Number.POSITIVE_INFINITY })
   return text.length <= QUOTED_VALUE_MAX ? text : `${text.slice(0, QUOTED_VALUE_MAX)}...`

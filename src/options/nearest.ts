@@ -1,6 +1,6 @@
-/** What somebody may have meant who mistyped a name. */
+/** Suggests the intended name for a misspelled option or event. */
 
-/** The known name a typing error away, if there is one: at most a third of its letters differ. */
+/** Returns the closest known name, if it differs by at most two edits or a third of its length. */
 export function nearest(key: string, known: readonly string[]): string | undefined {
   let best: string | undefined
   let bestDistance = Number.POSITIVE_INFINITY
@@ -14,14 +14,15 @@ export function nearest(key: string, known: readonly string[]): string | undefin
   return best
 }
 
-/** Words that say nothing of which option is meant: units, and the first half of `abortSignal`. */
+/** Words that are ignored when comparing names: time units, and the `abort` of `abortSignal`. */
 const SIDE_WORDS = /^(?:in|ms|msecs?|millis|milliseconds|s|secs?|seconds|minutes|abort)$/
-/** No option has a name of half this length. */
+/** Bounds the cost of a comparison. All option names are far shorter. */
 const KEY_LENGTH_MAX = 64
 
 /**
- * The known name that `key` can only be a slip of: the same words in another case or order or with another unit, or a typing error away. Stricter than
- * `nearest`, for keys that may as well be somebody's own: `line` and `name` are no slips of `lane`.
+ * Returns the known name of which `key` is clearly a misspelling: a typo, or a different case, word order or
+ * unit. Stricter than `nearest`, because the key may belong to the application. For example, `line` and
+ * `name` do not match `lane`.
  */
 export function meantBy(key: string, known: readonly string[]): string | undefined {
   if (key.length > KEY_LENGTH_MAX) return undefined
@@ -29,8 +30,8 @@ export function meantBy(key: string, known: readonly string[]): string | undefin
   const sorted = words.toSorted().join()
   return (
     known.find((name) => wordsOf(name).sort().join() === sorted) ??
-    known.find((name) => isSlip(key.toLowerCase(), name.toLowerCase())) ??
-    known.find((name) => isSlip(words.join(''), wordsOf(name).join('')))
+    known.find((name) => isTypo(key.toLowerCase(), name.toLowerCase())) ??
+    known.find((name) => isTypo(words.join(''), wordsOf(name).join('')))
   )
 }
 
@@ -42,14 +43,14 @@ function wordsOf(name: string): string[] {
     .filter((word) => word !== '' && !SIDE_WORDS.test(word))
 }
 
-/** The shorter a name, the more of its neighbours are words of their own. */
-function isSlip(typed: string, name: string): boolean {
+/** Short names allow fewer edits, because similar strings are more likely to be real words. */
+function isTypo(typed: string, name: string): boolean {
   if (typed === name || typed === `${name}s` || isSwapped(typed, name)) return true
   if (name.length < 5 || typed[0] !== name[0]) return false
   return editDistance(typed, name) <= (name.length < 10 ? 1 : 2)
 }
 
-/** Two letters beside each other have changed places. */
+/** True if two adjacent letters are transposed. */
 function isSwapped(typed: string, name: string): boolean {
   const at = [...name].findIndex((letter, i) => letter !== typed[i])
   return at !== -1 && typed === `${name.slice(0, at)}${name[at + 1]}${name[at]}${name.slice(at + 2)}`

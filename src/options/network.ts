@@ -1,4 +1,6 @@
-/** The options of a node on a network: where it listens, on which transport, how it dials and beats. */
+/**
+ * Reads the network options shared by nodes and clients: addresses, transport, heartbeats and credentials.
+ */
 import { type Address, formatAddress } from '../core/model/address.js'
 import { BadTlsOption } from '../transport/bad-tls-option.js'
 import {
@@ -26,7 +28,7 @@ import type { Logger, TransportFactory } from './types.js'
 
 const HOUR_MS = 3_600_000
 
-/** A library says nothing unless asked to. */
+/** The default logger, which discards everything. */
 export const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
 const transportOption: Check<'auto' | 'native' | 'net' | TransportFactory> = (value, path) => {
@@ -40,22 +42,23 @@ export function readTransport(reader: Reader): 'auto' | 'native' | 'net' | Trans
   return reader.optional('transport', transportOption, 'auto')
 }
 
-/** Where to listen, what to be called there, and by which name to be known. */
+/** Reads `listen`, `advertise` and `nodeId`. */
 export function readPlace(reader: Reader): {
   listen: Address
   advertise: Address
-  /** Undefined: the port is drawn by the kernel, and a name for this incarnation only is made from its uid. */
+  /** Undefined if the kernel chooses the port. The ID is then derived from the uid. */
   nodeId: string | undefined
 } {
   const listen = reader.required('listen', address(0))
-  // The host is advertised as written, not as resolved: seeds name it that way, and so does the operator.
+  // Advertise the host unresolved, so that it matches the spelling in seed lists.
   const advertise = reader.optional('advertise', address(0), listen, 'derived')
   if (isUnspecified(advertise.host)) {
     const shown = reader.given('advertise') ? formatAddress(advertise) : undefined
-    const why = 'an address that peers can dial: 0.0.0.0 and :: mean every interface, and name none'
+    const why =
+      "the address that other nodes use to reach this one, such as '10.0.0.5:7355'. It is required when listen is 0.0.0.0 or [::]"
     throw new InvalidOptionError('advertise', shown, why)
   }
-  // A port chosen by the kernel is only known once bound, and is no durable name anyway.
+  // An ephemeral port is unknown until bound, and would not give a stable ID.
   const portKnown = advertise.port !== 0 || listen.port !== 0
   const port = advertise.port !== 0 ? advertise.port : listen.port
   const fallback = portKnown ? formatAddress({ host: advertise.host, port }) : undefined
@@ -63,13 +66,14 @@ export function readPlace(reader: Reader): {
   return { listen, advertise, nodeId }
 }
 
-/** `onLoop`: beats leave from the JavaScript loop, whose own pauses must be forgiven as well. */
+/** `onLoop` means that the event loop sends the heartbeats, so the default pause must allow for its lag. */
 export function readHeartbeat(parent: Reader, onLoop: boolean): HeartbeatOptions {
   const defaults = HEARTBEAT_DEFAULTS
   const reader = parent.nested('heartbeat', [...Object.keys(defaults), 'without'])
   const intervalMs = reader.optional('intervalMs', integer(20, 60_000), defaults.intervalMs)
   const pauseMs = Math.max(onLoop ? NET_ACCEPTABLE_PAUSE_MS : ACCEPTABLE_PAUSE_MIN_MS, 2 * intervalMs)
-  // A tenth of the interval would cost 0.45 s of each detection at 1000 ms, and prevent nothing that the acceptable pause does not.
+  // A floor of a tenth of the interval would delay detection by 0.45 s at 1,000 ms. The acceptable pause
+  // already covers that much jitter.
   const deviationMs = Math.max(DEVIATION_MIN_MS, Math.round(intervalMs / 50))
   const stalledAfterMs = Math.max(defaults.stalledAfterMs, 2 * intervalMs)
   const pauseOrigin = pauseMs === defaults.acceptablePauseMs ? 'default' : 'derived'
@@ -88,8 +92,8 @@ export function readHeartbeat(parent: Reader, onLoop: boolean): HeartbeatOptions
 }
 
 /**
- * The order of the three back-offs is a rule of its own; those that are not given follow those that are, so that they keep it.
- * `withinMs`: the time that a first connection has to be made in.
+ * Reads the dial options. Default backoffs adapt to explicit ones, so that they stay in order. `withinMs` is
+ * the deadline for the first connection.
  */
 export function readDial(parent: Reader, withinMs = Number.POSITIVE_INFINITY): DialOptions {
   const defaults = DIAL_DEFAULTS
@@ -115,11 +119,11 @@ export function readDial(parent: Reader, withinMs = Number.POSITIVE_INFINITY): D
 
 const { secretsMax, secretBytesMin, secretBytesMax } = TRANSPORT_LIMITS
 
-/** A text or bytes, or a list of them with the one to be shown first; never quoted in an error. */
+/** Accepts a secret or a list of secrets, with the preferred one first. Errors never quote the value. */
 const secretList: Check<readonly Uint8Array[]> = (value, path) => {
   const list: unknown[] = Array.isArray(value) ? value : [value]
   const hidden = Array.isArray(value) ? `(a list of ${value.length})` : '(a secret)'
-  const expected = `1 to ${secretsMax} texts or Uint8Arrays of ${secretBytesMin} to ${secretBytesMax} bytes`
+  const expected = `1 to ${secretsMax} strings or Uint8Arrays of ${secretBytesMin} to ${secretBytesMax} bytes`
   if (list.length === 0 || list.length > secretsMax) throw new InvalidOptionError(path, hidden, expected)
   return list.map((secret) => {
     const bytes = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret
@@ -130,13 +134,13 @@ const secretList: Check<readonly Uint8Array[]> = (value, path) => {
   })
 }
 
-/** One secret, as those of the cluster are. */
+/** Accepts exactly one secret, with the length limits of a cluster secret. */
 export const oneSecret: Check<Uint8Array> = (value, path) => {
   if (Array.isArray(value)) throw new InvalidOptionError(path, '(a list)', 'one secret')
   return secretList(value, path)[0] as Uint8Array
 }
 
-/** As transports and servers take them. Names that are no field are refused, unless they `pass`. */
+/** Validates and normalizes TLS options. Unknown fields are rejected unless `pass` accepts them. */
 export function tlsOption(
   value: unknown,
   path: string,
@@ -144,7 +148,7 @@ export function tlsOption(
   pass = (_name: string) => false,
 ): TlsOptions {
   if (typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value)) {
-    // The error would quote the value, which may be a key under a name that is misspelt.
+    // Hide the values: a misspelled field may contain a private key.
     const names = Object.keys(value).filter((name) => !pass(name))
     const hidden = Object.fromEntries(names.map((name) => [name, '(not shown)']))
     refuseUnknownKeys(hidden, TLS_FIELDS, `${path}.`)
@@ -158,12 +162,12 @@ export function tlsOption(
   }
 }
 
-/** What `setTls` was given: it may hold things of its owner's, under names that are like no field. */
+/** Validates the argument of `setTls`. Unknown fields are allowed unless they look like typos. */
 export function plainTls(tls: CertificateOptions): TlsOptions {
   return tlsOption(tls, 'tls', checkTls, (name) => meantBy(name, TLS_FIELDS) === undefined)
 }
 
-/** Who is let in: secrets that peers must know, and certificates. */
+/** Reads the credentials that authenticate peers. */
 export function readAdmission(reader: Reader): {
   readonly secrets: readonly Uint8Array[] | undefined
   readonly tls: TlsOptions | undefined
@@ -174,7 +178,7 @@ export function readAdmission(reader: Reader): {
   }
 }
 
-/** As a transport takes them. */
+/** Converts credentials to transport options. */
 export function admissionOf(
   given: ReturnType<typeof readAdmission>,
 ): Pick<TransportOptions, 'secrets' | 'tls'> {

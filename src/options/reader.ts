@@ -1,14 +1,13 @@
-/** Reads the keys of option objects, one by one, and remembers where each value came from. */
+/** Reads an options object, rejects unknown keys and records the origin of each value. */
 import type { Check } from './checks.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import type { OptionOrigin } from './types.js'
 
-/** The names of all options of `T`; a table that lacks one does not compile. */
+/** Returns the option names of `T`. The compiler checks that the table is complete. */
 export function namesOf<T>(names: Readonly<Record<keyof T, true>>): readonly string[] {
   return Object.keys(names)
 }
 
-/** Reads the keys of one object and remembers where each value came from. */
 export class Reader {
   readonly #source: Record<string, unknown>
   readonly #prefix: string
@@ -24,25 +23,25 @@ export class Reader {
     this.#origins = origins
   }
 
-  /** An undefined value was not given: callers may pass options through without picking. */
+  /** Treats undefined as absent, so that callers can forward optional values. */
   given(key: string): boolean {
     return this.#source[key] !== undefined
   }
 
-  /** The check sees undefined, too, and refuses it with its own expectation. */
+  /** Passes a missing value to `check` too, so that the error says what is expected. */
   required<T>(key: string, check: Check<T>): T {
     this.#origins.set(this.#prefix + key, 'given')
     return check(this.#source[key], this.#prefix + key)
   }
 
-  /** `fallback` is not checked: it must be valid by construction, which the rules then confirm. */
+  /** The caller must supply a valid `fallback`: it is not checked. */
   optional<T, U = T>(key: string, check: Check<T>, fallback: U, origin: OptionOrigin = 'default'): T | U {
     if (this.given(key)) return this.required(key, check)
     this.#origins.set(this.#prefix + key, origin)
     return fallback
   }
 
-  /** A group of options; absent is the same as empty. */
+  /** Returns a reader for a nested object. A missing object counts as empty. */
   nested(key: string, known: readonly string[]): Reader {
     return new Reader(this.#source[key] ?? {}, `${this.#prefix}${key}.`, known, this.#origins)
   }

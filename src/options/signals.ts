@@ -1,12 +1,12 @@
 /**
- * Listening to a user's `AbortSignal`. One signal may stand for any number of calls, and Node warns of a leak from the eleventh listener on: so
- * a signal gets one listener for all of them, for as long as any waits. Its own bound is the user's, and stays as it is.
+ * Multiplexes abort callbacks onto one listener per `AbortSignal`. Users may share a signal between many
+ * calls, and Node warns about a leak above ten listeners. The signal's listener limit is left unchanged.
  */
 import { setMaxListeners } from 'node:events'
 
 const waiting = new WeakMap<AbortSignal, Set<() => void>>()
 
-/** Calls `task` once, when `signal` fires; never for one that has fired. */
+/** Calls `task` once when `signal` aborts. It is not called if the signal has already aborted. */
 export function whenAborted(signal: AbortSignal | undefined, task: () => void): void {
   if (signal === undefined) return
   const tasks = waiting.get(signal)
@@ -15,7 +15,7 @@ export function whenAborted(signal: AbortSignal | undefined, task: () => void): 
   signal.addEventListener('abort', fire)
 }
 
-/** Takes back `whenAborted`. */
+/** Removes a task that `whenAborted` registered. */
 export function forgetAbort(signal: AbortSignal | undefined, task: () => void): void {
   const tasks = signal && waiting.get(signal)
   if (signal === undefined || tasks?.delete(task) !== true || tasks.size > 0) return
@@ -23,7 +23,7 @@ export function forgetAbort(signal: AbortSignal | undefined, task: () => void): 
   signal.removeEventListener('abort', fire)
 }
 
-/** For a signal that is handed to users: many calls of theirs may listen to it. */
+/** Creates a controller without a listener limit, for a signal that is passed to user code. */
 export function sharedController(): AbortController {
   const controller = new AbortController()
   setMaxListeners(0, controller.signal)
@@ -33,13 +33,13 @@ export function sharedController(): AbortController {
 function fire(this: AbortSignal): void {
   const tasks = waiting.get(this) ?? new Set()
   for (const task of [...tasks]) {
-    // An earlier one may have taken it back.
+    // An earlier task may have removed this one.
     if (!tasks.has(task)) continue
     forgetAbort(this, task)
     try {
       task()
     } catch (error) {
-      // As with listeners of their own: the others still run.
+      // Rethrow later, as `EventTarget` does, so that the remaining tasks run.
       process.nextTick(() => {
         throw error
       })

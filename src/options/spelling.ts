@@ -1,20 +1,20 @@
 /**
- * Misspelt names, where other names must pass: one object may serve several calls, and hold things of its owner's beside their options.
- * Where nothing but options may stand, `Reader` refuses every other name.
+ * Detects misspelled option and event names. Unlike `Reader`, it allows unrelated keys, because an
+ * application may reuse one object for several calls or keep its own fields in it.
  */
 import { InvalidOptionError, unknownOption } from './invalid-option.js'
 import { meantBy, nearest } from './nearest.js'
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for a key that is clearly meant as an option, and is none. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` if a key is clearly a misspelled option. */
 export type Spelling = (options: unknown, prefix?: string) => void
 
-/** Keys of their owners that one check remembers as harmless; further ones are compared anew at each call. */
+/** The size limit of each check's cache of accepted keys. */
 const REMEMBERED_MAX = 256
 
-/** Options of `joinCluster` that look like a slip of `role` and `seed`. They are none where they come with others of their kind. */
+/** `joinCluster` options that resemble `role` and `seed`. They pass if the object has other unknown keys. */
 const OF_A_NODE: readonly string[] = ['roles', 'seeds']
 
-/** `names` are all options of `T`; a table that lacks one does not compile. Right keys cost one look-up each. */
+/** Creates a check from all option names of `T`. A correct key costs one set lookup. */
 export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling {
   const known = Object.keys(names)
   const harmless = new Set(known)
@@ -24,7 +24,7 @@ export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling 
       if (harmless.size < REMEMBERED_MAX) harmless.add(key)
       return
     }
-    // Nothing is lost where it has no value, or where the option is given as well.
+    // The key is harmless if it has no value, or if the correct option is also set.
     if (options[key] === undefined || options[meant] !== undefined) return
     const isWider = Object.keys(options).some((other) => other !== key && !known.includes(other))
     if (!(isWider && OF_A_NODE.includes(key))) throw unknownOption(prefix, key, options[key], meant)
@@ -35,7 +35,7 @@ export function spellingOf<T>(names: Readonly<Record<keyof T, true>>): Spelling 
   }
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for an event that would never come. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` for an unknown event type. */
 export function refuseUnknownEvent(type: unknown, known: readonly string[]): void {
   if (known.includes(type as string)) return
   const near = typeof type === 'string' ? (meantBy(type, known) ?? nearest(type, known)) : undefined
@@ -43,7 +43,7 @@ export function refuseUnknownEvent(type: unknown, known: readonly string[]): voi
   throw new InvalidOptionError('type', type, expectation)
 }
 
-/** The same for a listener. One for `error` is never called, but `once` and `on` of `node:events` add it to whatever they are given. */
+/** Like `refuseUnknownEvent`, but allows `error`, to which `once` and `on` of `node:events` subscribe. */
 export function refuseUnknownListener(type: unknown, known: readonly string[]): void {
   if (type !== 'error') refuseUnknownEvent(type, known)
 }

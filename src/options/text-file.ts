@@ -1,11 +1,11 @@
 /**
- * The one reader of text files that people bring. However an editor, a shell or a spreadsheet has saved a text, it is the same text here:
- * UTF-8 or UTF-16, with a byte order mark or without, with any line ends, with blanks at the end of its lines.
+ * Reads user-supplied text files. It accepts UTF-8 and UTF-16, and normalizes byte order marks, line endings
+ * and trailing whitespace.
  */
 import { isUtf8 } from 'node:buffer'
 import { closeSync, openSync, readSync } from 'node:fs'
 
-/** The message is a clause about the file, as in `it is empty`. Whoever catches it names the file. */
+/** An unreadable file. The message is a clause such as `it is empty`; the caller adds the file name. */
 export class BadText extends Error {}
 
 type Encoding = 'utf8' | 'utf16le' | 'utf16be'
@@ -13,11 +13,11 @@ type Encoding = 'utf8' | 'utf16le' | 'utf16be'
 const CARRIAGE_RETURN = 0x0d
 const NO_BYTES = Buffer.alloc(0)
 const PIECE_BYTES = 64 * 1024
-/** As many as tell the encodings apart. */
+/** The number of leading bytes needed to detect the encoding. */
 const HEAD_BYTES = 4
 const SAVE_AGAIN = 'save it as plain text in UTF-8'
 
-/** How files begin that are taken for text by mistake, each byte as one character. */
+/** Magic numbers, as Latin-1 strings, of unsupported formats that users mistake for plain text. */
 const NO_TEXTS: readonly (readonly [head: string, what: string])[] = [
   ['\xff\xfe\0\0', 'in UTF-32'],
   ['\0\0\xfe\xff', 'in UTF-32'],
@@ -34,15 +34,15 @@ function encodingOf(head: Buffer): { readonly encoding: Encoding; readonly markB
   if (begin.startsWith('\xef\xbb\xbf')) return { encoding: 'utf8', markBytes: 3 }
   if (begin.startsWith('\xff\xfe')) return { encoding: 'utf16le', markBytes: 2 }
   if (begin.startsWith('\xfe\xff')) return { encoding: 'utf16be', markBytes: 2 }
-  // Without a mark UTF-16 shows by its first two letters: every other byte of them is 0.
+  // Without a byte order mark, detect UTF-16 by the zero bytes of its first two characters.
   const zeros = [...begin].map((byte) => (byte === '\0' ? '0' : 'x')).join('')
   return { encoding: zeros === 'x0x0' ? 'utf16le' : zeros === '0x0x' ? 'utf16be' : 'utf8', markBytes: 0 }
 }
 
-/** A file of any length, piece by piece: out comes UTF-8 without a mark, whose lines end with `\n`. Throws `BadText`. */
+/** A streaming converter to UTF-8 with `\n` line endings and no byte order mark. Throws `BadText`. */
 export class PlainBytes {
   #encoding: Encoding | undefined
-  /** The first bytes until they tell the encoding; then the half of a character of UTF-16. */
+  /** Buffers the first bytes until the encoding is known, and later any incomplete UTF-16 character. */
   #held: Buffer = NO_BYTES
   #isAfterReturn = false
 
@@ -54,12 +54,12 @@ export class PlainBytes {
     return NO_BYTES
   }
 
-  /** What a file too short to tell its encoding has held back. */
+  /** Flushes a file that was too short for encoding detection. */
   end(): Buffer {
     return this.#encoding === undefined ? this.#plain(this.#held) : NO_BYTES
   }
 
-  /** At the end: the file stops in the middle of a character. */
+  /** After `end`: true if the file ends in the middle of a character. */
   get isTorn(): boolean {
     return this.#held.length > 0
   }
@@ -93,19 +93,19 @@ export class PlainBytes {
   }
 }
 
-/** Of what `PlainBytes` gives. What is no UTF-8 is read as Latin-1, which has the letters of Windows' western code page. */
+/** Decodes the output of `PlainBytes`. Invalid UTF-8 is read as Latin-1, which is close to Windows-1252. */
 export function decodeText(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-  // Files that were put one behind the other bring a mark each.
+  // Concatenated files can each have a byte order mark.
   return buffer.toString(isUtf8(buffer) ? 'utf8' : 'latin1').replace(/^\uFEFF+/gm, '')
 }
 
-/** The same for a line that is never made a text: where it begins behind a mark of its own. */
+/** Returns the offset after the UTF-8 byte order mark at `from`, or `from` if there is none. */
 export function afterMark(bytes: Uint8Array, from: number): number {
   return bytes[from] === 0xef && bytes[from + 1] === 0xbb && bytes[from + 2] === 0xbf ? from + 3 : from
 }
 
-/** Lines keep their numbers: empty ones stay. Throws `BadText`. */
+/** Decodes a whole file. Empty lines are kept, so line numbers stay valid. Throws `BadText`. */
 export function textOf(bytes: Uint8Array): string {
   const plain = new PlainBytes()
   const lines = decodeText(Buffer.concat([plain.push(bytes), plain.end()])).split('\n')
@@ -115,7 +115,7 @@ export function textOf(bytes: Uint8Array): string {
   return lines.map((line) => line.trimEnd()).join('\n')
 }
 
-/** Of a pipe as well, whose length nobody knows beforehand. Throws `BadText`. */
+/** Reads a file or pipe of at most `bytesMax` bytes. Throws `BadText`. */
 export function readBytes(path: string, bytesMax: number): Buffer {
   const pieces: Buffer[] = []
   let length = 0
@@ -142,7 +142,7 @@ export function readTextFile(path: string, bytesMax: number): string {
   return textOf(readBytes(path, bytesMax))
 }
 
-/** Throws `BadText`, with the line where the parser tells the place. */
+/** Throws `BadText`, with a line number if the parser reports a position. */
 export function parseJson(text: string): unknown {
   if (text.trim() === '') throw new BadText('it is empty')
   try {

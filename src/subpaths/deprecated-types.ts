@@ -1,6 +1,6 @@
 /**
- * The names that `skein` keeps for types of its sub-paths. Each is an alias of its own: an editor does not put a deprecated re-export last
- * among its completions.
+ * Deprecated aliases for types that moved from `skein` to its subpaths. They are not re-exports, because
+ * editors do not rank a deprecated re-export last in completions.
  */
 import type * as operator from './operator.js'
 import type * as transport from './transport.js'

@@ -1,5 +1,5 @@
 /**
- * `skein/detectors`: what a failure detector of your own is, for `skein accuracy --detectors ./mine.mjs`.
+ * `skein/detectors`: define a custom failure detector for `skein accuracy --detectors ./mine.mjs`.
  * @module skein/detectors
  */
 import '../platform/node-version.js'

@@ -1,30 +1,30 @@
 /**
- * `skein/load`: the types of a program of your own, for `skein load --program ./service.mjs`. It has no values.
+ * `skein/load`: the types of a custom workload, for `skein load --program ./service.mjs`.
  * @module skein/load
  */
 import '../platform/node-version.js'
 import type { Cluster, JoinOptions } from '../index.js'
 
-/** What `options` of a program, and settings, may depend on. */
+/** Describes the node on which a program runs. */
 export interface ProgramNode<Given = unknown> {
   readonly nodeId: string
-  /** From 0. */
+  /** The node's zero-based index. */
   readonly index: number
-  /** Of the cluster as it is formed. */
+  /** The initial cluster size. */
   readonly nodes: number
-  /** Its machine, from 0. */
+  /** The zero-based index of the node's machine. */
   readonly host: number
   readonly seeds: readonly string[]
-  /** What `--program-options` says; `{}` without it. Nobody checks it against `Given`. */
+  /** The value of `--program-options`, or `{}`. It is not validated against `Given`. */
   readonly options: Given
 }
 
 export interface ProgramContext<Given = unknown> extends ProgramNode<Given> {
-  /** Is aborted when the node has ended. */
+  /** Aborts when the node stops. */
   readonly signal: AbortSignal
-  /** Times a call that the program makes by itself, and comes to what that comes to. */
+  /** Records the latency of `call` under `name`, and returns its result. */
   measure<T>(name: string, call: () => T): Promise<Awaited<T>>
-  /** Adds to a figure of the program's own, for which there may be a limit. */
+  /** Increments a custom counter, on which the test can set a limit. */
   count(name: string, by?: number): void
 }
 
@@ -32,28 +32,33 @@ export type ProgramStep<Given = unknown> = (cluster: Cluster, context: ProgramCo
 
 /** One kind of call at a steady rate. */
 export interface ProgramFlow<Given = unknown> {
-  /** Of the whole cluster. */
+  /** The rate for the whole cluster. */
   readonly perSecond: number
-  /** Is done when its promise resolves. */
+  /** Makes one call, which completes when the returned promise resolves. */
   readonly call: ProgramStep<Given>
   /** A call that takes longer is late. Default: `--late-ms`. */
   readonly lateMs?: number | undefined
-  /** So long the test waits for a call. Default 60,000. */
+  /** The timeout of a call, in milliseconds. Default: 60,000. */
   readonly timeoutMs?: number | undefined
 }
 
-/** By their names. A text is what `--traffic` takes, as `request:2000/s,to=any`. */
+/** Flows by name. A string uses the syntax of `--traffic`, such as `request:2000/s,to=any`. */
 export type ProgramFlows<Given = unknown> = Readonly<Record<string, ProgramFlow<Given> | string>>
 
-/** The exports of a program: `export const setup: LoadProgram['setup'] = ...`. `Given` is what `--program-options` says. */
+/**
+ * The exports of a program, as in `export const setup: LoadProgram['setup'] = ...`. `Given` is the type of
+ * `--program-options`.
+ */
 export interface LoadProgram<Given = unknown> {
   /** Runs before the node joins, also after each restart, and is awaited. */
   readonly setup?: ProgramStep<Given>
-  /** Runs when it has joined, for as long as it likes. If it throws while its node runs, the test ends. */
+  /**
+   * Runs after the node has joined, without a time limit. If it throws while the node runs, the test ends.
+   */
   readonly default?: ProgramStep<Given>
   readonly traffic?:
     | ProgramFlows<Given>
     | ((test: Pick<ProgramNode<Given>, 'nodes' | 'options'>) => ProgramFlows<Given>)
-  /** Also the default export of a module for `--settings`. The test sets names, addresses and seeds itself. */
+  /** Node options, in the format of a `--settings` module. The test sets names, addresses and seeds. */
   readonly options?: Partial<JoinOptions> | ((node: ProgramNode<Given>) => Partial<JoinOptions>)
 }

@@ -1,6 +1,5 @@
 /**
- * `skein/operator`: the types of what those ask of a node who run it, or measure it: `cluster.operator`, the parts of `cluster.explain()`,
- * and the report on detection. It has no values.
+ * `skein/operator`: the types of `cluster.operator`, `cluster.explain()` and `cluster.detection()`.
  * @module skein/operator
  */
 import '../platform/node-version.js'

@@ -1,6 +1,6 @@
 /**
- * `skein/testing`: clusters in memory, for tests and demonstrations of services that embed skein. `testCluster` has real nodes in virtual
- * time; `memoryNetwork` is their network alone, in real time.
+ * `skein/testing`: in-memory clusters for testing services that embed skein. `testCluster` runs real nodes
+ * in virtual time. `memoryNetwork` provides only the network, in real time.
  *
  * ```ts
  * await using test = await testCluster(3)
@@ -43,8 +43,8 @@ export type {
 }
 
 /**
- * Starts 1 to 250 nodes in virtual time, and resolves a virtual second after all are up. `options` are those of all nodes, or a function that gives them
- * by index. Rejects like `joinCluster`; nothing runs by then.
+ * Starts 1 to 250 nodes in virtual time, and resolves a virtual second after all are up. `options` applies to
+ * all nodes, or is a function of the node's index. Rejects like `joinCluster`, after closing all nodes.
  *
  * ```ts
  * await using test = await testCluster(3, { setup: (node) => void node.singleton('poller', poll) })
@@ -64,7 +64,9 @@ export async function testCluster<const Count extends number>(
 
 const spelling = spellingOf<{ latency: unknown; seed: unknown }>({ latency: true, seed: true })
 
-/** `latency` is one way, 0.1 to 0.5 ms unless given; `seed` decides the latencies drawn. */
+/**
+ * Creates an in-memory network. `latency` is one-way (default: 0.1 to 0.5 ms); `seed` makes it repeatable.
+ */
 export function memoryNetwork(
   options: { readonly latency?: LatencyRange; readonly seed?: number } = {},
 ): TestNetwork {

@@ -1,6 +1,6 @@
 /**
- * `skein/transport`: the types of what carries the bytes below a node, for those who wrap it or read its events. It has no values;
- * `createTransport`, for messages without a cluster, is in `skein`.
+ * `skein/transport`: the types needed to wrap a node's transport or read its events. For messaging without a
+ * cluster, import `createTransport` from `skein`.
  * @module skein/transport
  */
 import '../platform/node-version.js'

@@ -1,4 +1,4 @@
-/** `advanceUntil`: for a promise, for a condition, and for a condition that answers by a promise. */
+/** Implements `TestCluster.advanceUntil` for promises, and for synchronous and asynchronous conditions. */
 import { SkeinError } from '../errors.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { spellingOf } from '../options/spelling.js'
@@ -6,7 +6,7 @@ import { duration, TEST_LIMITS } from './options.js'
 import type { AdvanceOptions } from './test-cluster.js'
 import type { TestTime } from './test-time.js'
 
-/** Characters of a condition that its error quotes. */
+/** A timeout error quotes at most this many characters of the condition's source. */
 const QUOTED_MAX = 120
 
 const spelling = spellingOf<AdvanceOptions>({ timeoutMs: true })
@@ -27,7 +27,9 @@ export async function advanceUntil(
   throw timedOut(`\`${String(goal).replace(/\s+/g, ' ').slice(0, QUOTED_MAX)}\` does not hold`, timeoutMs)
 }
 
-/** A promise would count as true at once. Its answer may take time itself, so time goes on, and one question is open at most. */
+/**
+ * Adapts a possibly async condition for polling. Time advances while a call is pending; calls never overlap.
+ */
 function asking(time: TestTime, condition: () => unknown): () => boolean {
   let next: () => boolean
   const ask = (): boolean => {
@@ -58,6 +60,6 @@ function isPromise(value: unknown): value is PromiseLike<unknown> {
 function timedOut(what: string, timeoutMs: number): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_TIMEOUT',
-    `${what} after ${timeoutMs} ms of virtual time. The nodes run on. Raise timeoutMs; real timers, files and sockets are not advanced, so await those plainly`,
+    `${what} after ${timeoutMs} ms of virtual time. The nodes are still running. Raise timeoutMs; real timers, files and sockets are not advanced, so await those directly`,
   )
 }

@@ -1,6 +1,6 @@
 /**
- * What outlives the processes of a test cluster: the disk of each machine, and a store of objects that all reach, also across a cut. A process
- * writes to them until it has crashed, so that nothing is kept of what it does while it is cleared away.
+ * In-memory storage for a test cluster: a disk per machine, and an object store that partitions do not
+ * affect. A crashed process cannot write, so its cleanup code persists nothing.
  */
 import type { LastMembersKeeper } from '../cluster/founding/last-members.js'
 import type { LastMember } from '../core/model/settings.js'

@@ -1,4 +1,4 @@
-/** Bounds of a test cluster, and the checks of its options. Whatever goes on to `joinCluster` is checked there. */
+/** The limits and option checks of a test cluster. `joinCluster` validates the options of each node. */
 import { callable, integer, real } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import type { LatencyRange } from '../transport/memory/ways.js'
@@ -6,17 +6,19 @@ import type { OfSockets, TestClusterOptions, TestNodeOptions } from './test-clus
 
 export const TEST_LIMITS = {
   nodesMax: 250,
-  /** Of `advanceUntil`: twice what a unit takes to leave a silent owner, with default settings. */
+  /**
+   * The default timeout of `advanceUntil`: twice the failover time after a silent crash, at default settings.
+   */
   untilMs: 120_000,
-  /** Between two calls of a condition that answers by a promise. */
+  /** The polling interval of an async condition. */
   askAgainMs: 100,
-  /** For a join. Its own `joinTimeoutMs` ends it sooner, unless it waits for others. */
+  /** The overall timeout of a join. The node's `joinTimeoutMs` usually expires first. */
   joinMs: 300_000,
-  /** After a join, for offers to spread and units to start. */
+  /** The time after a join for unit declarations to spread and units to start. */
   settleMs: 1000,
-  /** For all to agree on a new member, which a fault may prevent. */
+  /** The longest wait for convergence after a join. An injected fault may prevent it. */
   spreadMs: 2000,
-  /** For nodes to close. What takes longer waits for something real, and is given real time. */
+  /** The virtual time allowed for closing. After that, closing continues in real time. */
   closeMs: 60_000,
 } as const
 
@@ -49,7 +51,7 @@ export function readPlan(given: TestClusterOptions | TestClusterOptions['each'])
   }
 }
 
-/** Without what is undefined, which is not given and must not hide what is. */
+/** Validates node options and drops undefined values, which would otherwise override shared options. */
 export function nodeOptions<Options extends TestNodeOptions>(given: Options | undefined): Options {
   if (given !== undefined && (typeof given !== 'object' || given === null))
     throw new InvalidOptionError('options', given, 'an object')

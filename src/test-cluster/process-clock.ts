@@ -1,17 +1,17 @@
-/** The clock of one node of a test cluster, whose timers wait while its process stands still. */
+/** The clock of one test node. Its timers are deferred while the process is paused. */
 import type { ShellClock } from '../time/clock.js'
 import type { Clock, Timer } from '../time/virtual-clock.js'
 
 export class ProcessClock implements ShellClock {
   readonly #time: Clock
-  /** Timers that came due during the pause; undefined while it runs. */
+  /** The timers that expired during the pause. Undefined while the process runs. */
   #overdue: (() => void)[] | undefined
 
   constructor(time: Clock) {
     this.#time = time
   }
 
-  /** Whole milliseconds: the machine reckons in integers. */
+  /** Returns whole milliseconds, which the state machine requires. */
   nowMs(): number {
     return Math.floor(this.#time.nowMs())
   }
@@ -23,7 +23,7 @@ export class ProcessClock implements ShellClock {
       if (this.#overdue === undefined) task()
       else this.#overdue.push(run)
     }
-    // As `setTimeout`. A fraction would not move `nowMs`, and whoever waits for it would arm the same timer again and again.
+    // Round up to at least 1 ms. A fractional delay would not advance `nowMs`, so callers would spin.
     const timer = this.#time.schedule(Math.max(1, Math.ceil(delayMs)), run)
     return {
       cancel: () => {

@@ -1,10 +1,10 @@
-/** The network in memory, as tests hold it. */
+/** The public interface of the in-memory network. */
 import { spellingOf } from '../options/spelling.js'
 import type { TransportFactory } from '../options/types.js'
 import { MemoryNetwork, type MemoryNetworkOptions } from '../transport/memory/memory-network.js'
 import type { LatencyRange, WayOptions } from '../transport/memory/ways.js'
 
-/** What is for its transports and their streams. */
+/** The methods that only transports use. */
 type Inner =
   | 'createTransport'
   | 'addHost'
@@ -15,13 +15,13 @@ type Inner =
   | 'isLost'
   | 'hold'
 
-/** Faults between nodes, named by their addresses, may begin and end at any time. */
+/** Injects and removes faults between addresses at any time. */
 export type TestNetwork = Omit<MemoryNetwork, Inner> & {
   /** For the option `transport` of `joinCluster`. Any address may be listened on. */
   readonly transport: TransportFactory
 }
 
-/** Of all that describes a fault or a latency. */
+/** Checks fault and latency options for misspellings. */
 export const networkSpelling = spellingOf<WayOptions & LatencyRange & Parameters<MemoryNetwork['flap']>[2]>({
   oneWay: true,
   minMs: true,
@@ -31,7 +31,7 @@ export const networkSpelling = spellingOf<WayOptions & LatencyRange & Parameters
   elapsedMs: true,
 })
 
-/** Each takes two ends, then numbers and objects. */
+/** Each of these methods takes two endpoints, followed by its parameters. */
 const FAULTS = ['cut', 'flap', 'clog', 'loss', 'reorder', 'duplicate', 'limit', 'setLatency'] as const
 
 export function testNetwork(options: MemoryNetworkOptions): TestNetwork {

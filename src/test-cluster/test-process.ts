@@ -1,4 +1,4 @@
-/** One process of a test cluster: a node from its start to its end. A restart is another one on the same machine. */
+/** One simulated process of a test cluster. A restart creates a new process on the same machine. */
 
 import { keepMajority } from '../core/downing/strategies/keep-majority.js'
 import type { Address } from '../core/model/address.js'
@@ -14,7 +14,7 @@ import type { TestCluster, TestNodeOptions } from './test-cluster.js'
 import type { TestNetwork } from './test-network.js'
 import { disposedError, type TestTime } from './test-time.js'
 
-/** What all processes share. */
+/** The addresses through which a new process finds the running ones. */
 type Others = Pick<JoinOptions, 'seeds' | 'dataCenterContacts'>
 
 export interface TestWorld {
@@ -24,7 +24,7 @@ export interface TestWorld {
   readonly bucket: BucketInMemory
 }
 
-/** What a restart keeps. */
+/** The state that survives a restart. */
 export interface TestMachine {
   readonly index: number
   readonly address: Address
@@ -35,9 +35,9 @@ export class TestProcess {
   readonly machine: TestMachine
   readonly options: TestNodeOptions
   readonly joined: Promise<Cluster>
-  /** Resolves when its user's `setup` is done, which may wait for real things, or when the join has failed before. */
+  /** Resolves when the user's `setup`, which may do real I/O, has finished, or when the join has failed. */
   readonly setUpEnded: Promise<unknown>
-  /** There from before the join. */
+  /** Set before the join starts. */
   node: Cluster | undefined
   hasJoined = false
   hasEnded = false
@@ -67,9 +67,9 @@ export class TestProcess {
     this.#network.resume(this.machine.address)
   }
 
-  /** Nothing gets out any more, and then it is closed: its user's code shares the process of the test, and must be told to stop. */
+  /** Disconnects the node, then closes it, because its user code would otherwise keep running in the test. */
   crash(): void {
-    // Its address may be that of its successor by now.
+    // A restarted process may already use the address.
     if (this.hasEnded) return
     this.isCrashed = true
     this.#network.crash(this.machine.address)

@@ -1,16 +1,16 @@
 /**
- * The time of a test cluster: a virtual clock that races while somebody advances it, and else goes at the pace of real time, so that a plain
- * `await` ends too. After each of its timers the event loop turns once, as it does after a real one.
+ * The virtual clock of a test cluster. It fast-forwards on request, and otherwise follows real time, so that
+ * a plain `await` also completes. The event loop runs once after each timer, as with real timers.
  */
-// Taken from the module, since fake timers of test runners replace the globals.
+// Import the timers, because the fake timers of test runners replace the globals.
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
 import { SkeinError } from '../errors.js'
 import { type Clock, type Timer, VirtualClock } from '../time/virtual-clock.js'
 
-/** A busy machine makes the steps rarer, not longer: no virtual timeout ends because the process stood still. */
+/** A fixed step: a busy machine slows virtual time down, and does not cause virtual timeouts. */
 const PACE_MS = 1
 
-/** How far somebody wants the clock to go. */
+/** A pending request to advance the clock. */
 interface Goal {
   readonly untilMs: number
   readonly isReached: () => boolean
@@ -38,7 +38,7 @@ export class TestTime implements Clock {
     return timer
   }
 
-  /** Races until `isReached`, for `forMs` at most, and resolves with whether it was. Several calls at once share the time. */
+  /** Fast-forwards until `isReached` (true) or for `forMs` (false). Concurrent calls share the clock. */
   race(forMs: number, isReached: () => boolean = never): Promise<boolean> {
     if (this.#isStopped) return Promise.reject(disposedError())
     return new Promise((resolve, reject) => {
@@ -46,7 +46,7 @@ export class TestTime implements Clock {
     })
   }
 
-  /** Races until the promise has settled, for `forMs` at most, and resolves with whether it has. */
+  /** Fast-forwards until the promise settles (true) or for `forMs` (false). */
   raceFor(promise: PromiseLike<unknown>, forMs: number): Promise<boolean> {
     let isSettled = false
     const settle = (): void => {
@@ -80,10 +80,10 @@ export class TestTime implements Clock {
     }, PACE_MS)
   }
 
-  /** What a timer throws is uncaught, as with a real one, and time goes on. */
+  /** A timer's error becomes an uncaught exception, and the clock keeps running. */
   readonly #turn = (): void => {
     try {
-      // Whoever has waited goes on before the clock does.
+      // Resume waiting callers before the clock advances.
       if (!this.#endReached()) this.#step()
     } finally {
       this.#isRunning = this.#goals.size > 0
@@ -106,7 +106,7 @@ export class TestTime implements Clock {
     return this.#goals.size < before
   }
 
-  /** Runs the next timer, or else ends the goal that comes before it. */
+  /** Runs the next timer, or expires the earliest goal if that comes first. */
   #step(): void {
     let first: Goal | undefined
     for (const goal of this.#goals) if (first === undefined || goal.untilMs < first.untilMs) first = goal
@@ -120,6 +120,6 @@ export class TestTime implements Clock {
 export function disposedError(): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_CLOSED',
-    'the test cluster is closed, and its time stands still: await what you ask of it before the test ends',
+    'the test cluster is closed: await its methods before the test ends',
   )
 }

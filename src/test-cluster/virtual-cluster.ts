@@ -1,4 +1,4 @@
-/** A `TestCluster`: its machines, the processes on them, and what a test does to both. */
+/** Implements `TestCluster`: manages simulated machines and processes, and injects faults. */
 import type { Address } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
@@ -22,7 +22,7 @@ export class VirtualCluster implements TestCluster {
   readonly #time = new TestTime()
   readonly #world: TestWorld
   readonly #machines: TestMachine[] = []
-  /** All that were ever started, in that order. */
+  /** Every process that was started, in start order. */
   readonly #processes: TestProcess[] = []
   #closing: Promise<void> | undefined
 
@@ -32,13 +32,13 @@ export class VirtualCluster implements TestCluster {
     this.#world = { test: this, time: this.#time, network: this.network, bucket: new BucketInMemory() }
   }
 
-  /** One after the other, so that their ages are in the order of `nodes`. Closes where one fails. */
+  /** Starts the nodes sequentially, so that their ages follow `nodes`. Closes the cluster if one fails. */
   async form(count: number): Promise<void> {
     try {
       for (let index = 0; index < count; index += 1) {
         const started = this.#start(this.#newMachine(), this.#plan.optionsOf(index))
         await started.setUpEnded
-        // With `minMembers` it is not up before the later ones are there.
+        // With `minMembers`, a node comes up only after later ones have joined.
         const isUp = await this.#time.raceFor(started.joined, TEST_LIMITS.spreadMs)
         if (isUp) await started.joined
       }
@@ -74,7 +74,7 @@ export class VirtualCluster implements TestCluster {
     return advanceUntil(this.#time, goal, options)
   }
 
-  /** Bound, since it is handed to the code under test. */
+  /** An arrow function, so that it can be passed to the code under test. */
   readonly sleep = (ms: number): Promise<void> =>
     new Promise((resolve) => void this.#time.schedule(Math.max(1, duration(ms, 'ms')), resolve))
 
@@ -138,7 +138,7 @@ export class VirtualCluster implements TestCluster {
     return machine
   }
 
-  /** Only who finds nobody running in its data centre is a seed itself, and may found a cluster. */
+  /** Uses the running nodes of the same data centre as seeds. If there are none, the node is its own seed. */
   #start(machine: TestMachine, options: TestNodeOptions): TestProcess {
     if (this.#closing !== undefined) throw disposedError()
     const running = (isHere: boolean) =>
@@ -171,7 +171,10 @@ export class VirtualCluster implements TestCluster {
     return node
   }
 
-  /** A majority does not count on a member before all have agreed on it, and a test may crash a node in its next line. */
+  /**
+   * Waits for convergence. A new member counts towards a quorum only then, and the test may crash a node
+   * next.
+   */
   async #settle(): Promise<void> {
     await this.#time.race(TEST_LIMITS.settleMs)
     await this.#time.race(TEST_LIMITS.spreadMs, () => this.running.every(({ state }) => state.converged))

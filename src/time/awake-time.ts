@@ -1,10 +1,10 @@
-/** Time in which this process could hear others. A pause, or a clock that jumps, counts as no more than one tick. */
+/** Measures the time for which this process was running. A pause or clock jump counts as at most one tick. */
 import type { ShellClock } from './clock.js'
 
 const TICK_MS = 500
 
 export class AwakeTime {
-  /** Infinite before the first start, and after the end of each. */
+  /** Infinity while no measurement is running. */
   elapsedMs = Number.POSITIVE_INFINITY
   private timer: { cancel(): void } | undefined
 

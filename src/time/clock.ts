@@ -1,24 +1,24 @@
-/** Time as the shells of this project take it, so that tests and the simulator can hand in their own. */
+/** The injectable clock of the I/O layer. Tests and the simulator supply a virtual one. */
 
 /** Monotonic milliseconds and one-shot timers. */
 export interface ShellClock {
   nowMs(): number
   schedule(delayMs: number, task: () => void): { cancel(): void }
-  /** What it runs on; undefined where time is simulated. */
+  /** Undefined for a virtual clock. */
   readonly loop?: EventLoop | undefined
 }
 
 export interface EventLoop {
-  /** How long it has waited for something to do, ever. */
+  /** The total time for which the event loop has been idle. */
   idleMs(): number
-  /** Runs a task when the loop has looked for input once more. */
+  /** Runs a task after the next poll for I/O. */
   nextTurn(task: () => void): void
 }
 
-/** Pages are built with this file, and browsers have no such thing. */
+/** Undefined in browsers, where the dashboard and reports also load this module. */
 const { nodeTiming } = performance as { readonly nodeTiming?: { readonly idleTime: number } }
 
-/** Whole milliseconds: the machine reckons in integers. */
+/** The real clock, in whole milliseconds, which the state machine requires. */
 export const systemClock: ShellClock = {
   nowMs: () => Math.round(performance.now()),
   schedule: (delayMs, task) => {
@@ -34,7 +34,7 @@ export const systemClock: ShellClock = {
 /** Node's timers overflow above this and fire at once. */
 export const TIMER_DELAY_MAX_MS = 2 ** 31 - 1
 
-/** One timer for a list of deadlines: armed for the first of them. */
+/** A single timer that its owner re-arms for the earliest deadline. */
 export class OneTimer {
   private timer: { cancel(): void } | undefined
 

@@ -1,11 +1,11 @@
 /**
- * The engine's deadlines in one indexed heap: each owner holds its `Deadline` and moves it in O(log n) without
- * allocating. At one time, the one that was set first comes first, so that a run is repeatable.
+ * An indexed min-heap of deadlines. Rescheduling takes O(log n) and does not allocate. Equal deadlines fire
+ * in the order in which they were set, so runs are deterministic.
  */
 
 export class Deadline {
   atMs = Number.POSITIVE_INFINITY
-  /** Place in the heap; -1 when not set. For the heap only. */
+  /** The position in the heap, or -1 if unset. Only the heap writes this. */
   index = -1
   order = 0
 

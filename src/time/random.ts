@@ -6,7 +6,7 @@
 /** Next number in [0, 1). */
 export type Random = () => number
 
-/** A generator for `seed`; any number will do, its low 32 bits count. */
+/** Creates a generator from the low 32 bits of `seed`. */
 export function createRandom(seed: number): Random {
   let mix = seed >>> 0
   const splitmix = () => {
@@ -41,7 +41,7 @@ export function randomInteger(random: Random, min: number, max: number): number 
   return min + Math.floor(random() * (max - min + 1))
 }
 
-/** One of `items`, uniformly. Throws when there is none: a bug of the caller. */
+/** Picks an item uniformly. Throws if `items` is empty. */
 export function pick<T>(random: Random, items: readonly T[]): T {
   const item = items[randomInteger(random, 0, items.length - 1)]
   if (item === undefined) throw new Error('pick: nothing to pick from')

@@ -1,10 +1,10 @@
 /**
- * Time as something handed in. `VirtualClock` is an event queue that jumps from one event to the next, ordered by
- * time and then by insertion, so that one seed gives one run; `RealClock` is the machine's monotonic clock.
+ * Injectable clocks. `VirtualClock` is a deterministic event queue, ordered by time and then by insertion.
+ * `RealClock` uses the system's monotonic clock.
  */
 
 export interface Timer {
-  /** The function is not called any more; harmless when it already was. */
+  /** Has no effect if the timer has already fired. */
   cancel(): void
 }
 
@@ -15,9 +15,9 @@ export interface Clock {
   schedule(delayMs: number, run: () => void): Timer
 }
 
-/** Events at one instant before the clock concludes that its user loops without letting time pass. */
+/** More events than this at one instant indicate an infinite loop. */
 const EVENTS_PER_INSTANT_MAX = 5_000_000
-/** Cancelled timers stay in the heap until they reach the top, or until they are this many and the majority. */
+/** Cancelled timers are removed lazily, or swept once there are this many and they are the majority. */
 const CANCELLED_SWEEP_MIN = 1024
 
 class VirtualTimer implements Timer {
@@ -39,12 +39,12 @@ class VirtualTimer implements Timer {
   }
 }
 
-/** Earlier time first; at one time, what was scheduled first. */
+/** Orders by time, then by insertion. */
 function isBefore(a: VirtualTimer, b: VirtualTimer): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order)
 }
 
-/** A clock that stands still unless it is run. What a timer throws comes out of the call that ran it. */
+/** A clock that advances only when it is run. A timer's error propagates to the caller. */
 export class VirtualClock implements Clock {
   private now: number
   private order = 0
@@ -78,15 +78,15 @@ export class VirtualClock implements Clock {
     this.runTo(this.now + ms)
   }
 
-  /** The same up to a time. */
+  /** Runs everything due by `untilMs`, and leaves the clock there. */
   runTo(untilMs: number): void {
     while (this.step(untilMs)) {}
     this.now = Math.max(this.now, untilMs)
   }
 
   /**
-   * Runs until `predicate` holds, asked before the first event and after each one, or until `maxMs` have passed.
-   * Returns whether it held; if so the clock stands at the event that made it hold.
+   * Runs for at most `maxMs`, and stops as soon as `predicate` is true. It is evaluated before the first
+   * event and after each one. Returns its last result.
    */
   runUntil(predicate: () => boolean, maxMs: number): boolean {
     const untilMs = this.now + maxMs
@@ -105,7 +105,7 @@ export class VirtualClock implements Clock {
     return this.heap[0]?.atMs
   }
 
-  /** For timers only. */
+  /** Called only by `VirtualTimer`. */
   noteCancelled(): void {
     this.cancelled += 1
     if (this.cancelled >= CANCELLED_SWEEP_MIN && this.cancelled * 2 > this.heap.length) this.sweep()

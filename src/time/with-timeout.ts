@@ -1,6 +1,8 @@
+// Applies a timeout to a promise, using an injected clock.
+
 import type { ShellClock } from './clock.js'
 
-/** Rejects with `error` when `task` takes longer; it goes on all the same. */
+/** Rejects with `error()` if `task` takes longer than `ms`. The task is not cancelled. */
 export async function inTime<T>(
   task: Promise<T>,
   clock: ShellClock,

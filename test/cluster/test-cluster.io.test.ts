@@ -154,7 +154,7 @@ describe('time', () => {
     await using test = await testCluster(2, { downing: manual() })
     const [a, b] = test.nodes
     const waiting = a.until(({ members }) => members.length === 3, { timeoutMs: 100_000 })
-    await expect(test.advanceUntil(waiting)).rejects.toThrow(/has not come within 100000 ms/)
+    await expect(test.advanceUntil(waiting)).rejects.toThrow(/did not occur within 100000 ms/)
     test.cut(a, b)
     await test.advanceUntil(a.shutdown({ timeoutMs: 100_000 }))
     expect(test.running).toEqual([b])

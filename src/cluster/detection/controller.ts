@@ -1,4 +1,4 @@
-/** Keeps the detection that was asked for: looks at what beats tell of the network, sets heartbeats anew, and reports what is achieved. */
+/** Samples heartbeat delays, retunes heartbeats to meet the `detection` targets, and reports the result. */
 import type { ClusterEvent } from '../../core/model/model.js'
 import type { DetectionSetting } from '../../detectors/quality/configurator.js'
 import type { ShellClock } from '../../time/clock.js'
@@ -13,7 +13,6 @@ import { detectionText } from './report-text.js'
 import { pauseOf, silenceOf } from './targets.js'
 import { DetectionTuner } from './tuner.js'
 
-/** Between two looks at the network. */
 const LOOK_EVERY_MS = 10_000
 
 type KeeperOptions = Pick<ResolvedOptions, 'detection' | 'heartbeat' | 'observersMax' | 'isSilenceGiven'>
@@ -21,7 +20,7 @@ type KeeperOptions = Pick<ResolvedOptions, 'detection' | 'heartbeat' | 'observer
 export interface KeeperParts {
   readonly transport: Pick<Transport, 'peers' | 'setHeartbeat'>
   readonly clock: ShellClock
-  /** Members besides this node. */
+  /** Returns the number of other members. */
   readonly others: () => number
   readonly publish: (event: ShellEvent) => void
 }
@@ -31,7 +30,7 @@ export class DetectionKeeper {
   readonly #parts: KeeperParts
   readonly #memory: LatenessMemory
   readonly #verdicts = new VerdictTally()
-  /** Undefined without targets: then nothing is ever changed. */
+  /** Undefined without targets. The heartbeat settings are then fixed. */
   readonly #tuner: DetectionTuner | undefined
   #heartbeat: HeartbeatOptions
   #measured = false
@@ -46,7 +45,7 @@ export class DetectionKeeper {
     this.#tuner = detection && new DetectionTuner(detection.targets, detection.setting)
   }
 
-  /** From when this node is part of a cluster. */
+  /** Called when this node enters a cluster. */
   start(): void {
     this.#count()
     if (this.#tuner !== undefined) this.#lookLater()
@@ -108,7 +107,7 @@ export class DetectionKeeper {
     const network = this.#memory.network()
     if (network === undefined) return
     this.#measured = true
-    // A small cluster has fewer observers than it might have: all the others.
+    // In a small cluster, the number of other members limits the number of observers.
     const observers = Math.min(detection.terms.observersMax, this.#parts.others())
     const terms = { ...detection.terms, observersMin: observers, observersMax: observers }
     const { changed, feasible } = tuner.tune(network, terms, nowMs)

@@ -1,6 +1,6 @@
 /**
- * What the beats of all peers say about the network, pooled, and forgotten after a while. Detectors count by thresholds that move with the setting;
- * here lateness has a scale of its own, so that what was seen under one setting speaks about another.
+ * Builds a model of the network from the recent heartbeat delays of all peers. Detector thresholds change
+ * with the settings, so delays are stored on a fixed scale that stays valid after retuning.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { Network } from '../../detectors/quality/configurator.js'
@@ -12,34 +12,36 @@ import {
 } from '../../detectors/quality/lateness.js'
 import type { PeerDetection } from '../../transport/transport.js'
 
-/** Of a peer that is watched. */
+/** The statistics of one monitored peer. */
 export interface Observed {
   readonly uid: Uid
   readonly rttMs: number
   readonly detection: PeerDetection
 }
 
-/** What was seen counts for one to two times this, then not at all. */
+/** Samples are kept for one to two generations. */
 export const GENERATION_MS = 30 * 60_000
 const DAY_MS = 86_400_000
 
-/** Lateness from 10 ms to beyond any silence that may be set, in steps of a tenth. */
+/** Delay buckets from 10 ms up, each 10% above the previous one. */
 const SCALE_MS: readonly number[] = Array.from({ length: 116 }, (_, step) => 10 * 1.1 ** step)
 
-/** Silences up to so many times what is expected are still the network's: segments are not lost independently of each other. */
+/**
+ * Up to this multiple of the predicted rate, late heartbeats count as correlated packet loss, not as stalls.
+ */
 const EXPLAINED = 10
-/** The point beyond which a beat was sent more than once. */
+/** The first bucket whose delay implies a TCP retransmission. */
 const RETRANSMITTED = SCALE_MS.findIndex((lateMs) => lateMs >= RETRANSMIT_MS)
 
-/** The words of the observers travel by gossip: some hops, and turns of busy loops. */
+/** The estimated time for suspicions to spread by gossip: processing time plus some round trips. */
 const SPREAD_MS = 40
 const SPREAD_ROUND_TRIPS = 2
 
-/** What was seen in one stretch of time. */
+/** The samples of one period of `GENERATION_MS`. */
 class Generation {
-  /** Beats that came later than each point of the scale. */
+  /** For each bucket, the number of heartbeats with a greater delay. */
   readonly later = new Float64Array(SCALE_MS.length)
-  /** Times at which there were any: whatever ends together, as after a cut, has one cause. */
+  /** For each bucket, the number of samples with such a delay. Simultaneous delays usually share a cause. */
   readonly episodes = new Float64Array(SCALE_MS.length)
   observedMs = 0
   beats = 0
@@ -47,14 +49,14 @@ class Generation {
   constructor(readonly sinceMs: number) {}
 }
 
-/** Moments of what one look has seen: a window holds 200 beats, in which a few late ones weigh much. */
+/** Delay statistics. They need smoothing, because a few outliers dominate a window of 200 heartbeats. */
 interface Moments {
   readonly meanMs: number
   readonly variance: number
   readonly roundTripMs: number
 }
 
-/** Weight of the newest look in the moments that count: ten looks make two thirds of them. */
+/** The weight of the newest sample in the exponential moving average. */
 const NEWEST = 0.1
 
 export class LatenessMemory {
@@ -62,16 +64,16 @@ export class LatenessMemory {
   #generation: Generation | undefined
   #before: Generation | undefined
   #last = new Map<Uid, PeerDetection>()
-  /** Beats of each peer when the present setting began. */
+  /** Each peer's heartbeat count at the last change of settings. */
   #begun = new Map<Uid, number>()
   #moments: Moments | undefined
 
-  /** Of a peer that has been heard less than `beatsMin` times under the present setting deviation and mean are not known yet. */
+  /** A peer's mean and deviation count only after `beatsMin` heartbeats under the current settings. */
   constructor(beatsMin: number) {
     this.#beatsMin = beatsMin
   }
 
-  /** Takes what is new since the last time. `intervalMs` is that of the beats. */
+  /** Adds the observations since the previous call. `intervalMs` is the heartbeat interval. */
   note(peers: readonly Observed[], intervalMs: number, nowMs: number): void {
     const generation = this.#generationAt(nowMs)
     const last = new Map<Uid, PeerDetection>()
@@ -79,7 +81,7 @@ export class LatenessMemory {
     for (const { uid, detection } of peers) {
       last.set(uid, detection)
       const before = this.#last.get(uid)
-      // A count that has fallen began anew: the peer was not watched for a while.
+      // A lower count means that monitoring of this peer was restarted.
       const known = before !== undefined && before.beats <= detection.beats ? before : undefined
       if (known === undefined) this.#begun.delete(uid)
       generation.observedMs += detection.observedMs - (known?.observedMs ?? 0)
@@ -94,18 +96,18 @@ export class LatenessMemory {
     this.#noteMoments(peers)
   }
 
-  /** Other heartbeats from now on: what detectors have learnt of deviations begins anew. */
+  /** Called after retuning, which resets the detectors' statistics. */
   settingChanged(): void {
     this.#begun = new Map([...this.#last].map(([uid, { beats }]) => [uid, beats]))
   }
 
-  /** Undefined until enough is known of some peer. */
+  /** Returns the model, or undefined until at least one peer has enough samples. */
   network(): Network | undefined {
     if (this.#moments === undefined) return undefined
     const lateness = {
       meanMs: this.#moments.meanMs,
       deviationMs: Math.sqrt(this.#moments.variance),
-      // One more than was seen: a short time promises little.
+      // Add one loss, so that a short observation gives a conservative estimate.
       lostShare:
         (this.#sum(({ later }) => later[RETRANSMITTED]!) + 1) / (this.#sum(({ beats }) => beats) + 1),
     }
@@ -113,7 +115,9 @@ export class LatenessMemory {
     return { ...lateness, reportMs, stalls: this.#stalls(lateness) }
   }
 
-  /** Mistakes go with the variance, so it is the variance that is averaged, over peers and time. */
+  /**
+   * Averages the variance rather than the deviation, because the false positive rate follows the variance.
+   */
   #noteMoments(peers: readonly Observed[]): void {
     const settled = peers
       .filter(({ uid, detection }) => detection.beats - (this.#begun.get(uid) ?? 0) >= this.#beatsMin)
@@ -135,7 +139,7 @@ export class LatenessMemory {
     }
   }
 
-  /** What happened once may be chance. Whoever stood still for long has also stood still for less. */
+  /** Estimates stall rates, ignoring one-off episodes. A long stall also counts for all shorter buckets. */
   #stalls(lateness: Lateness): SeenStalls[] {
     const days = this.#sum(({ observedMs }) => observedMs) / DAY_MS
     const beatsPerDay = this.#sum(({ beats }) => beats) / days
@@ -167,7 +171,7 @@ export class LatenessMemory {
   }
 }
 
-/** Between two thresholds counts what the lower one has counted: no less than it was. */
+/** Adds the new late heartbeats to the buckets. A bucket takes the count of the next lower threshold. */
 function countLater(
   later: Float64Array,
   now: PeerDetection,

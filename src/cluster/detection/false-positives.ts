@@ -1,16 +1,16 @@
-/** Members that were reported unreachable and came back: mistakes, as this node's users saw them. A cut counts too: whoever was behind it lived. */
+/** Counts false positives: members that were reported unreachable and recovered, also after a partition. */
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterEvent } from '../../core/model/model.js'
 
 export class VerdictTally {
   mistakes = 0
   mistakenMs = 0
-  /** Time for which others were members, added up. */
+  /** The observation time, summed over all other members. */
   memberMs = 0
   readonly #unreachable = new Map<Uid, number>()
   #countedAtMs: number | undefined
 
-  /** `others` were members besides this node since the last call. */
+  /** Adds the time since the previous call, for `others` members. */
   count(others: number, nowMs: number): void {
     this.memberMs += others * (nowMs - (this.#countedAtMs ?? nowMs))
     this.#countedAtMs = nowMs

@@ -1,11 +1,11 @@
-/** Targets of detection that cannot be kept, and what could. */
+/** The error and messages for `detection` targets that cannot be met. */
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
 import { SkeinError } from '../../errors.js'
 
-/** `ERR_SKEIN_DETECTION_INFEASIBLE`: no network is good enough for the targets. Nothing was started. */
+/** `ERR_SKEIN_DETECTION_INFEASIBLE`: even a perfect network cannot meet the targets. Nothing was started. */
 export class DetectionInfeasibleError extends SkeinError {
   readonly targets: DetectionTargets
-  /** For each target what it would have to be if the others stay; absent where that does not help. */
+  /** For each target, the nearest feasible value if the others stay unchanged. Absent if there is none. */
   readonly nearest: Partial<DetectionTargets>
 
   constructor(targets: DetectionTargets, nearest: Partial<DetectionTargets>) {
@@ -22,10 +22,10 @@ export function targetsText(targets: DetectionTargets): string {
   return `detectWithinMs ${targets.detectWithinMs}, mistakesPerNodeDay ${targets.mistakesPerNodeDay}, bytesPerSecond ${targets.bytesPerSecond}`
 }
 
-/** What an operator can change, one thing at a time. */
+/** Suggests single changes that make the targets feasible. */
 export function wayOutText(nearest: Partial<DetectionTargets>): string {
   const ways = Object.entries(nearest).map(([target, value]) => `${target} ${value}`)
   return ways.length === 0
     ? 'Relax more than one of the targets'
-    : `It can be had with ${ways.join(', or ')}, if the other targets stay`
+    : `The targets are feasible with ${ways.join(', or ')}`
 }

@@ -1,4 +1,7 @@
-/** What `cluster.detection()` tells: what was asked for, what is set, and what it achieves. Quality of service in the terms of Chen, Toueg and Aguilera. */
+/**
+ * The result of `cluster.detection()`: targets, settings and measured quality, using the metrics of Chen,
+ * Toueg and Aguilera.
+ */
 import type { Address, Uid } from '../../core/model/address.js'
 import type { DetectionSetting, DetectionTargets } from '../../detectors/quality/configurator.js'
 import type { PeerDetection, PeerStatus } from '../../transport/transport.js'
@@ -6,61 +9,65 @@ import type { VerdictTally } from './false-positives.js'
 
 const DAY_MS = 86_400_000
 
-/** Mistakes: suspicions of somebody who lived. */
+/** Measured accuracy. A mistake is a false positive: a live node was suspected. */
 export interface AccuracySeen {
-  /** Time of observation, added up over whoever was observed. */
+  /** The observation time, summed over all observed nodes. */
   readonly observedMs: number
   readonly mistakes: number
-  /** lambda_M, a day; 0 where none was seen. */
+  /** lambda_M: false positives per day. */
   readonly mistakesPerDay: number
-  /** Upper end of its 95 % interval, if mistakes are independent; Infinity (null in JSON) before anything was observed. */
+  /**
+   * The 95% upper bound of that rate, assuming independence. Infinity (null in JSON) without observations.
+   */
   readonly mistakesUpper95: number
-  /** T_M: how long a mistake lasted on average; 0 where none was seen. */
+  /** T_M: the mean duration of a false positive, or 0 if there was none. */
   readonly tmMeanMs: number
-  /** P_A: share of time in which nobody was suspected who lived. */
+  /** P_A: the fraction of the observation time without a false suspicion. */
   readonly pA: number
 }
 
 export interface PeerQuality extends AccuracySeen {
   readonly uid: Uid
   readonly address: Address
-  /** T_D: a silent crash is suspected from here within this time, whatever its phase. */
+  /** T_D: the worst-case time until this node suspects the peer after a silent crash. */
   readonly tdMaxMs: number
-  /** By how much its beats come later than due. */
+  /** The mean delay of the peer's heartbeats, relative to their schedule. */
   readonly latenessMeanMs: number
   readonly latenessDeviationMs: number
 }
 
-/** What another tolerance would have done. */
+/** The accuracy that a different timeout would have achieved. */
 export interface ShadowQuality extends AccuracySeen {
-  /** Of the tolerance that is set, beyond the interval. */
+  /** The multiplier applied to the part of the timeout that exceeds the heartbeat interval. */
   readonly factor: number
   readonly silenceMs: number
 }
 
-/** Plain data, valid for the moment of asking. Times are in milliseconds. */
+/** A snapshot of failure detection. Times are in milliseconds. */
 export interface DetectionReport {
-  /** In one sentence. */
+  /** A one-sentence summary. */
   readonly why: string
   /** The targets; absent without the option `detection`. */
   readonly asked?: DetectionTargets
   readonly set: {
     readonly intervalMs: number
-    /** Silence after the last beat from which on a peer is suspected. */
+    /** The time without a heartbeat after which a peer is suspected. */
     readonly silenceMs: number
     readonly observersMax: number
-    /** What it follows from: the `default`, what was `given` by hand, or the targets on a network that is `assumed` or `measured`. */
+    /** The source: `default` or `given` options, or the targets on an `assumed` or `measured` network. */
     readonly basis: 'default' | 'given' | 'assumed' | 'measured'
-    /** Upper bounds by the configurator's formulas; absent without targets. */
+    /** Predicted upper bounds. Absent without targets. */
     readonly expected?: DetectionSetting['expected']
   }
-  /** Set while the targets cannot be kept: for each what it would have to be if the others stay. */
+  /**
+   * Set while the targets are infeasible: the nearest feasible value of each, if the others stay unchanged.
+   */
   readonly nearest?: Partial<DetectionTargets>
-  /** Of members, as reported here: with the word of all observers. */
+  /** The accuracy of `unreachable` events, which aggregate all observers. */
   readonly members: AccuracySeen
-  /** Of this node's own detectors: peers it watches. */
+  /** The accuracy of this node's own detectors. */
   readonly links: AccuracySeen & { readonly tdMaxMs: number }
-  /** What this node sends for detection, headers of IP and TCP included. */
+  /** This node's outbound heartbeat traffic, including IP and TCP headers. */
   readonly bytesPerSecond: number
   readonly peers: readonly PeerQuality[]
   readonly shadows: readonly ShadowQuality[]
@@ -80,7 +87,7 @@ export function accuracyOf({ observedMs, mistakes, mistakenMs }: Counted): Accur
   }
 }
 
-/** Of a Poisson count, by Wilson and Hilferty's approximation: 3.0 for none, within 1 %. */
+/** The 95% upper bound of a Poisson count, by the Wilson-Hilferty approximation (about 3.0 for 0). */
 function upper95(count: number): number {
   const n = count + 1
   return n * (1 - 1 / (9 * n) + 1.645 / (3 * Math.sqrt(n))) ** 3

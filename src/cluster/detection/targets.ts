@@ -1,4 +1,4 @@
-/** The option `detection`: what is asked for, checked, and what to begin with until the network is known. */
+/** Validates the `detection` option, and derives the initial heartbeat settings from its targets. */
 import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
 import { phiAkkaInverse } from '../../detectors/phi-akka.js'
 import {
@@ -21,42 +21,41 @@ import type { HeartbeatOptions } from '../../transport/transport.js'
 import { beatBytes } from './cost.js'
 import { DetectionInfeasibleError } from './infeasible.js'
 
-/** What takes the place of a target that is left out. */
 export const DETECTION_DEFAULTS: DetectionTargets = {
   detectWithinMs: 5000,
   mistakesPerNodeDay: 0.1,
   bytesPerSecond: 10_000,
 }
 
-/** With fewer than three, one bad link or one dead observer decides alone. */
+/** With fewer observers, a single bad link or failed observer would determine the result. */
 const OBSERVERS_MIN = 3
 
-/** Nothing is ever late. What cannot be kept here cannot be kept anywhere. */
+/** A network without delay or loss. Targets that are infeasible here are infeasible everywhere. */
 const PERFECT: Network = { meanMs: 0, deviationMs: 0, lostShare: 0, reportMs: 0 }
-/** One data centre on a busy day. */
+/** A busy network within one data centre. */
 const ASSUMED: Network = { meanMs: 0, deviationMs: 5, lostShare: 0.001, reportMs: 50 }
-/** The same, with beats that wait for a JavaScript loop at both ends. */
+/** The same network, with heartbeats handled on the event loop at both ends. */
 const ASSUMED_ON_LOOP: Network = { ...ASSUMED, deviationMs: 30, reportMs: 100 }
 
-/** The least that may be set: a silence is suspicious as soon as it is unusual beyond the pause. */
+/** The lowest allowed threshold, so that the acceptable pause determines the timeout. */
 const PHI_THRESHOLD = 0.5
 
 export interface ResolvedDetection {
   readonly targets: DetectionTargets
   readonly terms: Terms
-  /** What to begin with, on a network that is assumed. */
+  /** The initial setting, for the assumed network. */
   readonly setting: DetectionSetting
 }
 
 export interface DetectionContext {
   readonly policy: VerdictPolicy
-  /** Undefined: to be derived. */
+  /** If undefined, it is derived from the targets. */
   readonly observersMax: number | undefined
   readonly echoEvery: number
   readonly onLoop: boolean
 }
 
-/** The targets, or undefined where none are stated. Refuses what they derive if it is stated as well. */
+/** Returns the targets, or undefined if `detection` is not set. */
 export function readTargets(parent: Reader): DetectionTargets | undefined {
   if (!parent.given('detection')) return undefined
   const reader = parent.nested('detection', Object.keys(DETECTION_DEFAULTS))
@@ -77,8 +76,8 @@ export function readTargets(parent: Reader): DetectionTargets | undefined {
 }
 
 /**
- * Interval, silence and observers to begin with. Observers follow from targets and constants alone, never from the transport or from
- * what was measured: all members must come to the same number. Throws `DetectionInfeasibleError`.
+ * Chooses the initial interval, timeout and observer count. All members must agree on the observer count, so
+ * it depends on neither the transport nor measurements. Throws `DetectionInfeasibleError`.
  */
 export function resolveDetection(targets: DetectionTargets, context: DetectionContext): ResolvedDetection {
   const { policy, echoEvery, onLoop } = context
@@ -91,7 +90,7 @@ export function resolveDetection(targets: DetectionTargets, context: DetectionCo
   }
   const possible = configure(targets, PERFECT, range)
   if (!possible.feasible) throw new DetectionInfeasibleError(targets, possible.nearest)
-  // No more than leave the targets possible, should the network be better than assumed.
+  // Cap the observers, so that the targets stay feasible if the network is better than assumed.
   const most = { ...range, observersMax: possible.setting.observers }
   const { observers } = settingFor(targets, ASSUMED, most) ?? possible.setting
   const terms: Terms = {
@@ -99,14 +98,14 @@ export function resolveDetection(targets: DetectionTargets, context: DetectionCo
     beatBytes: beatBytes(echoEvery),
     observersMin: observers,
     observersMax: observers,
-    // Slower than this is of no use even where nothing is ever late.
+    // A longer interval misses the targets even on a perfect network.
     intervalMaxMs: possible.setting.intervalMs,
   }
   const assumed = onLoop ? ASSUMED_ON_LOOP : ASSUMED
   return { targets, terms, setting: settingFor(targets, assumed, terms) ?? possible.setting }
 }
 
-/** Heartbeat options that keep a setting. Throws `InvalidOptionError` for those that are given though the targets derive them. */
+/** Converts a setting to heartbeat options. Throws if the user also set the interval or the pause. */
 export function deriveHeartbeat(
   given: HeartbeatOptions,
   setting: DetectionSetting,
@@ -118,7 +117,7 @@ export function deriveHeartbeat(
       throw new InvalidOptionError(
         path,
         given[key],
-        'nothing beside detection, which derives it: state one of the two',
+        'no value, because detection derives it: set only one of the two',
       )
     origins.set(path, 'derived')
   }
@@ -129,7 +128,7 @@ export function deriveHeartbeat(
   }
   const heartbeat = {
     ...given,
-    // The silence is set as a whole, so as little of it as can be is left to the deviation, which takes 200 beats to be known.
+    // Minimize the deviation's share of the timeout, because it takes 200 heartbeats to estimate.
     phiThreshold: derive('phiThreshold', PHI_THRESHOLD),
     minStdDeviationMs: derive('minStdDeviationMs', 1),
     stalledAfterMs: derive(
@@ -140,7 +139,7 @@ export function deriveHeartbeat(
   return { ...heartbeat, ...pauseOf(setting, heartbeat, 0) }
 }
 
-/** The detector suspects after interval, acceptable pause and a multiple of the deviation: what is left of the silence is the pause. */
+/** Solves `silence = interval + pause + k * deviation` for the acceptable pause. */
 export function pauseOf(
   { intervalMs, silenceMs }: Pick<DetectionSetting, 'intervalMs' | 'silenceMs'>,
   { phiThreshold, minStdDeviationMs }: Pick<HeartbeatOptions, 'phiThreshold' | 'minStdDeviationMs'>,
@@ -153,7 +152,7 @@ export function pauseOf(
   }
 }
 
-/** The silence that a detector with these options tolerates on a link that varies less than their floor. */
+/** Returns the timeout on a link whose jitter is below `minStdDeviationMs`. */
 export function silenceOf(heartbeat: HeartbeatOptions): number {
   const { intervalMs, acceptablePauseMs, phiThreshold, minStdDeviationMs } = heartbeat
   return Math.round(intervalMs + acceptablePauseMs + phiAkkaInverse(phiThreshold) * minStdDeviationMs)

@@ -1,6 +1,6 @@
 /**
- * Moves interval and silence with the network, slowly. Two things wait until they have held for a time without a break: a change of the
- * setting, longer if it only saves bytes; and the word that the targets can, or cannot, be kept. Pure.
+ * Adapts the heartbeat interval and timeout to the measured network, with hysteresis: a setting or the
+ * feasibility status changes only after the reason has persisted. Pure.
  */
 import {
   type Configuration,
@@ -17,29 +17,29 @@ import {
 
 /** How long a setting must fall short of the targets before it is changed. */
 export const REPAIR_AFTER_MS = 30_000
-/** The same where it keeps them, and beats could be fewer or detection faster again. */
+/** How long to wait before optimising a setting that already meets the targets. */
 export const RELAX_AFTER_MS = 600_000
-/** How long targets must be out of reach, or within it again, before anybody is told. */
+/** How long a change of feasibility must persist before it is reported. */
 export const VERDICT_AFTER_MS = 60_000
-/** A detection that takes a tenth longer than asked for is not worth an alarm. */
+/** A detection time up to 10% above the target still counts as feasible. */
 const NEARLY = 1.1
-/** Share of the mistakes allowed that a new setting is to make. */
+/** A new setting aims at this fraction of the allowed false positive rate. */
 const AIM = 0.5
-/** Silences that differ by less are the same. */
+/** Timeouts that differ by less than this fraction count as equal. */
 const SILENCE_TOLERANCE = 0.05
 
 export interface Tuning {
-  /** Another one than before: to be set. */
+  /** True if the caller must apply a new setting. */
   readonly changed: boolean
-  /** True or false when that has changed. */
+  /** Present only if feasibility has changed. */
   readonly feasible?: boolean
 }
 
 export class DetectionTuner {
   readonly #targets: DetectionTargets
-  /** For each target what the network would allow alone, as measured last; of use while the targets cannot be kept. */
+  /** The nearest feasible value of each target, from the latest measurement. */
   nearest: Partial<DetectionTargets> = {}
-  /** What was told last: that the targets can be kept. */
+  /** The feasibility that was last reported. */
   feasible = true
   readonly #broken = new Lasting()
   readonly #wasteful = new Lasting()
@@ -64,23 +64,23 @@ export class DetectionTuner {
     return { changed, ...(turned && { feasible: this.feasible }) }
   }
 
-  /** `isTold`: somebody hears of it now, so it had better be so. */
-  #change(best: DetectionSetting, nowMs: number, isTold: boolean): boolean {
+  /** With `isReported`, applies `best` at once, so that the event describes the setting in use. */
+  #change(best: DetectionSetting, nowMs: number, isReported: boolean): boolean {
     const differs = !isSame(best, this.setting)
-    // Longer than asked for only where it has to be.
+    // Allow slower detection only while the targets are infeasible.
     const detectWithinMs = this.feasible ? NEARLY * this.#targets.detectWithinMs : Number.POSITIVE_INFINITY
     const breaks = !keeps(this.setting, { ...this.#targets, detectWithinMs })
     const urgent = this.#broken.holds(differs && breaks, nowMs, REPAIR_AFTER_MS)
     const useful = this.#wasteful.holds(differs && !breaks, nowMs, RELAX_AFTER_MS)
-    if (!urgent && !useful && !(isTold && differs)) return false
+    if (!urgent && !useful && !(isReported && differs)) return false
     this.setting = best
     return true
   }
 
-  /** Where there is room for it, better than asked for: else the next measurement would move it again. */
+  /** Prefers a setting with headroom, so that the next measurement does not change it again. */
   #bestFor(network: Network, terms: Terms, asked: Configuration): DetectionSetting {
     const mistakesPerNodeDay = this.#targets.mistakesPerNodeDay * AIM
-    // Undefined at last: nothing helps on such a network, so what is set stays.
+    // Keep the current setting if none works on this network.
     return (
       settingWithin({ ...this.#targets, mistakesPerNodeDay }, network, terms) ??
       settingFor(this.#targets, network, terms, asked) ??
@@ -94,11 +94,11 @@ function isSame(a: DetectionSetting, b: DetectionSetting): boolean {
   return a.intervalMs === b.intervalMs && apartMs <= SILENCE_TOLERANCE * b.silenceMs
 }
 
-/** Something that counts only once it has been so for a time. */
+/** Debounces a condition. */
 class Lasting {
   #sinceMs: number | undefined
 
-  /** Whether it is, and has been at every asking for so long; begins anew after that. */
+  /** Returns true, and resets, once `is` has been true at every call for `forMs`. */
   holds(is: boolean, nowMs: number, forMs: number): boolean {
     if (!is) this.#sinceMs = undefined
     else this.#sinceMs ??= nowMs

@@ -1,14 +1,14 @@
-/** Counters that go on rising while what counts is replaced. */
+/** Keeps counters monotonic when their source is replaced, as on a rejoin. */
 export class CounterSums {
   readonly #sums = new Map<string, number>()
 
-  /** Of what counts no more. */
+  /** Adds the final values of a retired source. */
   add(counters: Readonly<Record<string, number>>): void {
     for (const [name, count] of Object.entries(counters))
       this.#sums.set(name, (this.#sums.get(name) ?? 0) + count)
   }
 
-  /** All that was counted, with what is counted now. */
+  /** Returns the current source's counters plus those of all retired sources. */
   with(counters: Readonly<Record<string, number>>): Readonly<Record<string, number>> {
     if (this.#sums.size === 0) return counters
     const all = { ...counters }

@@ -1,4 +1,4 @@
-/** What `cluster.explain()` returns: the facts of the core, each with its sentence. */
+/** The result of `cluster.explain()`: the core's diagnostic data, with a description of each item. */
 
 import type { OtherCluster } from '../../core/model/model.js'
 import type {
@@ -18,63 +18,63 @@ import { ExplainText } from '../text/explain.js'
 import { type ZoneFacts, zoneFacts } from '../text/zones.js'
 import type { LaneFacts } from './lane-facts.js'
 
-/** A fact and what it means, in one sentence. */
+/** Adds a human-readable description to `T`. */
 export type Explained<T> = T & { readonly why: string }
 
-/** Of the disk of this node, and of the copies that others have. */
+/** The state of snapshot storage and replication on this node. */
 export interface SnapshotFacts {
-  /** Why the disk of this node, or the store that it was given, takes no snapshots now; undefined while it does. */
+  /** Why snapshots cannot be written to the local disk or the configured store, if they cannot. */
   readonly fault: string | undefined
-  /** Units of this node whose last snapshot only others have. */
+  /** The number of local units whose latest snapshot is stored only on other nodes. */
   readonly elsewhere: number
-  /** Units whose last snapshot is on the disk of this node and on no other. */
+  /** The number of units whose latest snapshot is stored only on this node. */
   readonly uncopied: number
 }
 
-/** Something that this node has too little of. */
+/** A resource that is low or exhausted. */
 export interface Shortage {
   /** The disk under its `dataDir`, or the file descriptors of its process. */
   readonly resource: 'disk' | 'descriptors'
-  /** False while a little is left, and nothing fails yet. */
+  /** False if the resource is low, but no operation fails yet. */
   readonly isExhausted: boolean
   /** What fails, and what to do. */
   readonly why: string
 }
 
-/** Plain data, valid for the moment of asking. Uids refer to `members`; times are ages in milliseconds. */
+/** A snapshot for diagnosis. Uids refer to `members`. Times are durations in milliseconds. */
 export interface ClusterExplanation {
   readonly cluster: string
-  /** The uid of the node that says so. */
+  /** The uid of the reporting node. */
   readonly self: string
   /** Whether the cluster has formed, is being shut down, or this node is fenced. */
   readonly phase: Explained<PhaseFacts>
-  /** Who stands in the way of convergence. */
+  /** The members that block convergence. */
   readonly convergence: Explained<ConvergenceFacts>
-  /** Who leads, and who was passed over. */
+  /** The leader, and the members that were skipped as ineligible. */
   readonly leadership: Explained<LeaderFacts>
   /** What the downing strategy waits for. */
   readonly downing: Explained<DowningFacts>
-  /** How crashes are detected, and what that achieves. */
+  /** The settings and measured quality of failure detection. */
   readonly detection: DetectionReport
-  /** Ordered by address: status, reachability, who watches it and who accuses it. */
+  /** Each member's status, reachability, observers and suspicions, ordered by address. */
   readonly members: readonly Explained<MemberFacts>[]
-  /** Ordered by name; left out where no member has a zone. */
+  /** Ordered by name. Absent if no member has a zone. */
   readonly zones?: readonly ZoneFacts[]
-  /** The other data centres; left out where this node is in none. */
+  /** The other data centres. Absent if this node has no `dataCenter`. */
   readonly dataCenters?: readonly DataCenterFacts[]
-  /** Links that are bad though both ends are reachable. */
+  /** Failed links between reachable members. */
   readonly badLinks: readonly Explained<BadLinkFacts>[]
-  /** What carries the messages of this node; left out while no data lane is open. */
+  /** The open data connections by kind. Absent if there are none. */
   readonly lanes?: Explained<LaneFacts>
-  /** Newcomers that asked this node, and wait for an older incarnation to go. */
+  /** Nodes whose join request to this node waits for the removal of an older incarnation. */
   readonly admissions: readonly Explained<AdmissionFacts>[]
-  /** Incarnations that are refused for ever, and the way out. */
+  /** Permanently refused incarnations. */
   readonly quarantined: readonly Explained<QuarantineFacts>[]
-  /** Where the state of units stands; left out without a `dataDir` or `snapshots`. */
+  /** The state of snapshot storage. Absent without `dataDir` or `snapshots`. */
   readonly snapshots?: Explained<SnapshotFacts>
-  /** What this node has too little of, or had until a moment ago; left out where that is nothing. */
+  /** Current or recent resource shortages. Absent if there are none. */
   readonly shortages?: readonly Shortage[]
-  /** Other clusters of this name that this node is in contact with, and which of the two gives way. */
+  /** Other clusters with the same name that this node has contacted, and which cluster yields. */
   readonly otherClusters: readonly Explained<OtherCluster>[]
 }
 

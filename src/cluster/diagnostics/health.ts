@@ -1,25 +1,25 @@
-/** Whether a node is to be given work, and why not: the same for `cluster.health()` and `/health/ready`. */
+/** Computes a node's readiness, for `cluster.health()` and `/health/ready`. */
 import type { ClusterState } from '../../core/model/model.js'
 import type { EventHub } from '../events/hub.js'
 import { eventText } from '../text/events.js'
 
-/** `why` is a sentence for people. */
+/** Whether the node should receive traffic. If not, `why` gives the reason. */
 export type Health =
   | { readonly ready: true; readonly why?: undefined }
   | { readonly ready: false; readonly why: string }
 
 export const ENDED = 'this node has ended'
 
-/** Events by which a node that is in no cluster says why. */
+/** The events that explain why a node is not in a cluster. */
 export const ABSENCES = ['bootstrapWaiting', 'foundingWaits', 'rejoining'] as const
 
-/** Of a node that is in a cluster. */
+/** Returns why a member is not ready, or undefined if it is ready. */
 export function whyNotReady({ self, fenced, formed }: ClusterState): string | undefined {
   if (self.status === 'joining' && !formed)
-    return 'this node is joining, and waits until the first members are enough (minMembers)'
+    return 'this node is joining, and waits until enough members have joined (minMembers)'
   if (self.status !== 'up' && self.status !== 'weaklyUp') return `this node is ${self.status}`
   return fenced
-    ? 'this process stood still, or reaches too few members, and awaits word that it is still a member'
+    ? 'this process was paused or has no quorum, and waits for confirmation that it is still a member'
     : undefined
 }
 
@@ -33,7 +33,7 @@ export class HealthWatch {
       })
   }
 
-  /** Without a state the node has ended. */
+  /** `state` is undefined once the node has stopped. */
   of(state: ClusterState | undefined): Health {
     if (state === undefined) return { ready: false, why: ENDED }
     const why = state.members.length > 0 ? whyNotReady(state) : `this node is in no cluster: ${this.#said}`

@@ -1,20 +1,22 @@
-/** Beats for whoever records them. The transport tells of them only meanwhile: each costs an event. */
+/** Forwards heartbeat arrivals to listeners. For speed, the transport reports them only while one exists. */
 import type { Uid } from '../../core/model/address.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
 
-/** What happens to beats at this node, in order. Times are in milliseconds and monotonic. */
+/** An entry of a heartbeat recording. Times are monotonic milliseconds. */
 export type BeatEvent =
-  /** One has arrived from a member that this node watches. Each time is on the clock of its own machine. */
+  /**
+   * A heartbeat arrived from a monitored member. `sentMs` uses the sender's clock, `arrivedMs` the local one.
+   */
   | {
       readonly type: 'beat'
       readonly uid: Uid
-      /** Rises by one with each new connection; `sequence` begins anew with it. */
+      /** Increases with each new connection, which also restarts `sequence`. */
       readonly session: number
       readonly sequence: number
       readonly sentMs: number
       readonly arrivedMs: number
     }
-  /** This process itself did not run for `gapMs`, up to now: beats that came meanwhile are read only now. */
+  /** This process was just paused for `gapMs`. Heartbeats from that period have late arrival times. */
   | { readonly type: 'paused'; readonly gapMs: number }
 
 export type BeatListener = (event: BeatEvent) => void
@@ -27,15 +29,15 @@ export class BeatRecord {
     this.#transport = transport
   }
 
-  /** From now on beats come from this one. */
+  /** Switches to the transport of a new incarnation. */
   moveTo(transport: Pick<Transport, 'recordBeats'>): void {
     this.#transport = transport
     if (this.#listeners.size > 0) transport.recordBeats(true)
   }
 
-  /** Returns what ends it. */
+  /** Returns a function that unsubscribes. */
   listen(listener: BeatListener): () => void {
-    // Of its own, so that one function may listen twice.
+    // Wrap the listener, so that the same function can be registered twice.
     const own: BeatListener = (event) => listener(event)
     if (this.#listeners.size === 0) this.#transport.recordBeats(true)
     this.#listeners.add(own)

@@ -1,4 +1,4 @@
-/** What carries the messages of this node, for `explain()`. */
+/** Summarizes a node's data connections (lanes), for `explain()` and metrics. */
 import { formatAddress } from '../../core/model/address.js'
 import {
   type LaneCarrier,
@@ -7,20 +7,20 @@ import {
   type WhyNotUnix,
 } from '../../transport/transport.js'
 
-/** Open data lanes of this node, by what carries them. */
+/** The number of open data connections of each kind. */
 export type LaneFacts = Readonly<Record<LaneCarrier, number>>
 
 const OVER: Readonly<Record<LaneCarrier, string>> = {
   unix: 'over Unix sockets',
   tcp: 'over TCP',
-  member: 'by way of another member',
+  member: 'relayed by another member',
 }
 
 const BECAUSE: Readonly<Record<WhyNotUnix, string>> = {
   noSocket: 'no Unix socket could be made or reached; look for a lack of file descriptors, or a sandbox',
-  proxy: 'a proxy or a translation of addresses stands between the two',
-  otherHost: 'its address is none of this host, though it has the same boot id',
-  stranger: 'whoever answered on the Unix socket could not be shown to be that node',
+  proxy: 'a proxy or NAT is between the two nodes',
+  otherHost: 'its address does not belong to this host, though it has the same boot id',
+  stranger: 'the process on the Unix socket could not be verified as that node',
 }
 
 export function laneFacts(peers: readonly PeerStatus[]): LaneFacts {

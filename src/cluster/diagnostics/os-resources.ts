@@ -1,12 +1,14 @@
-/** What the operating system has left for this process. Whatever cannot be found out is undefined, and never an error. */
+/**
+ * Measures free disk space and file descriptors. A value that is unavailable is undefined; nothing throws.
+ */
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { devNull } from 'node:os'
 
 export interface DescriptorReading {
-  /** `process`: its own limit is reached. `machine`: that of all processes together. */
+  /** Which limit has been reached: that of the process, or the system-wide one. */
   readonly noneLeftIn?: 'process' | 'machine'
-  /** At least so many are open. */
+  /** A lower bound on the number of open descriptors. */
   readonly open?: number
   readonly limit: number | undefined
 }
@@ -22,12 +24,12 @@ export interface Gauges {
 }
 
 export function systemGauges(): Gauges {
-  // To read it takes a descriptor, so the last one is kept for when there is none.
+  // Cache the limit, because reading it needs a free descriptor.
   let limit: number | undefined
   return {
     descriptors: () => {
       try {
-        // A new descriptor has the lowest number that is free. That costs the same however many there are, as counting them would not.
+        // A new descriptor gets the lowest free number, which gives a lower bound in constant time.
         const open = openSync(devNull, 'r')
         closeSync(open)
         limit = descriptorLimit() ?? limit
@@ -50,7 +52,7 @@ export function systemGauges(): Gauges {
   }
 }
 
-/** On Linux. It can be changed while the process runs. */
+/** Reads the soft limit on Linux. It can change while the process runs. */
 function descriptorLimit(): number | undefined {
   try {
     const soft = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1]

@@ -1,6 +1,6 @@
 /**
- * Tells when the disk or the file descriptors of a node run out. Their symptoms point elsewhere: connections are closed as if by the
- * network, and `node:net` drops those that it cannot accept without a word.
+ * Reports when disk space or file descriptors run out. The symptoms are misleading: they resemble network
+ * failures, and `node:net` silently drops connections that it cannot accept.
  */
 import type { ShellClock } from '../../time/clock.js'
 import type { ShellEvent } from '../events/events.js'
@@ -9,20 +9,23 @@ import type { Shortage } from './explanation.js'
 import type { DescriptorReading, DiskReading, Gauges } from './os-resources.js'
 
 const LOOK_EVERY_MS = 5000
-/** Symptoms come by the hundred. */
+/** Rate-limits the checks that failures trigger. */
 const LOOK_APART_MS = 250
-/** What hovers at its bound is one shortage, not many. And without descriptors nobody can connect to ask: `explain` has to know afterwards. */
+/**
+ * A descriptor shortage is remembered for this long. That prevents flapping, and lets an operator see it in
+ * `explain` once connections work again.
+ */
 const OVER_AFTER_MS = 60_000
 const DESCRIPTORS_SHARE_MAX = 0.9
-/** So little is left by the write that failed. */
+/** Below this, the disk counts as full. */
 const DISK_FULL_BYTES = 64 * 1024
 const MIB = 2 ** 20
 
 export interface WatchedDisk {
   readonly path: string
-  /** With less than this a store that has failed once takes no writes. */
+  /** The free space that a store needs to resume writing after a failure. */
   readonly freeBytesMin: number
-  /** Why the last write has failed; undefined where it has not. */
+  /** Returns the error of the last write, if it failed. */
   fault(): string | undefined
 }
 
@@ -39,7 +42,7 @@ type Found = Omit<Shortage, 'resource'>
 interface Known {
   readonly found: Found
   readonly seenMs: number
-  /** The last look found less, or nothing. */
+  /** True if the last check found a less severe shortage, or none. */
   readonly hasEased: boolean
 }
 
@@ -48,9 +51,9 @@ export class ShortageWatch {
   readonly #known = new Map<Resource, Known>()
   #timer: { cancel(): void } | undefined
   #lookedMs = Number.NEGATIVE_INFINITY
-  /** A disk that hangs must not take the whole thread pool. */
+  /** Allows one `statfs` at a time, so that a hung disk cannot exhaust the thread pool. */
   #asksDisk = false
-  /** The fault of a write to a full disk: it says nothing any more once there is room. */
+  /** A write error from when the disk was full. It is ignored once space is available. */
   #faultOfFull: string | undefined
 
   constructor(parts: ShortageParts) {
@@ -68,7 +71,7 @@ export class ShortageWatch {
     this.#timer = undefined
   }
 
-  /** Out of turn: something has failed that a shortage would explain. */
+  /** Checks now. Also called after a failure that a shortage could explain. */
   look(): void {
     const { clock, gauges, disk } = this.#parts
     if (this.#timer === undefined || clock.nowMs() < this.#lookedMs + LOOK_APART_MS) return
@@ -90,7 +93,7 @@ export class ShortageWatch {
     })
   }
 
-  /** Told when it begins, when it gets worse, and when it is over. */
+  /** Publishes an event when a shortage begins, worsens or ends. */
   #note(resource: Resource, found: Found | undefined, overAfterMs: number): void {
     const { clock, publish } = this.#parts
     const before = this.#known.get(resource)
@@ -120,13 +123,16 @@ export class ShortageWatch {
         return { isExhausted: true, why: `${disk} has no inodes left: ${lost}. Delete files there (df -i)` }
       const way = `Free at least ${freeBytesMin / MIB} MiB there`
       if (fault !== undefined || reading.freeBytes < DISK_FULL_BYTES)
-        return { isExhausted: true, why: `${disk} is full: ${lost}. ${way}; writing goes on by itself then` }
+        return {
+          isExhausted: true,
+          why: `${disk} is full: ${lost}. ${way}; writes then resume automatically`,
+        }
       const free = (reading.freeBytes / MIB).toFixed(1)
       return { isExhausted: false, why: `${disk} is nearly full, ${free} MiB are left. ${way}` }
     }
     if (fault === undefined) this.#faultOfFull = undefined
     if (fault === this.#faultOfFull || fault === undefined) return undefined
-    const way = 'Look at its file system, quota and permissions; the next write is tried all the same'
+    const way = 'Check the file system, quota and permissions; later writes are still attempted'
     return { isExhausted: true, why: `the last write to ${path} has failed: ${fault}. ${way}` }
   }
 }
@@ -136,7 +142,7 @@ function gravity(found: Found | undefined): number {
 }
 
 function ofDescriptors({ noneLeftIn, open = 0, limit }: DescriptorReading): Found | undefined {
-  const lost = 'it can neither take nor make connections, nor open files; the connections that it has go on'
+  const lost = 'it cannot accept or open connections, or open files; existing connections still work'
   const way = 'Raise the limit (ulimit -n, LimitNOFILE of systemd), or find what keeps so many open'
   if (noneLeftIn === 'machine')
     return {

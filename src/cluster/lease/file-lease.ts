@@ -1,3 +1,5 @@
+// A lease that the processes of one machine share through a file.
+
 import { randomUUID } from 'node:crypto'
 import { spellingOf } from '../../options/spelling.js'
 import { type MachineClock, machineClock } from '../../platform/host-clock.js'
@@ -6,24 +8,25 @@ import { LeaseLog } from './lease-log.js'
 import { TTL_MS } from './ttl.js'
 
 export interface FileLeaseOptions {
-  /** How long a grant lasts without renewal, 300 to 600_000. Default 10_000. */
+  /** How long a grant lasts without renewal, 300 to 600,000 ms. Default: 10,000. */
   readonly ttlMs?: number | undefined
 }
 
 const spelling = spellingOf<FileLeaseOptions>({ ttlMs: true })
 
 /**
- * A lease in a file, safe between the processes of one machine; the file is made where it is missing. Not for network file
- * systems, which do not append atomically.
+ * Creates a lease for processes on one machine. The file is created if missing. Do not use a network file
+ * system, because appends must be atomic.
  *
- * A full disk refuses the lease. A damaged file does, too, with `ERR_SKEIN_LEASE_DAMAGED`, until somebody deletes it.
+ * The lease cannot be acquired while the disk is full. A corrupt file causes `ERR_SKEIN_LEASE_DAMAGED` until
+ * it is deleted.
  */
 export function fileLease(path: string, options: FileLeaseOptions = {}): Lease {
   spelling(options)
   return fileLeaseBy(machineClock(), path, options)
 }
 
-/** `fileLease` by a clock of the caller's making. */
+/** `fileLease` with an injected clock. */
 export function fileLeaseBy(
   clock: MachineClock,
   path: string,
@@ -40,7 +43,7 @@ export function fileLeaseBy(
       await log.append({ op: 'acquire', id, holder, ttlMs })
       const after = await log.read(id)
       const { granted, state, nowMs } = after
-      // A grant that took longer than it lasts is none.
+      // The grant may have expired or been superseded while it was being written.
       if (granted === undefined || state.grant?.token !== granted.token || nowMs >= granted.untilMs) {
         return { granted: false, holder: state.holderAt(nowMs) }
       }

@@ -1,6 +1,6 @@
 /**
- * The file under `fileLease`: a log of requests to which every process appends and which every process reads alike. The kernel
- * puts appended records in one order, and that order decides: no lock that a crash could leave behind.
+ * The append-only log behind `fileLease`. The kernel orders the appends, and every process replays them in
+ * that order to find the holder. No lock is needed, so a crash cannot leave one behind.
  */
 
 import { type FileHandle, open, rename, unlink } from 'node:fs/promises'
@@ -15,7 +15,7 @@ export type LeaseRequest =
   | { readonly op: 'renew'; readonly token: number; readonly ttlMs: number }
   | { readonly op: 'release'; readonly token: number }
   | { readonly op: 'note'; readonly token: number; readonly removed: readonly string[] }
-  /** What all records before it came to. */
+  /** A checkpoint that replaces all earlier records. */
   | {
       readonly op: 'state'
       readonly token: number
@@ -28,15 +28,15 @@ type LeaseRecord = LeaseRequest & { readonly at: Moment }
 
 export interface LeaseView {
   readonly state: LeaseState
-  /** In the time of this process's clock. */
+  /** The current time on this process's clock. */
   readonly nowMs: number
-  /** What the request of this id was granted; undefined when it came too late, or was not found. */
+  /** The grant of the request whose ID was passed to `read`, if that request succeeded. */
   readonly granted: Grant | undefined
 }
 
-/** The holder writes the log anew above this. */
+/** The holder compacts the log above this size. */
 export const LEASE_LOG_BYTES_LONG = 64 * 1024
-/** Above this it is no log of ours. */
+/** A larger file is rejected as corrupt. */
 export const LEASE_LOG_BYTES_MAX = 1024 * 1024
 
 const MOMENT_KEYS = jsonKeys<Moment>({ monotonicMs: 'monotonicMs', wallMs: 'wallMs', boot: 'boot' })
@@ -63,7 +63,7 @@ export class LeaseLog {
     this.#clock = clock
   }
 
-  /** Plays the whole log. Rejects when it is damaged. */
+  /** Replays the log. Rejects if it is corrupt. */
   async read(id?: string): Promise<LeaseView> {
     const text = await this.#use((file) => readAll(file, this.#path))
     const state = new LeaseState()
@@ -77,14 +77,14 @@ export class LeaseLog {
     return { state, nowMs: this.#clock.now().monotonicMs, granted }
   }
 
-  /** Rejects when it is not written whole, as on a full disk; others skip what is left of it. */
+  /** Rejects on a partial write, for example on a full disk. Readers skip the torn record. */
   append(request: LeaseRequest): Promise<void> {
     return this.#use((file) => appendRecord(file, { ...request, at: this.#clock.now() }))
   }
 
   /**
-   * Replaces a long log by what it came to. Only for the holder, right after a grant: what others append meanwhile would be
-   * refused anyway. Failing costs nothing but length.
+   * Compacts a long log into a checkpoint. Only the holder may call this, right after a grant: concurrent
+   * appends are lost, but would have been refused anyway. Errors are ignored.
    */
   async shorten({ state, nowMs }: LeaseView): Promise<void> {
     if ((await this.#use((file) => file.stat())).size <= LEASE_LOG_BYTES_LONG) return
@@ -104,7 +104,7 @@ export class LeaseLog {
     }
   }
 
-  /** Opened anew each time, since the holder may have replaced it. Made where it is missing. */
+  /** Opens or creates the file for each operation, because compaction replaces it. */
   async #use<T>(task: (file: FileHandle) => Promise<T>): Promise<T> {
     const file = await open(this.#path, 'a+')
     try {
@@ -115,10 +115,10 @@ export class LeaseLog {
   }
 }
 
-/** One write, so that records never mix; on disk before it counts, so that a token is never given twice. */
+/** Uses one write, so that records never interleave, and syncs, so that no token is granted twice. */
 export async function appendRecord(file: FileHandle, record: LeaseRecord): Promise<void> {
   const json = `${START}${JSON.stringify(RECORD_KEYS.write(record)).slice(1)}`
-  // Begins a line of its own, whatever a torn record before it has left.
+  // The leading newline terminates any torn record.
   const line = Buffer.from(`\n${json} ${sum(json)}\n`)
   const { bytesWritten } = await file.write(line)
   if (bytesWritten < line.length) throw new Error('the record was not written whole: is the disk full?')
@@ -139,7 +139,7 @@ async function readAll(file: FileHandle, path: string): Promise<string> {
   return buffer.toString('utf8', 0, length).replaceAll('\0', '')
 }
 
-/** Undefined for an empty line and for the beginning of a record that was not written whole. Throws for anything else. */
+/** Returns undefined for an empty line or a torn record. Throws for other invalid content. */
 function parse(line: string, path: string): LeaseRecord | undefined {
   if (line === '') return undefined
   const [, json, checksum] = COMPLETE.exec(line) ?? []
@@ -180,6 +180,6 @@ function sum(json: string): string {
 function damaged(path: string, what: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_LEASE_DAMAGED',
-    `${path} is no lease file, or damaged: ${what}. Nobody can get the lease; delete the file while no node holds it`,
+    `${path} is damaged or is not a lease file: ${what}. No node can acquire the lease; delete the file while no node holds it`,
   )
 }

@@ -1,3 +1,5 @@
+// The public `leaseMajority` strategy, which combines the core's rule with a lease.
+
 import { type LeaseMajorityRule, leaseMajorityRule } from '../../core/downing/strategies/lease-majority.js'
 import type { DowningStrategy, LeaseTerms } from '../../core/downing/strategy.js'
 import { spellingOf } from '../../options/spelling.js'
@@ -5,11 +7,11 @@ import { TIME_NAMES } from '../options/strategies.js'
 import type { Lease } from './lease.js'
 
 export interface LeaseMajorityOptions extends LeaseMajorityRule {
-  /** The same for every node: `fileLease(path)`, or one kept where all sides of a cut can reach it. */
+  /** The lease that all nodes share. Both sides of a partition should be able to reach it. */
   readonly lease: Lease
 }
 
-/** A strategy that decides with a lease: each node asks for it in its own name. */
+/** A downing strategy that uses a lease as its tiebreaker. */
 export interface LeasedStrategy extends DowningStrategy, LeaseTerms {
   readonly lease: Lease
 }
@@ -23,8 +25,8 @@ const spelling = spellingOf<LeaseMajorityOptions>({
 })
 
 /**
- * Whoever gets the lease survives, and the other side goes down; the larger side asks first. A side that cannot reach the
- * lease goes down, so keep it where a cut is least likely to hide it.
+ * In a partition, the side that acquires the lease survives. The larger side tries first. A side that cannot
+ * reach the lease downs itself, so host the lease outside the cluster's failure domains.
  */
 export function leaseMajority(options: LeaseMajorityOptions): LeasedStrategy {
   spelling(options)

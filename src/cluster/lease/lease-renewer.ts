@@ -1,13 +1,13 @@
 /**
- * Asks for the lease of a downing strategy when the machine wants it, and renews it until the machine gives it back. Whatever
- * goes wrong is an answer: the machine waits for one.
+ * Acquires, renews and releases the downing strategy's lease for the state machine. Errors and timeouts are
+ * reported as answers, because the machine waits for one.
  */
 import { LEASE_ANSWER_MS } from '../../core/downing/strategies/lease-majority.js'
 import type { LeaseAnswer } from '../../core/model/machine-io.js'
 import type { ShellClock } from '../../time/clock.js'
 import type { Lease } from './lease.js'
 
-/** Of a strategy that has none: what it asks for is refused. */
+/** Refuses every request. Used if the strategy has no lease. */
 const NO_LEASE: Lease = {
   ttlMs: LEASE_ANSWER_MS,
   acquire: () => Promise.reject(new Error('the strategy comes without a lease')),
@@ -15,7 +15,7 @@ const NO_LEASE: Lease = {
   release: () => Promise.resolve(),
 }
 
-/** Renewals within one `ttlMs`: two may fail. */
+/** Renewal attempts per `ttlMs`. */
 const RENEWALS_PER_TTL = 3
 
 export class LeaseKeeper {
@@ -23,7 +23,7 @@ export class LeaseKeeper {
   readonly #holder: string
   readonly #clock: ShellClock
   readonly #answer: (answer: LeaseAnswer) => void
-  /** Of the grant that counts; replies to older requests are given back. */
+  /** The token of the current grant. Late grants for earlier requests are released. */
   #token: number | undefined
   #request = 0
   #timer: { cancel(): void } | undefined
@@ -40,10 +40,10 @@ export class LeaseKeeper {
     this.#answer = answer
   }
 
-  /** Resolves with what is wrong with the lease, if anything: better known before the network is cut. */
+  /** Probes the lease and returns the error, if any, so that it is noticed before a partition. */
   async fault(): Promise<string | undefined> {
     try {
-      // No grant has this token, so that nothing changes.
+      // Token 0 is never granted, so this has no effect.
       await this.#lease.renew(0)
       return undefined
     } catch (error) {
@@ -56,7 +56,7 @@ export class LeaseKeeper {
     const request = ++this.#request
     const askedAtMs = this.#clock.nowMs()
     let granted: number | undefined
-    // Whoever asks next must not wait for it to run out.
+    // Release an unused grant, so that the next candidate need not wait for its expiry.
     const giveBack = (): void => {
       if (granted !== undefined) void this.#lease.release(granted).catch(() => {})
       granted = undefined
@@ -75,7 +75,7 @@ export class LeaseKeeper {
         if (!reply.granted) return refuse(holderText(reply.holder), reply.holder)
         granted = reply.token
         const removed = await this.#lease.note?.(reply.token, []).catch(() => undefined)
-        // Whoever does not know whom others have removed must not decide.
+        // Safety: a node must not decide without knowing which members earlier holders removed.
         if (this.#lease.note !== undefined && removed === undefined) return refuse('its note cannot be read')
         if (request !== this.#request) return giveBack()
         this.#timer?.cancel()
@@ -87,7 +87,7 @@ export class LeaseKeeper {
     )
   }
 
-  /** Exactly one answer follows, unless the lease is lost before. */
+  /** Records removed members in the lease. Answers exactly once, unless the lease is lost first. */
   note(removed: readonly string[]): void {
     const request = this.#request
     const token = this.#token
@@ -112,11 +112,11 @@ export class LeaseKeeper {
   release(): void {
     const token = this.#token
     this.#forget()
-    // What cannot be given back runs out.
+    // If the release fails, the grant expires.
     if (token !== undefined) void this.#lease.release(token).catch(() => {})
   }
 
-  /** Of a node that ends: the lease runs out by itself, so that those who are left still find it taken. */
+  /** Stops renewing without releasing, so that other nodes find the lease held until it expires. */
   stop(): void {
     this.#forget()
   }
@@ -138,11 +138,11 @@ export class LeaseKeeper {
     const request = this.#request
     const askedAtMs = this.#clock.nowMs()
     if (askedAtMs >= untilMs) return this.#lost('it could not be renewed in time')
-    // The next attempt does not wait for this one to fail.
+    // Schedule the next attempt now, in case this one hangs.
     this.#renewUntil(untilMs)
     const renewed = await this.#lease.renew(this.#token as number).catch(() => undefined)
     if (request !== this.#request || renewed === undefined) return
-    if (!renewed) return this.#lost('somebody else may have it')
+    if (!renewed) return this.#lost('another node may have it')
     this.#timer?.cancel()
     this.#renewUntil(Math.max(untilMs, askedAtMs + this.#lease.ttlMs))
   }
@@ -161,7 +161,7 @@ export class LeaseKeeper {
 }
 
 function holderText(holder: string | undefined): string {
-  return holder === undefined ? 'somebody else has it' : `${holder} has it`
+  return holder === undefined ? 'another node has it' : `${holder} has it`
 }
 
 function textOf(error: unknown): string {

@@ -1,4 +1,6 @@
-/** Who has a lease, as a pure function of requests in their order. The memory lease, the file lease and the simulator share it. */
+/**
+ * The deterministic state machine of a lease, shared by the memory lease, the file lease and the simulator.
+ */
 
 export interface Grant {
   readonly holder: string
@@ -6,30 +8,30 @@ export interface Grant {
   readonly untilMs: number
 }
 
-/** More than a cluster has members: whoever was removed before those has ended long ago. */
+/** Exceeds the maximum cluster size, so only long-gone incarnations are dropped from `removed`. */
 const NOTED_MAX = 16_384
 
 export class LeaseState {
-  /** The newest grant; it may be over. */
+  /** The latest grant, which may have expired. */
   grant: Grant | undefined
-  /** Of the newest grant ever; 0 before the first. */
+  /** The highest token granted so far, initially 0. */
   token = 0
 
   holderAt(nowMs: number): string | undefined {
     return this.grant !== undefined && nowMs < this.grant.untilMs ? this.grant.holder : undefined
   }
 
-  /** Incarnations that were removed under it, the newest last. */
+  /** The incarnations that holders have removed, oldest first. */
   removed: readonly string[] = []
 
-  /** All that were ever noted, these included; undefined when there is a newer grant, or none. */
+  /** Records removals and returns the full list. Returns undefined if `token` does not hold the lease. */
   note(token: number, removed: readonly string[], nowMs: number): readonly string[] | undefined {
     if (this.grant?.token !== token || nowMs >= this.grant.untilMs) return undefined
     this.removed = [...new Set([...this.removed, ...removed])].slice(-NOTED_MAX)
     return this.removed
   }
 
-  /** Undefined while somebody else has it. Who has it gets it anew. */
+  /** Returns a new grant, also to the current holder. Returns undefined if another node holds the lease. */
   acquire(holder: string, nowMs: number, ttlMs: number): Grant | undefined {
     const current = this.holderAt(nowMs)
     if (current !== undefined && current !== holder) return undefined
@@ -38,14 +40,14 @@ export class LeaseState {
     return this.grant
   }
 
-  /** False when the grant of this token is over. */
+  /** Returns false if `token` no longer holds the lease. */
   renew(token: number, nowMs: number, ttlMs: number): boolean {
     if (this.grant?.token !== token || nowMs >= this.grant.untilMs) return false
     this.grant = { ...this.grant, untilMs: nowMs + ttlMs }
     return true
   }
 
-  /** Takes over what was written down of it. */
+  /** Loads a checkpoint. */
   restore(token: number, grant: Grant | undefined, removed: readonly string[] = []): void {
     this.token = token
     this.removed = removed

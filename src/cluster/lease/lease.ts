@@ -1,28 +1,32 @@
-/** What `leaseMajority` needs of a lease: something that one node at a time can have, kept where both sides of a cut can reach it. */
+/** The interface of the exclusive, expiring lease that `leaseMajority` uses to resolve partitions. */
 
 export type LeaseReply =
-  /** `token` rises with every grant, whoever gets it, so that a resource can refuse those who lost the lease unnoticed. */
+  /** `token` is a fencing token: it increases with every grant, so a resource can reject stale holders. */
   | { readonly granted: true; readonly token: number }
-  /** `holder` as it was given to `acquire`, where it is known. */
+  /** `holder` identifies the current holder, if known. */
   | { readonly granted: false; readonly holder?: string | undefined }
 
-/** A promise that rejects, or is not settled within 5 s, counts as "not granted". */
+/** A call that rejects or takes longer than 5 s counts as "not granted". */
 export interface Lease {
   /**
-   * How long a grant lasts without renewal; it is renewed three times as often. Shorter than `stableAfterMs`: a holder that crashes
-   * must have lost it by the time its side decides again.
+   * How long a grant lasts. The holder renews every third of this time. It must be less than `stableAfterMs`,
+   * so that a crashed holder's grant expires before the next decision.
    */
   readonly ttlMs: number
-  /** Asks once, without waiting for a holder to go. `onLost` may be called when the lease is lost before a renewal tells. */
+  /**
+   * Tries once, without waiting. An implementation may call `onLost` if it detects a loss between renewals.
+   */
   acquire(holder: string, onLost: (detail: string) => void): Promise<LeaseReply>
-  /** False when the grant is over. */
+  /** Resolves with false if the grant has ended. */
   renew(token: number): Promise<boolean>
-  /** Harmless when the grant is over. */
+  /** Has no effect if the grant has ended. */
   release(token: number): Promise<void>
   /**
-   * Notes that these incarnations are removed, and resolves with all that were ever noted, whoever had the lease then; with undefined when the
-   * grant of this token is over. The note outlives grants. Without it a node that stood still during a cut cannot find out that the others have
-   * removed it: such a node does not ask for the lease, and ends.
+   * Records these incarnations as removed, and resolves with all that any holder has recorded. Resolves with
+   * undefined if the grant has ended. The record must outlive grants.
+   *
+   * Without this method, a node that was paused during a partition cannot learn that it was removed. It then
+   * shuts down instead of acquiring the lease.
    */
   note?(token: number, removed: readonly string[]): Promise<readonly string[] | undefined>
 }

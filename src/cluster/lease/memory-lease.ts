@@ -1,16 +1,18 @@
+// An in-memory lease for tests.
+
 import { spellingOf } from '../../options/spelling.js'
 import type { Lease } from './lease.js'
 import { LeaseState } from './lease-state.js'
 import { TTL_MS } from './ttl.js'
 
 export interface MemoryLeaseOptions {
-  /** How long a grant lasts without renewal, 300 to 600_000. Default 10_000. */
+  /** How long a grant lasts without renewal, 300 to 600,000 ms. Default: 10,000. */
   readonly ttlMs?: number | undefined
 }
 
 const spelling = spellingOf<MemoryLeaseOptions>({ ttlMs: true })
 
-/** A lease for several nodes in one process: for tests. Real sides of a cut are on different machines. */
+/** Creates a lease for nodes that run in one process. Pass the same object to every node. */
 export function memoryLease(options: MemoryLeaseOptions = {}): Lease {
   spelling(options)
   const { ttlMs = TTL_MS } = options

@@ -1,2 +1,2 @@
-/** How long a grant lasts without renewal, unless told otherwise: half the default `stableAfterMs`. */
+/** The default duration of a grant: half the default `stableAfterMs`. */
 export const TTL_MS = 10_000

@@ -1,6 +1,6 @@
 /**
- * Tells clients from outside who the members are. A client asks with the version that it has, and is answered when there is another one, or after a
- * second. So a member keeps nothing of its clients, and the membership never hears of them.
+ * Serves the member list to clients by long polling. A client sends the version that it has, and the member
+ * responds on a change or after one second. Members keep no state about clients.
  */
 
 import { createHash } from 'node:crypto'
@@ -9,13 +9,13 @@ import { NotTaken } from '../../messaging/failures.js'
 import { jsonKeys } from '../../wire/json-keys.js'
 import type { Membership } from '../membership.js'
 
-/** Reserved for it. The answer is empty, or a `View` as JSON. */
+/** The response is a `View` as JSON, or empty if the version is unchanged. */
 export const VIEW_TOPIC = 'skein:view'
 const HOLD_MS = 1000
 
 export interface View {
   readonly version: string
-  /** Its teller may be on the side of a cut that does not go on. */
+  /** True if the serving member may be on the losing side of a partition. */
   readonly isDoubtful: boolean
   readonly members: readonly Member[]
 }
@@ -27,7 +27,7 @@ export const VIEW_KEYS = jsonKeys<Partial<View>>({
   members: 'members',
 })
 
-/** Written once for all who ask. */
+/** Caches the serialized view, which all clients share. */
 const written = new WeakMap<ClusterState, { readonly version: string; readonly bytes: Uint8Array }>()
 
 function viewOf(state: ClusterState) {
@@ -47,7 +47,7 @@ export function serveView(node: Pick<Membership, 'handle' | 'until' | 'state'>):
   node.handle(VIEW_TOPIC, async (bytes, { signal }) => {
     const known = Buffer.from(bytes).toString('latin1', 0, 64)
     const isNews = (state: ClusterState) => viewOf(state).version !== known
-    // However the wait ends, the state says what is to be told.
+    // A timeout or abort is not an error: respond with the current state.
     await node.until(isNews, { timeoutMs: HOLD_MS, signal }).catch(() => {})
     const { state } = node
     if (state.self.status === 'joining' || !state.members.includes(state.self)) throw new NotTaken()

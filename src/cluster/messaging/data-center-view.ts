@@ -1,7 +1,7 @@
-/** The members of other data centres, for whoever sends to them. */
+/** Looks up the members of other data centres, for messaging. */
 import type { ClusterState, Member } from '../../core/model/model.js'
 
-/** The state as if it were that of this centre, as far as members go; the same object until something changes. */
+/** Returns a memoized view of the state in which `members` are those of `dataCenter`. */
 export function stateIn(dataCenter: string, state: () => ClusterState): () => ClusterState {
   let last: { readonly of: ClusterState; readonly seen: ClusterState } | undefined
   return () => {
@@ -15,7 +15,7 @@ export function stateIn(dataCenter: string, state: () => ClusterState): () => Cl
   }
 }
 
-/** Those of the own centre alone where one of them has that name: centres may well name their nodes alike. */
+/** Returns the members to search for `name`. A local node ID wins, because data centres may reuse IDs. */
 export function membersFor(name: string, { members, dataCenters = [] }: ClusterState): readonly Member[] {
   if (dataCenters.length === 0 || members.length === 0 || members.some(({ nodeId }) => nodeId === name))
     return members

@@ -1,16 +1,16 @@
-/** Which member an operator means by a uid, a nodeId or an address. */
+/** Resolves a uid, node ID or address to a member. */
 import { type Address, formatAddress, parseAddress, sameAddress } from '../../core/model/address.js'
 import type { Member } from '../../core/model/model.js'
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 
-/** Members that an error lists; of more, the number is told: whoever sends to a member that is gone gets one each time. */
+/** An error lists at most this many members. It must be cheap: each send to a removed member throws one. */
 export const MEMBERS_LISTED_MAX = 12
 
-/** A member itself; or its uid, its nodeId, or its address, as `host:port` or as an object. */
+/** A member object, uid, node ID or address (`'host:port'` or `{ host, port }`). */
 export type NodeReference = string | { readonly uid: string } | Address
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` for what names no node. */
+/** Converts a reference to a string. Throws `ERR_SKEIN_INVALID_OPTION` if it has the wrong type. */
 export function nameOf(reference: NodeReference): string {
   if (typeof reference === 'string') return reference
   const { uid, host, port } = (reference ?? {}) as Partial<Address & { uid: string }>
@@ -19,7 +19,7 @@ export function nameOf(reference: NodeReference): string {
   throw new InvalidOptionError('node', reference, 'a member, a uid, a nodeId or an address')
 }
 
-/** The one member meant. Throws `ERR_SKEIN_NOT_MEMBER`, with the way out, for none or several. */
+/** Returns the matching member. Throws `ERR_SKEIN_NOT_MEMBER` unless exactly one matches. */
 export function findMember<M extends Member>(members: readonly M[], reference: NodeReference): M {
   const name = nameOf(reference)
   const isUid = typeof reference !== 'string' && 'uid' in reference
@@ -36,7 +36,7 @@ export function findMember<M extends Member>(members: readonly M[], reference: N
   throw new SkeinError('ERR_SKEIN_NOT_MEMBER', fault)
 }
 
-/** A node that joins again is in no cluster for a while. */
+/** The error for calls made while the node is rejoining. */
 export function outside(): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_NOT_MEMBER',

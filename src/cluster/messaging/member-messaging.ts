@@ -1,4 +1,4 @@
-/** Messaging among members: names are looked up in the cluster's state, and what is exchanged ends with a membership. */
+/** Connects messaging to membership: resolves destinations, and ends associations with removed members. */
 
 import type { RemovedMember } from '../../core/data-centers/model.js'
 import type { Uid } from '../../core/model/address.js'
@@ -33,7 +33,7 @@ export class MemberMessaging implements Reach {
   #self: Uid
   readonly #state: () => ClusterState
   readonly #random: () => number
-  /** Peers by the names they were called; void as soon as the state changes. */
+  /** Caches links by reference. Cleared on each state change. */
   readonly #named = new Map<string, PeerLink>()
   #namedIn: ClusterState | undefined
 
@@ -61,7 +61,7 @@ export class MemberMessaging implements Reach {
     return this.#detours.distanceOf(uid)
   }
 
-  /** From now on messages go out and come in as those of another incarnation. */
+  /** Switches to the endpoint of a new incarnation. */
   moveTo(endpoint: MessagingEndpoint, self: Uid): void {
     this.#endpoint = endpoint
     this.#self = self
@@ -73,12 +73,12 @@ export class MemberMessaging implements Reach {
     this.version += 1
   }
 
-  /** This incarnation has ended. */
+  /** Called when the current incarnation ends. */
   stop(): void {
     this.#everybody.stop()
   }
 
-  /** The peer meant. Throws `ERR_SKEIN_NOT_MEMBER`. */
+  /** Returns the link to a member. Throws `ERR_SKEIN_NOT_MEMBER`. */
   linkTo(reference: NodeReference): PeerLink {
     const name = nameOf(reference)
     const state = this.#state()
@@ -93,7 +93,7 @@ export class MemberMessaging implements Reach {
     return link
   }
 
-  /** Throws for what nobody could be sent; then nothing was. */
+  /** Validates the message first, so that an invalid one is sent to no member. */
   sendToAll(topic: string, payload: Payload, options: SendToAllOptions): number {
     const bytes = this.#endpoint.checkMessage(topic, payload)
     encodeHeaders(options.headers)
@@ -129,7 +129,7 @@ export class MemberMessaging implements Reach {
     })
   }
 
-  /** A membership that ends takes with it what was exchanged with it. */
+  /** Fails pending traffic for members that are removed, quarantined or unreachable. */
   onClusterEvent(event: ClusterEvent): void {
     if (event.type === 'unreachable') this.#everybody.onUnreachable(event.members)
     else if (event.type === 'quarantined') this.#end(event.node.uid, 'quarantined')
@@ -138,7 +138,7 @@ export class MemberMessaging implements Reach {
       this.#end(event.member.uid, event.cause === 'left' ? 'left' : 'quarantined')
   }
 
-  /** One that is merely not named any more may be named again, by a member that knows better. */
+  /** Handles a removal in another data centre. If its cause is unknown, the member may reappear. */
   #endAbroad({ member: { uid }, cause }: RemovedMember): void {
     if (cause !== 'unknown') return this.#end(uid, cause === 'left' ? 'left' : 'quarantined')
     const { plane } = this.#endpoint
@@ -161,7 +161,7 @@ export class MemberMessaging implements Reach {
     this.#detours.forget(uid)
     this.#everybody.forget(uid)
     const { plane } = this.#endpoint
-    // The last answers of one that has left, or its word that it takes no more, may be behind the word of its removal.
+    // Allow a grace period: a departed member's last responses can arrive after the news of its removal.
     if (reason === 'left' && plane.get(uid)?.client.isWaiting === true)
       plane.set(new Deadline(() => plane.endPeer(uid, reason)), plane.nowMs() + MESSAGING_LIMITS.farewellMs)
     else plane.endPeer(uid, reason)
@@ -171,7 +171,9 @@ export class MemberMessaging implements Reach {
     return this.#endpoint.plane.ensure(member.uid, member.address, member.nodeId).client
   }
 
-  /** Whatever stands in the way of one member, the others are sent theirs. */
+  /**
+   * Returns 1 if the message was queued. A failure becomes a dead letter, so other members still get theirs.
+   */
   #sendOne(member: Member, topic: string, bytes: Uint8Array, options?: SendOptions): number {
     try {
       this.#linkToMember(member).send(topic, bytes, options)
@@ -193,7 +195,7 @@ export class MemberMessaging implements Reach {
   }
 }
 
-/** Too many peers, topics, frames or bytes are all the same to whoever sends to all: there was no room. */
+/** Reports every exceeded limit (peers, topics, frames or bytes) as `outboxFull`. */
 function reasonOf({ code }: SkeinError): DeadLetterReason {
   if (code === 'ERR_SKEIN_QUARANTINED') return 'quarantined'
   return code === 'ERR_SKEIN_CLOSED' ? 'closed' : 'outboxFull'

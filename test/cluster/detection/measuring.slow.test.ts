@@ -50,14 +50,14 @@ describe('the keeper', () => {
   it.each([
     [{}, 'by default'],
     [{ heartbeat: { echoEvery: 4 } }, 'by default'],
-    [{ heartbeat: { acceptablePauseMs: 2000 } }, 'set by hand'],
+    [{ heartbeat: { acceptablePauseMs: 2000 } }, 'as configured'],
   ])('says of %j that it is so %s', (given, words) => {
     expect(rig(given).keeper.report().why).toBe(
       `beats every 1000 ms, suspicion after 3105 ms of silence, ${words}`,
     )
   })
 
-  it('only reports where heartbeats are set by hand', () => {
+  it('only reports where heartbeats are as configured', () => {
     const { keeper, clock, cluster, options } = rig({ heartbeat: { intervalMs: 500, echoEvery: 4 } })
     clock.runFor(100)
     keeper.note({ type: 'memberJoined', member: aMember(4) })

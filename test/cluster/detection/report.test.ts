@@ -81,11 +81,11 @@ describe('the words for it', () => {
 
   it('say what is set, and why', () => {
     expect(detectionText({ set: { ...set, basis: 'given' }, ...told })).toBe(
-      'beats every 300 ms, suspicion after 950 ms of silence, set by hand',
+      'beats every 300 ms, suspicion after 950 ms of silence, as configured',
     )
     const links = { ...told.links, tdMaxMs: 2000 }
     expect(detectionText({ set: { ...set, basis: 'default' }, ...told, links })).toMatch(
-      /by default; for now after up to 2000 ms/,
+      /by default; temporarily up to 2000 ms/,
     )
     const kept = detectionText({ asked, set: { ...set, basis: 'measured', expected }, ...told })
     expect(kept).toContain('on the network as measured: a silent crash is reported within 1000 ms')
@@ -93,7 +93,7 @@ describe('the words for it', () => {
     const nearest = { detectWithinMs: 1800 }
     const broken = detectionText({ asked, set: { ...set, basis: 'measured', expected }, nearest, ...told })
     expect(broken).toContain(
-      'cannot be kept on the network as measured. It can be had with detectWithinMs 1800',
+      'cannot be met on the network as measured. The targets are feasible with detectWithinMs 1800',
     )
   })
 
@@ -106,10 +106,10 @@ describe('the words for it', () => {
     }))
     const report = { why: '', ...told, set: { ...set, basis: 'given' as const }, shadows }
     expect(detectionFigures(report)).toEqual([
-      'members: 0 mistakes in 24 h of observation, so at most 3 a day',
-      'own detectors: 0 mistakes in 24 h of observation, so at most 3 a day; a silent crash is suspected within 951 ms',
+      'members: 0 false positives in 24 h of observation (95% upper bound: 3 per day)',
+      'local detectors: 0 false positives in 24 h of observation (95% upper bound: 3 per day); a silent crash is suspected within 951 ms',
       'cost: 5133 bytes/s',
-      'mistakes with other silences: 1 at 900 ms, 0 at 1800 ms',
+      'false positives with other timeouts: 1 at 900 ms, 0 at 1800 ms',
     ])
   })
 

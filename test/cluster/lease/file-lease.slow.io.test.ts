@@ -83,7 +83,7 @@ describe('a file lease', () => {
       for (const ask of [() => lease.acquire('b', ignore), () => lease.renew(0)])
         await expect(ask()).rejects.toMatchObject({
           code: 'ERR_SKEIN_LEASE_DAMAGED',
-          message: expect.stringContaining(`${path} is no lease file, or damaged`),
+          message: expect.stringContaining(`${path} is damaged or is not a lease file`),
         })
       expect(readFileSync(path, 'utf8')).toBe(text)
     }

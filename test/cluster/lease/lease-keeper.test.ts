@@ -56,7 +56,7 @@ describe('the keeper of a lease', () => {
       { granted: false, holder: 'you' },
       { outcome: 'refused', holder: 'you', detail: 'you has it' },
     ],
-    [{ granted: false }, { outcome: 'refused', holder: undefined, detail: 'somebody else has it' }],
+    [{ granted: false }, { outcome: 'refused', holder: undefined, detail: 'another node has it' }],
   ] satisfies [LeaseReply, LeaseAnswer][])('passes on %j', async (reply, answer) => {
     const { keeper, answers, run } = rig({ acquire: () => Promise.resolve(reply) })
     keeper.acquire()
@@ -96,7 +96,7 @@ describe('the keeper of a lease', () => {
     const taken = rig({ renew: () => Promise.resolve(false) })
     taken.keeper.acquire()
     await taken.run(1100)
-    expect(taken.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'somebody else may have it' })
+    expect(taken.answers.at(-1)).toEqual({ outcome: 'lost', detail: 'another node may have it' })
 
     const told = rig()
     told.keeper.acquire()
