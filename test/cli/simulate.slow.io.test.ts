@@ -47,8 +47,13 @@ describe('skein simulate', () => {
       ['excusedMs', 'number'],
       ['virtualMs', 'number'],
       ['wallMs', 'number'],
+      ['twoClustersRuns', 'number'],
+      ['twoClustersMs', 'number'],
+      ['perNode', 'object'],
     ])
     expect(summary).toMatchObject({ seeds: 4, safetyViolations: 0, livenessViolations: 0 })
+    expect(summary.perNode.gossipEntries).toBeGreaterThan(0)
+    expect(summary.perNode.steps).toBeGreaterThan(summary.perNode.gossipMessages)
     const again = await simulate(...flags, '--verbose', '--workers', '1')
     expect(withoutWall(again.lines.at(-1))).toEqual(withoutWall(first.lines[0]))
     const seeds = again.lines.slice(0, -1).map((line) => JSON.parse(line))
@@ -95,6 +100,46 @@ describe('skein simulate', () => {
     expect(again.lines.at(-1)).toMatch(/^1 seed: 0 safety and 1 liveness violations; /)
   })
 
+  it('--no-shrink reports the violation without a smaller plan', async () => {
+    const { code, lines } = await simulate('--plan', JSON.stringify(RESTLESS), '--json', '--no-shrink')
+    const result = JSON.parse(lines[0] ?? '')
+    expect([code, result.violation.rule, result.shrunk]).toEqual([1, 'newcomersComeIn', undefined])
+  })
+
+  it('warns of each fault in a plan that does not happen', async () => {
+    const faults = [
+      { kind: 'crash', atMs: 9000, nodes: [1] },
+      { kind: 'crash', atMs: 3000, nodes: [7] },
+      { kind: 'pause', atMs: 3000, on: 'memberLeft', nodes: [1] },
+      { kind: 'cut', atMs: 3000, nodes: [1, 2, 3] },
+      { kind: 'join', atMs: 3000, nodes: [2] },
+      { kind: 'cut', atMs: 3000, forMs: 100, nodes: [2] },
+    ]
+    const { code, stderr } = await simulate(
+      '--plan',
+      JSON.stringify({ seed: 1, nodes: 3, faults, faultsMs: 5000 }),
+    )
+    expect(code).toBe(0)
+    expect(stderr.split('\n')).toEqual([
+      'warning: faults[0] (crash) comes too late: atMs 9000 is not before faultsMs 5000',
+      'warning: faults[1] (crash) names nodes that never start: 7',
+      'warning: faults[2] (pause) never happened: no node published memberLeft after 3000 ms',
+      'warning: faults[3] (cut) had no effect: one of its sides had no node',
+      'warning: faults[4] (join) had no effect: its nodes had already started',
+    ])
+  })
+
+  it('warns of an ignored flag and of a scenario that ends before its first fault', async () => {
+    const { stderr } = await simulate(
+      '--scenario=partition',
+      '--seed=1',
+      '--nodes=3',
+      '--duration=5s',
+      '--crash=1',
+    )
+    expect(stderr).toMatch(/--crash is ignored.*\n.*partition has no fault/)
+  })
+
   it.each([
     [['--nodes', '9..3'], /expected N or MIN\.\.MAX, from 1 to 10000/],
     [['--duration', '10'], /expected a time like 90s, 10m or 1h/],
@@ -124,6 +169,6 @@ describe('skein simulate', () => {
     expect(await skein.ended).toBe(130)
     const seeds = skein.lines.length - 1
     expect(skein.json.at(-1)).toMatchObject({ summary: true, seeds })
-    expect(skein.stderr.join('\n')).toBe(`interrupted: ${seeds} of 1000000 seeds had run to their end`)
+    expect(skein.stderr.join('\n')).toBe(`interrupted: ${seeds} of 1000000 seeds completed`)
   })
 })

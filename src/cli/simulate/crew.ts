@@ -1,6 +1,7 @@
 /** Runs plans on as many cores as there are: one worker thread for each, one plan at a time. */
 import { Worker } from 'node:worker_threads'
 import type { Plan } from '../../lab/sim/plan/plan.js'
+import { noWork } from '../../lab/sim/work-counts.js'
 import type { Answer, Job, Smaller, WorkerMessage } from './worker.js'
 
 export interface CrewListener {
@@ -15,7 +16,10 @@ export class PlanCrew {
   private readonly knownRules = new Set<string>()
   private isStopped = false
 
-  constructor(private readonly listener: CrewListener) {}
+  constructor(
+    private readonly listener: CrewListener,
+    private readonly mayShrink: boolean,
+  ) {}
 
   /** Resolves when all plans have run, or the crew was stopped. Plans are drawn one by one, as they are needed. */
   async run(plans: Iterator<Plan>, workers: number): Promise<void> {
@@ -31,14 +35,14 @@ export class PlanCrew {
   private async work(plans: Iterator<Plan>): Promise<void> {
     let worker: Worker | undefined
     for (let next = plans.next(); !next.done && !this.isStopped; next = plans.next()) {
-      worker ??= this.hire()
+      worker ??= this.spawn()
       await this.runOne(worker, next.value)
       if (!this.workers.has(worker)) worker = undefined
     }
     await worker?.terminate()
   }
 
-  private hire(): Worker {
+  private spawn(): Worker {
     const worker = new Worker(new URL('./worker.js', import.meta.url))
     this.workers.add(worker)
     worker.once('exit', () => this.workers.delete(worker))
@@ -46,7 +50,7 @@ export class PlanCrew {
   }
 
   private async runOne(worker: Worker, plan: Plan): Promise<void> {
-    const job: Job = { plan, known: [...this.knownRules] }
+    const job: Job = { plan, known: [...this.knownRules], mayShrink: this.mayShrink }
     let answer: Answer | undefined
     const smaller = await new Promise<Smaller | undefined>((resolve) => {
       const settle = (result?: Smaller): void => {
@@ -57,7 +61,7 @@ export class PlanCrew {
         if (message.type === 'smaller') return settle(message.smaller)
         answer = message.answer
         const rule = answer.finding?.rule
-        const isShrinking = rule !== undefined && !job.known.includes(rule)
+        const isShrinking = job.mayShrink && rule !== undefined && !job.known.includes(rule)
         if (rule !== undefined) this.knownRules.add(rule)
         this.listener.answered(plan, answer, isShrinking)
         if (!isShrinking) settle()
@@ -66,7 +70,7 @@ export class PlanCrew {
         this.workers.delete(worker)
         // While it shrank a plan the finding is known already.
         if (answer === undefined) {
-          answer = brokenDown(error)
+          answer = crashAnswer(error)
           this.listener.answered(plan, answer, false)
         }
         settle()
@@ -80,12 +84,23 @@ export class PlanCrew {
 }
 
 /** Out of memory, mostly: something in the run grew without a bound. */
-function brokenDown({ message }: Error): Answer {
+function crashAnswer({ message }: Error): Answer {
   const finding = {
     rule: 'neverThrows',
     kind: 'safety',
     atMs: 0,
-    detail: `its thread ended: ${message}`,
+    detail: `the worker thread crashed: ${message}`,
   } as const
-  return { steps: 0, virtualMs: 0, survivors: 0, clusters: 0, excusedMs: 0, finding }
+  return {
+    steps: 0,
+    virtualMs: 0,
+    survivors: 0,
+    clusters: 0,
+    twoClustersMs: 0,
+    work: noWork(),
+    nodesStarted: 0,
+    skippedFaults: [],
+    excusedMs: 0,
+    finding,
+  }
 }

@@ -2,6 +2,7 @@
 import { durationText } from '../../cluster/text/duration.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ownSettings, planLines } from '../../lab/sim/plan/plan-lines.js'
+import { type WorkCounts, workPerNode } from '../../lab/sim/work-counts.js'
 import type { Paint } from '../style.js'
 import type { Summary } from './tally.js'
 import type { Answer, Finding, Smaller } from './worker.js'
@@ -18,10 +19,20 @@ export interface SeedReport {
 }
 
 export function seedJson({ plan, answer, smaller, replay }: SeedReport): string {
-  const { finding, ...figures } = answer
+  const { finding, work, nodesStarted, skippedFaults, ...figures } = answer
+  const perNode = workPerNode(work, nodesStarted)
+  const skipped = skippedFaults.length === 0 ? {} : { skippedFaults }
   const violation = finding === undefined ? {} : { violation: finding, replay }
   const shrunk = smaller === undefined ? {} : { shrunk: { plan: smaller.plan, violation: smaller.finding } }
-  return JSON.stringify({ seed: plan.seed, nodes: plan.nodes, ...figures, ...violation, ...shrunk })
+  return JSON.stringify({
+    seed: plan.seed,
+    nodes: plan.nodes,
+    ...figures,
+    perNode,
+    ...skipped,
+    ...violation,
+    ...shrunk,
+  })
 }
 
 export function seedLines({ plan, answer, smaller, replay }: SeedReport, paint: Paint): string[] {
@@ -32,7 +43,7 @@ export function seedLines({ plan, answer, smaller, replay }: SeedReport, paint: 
   const lines = [`${paint('red', `${name}: ${finding.rule}`)} broken ${placeText(finding)}`]
   const details = finding.detail.split('\n')
   lines.push(...indented(details.slice(0, DETAIL_LINES_MAX)))
-  if (details.length > DETAIL_LINES_MAX) lines.push('  and so on: --json tells more')
+  if (details.length > DETAIL_LINES_MAX) lines.push('  (truncated: use --json for more)')
   lines.push(`  ${paint('bold', 'replay')}  ${replay}`)
   if (smaller === undefined) return lines
   const { finding: left, runs } = smaller
@@ -50,15 +61,30 @@ export function planCommand(plan: Plan): string {
 }
 
 export function summaryLine(summary: Summary, paint: Paint): string {
-  const { seeds, steps, safetyViolations, livenessViolations, excusedRuns, excusedMs, virtualMs, wallMs } =
-    summary
+  const {
+    seeds,
+    steps,
+    safetyViolations,
+    livenessViolations,
+    twoClustersRuns,
+    twoClustersMs,
+    virtualMs,
+    wallMs,
+  } = summary
   const broken = safetyViolations + livenessViolations
   const verdict =
     broken === 0
       ? paint('green', 'all rules kept')
       : paint('red', `${safetyViolations} safety and ${livenessViolations} liveness violations`)
-  const excused = `${excusedRuns} run${excusedRuns === 1 ? '' : 's'} excused for ${durationText(excusedMs)}`
-  return `${counted(seeds)}: ${verdict}; ${excusedRuns === 0 ? 'none excused' : excused}; ${steps} steps, ${durationText(virtualMs)} of virtual time in ${durationText(wallMs)}`
+  const clusters =
+    twoClustersRuns === 0
+      ? 'never two clusters'
+      : `two clusters in ${counted(twoClustersRuns)} for ${durationText(twoClustersMs)}`
+  return `${counted(seeds)}: ${verdict}; ${clusters}; ${steps} steps, ${durationText(virtualMs)} of virtual time in ${durationText(wallMs)}`
+}
+
+export function workText({ steps, gossipMessages, gossipEntries }: WorkCounts): string {
+  return `per node: ${steps} steps, ${gossipMessages} gossip messages with ${gossipEntries} entries received`
 }
 
 export function counted(seeds: number): string {

@@ -27,6 +27,7 @@ interface SimulateFlags {
   readonly set: Readonly<Record<string, unknown>>
   readonly plan?: string
   readonly diagram?: string
+  readonly shrink: boolean
   readonly json: boolean
   readonly verbose: boolean
   readonly list?: boolean
@@ -43,6 +44,7 @@ const CRASH_SHARE = 0.01
 const PLAN_BYTES_MAX = 64 * 1024 * 1024
 /** What a plan settles already. */
 const DRAWN = ['seed', 'seeds', 'firstSeed', 'nodes', 'scenario', 'duration', 'set']
+const NOT_FOR_SCALE = ['seeds', 'firstSeed', 'duration', 'set', 'diagram']
 
 export function simulateCommand(): Command {
   return new Command('simulate')
@@ -86,6 +88,7 @@ export function simulateCommand(): Command {
       '--diagram <file.svg>',
       'draw the first run that breaks a rule, shrunk; of a single run also when it breaks none',
     )
+    .option('--no-shrink', 'report failing plans without searching for smaller ones')
     .option('--json', 'one JSON object a line: each violated seed, then the summary', false)
     .option('--verbose', 'a line for every seed', false)
     .option('--list', 'list the scenarios')
@@ -108,17 +111,27 @@ async function run(command: Command, flags: SimulateFlags): Promise<void> {
   if (flags.diagram !== undefined) expectFolder(command, flags.diagram, 'diagram')
   const { seed = 1, nodes, scenario, crash = Math.floor(nodes.max * CRASH_SHARE), json } = flags
   if (scenario === SCALE || (scenario === undefined && nodes.min >= SCALE_FROM_NODES)) {
+    warnIgnored(command, NOT_FOR_SCALE, `is ignored by the scenario ${SCALE}`)
     const seeds = 3
     if (crash > nodes.max - seeds)
       command.error(`error: of ${nodes.max} nodes ${nodes.max - seeds} can be killed: the seeds stay`)
     process.exitCode = await simulateScale({ seed, nodes: nodes.max, killed: crash }, { json })
     return
   }
+  warnIgnored(command, ['crash'], `is ignored without --scenario ${SCALE}`)
   const plans = flags.plan === undefined ? drawn(command, flags) : given(command, flags.plan)
   process.exitCode = await simulate(plans, {
     ...flags,
     workers: Math.min(availableParallelism(), plans.count, flags.workers ?? plans.count),
   })
+}
+
+function warnIgnored(command: Command, names: readonly string[], text: string): void {
+  for (const option of command.options) {
+    const name = option.attributeName()
+    if (names.includes(name) && command.getOptionValueSource(name) === 'cli')
+      console.error(`warning: ${option.long} ${text}`)
+  }
 }
 
 function printScenarios(json: boolean): void {
@@ -142,6 +155,11 @@ function drawn(
   const flags = `--nodes ${rangeText(nodes)} --scenario ${scenario} --duration ${durationFlag(faultsMs)}${sets.join('')}`
   // What no plan could have is refused before the first run.
   orError(command, 'the settings cannot be used', () => changeSettings(PLAN_DEFAULTS, set))
+  const sample = draw({ seed: first, nodesMin: nodes.min, nodesMax: nodes.max, faultsMs })
+  if (scenario !== 'quiet' && sample.faults.length === 0)
+    console.error(
+      `warning: seed ${first} of the scenario ${scenario} has no fault; raise --duration or --nodes`,
+    )
   return {
     count,
     *all() {
@@ -160,7 +178,7 @@ function given(command: Command, fileOrJson: string): Plans {
     parseJson(json)
     return readPlan(json)
   })
-  return { count: 1, all: () => [plan].values(), replay: planCommand }
+  return { count: 1, isGiven: true, all: () => [plan].values(), replay: planCommand }
 }
 
 /** Where one does not go with the others of this seed, these are the default ones. */

@@ -7,11 +7,13 @@ import { linePrinter } from '../line-printer.js'
 import { painter, wantsColours } from '../style.js'
 import { PlanCrew } from './crew.js'
 import { SimulationProgress } from './progress.js'
-import { counted, type SeedReport, seedJson, seedLines, summaryLine } from './report.js'
+import { counted, type SeedReport, seedJson, seedLines, summaryLine, workText } from './report.js'
 import { Tally } from './tally.js'
 
 export interface Plans {
   readonly count: number
+  /** The user wrote the plan, so a fault without effect deserves a warning. Random plans have many. */
+  readonly isGiven?: boolean
   /** Drawn as they are needed: a million seeds take no more room than one. */
   all(): Iterator<Plan>
   /** The command that runs this plan again. */
@@ -22,6 +24,7 @@ export interface SimulateOptions {
   readonly json: boolean
   readonly verbose: boolean
   readonly workers: number
+  readonly shrink: boolean
   /** A file for the diagram of what was found. */
   readonly diagram?: string
 }
@@ -40,20 +43,27 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   }
   const report = (seed: SeedReport): void => print(json ? [seedJson(seed)] : seedLines(seed, paint))
   let drawn: Plan | undefined
-  const crew = new PlanCrew({
-    answered: (plan, answer, isShrinking) => {
-      tally.add(answer)
-      if (plans.count === 1 && answer.finding === undefined) drawn = plan
-      if (isShrinking) progress.shrinking.add(plan)
-      if (verbose && answer.finding === undefined)
-        report({ plan, answer, smaller: undefined, replay: plans.replay(plan) })
+  const crew = new PlanCrew(
+    {
+      answered: (plan, answer, isShrinking) => {
+        tally.add(answer)
+        for (const skipped of plans.isGiven === true ? answer.skippedFaults : []) {
+          progress.clear()
+          console.error(`warning: ${skipped}`)
+        }
+        if (plans.count === 1 && answer.finding === undefined) drawn = plan
+        if (isShrinking) progress.shrinking.add(plan)
+        if (verbose && answer.finding === undefined)
+          report({ plan, answer, smaller: undefined, replay: plans.replay(plan) })
+      },
+      found: (plan, answer, smaller) => {
+        progress.shrinking.delete(plan)
+        drawn ??= smaller?.plan ?? plan
+        report({ plan, answer, smaller, replay: plans.replay(plan) })
+      },
     },
-    found: (plan, answer, smaller) => {
-      progress.shrinking.delete(plan)
-      drawn ??= smaller?.plan ?? plan
-      report({ plan, answer, smaller, replay: plans.replay(plan) })
-    },
-  })
+    options.shrink,
+  )
   let interrupted: EndingSignal | undefined
   const onSignal = (signal: NodeJS.Signals): void => {
     interrupted = signal as EndingSignal
@@ -64,9 +74,9 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
   progress.close()
   if (interrupted !== undefined)
-    console.error(`interrupted: ${tally.seeds} of ${counted(plans.count)} had run to their end`)
+    console.error(`interrupted: ${tally.seeds} of ${counted(plans.count)} completed`)
   const summary = tally.summary(performance.now() - startedMs)
-  print([json ? JSON.stringify(summary) : summaryLine(summary, paint)])
+  print(json ? [JSON.stringify(summary)] : [workText(summary.perNode), summaryLine(summary, paint)])
   if (interrupted !== undefined) return EXIT[interrupted]
   if (diagram !== undefined) await drawInto(diagram, drawn)
   return tally.violated > 0 ? EXIT.failed : EXIT.done

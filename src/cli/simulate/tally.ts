@@ -1,4 +1,5 @@
 /** What all seeds have come to so far. */
+import { addWork, noWork, type WorkCounts, workPerNode } from '../../lab/sim/work-counts.js'
 import type { Answer } from './worker.js'
 
 export interface Summary {
@@ -12,6 +13,11 @@ export interface Summary {
   readonly excusedMs: number
   readonly virtualMs: number
   readonly wallMs: number
+  /** Runs that had more than one cluster at some time, and the total of that time. */
+  readonly twoClustersRuns: number
+  readonly twoClustersMs: number
+  /** Mean work per node and run. */
+  readonly perNode: WorkCounts
 }
 
 export class Tally {
@@ -20,14 +26,22 @@ export class Tally {
   private virtualMs = 0
   private excusedRuns = 0
   private excusedMs = 0
+  private twoClustersRuns = 0
+  private twoClustersMs = 0
+  private work = noWork()
+  private nodes = 0
   private readonly violations = { safety: 0, liveness: 0 }
 
-  add({ steps, virtualMs, excusedMs, finding }: Answer): void {
+  add({ steps, virtualMs, excusedMs, twoClustersMs, work, nodesStarted, finding }: Answer): void {
     this.seeds += 1
     this.steps += steps
     this.virtualMs += virtualMs
     this.excusedMs += excusedMs
     if (excusedMs > 0) this.excusedRuns += 1
+    this.twoClustersMs += twoClustersMs
+    if (twoClustersMs > 0) this.twoClustersRuns += 1
+    this.work = addWork(this.work, work)
+    this.nodes += nodesStarted
     if (finding !== undefined) this.violations[finding.kind] += 1
   }
 
@@ -46,6 +60,9 @@ export class Tally {
       excusedMs: this.excusedMs,
       virtualMs: this.virtualMs,
       wallMs: Math.round(wallMs),
+      twoClustersRuns: this.twoClustersRuns,
+      twoClustersMs: this.twoClustersMs,
+      perNode: workPerNode(this.work, this.nodes),
     }
   }
 }

@@ -3,11 +3,13 @@ import { parentPort } from 'node:worker_threads'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { type RunResult, runPlan } from '../../lab/sim/run-plan.js'
 import { type RunOutcome, shrink } from '../../lab/sim/shrink.js'
+import type { WorkCounts } from '../../lab/sim/work-counts.js'
 
 export interface Job {
   readonly plan: Plan
   /** Rules that have an example already: their violations are not shrunk. */
   readonly known: readonly string[]
+  readonly mayShrink: boolean
 }
 
 /** What may pass between threads: no classes. */
@@ -23,6 +25,10 @@ export interface Answer {
   readonly virtualMs: number
   readonly survivors: number
   readonly clusters: number
+  readonly twoClustersMs: number
+  readonly work: WorkCounts
+  readonly nodesStarted: number
+  readonly skippedFaults: readonly string[]
   /** How long there were two clusters for a reason that a user chose; by the reason in `excuses`, where there was one. */
   readonly excusedMs: number
   readonly excuses?: Readonly<Record<string, number>>
@@ -47,18 +53,29 @@ const port = parentPort
 if (port === null) throw new Error('this module runs in a worker thread of `skein simulate`')
 const post = (message: WorkerMessage): void => port.postMessage(message)
 
-port.on('message', async ({ plan, known }: Job) => {
+port.on('message', async ({ plan, known, mayShrink }: Job) => {
   const result = await runPlan(plan)
   const finding = findingOf(result)
   post({ type: 'answer', answer: answerOf(result, finding) })
-  if (finding === undefined || known.includes(finding.rule)) return
+  if (finding === undefined || !mayShrink || known.includes(finding.rule)) return
   const { plan: smaller, outcome, runs } = await shrink(plan, result)
   const left = { plan: smaller, finding: findingOf(outcome) ?? finding, runs }
   post({ type: 'smaller', smaller: smaller === plan ? undefined : left })
 })
 
 function answerOf(
-  { steps, virtualMs, survivors, clusters, excusedMs, excuses }: RunResult,
+  {
+    steps,
+    virtualMs,
+    survivors,
+    clusters,
+    excusedMs,
+    excuses,
+    twoClustersMs,
+    work,
+    nodesStarted,
+    skippedFaults,
+  }: RunResult,
   finding: Finding | undefined,
 ): Answer {
   return {
@@ -66,6 +83,10 @@ function answerOf(
     virtualMs: Math.round(virtualMs),
     survivors,
     clusters,
+    twoClustersMs,
+    work,
+    nodesStarted,
+    skippedFaults,
     excusedMs,
     ...(excuses.size === 0 ? {} : { excuses: Object.fromEntries(excuses) }),
     ...(finding === undefined ? {} : { finding }),

@@ -174,12 +174,12 @@ export class SimulatedFleet {
   }
 
   /** After a crash, by whoever looks after it. */
-  startAgain(node: SimNode, isElsewhere: boolean): void {
+  startAgain(node: SimNode, isElsewhere: boolean, losesDisk = false): void {
     const host = this.hostOf(node)
     // Somebody else has started it again already, or it was a copy that nobody is to have.
     if (host?.lives.at(-1) !== node) return
     this.remember(host, node)
-    if (this.plan.settings.dataDir === 'lost') {
+    if (losesDisk || this.plan.settings.dataDir === 'lost') {
       host.hasForgotten ||= host.lastMembers.length + host.sentTo.length > 0
       host.lastMembers = []
       host.sentTo = []

@@ -3,6 +3,7 @@ import type { ClusterEvent } from '../../core/model/model.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
 import type { Fault, Plan } from './plan/plan.js'
 import type { SimNode, Simulation } from './simulation.js'
+import { isAwake } from './truth.js'
 import { type WayFault, WayFaults } from './way-faults.js'
 
 const LOSS = 0.3
@@ -22,6 +23,8 @@ const WAY_FAULTS: Readonly<Partial<Record<Fault['kind'], WayFault>>> = {
 /** From the others to the nodes, and not back. */
 const ONE_WAY: ReadonlySet<Fault['kind']> = new Set(['deaf', 'lossIn'])
 
+const NEED_RUNNING_NODE: ReadonlySet<Fault['kind']> = new Set(['pause', 'block', 'clockJump', 'leave'])
+
 export class Injector {
   readonly fleet: SimulatedFleet
   private readonly ways = new WayFaults()
@@ -31,6 +34,8 @@ export class Injector {
     Fault,
     { readonly struck: readonly SimNode[]; readonly sinceMs: number }
   >()
+  private readonly begun = new Set<Fault>()
+  private readonly skipReasons = new Map<Fault, string>()
   private isOver = false
 
   constructor(
@@ -48,7 +53,7 @@ export class Injector {
   start(): void {
     for (let number = 1; number <= this.plan.nodes; number++) this.fleet.start(number)
     for (const fault of this.plan.faults) {
-      if (fault.on === undefined) this.sim.clock.schedule(fault.atMs, () => this.begin(fault))
+      if (fault.on === undefined) this.sim.clock.schedule(fault.atMs, () => this.trigger(fault))
       else this.sim.clock.schedule(fault.atMs, () => this.waiting.add(fault))
     }
   }
@@ -58,7 +63,7 @@ export class Injector {
     for (const fault of this.waiting) {
       if (fault.on !== event.type) continue
       this.waiting.delete(fault)
-      this.sim.clock.schedule(0, () => this.begin(fault))
+      this.sim.clock.schedule(0, () => this.trigger(fault))
     }
   }
 
@@ -73,9 +78,22 @@ export class Injector {
     return [...this.active.keys()]
   }
 
+  /** Faults that did not happen as written, each with the reason. Complete after `healAll`. */
+  get skipped(): readonly string[] {
+    return this.plan.faults.flatMap((fault, i) => {
+      const reason = this.skipReasons.get(fault)
+      return reason === undefined ? [] : `faults[${i}] (${fault.kind}) ${reason}`
+    })
+  }
+
   /** Ends all faults: the network is whole, and every process that can run does. */
   healAll(): void {
     this.isOver = true
+    for (const fault of this.plan.faults) {
+      const isInTime = this.begun.has(fault) && fault.atMs < this.plan.faultsMs
+      const reason = isInTime ? this.missingNodes(fault) : this.whyNotBegun(fault)
+      if (reason !== undefined) this.skipReasons.set(fault, reason)
+    }
     this.waiting.clear()
     for (const fault of [...this.active.keys()]) this.end(fault)
   }
@@ -85,9 +103,43 @@ export class Injector {
     return this.ways.of(from, to)
   }
 
+  private whyNotBegun(fault: Fault): string | undefined {
+    const { faultsMs } = this.plan
+    if (fault.atMs >= faultsMs) return `comes too late: atMs ${fault.atMs} is not before faultsMs ${faultsMs}`
+    if (this.waiting.has(fault)) return `never happened: no node published ${fault.on} after ${fault.atMs} ms`
+    return this.missingNodes(fault) ?? 'never happened: the node wrote nothing to its disk'
+  }
+
+  private missingNodes({ nodes, others }: Fault): string | undefined {
+    const missing = [...nodes, ...others].filter((number) => this.fleet.newest([number]).length === 0)
+    return missing.length === 0 ? undefined : `names nodes that never start: ${missing.join(', ')}`
+  }
+
+  private whyNoEffect(fault: Fault, nodes: readonly SimNode[]): string | undefined {
+    if (fault.nodes.length === 0) return 'its list of nodes is empty'
+    if (fault.kind === 'join')
+      return nodes.length === fault.nodes.length ? 'its nodes had already started' : undefined
+    // A link fault also applies to nodes that start later, so `renewWays` decides.
+    if (fault.kind in WAY_FAULTS) return 'one of its sides had no node'
+    if (nodes.length === 0) return 'its nodes had not started yet'
+    return NEED_RUNNING_NODE.has(fault.kind) && !nodes.some(isAwake)
+      ? 'its nodes were not running'
+      : undefined
+  }
+
+  /** The fault's time or event has come. `crashBeforeSync` also waits for a disk write. */
+  private trigger(fault: Fault): void {
+    if (fault.kind !== 'crashBeforeSync') return this.begin(fault)
+    for (const node of this.fleet.newest(fault.nodes))
+      node.beforeSync = () => void this.sim.clock.schedule(0, () => this.begin(fault))
+  }
+
   private begin(fault: Fault): void {
-    if (this.isOver) return
+    if (this.isOver || this.begun.has(fault)) return
+    this.begun.add(fault)
     const nodes = this.fleet.newest(fault.nodes)
+    const reason = this.whyNoEffect(fault, nodes)
+    if (reason !== undefined) this.skipReasons.set(fault, `had no effect: ${reason}`)
     const struck = nodes.filter((node) => this.strike(fault, node))
     const isOfWays = fault.kind in WAY_FAULTS
     if (fault.kind === 'join') for (const number of fault.nodes) this.fleet.start(number)
@@ -102,20 +154,23 @@ export class Injector {
   private strike(fault: Fault, node: SimNode): boolean {
     const { sim } = this
     const { kind, forMs } = fault
-    const isWell = node.ended === undefined && !node.frozen
+    const isRunning = isAwake(node)
     switch (kind) {
       case 'crash':
       case 'move':
+      case 'diskLoss':
+      case 'crashBeforeSync':
+        node.hasLostDisk ||= kind === 'diskLoss'
         this.kill(node)
         return forMs > 0
       case 'pause':
-        if (isWell) sim.pause(node)
-        return isWell
+        if (isRunning) sim.pause(node)
+        return isRunning
       case 'block':
-        if (isWell) sim.blockLoop(node)
-        return isWell
+        if (isRunning) sim.blockLoop(node)
+        return isRunning
       case 'clockJump':
-        if (isWell) sim.jumpClock(node, forMs)
+        if (isRunning) sim.jumpClock(node, forMs)
         return false
       case 'dateAhead':
       case 'dateBack':
@@ -126,7 +181,7 @@ export class Injector {
         return false
       case 'leave':
       case 'restart':
-        if (isWell) sim.command(node, { type: 'leave', uid: node.uid })
+        if (isRunning) sim.command(node, { type: 'leave', uid: node.uid })
         return kind === 'restart' && forMs > 0
       case 'down':
         this.orderDown(fault, node)
@@ -162,12 +217,12 @@ export class Injector {
   }
 
   private release({ kind, nodes }: Fault, node: SimNode): void {
-    if (kind === 'crash' || kind === 'move') {
-      this.fleet.startAgain(node, kind === 'move')
+    if (kind === 'crash' || kind === 'move' || kind === 'diskLoss' || kind === 'crashBeforeSync') {
+      this.fleet.startAgain(node, kind === 'move', node.hasLostDisk)
     } else if (kind === 'restart') {
       if (!this.fleet.newest(nodes).includes(node)) return
       this.kill(node)
-      this.fleet.startAgain(node, false)
+      this.fleet.startAgain(node, false, node.hasLostDisk)
     } else if (node.ended === undefined && node.frozen) {
       if (kind === 'pause') this.sim.resume(node)
       else this.sim.unblockLoop(node)
@@ -183,6 +238,7 @@ export class Injector {
       const what = WAY_FAULTS[fault.kind]
       if (what === undefined) continue
       const [nodes, others] = this.sides(fault)
+      if (nodes.length > 0 && others.length > 0) this.skipReasons.delete(fault)
       for (const a of nodes) {
         for (const b of others) {
           this.disturb(fault, a, b, sim.nowMs - sinceMs)

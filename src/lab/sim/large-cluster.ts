@@ -5,6 +5,7 @@
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterEvent } from '../../core/model/model.js'
 import { type SimNode, Simulation } from './simulation.js'
+import { noWork, type WorkCounts, workPerNode } from './work-counts.js'
 
 /** Of a network within one region. */
 const LATENCY = { minMs: 0.5, maxMs: 2 }
@@ -47,6 +48,11 @@ export class LargeCluster {
     return this.simulation.nowMs - this.sinceMs
   }
 
+  /** Mean work per running node since the last `kill`, or since the start. */
+  get perNode(): WorkCounts {
+    return workPerNode(this.simulation.work, this.living)
+  }
+
   start(count: number): void {
     this.sinceMs = this.simulation.nowMs
     for (let i = 0; i < count; i++) {
@@ -63,6 +69,7 @@ export class LargeCluster {
   /** At once, and spread over all but the seeds. */
   kill(count: number): void {
     this.sinceMs = this.simulation.nowMs
+    for (const { machine } of this.simulation.nodes) Object.assign(machine.work, noWork())
     const candidates = [...this.told.keys()].slice(this.simulation.seeds.length)
     for (let i = 0; i < count; i++) {
       const node = candidates[Math.floor((i * candidates.length) / count)] as SimNode

@@ -22,12 +22,18 @@ import { type SimNode, Simulation } from './simulation.js'
 import { siteSettings } from './sites/layout.js'
 import { Sites } from './sites/sites.js'
 import { Truth } from './truth.js'
+import type { WorkCounts } from './work-counts.js'
 
 export interface RunResult {
   readonly plan: Plan
   readonly violation: Violation | undefined
   /** Steps of all machines. */
   readonly steps: number
+  readonly work: WorkCounts
+  /** Distinct nodeIds that were started. */
+  readonly nodesStarted: number
+  /** Faults that had no effect, each with the reason. */
+  readonly skippedFaults: readonly string[]
   readonly virtualMs: number
   /** Nodes that run in the end, and into how many clusters they have fallen. */
   readonly survivors: number
@@ -66,6 +72,9 @@ export async function runPlan(plan: Plan): Promise<RunResult> {
     plan,
     violation,
     steps: sim.steps,
+    work: sim.work,
+    nodesStarted: new Set(sim.nodes.map(({ nodeId }) => nodeId)).size,
+    skippedFaults: run.injector.skipped,
     virtualMs: sim.nowMs,
     survivors: sim.running.length,
     clusters: run.views().size,
@@ -81,7 +90,7 @@ export class Run {
   readonly guarantee: OneSideGoesOn
   readonly oneCluster: OneCluster
   private readonly truth: Truth
-  private readonly injector: Injector
+  readonly injector: Injector
   private readonly rules: Rule[]
   private readonly units: OneOwner | undefined
   private readonly sites: Sites | undefined
@@ -105,6 +114,7 @@ export class Run {
         joinTimeoutMs: settings.joinTimeoutMs,
         tombstoneKeepMs: settings.tombstoneKeepMs,
         foundAloneAfterMs: settings.foundAloneAfterMs,
+        isFoundAloneExplicit: settings.explicitFoundAlone,
         mayBeSought: !settings.loopback,
         holdExit: settings.shards > 0,
       },

@@ -1,10 +1,10 @@
 /** One incarnation of a simulated node: its machine, its transport, and all that it has told. */
 import type { Driver } from '../../cluster/lifecycle/driver.js'
-import type { Machine } from '../../core/machine.js'
 import type { Address, Uid } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
 import type { Transport } from '../../transport/transport.js'
 import type { NodeClock } from './node-clock.js'
+import type { WatchedMachine } from './watched-machine.js'
 
 /** The events of one type, also where several types share a shape. */
 type EventOf<T extends ClusterEvent['type']> = ClusterEvent extends infer E
@@ -26,14 +26,18 @@ export class SimNode {
   ended: string | undefined
   /** True while its process or its JavaScript loop stands still. */
   frozen = false
+  /** The host lost its disk when this incarnation was killed. */
+  hasLostDisk = false
   readonly deferred: (() => void)[] = []
+  /** Called before each disk write of the node is synced. */
+  beforeSync: (() => void) | undefined
   driver: Driver | undefined
 
   constructor(
     nodeId: string,
     uid: Uid,
     address: Address,
-    readonly machine: Machine,
+    readonly machine: WatchedMachine,
     readonly transport: Transport,
     readonly clock: NodeClock,
   ) {

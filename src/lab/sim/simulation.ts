@@ -6,7 +6,6 @@
 import { Driver, type MessageCodec } from '../../cluster/lifecycle/driver.js'
 import { keepMajority } from '../../core/downing/strategies/keep-majority.js'
 import type { DowningStrategy } from '../../core/downing/strategy.js'
-import { Machine } from '../../core/machine.js'
 import { type Address, makeUid, type Uid } from '../../core/model/address.js'
 import type { Input, LeaseAnswer } from '../../core/model/machine-io.js'
 import type { ClusterEvent } from '../../core/model/model.js'
@@ -30,6 +29,7 @@ import { OneHolder, QuarantineHolds, RemovedStaysOut, StatusOnlyRises } from './
 import type { Rule } from './rules/rule.js'
 import { SimNode } from './sim-node.js'
 import { WatchedMachine, type Watcher } from './watched-machine.js'
+import { addWork, noWork, type WorkCounts } from './work-counts.js'
 
 export { SimNode }
 
@@ -143,6 +143,11 @@ export class Simulation {
     return this.clock.nowMs()
   }
 
+  /** The total over all incarnations. */
+  get work(): WorkCounts {
+    return this.nodes.reduce((sum, { machine }) => addWork(sum, machine.work), noWork())
+  }
+
   /** Nodes whose membership has not ended. */
   get running(): SimNode[] {
     return this.nodes.filter((n) => n.ended === undefined)
@@ -193,7 +198,7 @@ export class Simulation {
       { clock, engine: options.engine ?? this.engine },
     )
     const { watched = true } = this.options
-    const machine = new (watched ? WatchedMachine : Machine)({
+    const machine = new WatchedMachine({
       ...MACHINE_DEFAULTS,
       cluster,
       self: { uid, nodeId, address },
@@ -207,7 +212,7 @@ export class Simulation {
       ...options.settings,
     })
     const node = new SimNode(nodeId, uid, address, machine, transport, clock)
-    if (machine instanceof WatchedMachine) machine.watcher = (...step) => this.note(node, step)
+    if (watched) machine.watcher = (...step) => this.note(node, step)
     this.nodes.push(node)
     this.run(node)
     return node

@@ -112,19 +112,10 @@ export const MEMBERSHIP_BUGS: readonly Bug[] = [
   },
   {
     rule: 'replacesOnlyTheGone',
-    title: 'a member is replaced without checking that it is gone',
+    title: 'a running member that an operator downs is treated as replaced',
     plant: () =>
-      mapInputs((input, machine) => {
-        if (input.type !== 'linkUp') return [input]
-        const { peer } = input
-        const holder = machine.state().members.find((m) => m.nodeId === peer.nodeId && m.uid < peer.uid)
-        if (holder === undefined) return [input]
-        return [
-          input,
-          { type: 'identityChanged', expected: holder.uid, actual: { ...peer, address: holder.address } },
-        ]
-      }),
-    plan: { faults: [fault('copy', [3], 0, 20_000)] },
+      mapEvents((event) => [event.type === 'memberDowned' ? { ...event, reason: 'replaced' } : event]),
+    plan: { faults: [fault('down', [3], 0, 20_000)] },
   },
   {
     rule: 'newcomersComeIn',

@@ -8,6 +8,7 @@ import { tellCoded, tellFailure } from '../../failure.js'
 import { linePrinter } from '../../line-printer.js'
 import { StatusLine } from '../../status-line.js'
 import { type Paint, painter, wantsColours } from '../../style.js'
+import { workText } from '../report.js'
 import { checkMemory, memoryMiBFor } from './memory.js'
 import type { ScaleMessage, ScalePlan, ScaleProgress, ScaleResult } from './worker.js'
 
@@ -72,5 +73,5 @@ function progressText({ nodes }: ScalePlan, progress: ScaleProgress | undefined,
 function resultLine(result: ScaleResult, paint: Paint): string {
   const { scenario, nodes, ok, lastMs, falseUnreachable, cpuSeconds, rssMiB } = result
   const verdict = ok ? paint('green', 'one view') : paint('red', 'no one view')
-  return `${paint('bold', scenario)}: ${verdict} of ${nodes} nodes after ${durationText(lastMs)} of virtual time; ${falseUnreachable} false unreachables; ${cpuSeconds} s CPU, ${rssMiB} MiB`
+  return `${paint('bold', scenario)}: ${verdict} of ${nodes} nodes after ${durationText(lastMs)} of virtual time; ${falseUnreachable} false unreachables; ${workText(result.perNode)}; ${cpuSeconds} s CPU, ${rssMiB} MiB`
 }

@@ -1,6 +1,7 @@
 /** The thread that simulates a cluster of thousands. It never waits: what it has to tell it posts as it goes. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { LargeCluster } from '../../../lab/sim/large-cluster.js'
+import type { WorkCounts } from '../../../lab/sim/work-counts.js'
 
 export interface ScalePlan {
   readonly seed: number
@@ -18,6 +19,7 @@ export interface ScaleResult {
   /** Virtual time until the last one did. */
   readonly lastMs: number
   readonly falseUnreachable: number
+  readonly perNode: WorkCounts
   readonly cpuSeconds: number
   readonly rssMiB: number
 }
@@ -73,6 +75,7 @@ function run(scenario: string, begin: () => void): boolean {
     ok,
     lastMs: Math.round(cluster.passedMs),
     falseUnreachable: cluster.falseUnreachable - falseBefore,
+    perNode: cluster.perNode,
     cpuSeconds: Math.round((user + system) / 1e5) / 10,
     rssMiB: rssMiB(),
   }

@@ -12,7 +12,15 @@ const REACH_HEIGHT = 12
 const STATUSES = ['up', 'leaving', 'exiting', 'weaklyUp', 'joining', 'down'] as const
 const REACHABILITIES = ['unreachable', 'stalled', 'reachable'] as const
 /** Faults of single nodes are seen in their lanes. */
-const IN_LANES: ReadonlySet<Fault['kind']> = new Set(['crash', 'move', 'restart', 'pause', 'block'])
+const IN_LANES: ReadonlySet<Fault['kind']> = new Set([
+  'crash',
+  'move',
+  'diskLoss',
+  'crashBeforeSync',
+  'restart',
+  'pause',
+  'block',
+])
 /** Labels of about so many characters fit above one another. */
 const CHARACTER_WIDTH = 5.6
 

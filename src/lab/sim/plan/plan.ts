@@ -50,6 +50,10 @@ export interface PlanSettings {
   readonly dataDir: 'kept' | 'lost'
   /** How long a node that hears too few of those that decide with it waits before it founds a cluster without them; 0: for ever. */
   readonly foundAloneAfterMs: number
+  /** Treats `foundAloneAfterMs` as set by the user, so that it may also start a new history (A7c). */
+  readonly explicitFoundAlone: boolean
+  /** Keeps the authority record in an external store that every node can reach (A9). */
+  readonly arbiter: boolean
   /** The wall clock of each host is wrong by up to so much, either way. */
   readonly clockErrorMaxMs: number
   /** All nodes offer units: a singleton, so many shards, and two that have a home. 0: none. */
@@ -71,6 +75,8 @@ export const FAULT_KINDS = {
   // Of a process. `forMs` 0: for good.
   crash: 'killed, started again at the same address after forMs',
   move: 'killed, started again at another address after forMs',
+  diskLoss: 'killed, started again with an empty dataDir after forMs',
+  crashBeforeSync: 'killed during its next disk write, started again after forMs',
   pause: 'stopped (SIGSTOP) for forMs',
   block: 'its JavaScript loop does not turn for forMs',
   clockJump: 'its clock jumps ahead by forMs',

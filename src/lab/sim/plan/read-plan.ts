@@ -52,7 +52,7 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
   for (const [name, setting] of Object.entries(given)) {
     const words = WORDS[name as keyof PlanSettings]
     if (words !== undefined) oneOf(setting, `settings.${name}`, words)
-    else if (name === 'rejoin' || name === 'loopback') {
+    else if (typeof PLAN_DEFAULTS[name as keyof PlanSettings] === 'boolean') {
       if (typeof setting !== 'boolean')
         throw new BadPlan(`settings.${name} is ${JSON.stringify(setting)}: expected true or false`)
     } else if (typeof setting !== 'number' || !(setting >= 0 && setting <= PLAN_LIMITS.faultsMsMax))

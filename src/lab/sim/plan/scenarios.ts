@@ -5,6 +5,7 @@ import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
+import { withAuthorityFaults } from './recovery-faults.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
 import { withZones } from './zones.js'
 
@@ -37,6 +38,8 @@ export const PLAN_DEFAULTS: PlanSettings = {
   seedOrder: 'same',
   dataDir: 'kept',
   foundAloneAfterMs: 120_000,
+  explicitFoundAlone: false,
+  arbiter: false,
   clockErrorMaxMs: 0,
   shards: 0,
   zones: 0,
@@ -60,7 +63,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   units: {
     description: 'the same, and every node runs units: a singleton, shards, and some that have a home',
     draw: (options) => {
-      const plan = withBusyLoop(drawSwarm(options))
+      const plan = withAuthorityFaults(withBusyLoop(drawSwarm(options)))
       return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS } }
     },
   },

@@ -10,6 +10,7 @@ import {
   SEED_ORDERS,
   TRIGGER_EVENTS,
 } from './plan.js'
+import { withRecoveryFaults } from './recovery-faults.js'
 import { drawStories } from './stories.js'
 
 /** So that what a plan draws is not what its run draws. */
@@ -24,7 +25,7 @@ export interface PlanOptions {
 }
 
 /** How often each kind occurs. Orderly restarts come in a row, as one of the stories. */
-const WEIGHTS: Readonly<Record<Exclude<FaultKind, 'restart'>, number>> = {
+const WEIGHTS: Readonly<Record<Exclude<FaultKind, 'restart' | 'diskLoss' | 'crashBeforeSync'>, number>> = {
   crash: 3,
   move: 2,
   pause: 4,
@@ -55,7 +56,7 @@ export function drawSwarm({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): 
     random() < 0.5
       ? drawStories(random, { nodes, seeds, next: nodes + 1 }, faultsMs)
       : drawFaults(random, nodes, seeds, faultsMs)
-  return { seed, nodes, settings, faults, faultsMs }
+  return withRecoveryFaults({ seed, nodes, settings, faults, faultsMs })
 }
 
 /** Most fleets have the default. One that is named unsafe makes two clusters of every cut, and is there to be compared with. */
@@ -93,6 +94,8 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     seedOrder: pick(random, SEED_ORDERS),
     dataDir: random() < 0.9 ? 'kept' : 'lost',
     foundAloneAfterMs: pick(random, [0, 120_000]),
+    explicitFoundAlone: false,
+    arbiter: false,
     clockErrorMaxMs: pick(random, [0, 0, 60_000, 6 * 3_600_000]),
     shards: 0,
     zones: 0,
