@@ -1,13 +1,13 @@
-/** Runs plans on as many cores as there are: one worker thread for each, one plan at a time. */
+/** A pool of worker threads, each of which runs one plan at a time. */
 import { Worker } from 'node:worker_threads'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { noWork } from '../../lab/sim/work-counts.js'
 import type { Answer, Job, Smaller, WorkerMessage } from './worker.js'
 
 export interface CrewListener {
-  /** At once. `isShrinking`: `found` waits until the plan is as small as it gets. */
+  /** Called when a run ends. If `isShrinking`, `found` follows once the plan is minimised. */
   answered(plan: Plan, answer: Answer, isShrinking: boolean): void
-  /** Once for each answer with a finding; `smaller` is missing when its rule is known, when there is none, or when the crew was stopped meanwhile. */
+  /** Called once per violation. `smaller` is undefined if the plan was not, or could not be, shrunk. */
   found(plan: Plan, answer: Answer, smaller: Smaller | undefined): void
 }
 
@@ -21,12 +21,12 @@ export class PlanCrew {
     private readonly mayShrink: boolean,
   ) {}
 
-  /** Resolves when all plans have run, or the crew was stopped. Plans are drawn one by one, as they are needed. */
+  /** Resolves when all plans have run or the pool is stopped. Takes plans from the iterator on demand. */
   async run(plans: Iterator<Plan>, workers: number): Promise<void> {
     await Promise.all(Array.from({ length: workers }, () => this.work(plans)))
   }
 
-  /** Plans that run are given up; what has been found is still told. */
+  /** Abandons the running plans. Violations already found are still reported. */
   stop(): void {
     this.isStopped = true
     for (const worker of this.workers) void worker.terminate()
@@ -68,7 +68,7 @@ export class PlanCrew {
       }
       const fail = (error: Error): void => {
         this.workers.delete(worker)
-        // While it shrank a plan the finding is known already.
+        // If the worker crashed while shrinking, the violation is already reported.
         if (answer === undefined) {
           answer = crashAnswer(error)
           this.listener.answered(plan, answer, false)
@@ -83,7 +83,7 @@ export class PlanCrew {
   }
 }
 
-/** Out of memory, mostly: something in the run grew without a bound. */
+/** The usual cause is running out of memory. */
 function crashAnswer({ message }: Error): Answer {
   const finding = {
     rule: 'neverThrows',

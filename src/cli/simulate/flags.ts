@@ -1,4 +1,4 @@
-/** What `skein simulate` is told, checked. */
+/** Parsers for the flags of `skein simulate`. */
 import { InvalidArgumentError } from 'commander'
 import { PLAN_LIMITS } from '../../lab/sim/plan/plan.js'
 import { whole } from '../whole.js'
@@ -27,7 +27,7 @@ export function rangeText({ min, max }: NodeRange): string {
   return min === max ? `${min}` : `${min}..${max}`
 }
 
-/** `observersMax=2`, as often as there are settings to change: what a plan calls them, and what JSON takes for a value or else a word. */
+/** Parses a repeatable `--set observersMax=2`. Values other than numbers and booleans stay strings. */
 export function setting(
   value: string,
   before: Readonly<Record<string, unknown>> = {},

@@ -1,4 +1,4 @@
-/** What `skein simulate` prints: lines for people, or one JSON object a line. */
+/** Formats the output of `skein simulate`, as text or as JSON lines. */
 import { durationText } from '../../cluster/text/duration.js'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { ownSettings, planLines } from '../../lab/sim/plan/plan-lines.js'
@@ -7,14 +7,14 @@ import type { Paint } from '../style.js'
 import type { Summary } from './tally.js'
 import type { Answer, Finding, Smaller } from './worker.js'
 
-/** Some rules show what each node sees. */
+/** Some violations list every node's view. */
 const DETAIL_LINES_MAX = 12
 
 export interface SeedReport {
   readonly plan: Plan
   readonly answer: Answer
   readonly smaller: Smaller | undefined
-  /** The command that runs the same again. */
+  /** The command that reproduces the run. */
   readonly replay: string
 }
 
@@ -55,7 +55,7 @@ export function seedLines({ plan, answer, smaller, replay }: SeedReport, paint: 
   ]
 }
 
-/** Without the settings that are taken anyway. Words and numbers only: nothing in a plan needs more than these quotes. */
+/** Omits default settings. A valid plan contains no single quote, so the shell quoting is safe. */
 export function planCommand(plan: Plan): string {
   return `skein simulate --plan '${JSON.stringify({ ...plan, settings: ownSettings(plan) })}'`
 }

@@ -1,4 +1,4 @@
-/** `skein simulate`: clusters in virtual time, under faults and rules. */
+/** `skein simulate`: runs clusters in virtual time, injects faults and checks rules. */
 import { availableParallelism } from 'node:os'
 import { Command, Option } from 'commander'
 import type { Plan } from '../../lab/sim/plan/plan.js'
@@ -35,62 +35,61 @@ interface SimulateFlags {
 
 const NODES: NodeRange = { min: 3, max: 9 }
 const FAULTS_MS = 120_000
-/** Not a plan: one large cluster, which no rule could watch. */
+/** One large cluster, which runs without a plan and without rules. */
 const SCALE = 'scale'
-/** With so many nodes that is what is meant, unless another scenario is named. */
+/** From this size on, `scale` is the default scenario. */
 const SCALE_FROM_NODES = 1000
-/** Of the nodes of a large cluster, unless it is said how many. */
+/** The default share of nodes that `scale` crashes. */
 const CRASH_SHARE = 0.01
 const PLAN_BYTES_MAX = 64 * 1024 * 1024
-/** What a plan settles already. */
+/** Flags that conflict with `--plan`. */
 const DRAWN = ['seed', 'seeds', 'firstSeed', 'nodes', 'scenario', 'duration', 'set']
 const NOT_FOR_SCALE = ['seeds', 'firstSeed', 'duration', 'set', 'diagram']
 
 export function simulateCommand(): Command {
   return new Command('simulate')
-    .description('run simulated clusters under faults, and check that they keep all rules')
+    .description('run simulated clusters under faults, and check safety and liveness rules')
     .addOption(
-      new Option('--seed <number>', 'one run: the seed decides everything in it')
+      new Option('--seed <number>', 'run only this seed; a seed always gives the same run')
         .argParser(whole)
         .conflicts(['seeds', 'firstSeed']),
     )
-    .option('--seeds <count>', 'so many runs', atLeastOne, 100)
-    .option('--first-seed <number>', 'the first of them', whole, 1)
-    .option('--workers <count>', 'at most so many at once (default: one for each core)', atLeastOne)
+    .option('--seeds <count>', 'number of seeds to run', atLeastOne, 100)
+    .option('--first-seed <number>', 'first seed to run', whole, 1)
+    .option('--workers <count>', 'maximum number of parallel runs (default: one per core)', atLeastOne)
     .addOption(
       new Option('--nodes <n|min..max>', 'nodes at the start')
         .argParser(nodeRange)
         .default(NODES, rangeText(NODES)),
     )
     .addOption(
-      new Option('--scenario <name>', 'what happens to them')
+      new Option('--scenario <name>', 'kind of faults to inject; see --list')
         .choices([...Object.keys(SCENARIOS), SCALE])
         .default(undefined, `swarm; ${SCALE} from ${SCALE_FROM_NODES} nodes on`),
     )
-    .option('--crash <count>', `${SCALE}: killed at once (default: one in ${1 / CRASH_SHARE})`, whole)
+    .option('--crash <count>', `${SCALE}: nodes to crash at once (default: one in ${1 / CRASH_SHARE})`, whole)
     .addOption(
-      new Option('--duration <time>', 'virtual time with faults, as 90s or 10m; healing and rest follow')
+      new Option('--duration <time>', 'virtual time with faults, as 90s or 10m; then all faults heal')
         .argParser(duration)
         .default(FAULTS_MS, durationFlag(FAULTS_MS)),
     )
     .addOption(
-      new Option(
-        '--set <name=value>',
-        'a setting that is not to be drawn, as a plan names it; may be repeated',
-      )
+      new Option('--set <name=value>', 'fix a plan setting instead of choosing it at random; repeatable')
         .argParser(setting)
         .default({}, 'none'),
     )
     .addOption(
-      new Option('--plan <file|json>', 'run exactly this, as a report has printed it').conflicts(DRAWN),
+      new Option('--plan <file|json>', 'run this plan, in the format that failure reports print').conflicts(
+        DRAWN,
+      ),
     )
     .option(
       '--diagram <file.svg>',
-      'draw the first run that breaks a rule, shrunk; of a single run also when it breaks none',
+      'draw the first run that breaks a rule, after shrinking; a single run is always drawn',
     )
     .option('--no-shrink', 'report failing plans without searching for smaller ones')
-    .option('--json', 'one JSON object a line: each violated seed, then the summary', false)
-    .option('--verbose', 'a line for every seed', false)
+    .option('--json', 'print JSON lines: each failing seed, then the summary', false)
+    .option('--verbose', 'also print a line for each passing seed', false)
     .option('--list', 'list the scenarios')
     .addHelpText(
       'after',
@@ -98,7 +97,7 @@ export function simulateCommand(): Command {
         done: 'all rules kept',
         failed: 'a rule was broken',
         notBegun: 'wrong usage',
-        SIGINT: 'interrupted, with what was known by then',
+        SIGINT: 'interrupted; partial results were printed',
       }),
     )
     .action(function (this: Command, flags: SimulateFlags) {
@@ -114,7 +113,9 @@ async function run(command: Command, flags: SimulateFlags): Promise<void> {
     warnIgnored(command, NOT_FOR_SCALE, `is ignored by the scenario ${SCALE}`)
     const seeds = 3
     if (crash > nodes.max - seeds)
-      command.error(`error: of ${nodes.max} nodes ${nodes.max - seeds} can be killed: the seeds stay`)
+      command.error(
+        `error: --crash is at most ${nodes.max - seeds} for ${nodes.max} nodes, because the seeds keep running`,
+      )
     process.exitCode = await simulateScale({ seed, nodes: nodes.max, killed: crash }, { json })
     return
   }
@@ -153,7 +154,7 @@ function drawn(
   const count = seed === undefined ? seeds : 1
   const sets = Object.entries(set).map(([name, value]) => ` --set ${name}=${value}`)
   const flags = `--nodes ${rangeText(nodes)} --scenario ${scenario} --duration ${durationFlag(faultsMs)}${sets.join('')}`
-  // What no plan could have is refused before the first run.
+  // Refuse invalid settings before the first run.
   orError(command, 'the settings cannot be used', () => changeSettings(PLAN_DEFAULTS, set))
   const sample = draw({ seed: first, nodesMin: nodes.min, nodesMax: nodes.max, faultsMs })
   if (scenario !== 'quiet' && sample.faults.length === 0)
@@ -174,14 +175,14 @@ function given(command: Command, fileOrJson: string): Plans {
   const isJson = fileOrJson.trimStart().startsWith('{')
   const plan = orError(command, `${isJson ? '' : `${fileOrJson}: `}the plan cannot be used`, () => {
     const json = isJson ? fileOrJson.trim() : readTextFile(fileOrJson, PLAN_BYTES_MAX)
-    // For its message, which names the line.
+    // Its syntax errors name the line.
     parseJson(json)
     return readPlan(json)
   })
   return { count: 1, isGiven: true, all: () => [plan].values(), replay: planCommand }
 }
 
-/** Where one does not go with the others of this seed, these are the default ones. */
+/** Applies `--set`. If that conflicts with the generated settings, applies it to the defaults instead. */
 function withSettings(plan: Plan, set: SimulateFlags['set']): Plan {
   if (Object.keys(set).length === 0) return plan
   try {
@@ -192,7 +193,7 @@ function withSettings(plan: Plan, set: SimulateFlags['set']): Plan {
   }
 }
 
-/** What a user has written, or what is wrong with it. */
+/** Returns the parsed input, or exits with a usage error. */
 function orError<T>(command: Command, what: string, read: () => T): T {
   try {
     return read()

@@ -1,4 +1,4 @@
-/** Runs many plans, and reports what came of them. */
+/** Runs many plans and reports their results. */
 
 import { writeFileSync } from 'node:fs'
 import type { Plan } from '../../lab/sim/plan/plan.js'
@@ -14,7 +14,7 @@ export interface Plans {
   readonly count: number
   /** The user wrote the plan, so a fault without effect deserves a warning. Random plans have many. */
   readonly isGiven?: boolean
-  /** Drawn as they are needed: a million seeds take no more room than one. */
+  /** Generates plans lazily, so that memory does not grow with their number. */
   all(): Iterator<Plan>
   /** The command that runs this plan again. */
   replay(plan: Plan): string
@@ -25,11 +25,11 @@ export interface SimulateOptions {
   readonly verbose: boolean
   readonly workers: number
   readonly shrink: boolean
-  /** A file for the diagram of what was found. */
+  /** The path of the SVG diagram to write. */
   readonly diagram?: string
 }
 
-/** Resolves with the exit code. A signal ends it early, with what is known by then. */
+/** Resolves with the exit code. A signal stops the search and prints partial results. */
 export async function simulate(plans: Plans, options: SimulateOptions): Promise<number> {
   const { json, verbose, workers, diagram } = options
   const startedMs = performance.now()
@@ -43,7 +43,7 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   }
   const report = (seed: SeedReport): void => print(json ? [seedJson(seed)] : seedLines(seed, paint))
   let drawn: Plan | undefined
-  const crew = new PlanCrew(
+  const pool = new PlanCrew(
     {
       answered: (plan, answer, isShrinking) => {
         tally.add(answer)
@@ -67,10 +67,10 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   let interrupted: EndingSignal | undefined
   const onSignal = (signal: NodeJS.Signals): void => {
     interrupted = signal as EndingSignal
-    crew.stop()
+    pool.stop()
   }
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
-  await crew.run(plans.all(), workers)
+  await pool.run(plans.all(), workers)
   for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
   progress.close()
   if (interrupted !== undefined)
@@ -82,13 +82,13 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   return tally.violated > 0 ? EXIT.failed : EXIT.done
 }
 
-/** Runs the plan once more. Told on standard error: the summary stays the last line of the output. */
+/** Reruns the plan to draw it. Reports on stderr, so that the summary stays the last line of stdout. */
 async function drawInto(file: string, plan: Plan | undefined): Promise<void> {
   if (plan === undefined) {
     console.error(`no diagram: no rule was broken`)
     return
   }
-  // It brings the whole simulator along, which else only the workers need.
+  // Loaded lazily: otherwise only the workers need the simulator.
   const { diagramOf } = await import('../../lab/sim/diagram/diagram.js')
   writeFileSync(file, await diagramOf(plan))
   console.error(`the diagram of seed ${plan.seed} is in ${file}`)

@@ -1,4 +1,4 @@
-/** What all seeds have come to so far. */
+/** Accumulates the results of all seeds. */
 import { addWork, noWork, type WorkCounts, workPerNode } from '../../lab/sim/work-counts.js'
 import type { Answer } from './worker.js'
 
@@ -8,7 +8,7 @@ export interface Summary {
   readonly steps: number
   readonly safetyViolations: number
   readonly livenessViolations: number
-  /** Runs in which there were two clusters for a while, for a reason that a user chose; and for how long in all of them. */
+  /** Runs in which a membership rule relied on an exemption, and the total of that time. */
   readonly excusedRuns: number
   readonly excusedMs: number
   readonly virtualMs: number

@@ -1,4 +1,4 @@
-/** One core's share of `skein simulate`: takes a plan, answers with what came of it. */
+/** A worker thread of `skein simulate`: runs a plan, posts the result, and shrinks the plan if it failed. */
 import { parentPort } from 'node:worker_threads'
 import type { Plan } from '../../lab/sim/plan/plan.js'
 import { type RunResult, runPlan } from '../../lab/sim/run-plan.js'
@@ -12,7 +12,7 @@ export interface Job {
   readonly mayShrink: boolean
 }
 
-/** What may pass between threads: no classes. */
+/** A violation as plain data, which can be posted between threads. */
 export interface Finding {
   readonly rule: string
   readonly kind: 'safety' | 'liveness'
@@ -29,13 +29,13 @@ export interface Answer {
   readonly work: WorkCounts
   readonly nodesStarted: number
   readonly skippedFaults: readonly string[]
-  /** How long there were two clusters for a reason that a user chose; by the reason in `excuses`, where there was one. */
+  /** Time during which a rule relied on an exemption. `excuses` breaks it down by reason. */
   readonly excusedMs: number
   readonly excuses?: Readonly<Record<string, number>>
   readonly finding?: Finding
 }
 
-/** Follows an answer with a finding whose rule was not known; undefined when the plan was as small as it gets. */
+/** A shrunk plan. It is posted after the first violation of each rule. */
 export interface Smaller {
   readonly plan: Plan
   readonly finding: Finding
@@ -46,7 +46,7 @@ export type WorkerMessage =
   | { readonly type: 'answer'; readonly answer: Answer }
   | { readonly type: 'smaller'; readonly smaller: Smaller | undefined }
 
-/** Details tell each node's view: of a thousand nodes that would be a million lines. */
+/** Details list each node's view, which grows with the square of the cluster size. */
 const DETAIL_CHARACTERS_MAX = 4000
 
 const port = parentPort

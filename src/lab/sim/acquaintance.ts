@@ -1,6 +1,6 @@
 /**
- * Who has an address of whom: its seeds, the members that it remembers, and all members that it has seen. Nodes none of which has an address
- * of the others cannot find them, whatever they do: all their seeds are lost, or have moved.
+ * Tracks the addresses that each node knows: its seeds, its remembered members and every member it has seen.
+ * Two groups that know no address of each other cannot merge, so the rules do not require it.
  */
 import { type Address, formatAddress } from '../../core/model/address.js'
 import { membersOf } from './rules/lifecycle.js'
@@ -26,7 +26,7 @@ export class Acquaintance implements Rule {
     for (const address of addresses) known.add(formatAddress(address))
   }
 
-  /** Groups of nodes that can find each other, through others of the group at least. */
+  /** Splits the nodes into groups that can find each other, directly or through other nodes. */
   groupsOf(nodes: readonly SimNode[]): readonly (readonly SimNode[])[] {
     const groups: SimNode[][] = []
     for (const node of nodes) {

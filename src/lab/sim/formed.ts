@@ -1,8 +1,8 @@
 /**
- * A cluster that has formed already, for runs too large to let it form first. The production machines play it through among
- * themselves, without a network: the first founds the cluster and admits the others, whose lines are read from a script; then each of
- * them joins, and is given what came of it. What they then say of themselves is what the script has said, so that all know the
- * same from the first moment, and no links are open yet.
+ * Builds an already formed cluster, for runs that are too large to form one over the network. The first
+ * production machine founds the cluster and receives scripted messages in place of the other nodes. Each
+ * other machine is then welcomed with the resulting state. All nodes start with the same state and no open
+ * links.
  */
 
 import { manual } from '../../core/downing/strategies/manual.js'
@@ -20,16 +20,16 @@ export interface Actor {
   readonly roles: readonly string[]
 }
 
-/** The links of the play; those of the network have higher numbers. */
+/** The session number of scripted links. Network links have higher numbers. */
 const SESSION = 0
 const NOTHING: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
 
 export class PlayedFormation {
   private nowMs: number
-  /** Whom each of them wants to watch. */
+  /** The members that each node asked to monitor. */
   private readonly watches = new Map<Uid, Map<Uid, Address>>()
 
-  /** At least two actors; the first one's address is the lowest and the first of the seeds. Begins at `nowMs`, of all clocks. */
+  /** Needs at least two actors. The first has the lowest address and is the first seed. */
   constructor(
     private readonly actors: readonly Actor[],
     nowMs: number,
@@ -48,12 +48,12 @@ export class PlayedFormation {
     for (const actor of others) this.enter(actor, founder, state)
   }
 
-  /** When it is over: no machine may be asked anything before. */
+  /** The time at which the script ended. No machine may be called with an earlier time. */
   get endMs(): number {
     return this.nowMs
   }
 
-  /** Whom this member wants to watch, which the play could not do for it. */
+  /** The members to monitor. The caller passes them to the transport, which the script bypasses. */
   watchesOf(uid: Uid): ReadonlyMap<Uid, Address> {
     return this.watches.get(uid) ?? new Map()
   }
@@ -62,14 +62,14 @@ export class PlayedFormation {
     const { uid } = actor.self
     this.tell(actor, { type: 'join' }, linkUp(founder.self))
     this.say(founder.self, actor, { type: 'initJoinAck' })
-    // Nobody else can know what it has yet to say.
+    // The welcome must not contain entries that the joiner has yet to write.
     const presences = state.presences.filter((entry) => entry.uid !== uid)
     const vector = state.vector.filter(([origin]) => origin !== uid)
     this.say(founder.self, actor, { type: 'welcome', state: { ...state, presences, vector } })
     this.tell(actor, linkDown(founder.self))
   }
 
-  /** Everybody reports the founder's newest epoch, which they are told of when they are let in. */
+  /** Acknowledges the founder's newest epoch on behalf of all other nodes. */
   private report(founder: Actor, others: readonly Actor[]): void {
     const state = this.stateOf(founder)
     const own = state.presences.find(({ uid }) => uid === founder.self.uid)
@@ -99,7 +99,7 @@ export class PlayedFormation {
     return { type: 'gossip', delta: { ...NOTHING, presences } }
   }
 
-  /** What the founder tells whoever asks for admission again. */
+  /** Obtains the founder's state from its answer to a repeated join request. */
   private stateOf(founder: Actor): Delta {
     const { self, roles } = this.actors[1] as Actor
     this.pass(this.actors.length * PACE.welcomeAgainMs)
@@ -107,10 +107,10 @@ export class PlayedFormation {
     const effects = this.pass(PACE.gatherMs)
     for (const effect of effects)
       if (effect.type === 'send' && effect.message.type === 'welcome') return effect.message.state
-    throw new Error('the founder of a cluster admits nobody')
+    throw new Error('the scripted founder sent no welcome')
   }
 
-  /** Lets time go by at all deadlines of the founder. The result is what it does meanwhile. */
+  /** Advances time through the founder's deadlines, and returns its effects. */
   private pass(ms: number): readonly Effect[] {
     const [founder] = this.actors as [Actor]
     const effects: Effect[] = []
@@ -141,7 +141,7 @@ export class PlayedFormation {
   }
 }
 
-/** In which whoever knows this reports. */
+/** The view digest that a node with this state puts in its epoch acks. */
 function viewOf(state: Delta): Digest {
   const known = new ReplicatedState(NO_UID)
   known.merge(state, NO_UID)

@@ -1,4 +1,4 @@
-/** Carries out the faults of a plan, and knows at any time which ways between nodes are bad. */
+/** Injects the faults of a plan, and tracks which directed links are faulty. */
 import type { ClusterEvent } from '../../core/model/model.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
 import type { Fault, Plan } from './plan/plan.js'
@@ -20,7 +20,7 @@ const WAY_FAULTS: Readonly<Partial<Record<Fault['kind'], WayFault>>> = {
   clog: 'doubtful',
 }
 
-/** From the others to the nodes, and not back. */
+/** These faults affect only traffic from `others` to `nodes`. */
 const ONE_WAY: ReadonlySet<Fault['kind']> = new Set(['deaf', 'lossIn'])
 
 const NEED_RUNNING_NODE: ReadonlySet<Fault['kind']> = new Set(['pause', 'block', 'clockJump', 'leave'])
@@ -29,7 +29,7 @@ export class Injector {
   readonly fleet: SimulatedFleet
   private readonly ways = new WayFaults()
   private readonly waiting = new Set<Fault>()
-  /** Faults that have an end, whom they have struck, and when. */
+  /** Faults in progress, with the affected nodes and the start time. */
   private readonly active = new Map<
     Fault,
     { readonly struck: readonly SimNode[]; readonly sinceMs: number }
@@ -41,7 +41,7 @@ export class Injector {
   constructor(
     private readonly sim: Simulation,
     private readonly plan: Plan,
-    /** A node or a way has changed. */
+    /** Called after a node or a link has changed. */
     private readonly changed: () => void,
   ) {
     this.fleet = new SimulatedFleet(sim, plan, () => {
@@ -58,7 +58,7 @@ export class Injector {
     }
   }
 
-  /** An event has been published: faults that wait for its type strike, behind what its node is about to send. */
+  /** Triggers the faults that wait for this event, after the publishing node has sent its messages. */
   heard(event: ClusterEvent): void {
     for (const fault of this.waiting) {
       if (fault.on !== event.type) continue
@@ -67,13 +67,13 @@ export class Injector {
     }
   }
 
-  /** A membership ends with the step under way. */
+  /** Called when the current step terminates the node's membership. */
   ending(node: SimNode, ending: Ending): void {
     this.sim.clock.schedule(0, this.changed)
     this.fleet.ending(node, ending)
   }
 
-  /** Faults that hold now and have an end. */
+  /** The faults in progress. */
   get holding(): readonly Fault[] {
     return [...this.active.keys()]
   }
@@ -86,7 +86,7 @@ export class Injector {
     })
   }
 
-  /** Ends all faults: the network is whole, and every process that can run does. */
+  /** Ends all faults: heals the network, and resumes or restarts the affected processes. */
   healAll(): void {
     this.isOver = true
     for (const fault of this.plan.faults) {
@@ -98,7 +98,7 @@ export class Injector {
     for (const fault of [...this.active.keys()]) this.end(fault)
   }
 
-  /** What is wrong on the way from one node to another. */
+  /** The fault on the directed link between two nodes, if any. */
   faultOf(from: SimNode, to: SimNode): WayFault | undefined {
     return this.ways.of(from, to)
   }
@@ -150,7 +150,7 @@ export class Injector {
     if (fault.forMs > 0) this.sim.clock.schedule(fault.forMs, () => this.end(fault))
   }
 
-  /** True when the fault has an end that concerns this node. */
+  /** Applies a fault to one node. Returns true if it must be undone when the fault ends. */
   private strike(fault: Fault, node: SimNode): boolean {
     const { sim } = this
     const { kind, forMs } = fault
@@ -193,12 +193,12 @@ export class Injector {
 
   private kill(node: SimNode): void {
     if (node.ended === undefined) this.sim.crash(node)
-    // Its membership is over, and its process about to end.
+    // The membership has ended, but the process still has its sockets.
     else this.sim.network.crash(node.address)
     this.fleet.killed(node)
   }
 
-  /** At the first of `others`; where none is named, at any member that knows the node. */
+  /** Issues `down` on the first of `others`, or else on any member that knows the node. */
   private orderDown({ others, atMs }: Fault, { uid }: SimNode): void {
     const knows = (one: SimNode) => one.uid !== uid && one.state.members.some((m) => m.uid === uid)
     const asked = others.length > 0 ? this.fleet.newest(others).slice(0, 1) : this.sim.running.filter(knows)
@@ -229,7 +229,7 @@ export class Injector {
     }
   }
 
-  /** Faults of ways are of addresses, and nodes come and go: all that hold are set anew. */
+  /** Reapplies all link faults. They are set per address, and nodes start and move during a fault. */
   private renewWays(): void {
     const { sim } = this
     sim.network.healAll()
@@ -265,7 +265,7 @@ export class Injector {
     for (const a of nodes) for (const b of others) this.sim.reset(a, b)
   }
 
-  /** Dead incarnations too: what they said may still be under way. */
+  /** Includes dead incarnations, because their messages may still be in flight. */
   private sides({ nodes, others }: Fault): readonly [readonly SimNode[], readonly SimNode[]] {
     const here = new Set(this.fleet.livesOf(nodes))
     const there = others.length > 0 ? this.fleet.livesOf(others) : this.sim.nodes

@@ -1,30 +1,30 @@
 /**
- * Clusters of thousands in virtual time: as many nodes as no machine has sockets for, all of them started at once. What a live node
- * does is done here too, but for the encoding of messages: nodes share the entries that they know, and no rule looks on.
+ * Simulates a cluster of thousands of nodes. To save time and memory, messages are not encoded, nodes share
+ * their entries, and no rule is checked.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { ClusterEvent } from '../../core/model/model.js'
 import { type SimNode, Simulation } from './simulation.js'
 import { noWork, type WorkCounts, workPerNode } from './work-counts.js'
 
-/** Of a network within one region. */
+/** Typical for one cloud region. */
 const LATENCY = { minMs: 0.5, maxMs: 2 }
 
-/** By the events that a node has told its users. */
-interface Told {
+/** A node's view, counted from the events that it has published. */
+interface ViewCounts {
   up: number
-  /** Unreachable members that are dead, and others. */
-  missed: number
-  accused: number
+  /** Unreachable members that really are dead; `falsePositives` counts the others. */
+  detected: number
+  falsePositives: number
 }
 
 export class LargeCluster {
-  /** Nodes whose view is right now: everybody up, and unreachable who has been killed. */
+  /** Nodes with a correct view: all members are up, and exactly the killed ones are unreachable. */
   agreeing = 0
-  /** How often a node was told that a living one is unreachable. */
+  /** How often a running node was reported as unreachable. */
   falseUnreachable = 0
   private readonly simulation: Simulation
-  private readonly told = new Map<SimNode, Told>()
+  private readonly views = new Map<SimNode, ViewCounts>()
   private readonly killed = new Set<Uid>()
   private sinceMs = 0
 
@@ -40,7 +40,7 @@ export class LargeCluster {
 
   /** Nodes that have not been killed. */
   get living(): number {
-    return this.told.size
+    return this.views.size
   }
 
   /** Virtual time since the last `start` or `kill`. */
@@ -56,31 +56,31 @@ export class LargeCluster {
   start(count: number): void {
     this.sinceMs = this.simulation.nowMs
     for (let i = 0; i < count; i++) {
-      const told: Told = { up: 0, missed: 0, accused: 0 }
-      this.told.set(this.simulation.start(), told)
+      const view: ViewCounts = { up: 0, detected: 0, falsePositives: 0 }
+      this.views.set(this.simulation.start(), view)
     }
   }
 
-  /** Whoever is up everywhere has yet to be linked to all who watch it. */
+  /** Lets time pass, so that observers can connect to the members that have just come up. */
   rest(ms: number): void {
     this.simulation.runFor(ms)
   }
 
-  /** At once, and spread over all but the seeds. */
+  /** Kills nodes simultaneously, spread evenly over all but the seeds. */
   kill(count: number): void {
     this.sinceMs = this.simulation.nowMs
     for (const { machine } of this.simulation.nodes) Object.assign(machine.work, noWork())
-    const candidates = [...this.told.keys()].slice(this.simulation.seeds.length)
+    const candidates = [...this.views.keys()].slice(this.simulation.seeds.length)
     for (let i = 0; i < count; i++) {
       const node = candidates[Math.floor((i * candidates.length) / count)] as SimNode
       this.simulation.crash(node)
-      this.told.delete(node)
+      this.views.delete(node)
       this.killed.add(node.uid)
     }
-    this.agreeing = [...this.told.values()].filter((told) => this.isRight(told)).length
+    this.agreeing = [...this.views.values()].filter((view) => this.isRight(view)).length
   }
 
-  /** Lets time pass until all agree, at most `maxMs`; `onEvent` is called after each thing that happens. Whether they do. */
+  /** Runs until all nodes agree, and returns false after `maxMs`. Calls `onEvent` after each event. */
   settle(maxMs: number, onEvent: () => void): boolean {
     return this.simulation.clock.runUntil(() => {
       onEvent()
@@ -89,24 +89,24 @@ export class LargeCluster {
   }
 
   private note(node: SimNode, event: ClusterEvent): void {
-    const told = this.told.get(node)
-    // Killed in this very step.
-    if (told === undefined) return
-    const wasRight = this.isRight(told)
-    if (event.type === 'memberUp') told.up++
-    else if (event.type === 'memberRemoved') told.up--
+    const view = this.views.get(node)
+    // The node was killed in this step.
+    if (view === undefined) return
+    const wasRight = this.isRight(view)
+    if (event.type === 'memberUp') view.up++
+    else if (event.type === 'memberRemoved') view.up--
     else if (event.type === 'unreachable' || event.type === 'reachable') {
       const change = event.type === 'unreachable' ? 1 : -1
       for (const { uid } of event.members) {
-        if (this.killed.has(uid)) told.missed += change
-        else told.accused += change
+        if (this.killed.has(uid)) view.detected += change
+        else view.falsePositives += change
         if (change > 0 && !this.killed.has(uid)) this.falseUnreachable++
       }
     }
-    this.agreeing += Number(this.isRight(told)) - Number(wasRight)
+    this.agreeing += Number(this.isRight(view)) - Number(wasRight)
   }
 
-  private isRight({ up, missed, accused }: Told): boolean {
-    return up === this.living + this.killed.size && missed === this.killed.size && accused === 0
+  private isRight({ up, detected, falsePositives }: ViewCounts): boolean {
+    return up === this.living + this.killed.size && detected === this.killed.size && falsePositives === 0
   }
 }

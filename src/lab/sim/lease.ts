@@ -1,4 +1,4 @@
-/** The lease of a downing strategy in virtual time: the production rules of who has it, without a promise. */
+/** The lease of `leaseMajority` in virtual time. It uses the production `LeaseState`, without promises. */
 import { LeaseState } from '../../cluster/lease/lease-state.js'
 import type { Uid } from '../../core/model/address.js'
 import type { LeaseAnswer } from '../../core/model/machine-io.js'
@@ -7,24 +7,24 @@ import type { ShellClock } from '../../time/clock.js'
 export interface LeaseClient {
   readonly nodeId: string
   readonly uid: Uid
-  /** Undefined while it runs. */
+  /** Undefined while the node runs. */
   readonly ended: string | undefined
 }
 
 export interface SimulatedLeaseOptions {
-  /** Default 4_000: shorter than the quiet time of simulated strategies. */
+  /** Default 4_000, which is below the simulator's default `stableAfterMs`. */
   readonly ttlMs?: number
-  /** Each way. Default 1. */
+  /** One-way latency. Default 1. */
   readonly latencyMs?: number
   /** Whether a node reaches the lease at all. Default: all do. */
   readonly reaches?: (node: LeaseClient) => boolean
 }
 
 export class SimulatedLease {
-  /** What was answered, in order: `n1 granted`, `n4 refused`, `n1 released`, `n1 lost`. */
+  /** The outcomes in order: `n1 granted`, `n4 refused`, `n1 released`, `n1 lost`. */
   readonly log: string[] = []
   private readonly state = new LeaseState()
-  /** Its note: who was removed under any of its grants. */
+  /** The lease's note: every member that was removed under a grant. */
   private readonly removed = new Set<Uid>()
   private readonly options: Required<SimulatedLeaseOptions>
 
@@ -32,12 +32,12 @@ export class SimulatedLease {
     this.options = { ttlMs: 4000, latencyMs: 1, reaches: () => true, ...options }
   }
 
-  /** By its note, which is as good as everybody's word. */
+  /** Whether the note lists the member. Such a removal needs no acknowledgement from other members. */
   hasRemoved(uid: Uid): boolean {
     return this.removed.has(uid)
   }
 
-  /** `time` stands still with the node. */
+  /** `time` is the node's clock, whose timers wait while the node is paused. */
   request(
     node: LeaseClient,
     request: 'acquire' | 'release',
@@ -53,7 +53,7 @@ export class SimulatedLease {
     })
   }
 
-  /** Writes down whom the holder is about to remove. */
+  /** Records the members that the holder is about to remove. */
   note(
     node: LeaseClient,
     removed: readonly Uid[],
@@ -85,7 +85,7 @@ export class SimulatedLease {
     this.log.push(`${node.nodeId} released`)
   }
 
-  /** Renews while the node runs; a crashed one lets it run out. */
+  /** Renews the lease while the node runs. After a crash it expires. */
   private keep(
     node: LeaseClient,
     token: number,

@@ -1,11 +1,11 @@
 /**
- * The clock of one simulated machine. It runs at a rate of its own beside the true time, and may jump ahead, as it does on a machine
- * that was suspended. It never goes back.
+ * The monotonic clock of one simulated host. It drifts against simulation time, and can jump ahead as after a
+ * suspend.
  */
 import type { Clock, Timer } from '../../time/virtual-clock.js'
 
 class NodeTimer implements Timer {
-  /** In the true time. */
+  /** The underlying timer, in simulation time. */
   timer: Timer | undefined
 
   constructor(
@@ -25,10 +25,10 @@ export class NodeClock implements Clock {
   /** This clock read `ownMs` when it was `trueMs`. */
   private ownMs: number
   private trueMs: number
-  /** The time of the last timer that fired: whoever was woken for it must find that it has come, however sums are rounded. */
+  /** The due time of the last timer that fired. Keeps rounding from making a timer fire early. */
   private reachedMs = 0
 
-  /** `rate`: its seconds in one true second. */
+  /** `rate` is the number of local seconds per simulation second. */
   constructor(
     private readonly truth: Clock,
     private rate = 1,
@@ -48,7 +48,7 @@ export class NodeClock implements Clock {
     return timer
   }
 
-  /** Ahead by so much, at once. What has become due meanwhile fires, in order. */
+  /** Jumps ahead by `ms`. Timers that become due fire in order. */
   jump(ms: number): void {
     this.change(Math.max(0, ms), this.rate)
   }

@@ -1,12 +1,12 @@
 /**
- * Whoever runs a cluster under `manual()`: sees what one node of it shows, and marks as down what has been out of reach there for long. Of anything that
- * this node does not know the operator knows nothing either.
+ * A simulated operator for `manual()`. It polls each node, and downs the members that have been unreachable
+ * there for 15 s. It has no access to the ground truth.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { SimNode, Simulation } from './simulation.js'
 
-const LOOKS_EVERY_MS = 5000
-const PATIENCE_MS = 15_000
+const POLL_MS = 5000
+const DOWN_AFTER_MS = 15_000
 
 export class Operator {
   private readonly missingSince = new Map<SimNode, Map<Uid, number>>()
@@ -14,16 +14,16 @@ export class Operator {
   constructor(private readonly sim: Simulation) {}
 
   start(): void {
-    for (const node of this.sim.running) this.look(node)
-    this.sim.clock.schedule(LOOKS_EVERY_MS, () => this.start())
+    for (const node of this.sim.running) this.poll(node)
+    this.sim.clock.schedule(POLL_MS, () => this.start())
   }
 
-  private look(node: SimNode): void {
+  private poll(node: SimNode): void {
     const { nowMs } = this.sim
     const before = this.missingSince.get(node)
     const missing = new Map(node.state.unreachable.map(({ uid }) => [uid, before?.get(uid) ?? nowMs]))
     this.missingSince.set(node, missing)
     for (const [uid, sinceMs] of missing)
-      if (nowMs >= sinceMs + PATIENCE_MS) this.sim.command(node, { type: 'down', uid })
+      if (nowMs >= sinceMs + DOWN_AFTER_MS) this.sim.command(node, { type: 'down', uid })
   }
 }

@@ -1,4 +1,7 @@
-/** Lets virtual time pass where some of what runs has promises: all that follows from one event happens before the next one, as on a real loop. */
+/**
+ * Runs the virtual clock for code that uses promises. Like a real event loop, it drains the microtasks of one
+ * event before it runs the next.
+ */
 import type { VirtualClock } from '../../time/virtual-clock.js'
 
 export class Pace {
@@ -6,12 +9,12 @@ export class Pace {
 
   constructor(private readonly clock: VirtualClock) {}
 
-  /** The event under way may have settled a promise. */
+  /** Notes that the current event may have settled a promise. */
   notePromises(): void {
     this.hasPromises = true
   }
 
-  /** Ends the run from within a promise, where what is thrown would be caught by the code under test. */
+  /** Fails the run from inside a promise, where the code under test would catch an exception. */
   fail(error: unknown): void {
     this.clock.schedule(0, () => {
       throw error
@@ -22,7 +25,7 @@ export class Pace {
     await this.runUntil(() => false, ms)
   }
 
-  /** As that of the clock. */
+  /** Like `VirtualClock.runUntil`. */
   async runUntil(predicate: () => boolean, maxMs: number): Promise<boolean> {
     const { clock } = this
     const untilMs = clock.nowMs() + maxMs

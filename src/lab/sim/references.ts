@@ -1,6 +1,6 @@
 /**
- * Messages handed over as they are, for runs so large that encoding and decoding would take a quarter of the time, and a copy of every
- * entry at every node most of the memory. On the simulated wire there is a number for each.
+ * A codec that sends a number in place of each message. In very large runs, encoding would take a quarter of
+ * the time, and a copy of each entry per node most of the memory.
  */
 import type { MessageCodec } from '../../cluster/lifecycle/driver.js'
 import type { Message } from '../../core/model/model.js'
@@ -8,7 +8,7 @@ import type { Message } from '../../core/model/model.js'
 const NUMBER_BYTES = 4
 
 export class References implements MessageCodec {
-  /** Sent and not arrived. What is lost on the way stays until the run ends. */
+  /** Messages in flight. Lost ones stay until the run ends. */
   private readonly messages = new Map<number, Message>()
   private last = 0
 

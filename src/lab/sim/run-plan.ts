@@ -1,4 +1,4 @@
-/** Runs a plan under all rules: faults, then healing, then the cluster must come to rest in time. */
+/** Runs a plan under all rules: injects its faults, heals them, and requires the cluster to converge. */
 
 import { changesLastMembers } from '../../cluster/founding/last-members.js'
 import { strategyOf } from '../../core/downing/by-name.js'
@@ -35,26 +35,26 @@ export interface RunResult {
   /** Faults that had no effect, each with the reason. */
   readonly skippedFaults: readonly string[]
   readonly virtualMs: number
-  /** Nodes that run in the end, and into how many clusters they have fallen. */
+  /** The number of nodes, and of clusters, at the end of the run. */
   readonly survivors: number
   readonly clusters: number
   readonly cutsJudged: number
   /** Time with more than one cluster, sampled every second. */
   readonly twoClustersMs: number
-  /** How long there were two clusters for a reason that a user chose, by the reason. */
+  /** Time during which a rule relied on an exemption, by reason. */
   readonly excuses: ReadonlyMap<Excuse, number>
-  /** In all. */
+  /** Time during which a rule relied on any exemption. */
   readonly excusedMs: number
 }
 
 const TICK_MS = 1000
-/** A cluster that has come to rest must stay so. */
+/** A converged cluster must stay converged for this long. */
 const REST_MS = 10_000
 
-/** Still, it may be agreeing anew: each time that a leader forgets removals, everybody reports once more. */
+/** Allows for one more epoch at the end: the leader starts one whenever it prunes tombstones. */
 const REPORTED_WITHIN_MS = 3000
 
-/** When the last fault has ended, all that still run must agree within this time. */
+/** The time after the last fault within which all running nodes must converge. */
 export function restWithinMs({ stableAfterMs }: PlanSettings): number {
   return 60_000 + 2 * stableAfterMs
 }
@@ -163,13 +163,13 @@ export class Run {
     sim.rules.push(...this.rules)
   }
 
-  /** Sees everything, and before the rules do: also what ends the run. */
+  /** Adds an observer ahead of the rules, so that it also sees the step that breaks one. */
   watch(watcher: Rule): void {
     this.rules.unshift(watcher)
     this.sim.rules.unshift(watcher)
   }
 
-  /** Those that have an end. */
+  /** The faults in progress. */
   get faults(): readonly Fault[] {
     return this.injector.holding
   }
@@ -183,20 +183,24 @@ export class Run {
     this.injector.healAll()
     const withinMs = restWithinMs(plan.settings)
     if (plan.settings.strategy === 'manual') new Operator(sim).start()
-    // What a cut has held back has yet to arrive: until then nothing is at rest.
+    // Messages that a partition has delayed must arrive first.
     const { latencyMaxMs } = plan.settings
     await sim.pace.runFor(latencyMaxMs)
     if (!(await sim.pace.runUntil(() => this.isAtRest(), withinMs - latencyMaxMs)))
       throw new Violation(
         'comesToRest',
-        `not within ${withinMs} ms after the last fault\n${sim.describe()}`,
+        `the cluster did not converge within ${withinMs} ms after the last fault\n${sim.describe()}`,
         'liveness',
       )
     await this.units?.settle()
     await this.sites?.settle()
     await sim.pace.runFor(REST_MS)
     if (!this.isWhole() || !(await sim.pace.runUntil(() => this.isAtRest(), REPORTED_WITHIN_MS)))
-      throw new Violation('comesToRest', `came to rest, and did not stay so\n${sim.describe()}`, 'liveness')
+      throw new Violation(
+        'comesToRest',
+        `the cluster converged, and then changed again\n${sim.describe()}`,
+        'liveness',
+      )
   }
 
   private tick(): void {
@@ -209,12 +213,12 @@ export class Run {
     for (const rule of this.rules) rule.truthChanged?.()
   }
 
-  /** All see the same, and have agreed on it. */
+  /** All members have the same view, and it has converged. */
   private isAtRest(): boolean {
     return this.sim.running.every((node) => !isInside(node) || node.state.converged) && this.isWhole()
   }
 
-  /** All that run see one another, up and reachable, and nobody else. Only who cannot find the others may be without them. */
+  /** Running nodes that can find each other list exactly each other, as up and reachable. */
   private isWhole(): boolean {
     const { running } = this.sim
     const { returning, acquaintance } = this.injector.fleet
@@ -223,7 +227,7 @@ export class Run {
     return groups.length > 1 && groups.every((group) => this.isOne(group))
   }
 
-  /** These are one cluster; or none, where nobody is left who would found one: all seeds are lost, and none of these remembers more. */
+  /** The nodes form one cluster; or none, if they include no seed and no former member. */
   private isOne(nodes: readonly SimNode[]): boolean {
     const members = nodes.filter((node) => node.ended === undefined && isInside(node))
     if (members.length === 0) return !nodes.some((node) => this.injector.fleet.mayFound(node))
@@ -233,7 +237,7 @@ export class Run {
     return members.every(({ state }) => sameUids(state.members, uids))
   }
 
-  /** Members that run, by the members that they see. */
+  /** Groups the running members by their member list. */
   views(): ReadonlyMap<string, readonly SimNode[]> {
     const views = new Map<string, SimNode[]>()
     for (const node of this.sim.running.filter(isInside)) {
@@ -262,7 +266,7 @@ function isInside({ state }: SimNode): boolean {
 }
 
 function isSettled({ state }: SimNode, { minMembers }: PlanSettings): boolean {
-  // A founder whose others have died waits for as many as it was told to.
+  // Members legitimately stay `joining` until `minMembers` is reached.
   const waits = !state.formed && state.members.length > 0 && state.members.length < minMembers
   return state.members.every((m) => (m.status === 'up' || waits) && m.reachability === 'reachable')
 }

@@ -1,23 +1,23 @@
 /**
- * Nodes that share the event loops of a few processes, on processors that have too little time for them: a node has its turn when those before it
- * are done, and what has arrived meanwhile comes at once. Heartbeats go on, as on the control thread of a live process.
+ * Simulates CPU starvation: many nodes take turns on a few event loops, and each receives its pending inputs
+ * as one batch. Heartbeats continue, as on the control thread of a live process.
  */
 import type { Machine } from '../../core/machine.js'
 import type { Input } from '../../core/model/machine-io.js'
 import type { SimNode } from './sim-node.js'
 import type { Simulation } from './simulation.js'
 
-/** An input that is no message costs so much of one that is. */
+/** The cost of any other input, relative to a message. */
 const SMALL_SHARE = 0.1
 
-/** Turning takes time even where there is nothing to do. */
+/** The cost of a turn without work. */
 const IDLE_TURN_MS = 0.05
 
 export class SharedLoops {
   /** How long the last whole turn of each loop took. */
   readonly turnsMs: number[]
 
-  /** `messageMs`: of processor time for each message, and for each step. */
+  /** `messageMs` is the CPU time for each message and for each step. */
   constructor(
     private readonly sim: Simulation,
     nodes: readonly SimNode[],
@@ -51,7 +51,7 @@ export class SharedLoops {
   }
 }
 
-/** One node, and how much it does in a turn. */
+/** Runs one node's turn and measures its work. */
 class Worker {
   private work = 0
 

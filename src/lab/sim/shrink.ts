@@ -1,6 +1,6 @@
 /**
- * Makes a failing plan small: what is left out of it cannot be the cause. Every step is a run, kept when the same rule is still broken; how
- * it is broken may change on the way. The same plan shrinks to the same one.
+ * Minimises a failing plan, deterministically. A candidate is kept if it still breaks the same rule, possibly
+ * in another way.
  */
 import type { Fault, Plan, PlanSettings } from './plan/plan.js'
 import { isConsistent } from './plan/read-plan.js'
@@ -9,23 +9,23 @@ import { type RunResult, runPlan } from './run-plan.js'
 
 export const SHRINK_LIMITS = {
   runsMax: 300,
-  /** Of all machines in all runs; the one that crosses it is finished. */
+  /** Machine steps over all runs. The run that exceeds the limit is completed. */
   stepsMax: 300_000,
 } as const
 
-/** Below this a time is as short as it needs to be. */
+/** Durations are not shortened below this. */
 const SHORT_MS = 100
 
 export type RunOutcome = Pick<RunResult, 'violation' | 'steps' | 'virtualMs'>
 
 export interface Shrunk {
   readonly plan: Plan
-  /** Of the plan that is left. */
+  /** The outcome of the minimised plan. */
   readonly outcome: RunOutcome
   readonly runs: number
 }
 
-/** `failed` is what running `plan` came to, and has a violation. */
+/** `failed` is the outcome of `plan`, and must have a violation. */
 export async function shrink(
   plan: Plan,
   failed: RunOutcome,
@@ -56,7 +56,7 @@ class PlanSearch implements Shrunk {
     private readonly limits: { readonly runsMax: number; readonly stepsMax: number },
   ) {}
 
-  /** True when the candidate breaks the same rule; then it is the plan from here on. */
+  /** Adopts the candidate and returns true if it breaks the same rule. */
   async accepts(candidate: Plan): Promise<boolean> {
     if (this.runs >= this.limits.runsMax || this.steps >= this.limits.stepsMax) return false
     if (!isConsistent(candidate.settings)) return false
@@ -71,7 +71,7 @@ class PlanSearch implements Shrunk {
   }
 }
 
-/** Nothing that comes after the violation has to do with it. */
+/** Drops everything after the violation. */
 async function endEarly(search: PlanSearch): Promise<void> {
   const { plan, outcome } = search
   const faults = plan.faults.filter(({ atMs }) => atMs <= outcome.virtualMs)
@@ -94,7 +94,7 @@ async function dropNodes(search: PlanSearch): Promise<void> {
   })
 }
 
-/** Halves of `length` things first, then ever smaller pieces, from the end. */
+/** Tries to drop ever smaller ranges of `length` items, starting from the end. */
 async function dropPieces(
   length: number,
   drop: (from: number, count: number) => boolean | Promise<boolean>,
@@ -108,7 +108,7 @@ async function dropPieces(
   }
 }
 
-/** The others close ranks, so that numbers stay without gaps. Faults that have lost one of their sides go too. */
+/** Removes nodes and renumbers the rest. Drops the faults that lose one of their sides. */
 function withoutNodes(plan: Plan, first: number, count: number): Plan {
   const renumber = (numbers: readonly number[]): number[] =>
     numbers.filter((n) => n < first || n >= first + count).map((n) => (n < first ? n : n - count))
@@ -162,7 +162,7 @@ function withFault(plan: Plan, i: number, fault: Fault): Plan {
   return { ...plan, faults: plan.faults.with(i, fault) }
 }
 
-/** This fault and all after it. */
+/** Moves this fault and all later ones forward. */
 function withEarlier(plan: Plan, first: number, byMs: number): Plan {
   const faults = plan.faults.map((fault, i) => (i < first ? fault : { ...fault, atMs: fault.atMs - byMs }))
   return { ...plan, faults, faultsMs: plan.faultsMs - byMs }

@@ -1,4 +1,4 @@
-/** One incarnation of a simulated node: its machine, its transport, and all that it has told. */
+/** One incarnation of a simulated node: its machine, its transport and the events it has published. */
 import type { Driver } from '../../cluster/lifecycle/driver.js'
 import type { Address, Uid } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
@@ -19,12 +19,12 @@ export class SimNode {
   readonly nodeId: string
   readonly uid: Uid
   readonly address: Address
-  /** By its own clock. */
+  /** On the node's own clock. */
   readonly startedMs: number
   readonly events: { readonly atMs: number; readonly event: ClusterEvent }[] = []
   /** Undefined while it runs; `crashed`, or why its membership ended. */
   ended: string | undefined
-  /** True while its process or its JavaScript loop stands still. */
+  /** True while the process is paused or its event loop is blocked. */
   frozen = false
   /** The host lost its disk when this incarnation was killed. */
   hasLostDisk = false

@@ -1,6 +1,6 @@
 /**
- * A deterministic cluster: production machines, codec and driver over the memory transport, on one virtual clock.
- * One seed decides everything. Faults are injected between events; every event of every node is checked.
+ * A deterministic cluster: the production machine, codec and driver over the memory transport, on one virtual
+ * clock. The seed determines the run. Rules check every step of every node.
  */
 
 import { Driver, type MessageCodec } from '../../cluster/lifecycle/driver.js'
@@ -35,30 +35,30 @@ export { SimNode }
 
 export interface SimulationOptions {
   readonly seed: number
-  /** What runs the nodes' control links. Default 'native', the live node's own C++, where the addon loads, else 'typescript'. */
+  /** The control-plane implementation. Default: 'native' if the addon loads, else 'typescript'. */
   readonly engine?: EngineKind
   readonly latency?: LatencyRange
-  /** Each node's clock runs off the true time by up to so many parts in a million, either way. Default 0. */
+  /** Maximum drift of each node's clock, in parts per million. Default 0. */
   readonly driftPpmMax?: number
   readonly downing?: DowningStrategy
   readonly settings?: Partial<MachineSettings>
-  /** Of each node; before those of the simulation. */
+  /** Per-node settings, which override `settings`. */
   readonly settingsOf?: (nodeId: string) => Partial<MachineSettings>
-  /** It shares clock and network with that one, and has its nodes on another `host`. */
+  /** Shares the clock and network of that simulation. Requires a different `host`. */
   readonly beside?: Simulation
   readonly host?: string
-  /** So many of the first ports are asked for admission. Default 3. */
+  /** How many of the first nodes are seeds. Default 3. */
   readonly seeds?: number
-  /** Besides the defaults. */
+  /** Overrides of the heartbeat defaults. */
   readonly heartbeat?: Partial<HeartbeatOptions>
   readonly lease?: SimulatedLeaseOptions
-  /** What wall clocks show when virtual time begins; uids tell of it. Default: a moment of 2023, so that runs repeat themselves. */
+  /** Wall-clock time at the start, from which uids derive. Default: a fixed time in 2023. */
   readonly epochMs?: number
-  /** False: no rule is asked, no invariant checked and no step counted, which takes a look at all members each time. Default true. */
+  /** False skips rules and invariants, which scan all members in each step. Default true. */
   readonly watched?: boolean
-  /** False: messages are handed over without being encoded, which tells the network nothing of their size. Default true. */
+  /** False passes messages by reference, so the network does not see their size. Default true. */
   readonly encoded?: boolean
-  /** Told of every event; `SimNode.events` then stays empty, which would take more memory than all else in a large cluster. */
+  /** Receives all events in place of `SimNode.events`, which is too large for a big cluster. */
   readonly listener?: (node: SimNode, event: ClusterEvent) => void
 }
 
@@ -67,14 +67,14 @@ export interface NodeOptions {
   readonly host?: string
   /** Default: 7000 + the number of nodes started so far. */
   readonly port?: number
-  /** Default: by a clock that is right, and above all others. */
+  /** Default: derived from simulation time, and higher than all earlier uids. */
   readonly uid?: Uid
   readonly roles?: readonly string[]
-  /** Of this node only; before those of the simulation. */
+  /** Overrides the simulation's settings for this node. */
   readonly settings?: Partial<MachineSettings>
   /** Default: the simulation's. Both engines speak one protocol. */
   readonly engine?: EngineKind
-  /** How much faster than the true time its clock runs, in parts in a million. Default: drawn within `driftPpmMax`. */
+  /** Clock drift in parts per million. Default: random within `driftPpmMax`. */
   readonly driftPpm?: number
 }
 
@@ -84,21 +84,20 @@ export type SimEnd = SimNode | 'any'
 export const EPOCH_MS = 1_700_000_000_000
 const HOST = '10.0.0.1'
 const FIRST_PORT = 7000
-/** Who founds the cluster. */
+/** The lowest address, which normally founds the cluster. */
 export const FIRST_SEED: Address = { host: HOST, port: FIRST_PORT }
-/** As in the live node: what was said last may still leave. */
+/** As in a live node, the transport stays open this long after termination to flush its messages. */
 export const FAREWELL_MS = 300
 
 export class Simulation {
-  /** Part of a run's name: a seed repeats itself on the same engine only. */
+  /** A seed reproduces its run only on the same engine. */
   readonly engine: EngineKind
   readonly clock: VirtualClock
   readonly pace: Pace
   readonly network: MemoryNetwork
   readonly nodes: SimNode[] = []
-  /** Where nodes ask for admission. */
   readonly seeds: readonly Address[]
-  /** Asked after every step of every machine. More may be added before the first node starts. */
+  /** Checked after every step of every machine. More may be added before the first node starts. */
   readonly rules: Rule[] = [
     new StatusOnlyRises(),
     new RemovedStaysOut(),
@@ -161,14 +160,14 @@ export class Simulation {
   }
 
   /**
-   * Starts at least three nodes that are a cluster already. It takes some virtual time, 2 ms a node; links open afterwards, and what the
-   * nodes have told until then is not among their events.
+   * Starts at least three nodes as an already formed cluster, in 2 ms of virtual time per node. Links open
+   * afterwards, and the events of the formation are not recorded.
    */
   startFormed(count: number): SimNode[] {
     const nodes = Array.from({ length: count }, () => this.create({}))
     const actors = nodes.map((node) => ({ self: node, machine: node.machine, roles: [] }))
     const formation = new PlayedFormation(actors, this.nowMs)
-    // Clocks that run slow must have got there, too.
+    // The extra millisecond lets slow clocks reach `endMs` too.
     this.runFor(formation.endMs - this.nowMs + 1)
     for (const node of nodes) {
       for (const [uid, address] of formation.watchesOf(node.uid)) node.transport.watch(uid, address)
@@ -177,7 +176,7 @@ export class Simulation {
     return nodes
   }
 
-  /** A node that listens, and has not been told to join. */
+  /** Creates a node that listens but does not join yet. */
   private create(options: NodeOptions): SimNode {
     const port = options.port ?? FIRST_PORT + this.nodes.length
     const address = { host: options.host ?? this.options.host ?? HOST, port }
@@ -222,7 +221,7 @@ export class Simulation {
   form(count: number, maxMs = 20_000): SimNode[] {
     for (let i = 0; i < count; i++) this.start()
     const isFormed = () => this.agree(count) && this.running.every((node) => node.state.converged)
-    this.runUntil(isFormed, maxMs, `${count} nodes up everywhere, and known to be`)
+    this.runUntil(isFormed, maxMs, `${count} nodes up and converged`)
     return this.running
   }
 
@@ -257,7 +256,7 @@ export class Simulation {
     this.network.pause(node.address)
   }
 
-  /** SIGCONT: what the kernel kept is delivered first, then late timers fire. */
+  /** SIGCONT: buffered data is delivered first, then overdue timers fire. */
   resume(node: SimNode): void {
     node.frozen = false
     this.network.resume(node.address)
@@ -282,7 +281,7 @@ export class Simulation {
     )
   }
 
-  /** Faults of links, as `transport/memory/ways.ts` describes them; `heal` ends them all. */
+  /** This and the following methods inject the memory network's link faults; `heal` ends them. */
   cut(a: SimEnd, b: SimEnd, options?: WayOptions): void {
     this.network.cut(endOf(a), endOf(b), options)
   }
@@ -315,22 +314,22 @@ export class Simulation {
     this.network.heal(endOf(a), endOf(b))
   }
 
-  /** Delay and jitter of a link, until they are set anew. */
+  /** Sets the delay and jitter of a link. `heal` does not reset them. */
   latency(a: SimEnd, b: SimEnd, latency: LatencyRange, options?: WayOptions): void {
     this.network.setLatency(endOf(a), endOf(b), latency, options)
   }
 
-  /** Resets every living stream between the two, once. */
+  /** Resets every open connection between the two, once. */
   reset(a: SimEnd, b: SimEnd): void {
     this.network.reset(endOf(a), endOf(b))
   }
 
-  /** The node's clock goes ahead at once, as on a machine that was suspended. */
+  /** Makes the node's clock jump ahead, as after a suspend. */
   jumpClock(node: SimNode, ms: number): void {
     node.clock.jump(ms)
   }
 
-  /** An operator's word at one node. */
+  /** Submits a command to one node. */
   command(node: SimNode, input: Input): void {
     node.driver?.submit([input])
   }
@@ -381,7 +380,7 @@ export class Simulation {
       },
     })
     node.driver = driver
-    // Resolves in its first turn; nothing in a simulation waits for a promise.
+    // The memory transport starts synchronously, so the promise can be ignored.
     void node.transport.start((batch) => driver.receive(batch))
   }
 
@@ -393,7 +392,7 @@ export class Simulation {
     for (const rule of this.rules) rule.step?.(step)
   }
 
-  /** Timers of a process that stands still wait for it. */
+  /** A clock whose timers wait while the node is paused or blocked. */
   private clockOf(node: SimNode): ShellClock {
     return {
       nowMs: () => node.clock.nowMs(),

@@ -1,14 +1,15 @@
 /**
- * Who can really hear whom, and since when: what the nodes have to find out, the simulator knows. Rules compare the two. Where a fault
- * leaves it open what a node should see, nothing is claimed.
+ * The ground truth about connectivity, against which rules compare what nodes report. If a fault allows
+ * several correct views, the standing is `unclear`, and rules assert nothing.
  */
 import type { Uid } from '../../core/model/address.js'
 import type { SimNode, Simulation } from './simulation.js'
 import type { WayFault } from './way-faults.js'
 
 /**
- * What an observer should see of a subject. `sound`: every way between the subject and all that can be heard is open.
- * `stalled`: that, but its loop does not turn. `silent`: nothing of it arrives, on whatever way.
+ * What an observer should conclude about a subject. `sound`: the subject has fault-free links to every node
+ * connected to the observer. `stalled`: the same, but its event loop is blocked. `silent`: no traffic from it
+ * arrives on any path.
  */
 export type Standing = 'sound' | 'stalled' | 'silent' | 'unclear'
 
@@ -20,10 +21,10 @@ interface Fact {
 const UNKNOWN: Fact = { standing: 'unclear', sinceMs: Number.POSITIVE_INFINITY }
 
 export class Truth {
-  /** When anything last happened to a node or a way, whether it changed a standing or not. */
+  /** When any node or link last changed, even if no standing did. */
   steadySinceMs = 0
   private facts = new Map<Uid, Map<Uid, Fact>>()
-  /** When the loops stopped that do not turn now. */
+  /** When each paused or blocked node stopped. */
   private readonly stoppedMs = new Map<Uid, number>()
 
   constructor(
@@ -36,8 +37,8 @@ export class Truth {
   }
 
   /**
-   * True when this has held for at least `forMs`, and nothing else has changed for as long: what waited behind a cut brings old news when
-   * it heals.
+   * True if the standing has held for `forMs`, and no node or link has changed in that time. The second
+   * condition is needed because a healed partition delivers stale messages.
    */
   has(observer: SimNode, subject: Uid, standing: Standing, forMs: number): boolean {
     const { nowMs } = this.sim
@@ -48,12 +49,12 @@ export class Truth {
     )
   }
 
-  /** How long the loop of this node has not turned. */
+  /** How long the node has been paused or blocked. */
   stillForMs(uid: Uid): number {
     return this.sim.nowMs - (this.stoppedMs.get(uid) ?? this.sim.nowMs)
   }
 
-  /** To be called after every change of a node or a way. */
+  /** Must be called after every change to a node or a link. */
   refresh(): void {
     const { nodes, nowMs } = this.sim
     for (const { uid, frozen } of nodes) {
@@ -94,12 +95,12 @@ export class Truth {
     return isAwake(subject) ? 'sound' : 'stalled'
   }
 
-  /** Its process runs; its loop may stand still. */
+  /** The process runs, although its event loop may be blocked. */
   private hasProcess(node: SimNode): boolean {
     return node.ended === undefined && !this.sim.network.isPaused(node.address)
   }
 
-  /** All nodes on ways that begin at `start` and lead over nodes that are awake. */
+  /** The nodes reachable from `start`. Only running nodes relay. */
   private reach(
     start: SimNode,
     nodes: readonly SimNode[],

@@ -1,4 +1,4 @@
-/** The production machine, with every step shown to whoever watches the simulation. */
+/** The production machine, extended to count its work and to show each step to a watcher. */
 import { Machine } from '../../core/machine.js'
 import type { Effect, Input } from '../../core/model/machine-io.js'
 import type { ClusterState } from '../../core/model/model.js'

@@ -1,10 +1,9 @@
-/** Which ways between simulated nodes are bad at the moment. */
+/** The current faults of directed links between simulated nodes. */
 import type { SimNode } from './sim-node.js'
 
-/** A way on which nothing is wrong is in neither. */
+/** `closed`: nothing passes. `doubtful`: traffic may be lost or delayed. */
 export type WayFault = 'closed' | 'doubtful'
 
-/** Asked much more often than changed. */
 export class WayFaults {
   private readonly ways = new Map<SimNode, Map<SimNode, WayFault>>()
 
@@ -16,7 +15,7 @@ export class WayFaults {
     this.ways.clear()
   }
 
-  /** Of several faults the worst counts. */
+  /** If faults overlap, `closed` wins. */
   add(from: SimNode, to: SimNode, fault: WayFault): void {
     const ways = this.ways.get(from) ?? new Map<SimNode, WayFault>()
     this.ways.set(from, ways)

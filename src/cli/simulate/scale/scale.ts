@@ -1,4 +1,4 @@
-/** `skein simulate --scenario scale`: one cluster of thousands of nodes, in a thread that may use as much memory as they need. */
+/** `skein simulate --scenario scale`: runs one very large cluster in a worker with a heap sized for it. */
 
 import { Worker } from 'node:worker_threads'
 import { durationText } from '../../../cluster/text/duration.js'
@@ -12,7 +12,7 @@ import { workText } from '../report.js'
 import { checkMemory, memoryMiBFor } from './memory.js'
 import type { ScaleMessage, ScalePlan, ScaleProgress, ScaleResult } from './worker.js'
 
-/** Resolves with the exit code. A signal ends it early, with what is known by then. */
+/** Resolves with the exit code. A signal stops the run. */
 export async function simulateScale(plan: ScalePlan, { json }: { readonly json: boolean }): Promise<number> {
   try {
     checkMemory(plan.nodes)
@@ -22,7 +22,7 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
     return EXIT.notBegun
   }
   const memoryMiB = memoryMiBFor(plan.nodes)
-  if (!json) console.error(`${plan.nodes} nodes take some ${memoryMiB} MiB`)
+  if (!json) console.error(`${plan.nodes} nodes need about ${memoryMiB} MiB`)
   const printLine = linePrinter()
   const paint = painter(wantsColours(process.stdout))
   const startedMs = performance.now()
@@ -52,7 +52,7 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
     worker.on('error', (error) => {
       exit = EXIT.failed
       status.clear()
-      tellFailure({ code: 'ERR_UNKNOWN', message: `the simulation broke down: ${error.message}` })
+      tellFailure({ code: 'ERR_UNKNOWN', message: `the simulation crashed: ${error.message}` })
     })
     worker.on('exit', () => resolve())
   })
@@ -61,7 +61,7 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
   return exit
 }
 
-/** What a node makes of a message for everybody is large, and gone at once: with less room it would be taken for something to keep. */
+/** Gossip creates large, short-lived objects. A smaller young generation would promote them. */
 const YOUNG_MIB = 192
 
 function progressText({ nodes }: ScalePlan, progress: ScaleProgress | undefined, tookMs: number): string {
@@ -72,6 +72,6 @@ function progressText({ nodes }: ScalePlan, progress: ScaleProgress | undefined,
 
 function resultLine(result: ScaleResult, paint: Paint): string {
   const { scenario, nodes, ok, lastMs, falseUnreachable, cpuSeconds, rssMiB } = result
-  const verdict = ok ? paint('green', 'one view') : paint('red', 'no one view')
+  const verdict = ok ? paint('green', 'one view') : paint('red', 'no common view')
   return `${paint('bold', scenario)}: ${verdict} of ${nodes} nodes after ${durationText(lastMs)} of virtual time; ${falseUnreachable} false unreachables; ${workText(result.perNode)}; ${cpuSeconds} s CPU, ${rssMiB} MiB`
 }

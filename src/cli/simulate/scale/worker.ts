@@ -1,4 +1,4 @@
-/** The thread that simulates a cluster of thousands. It never waits: what it has to tell it posts as it goes. */
+/** The worker thread of the scenario `scale`. It runs synchronously and posts its progress. */
 import { parentPort, workerData } from 'node:worker_threads'
 import { LargeCluster } from '../../../lab/sim/large-cluster.js'
 import type { WorkCounts } from '../../../lab/sim/work-counts.js'
@@ -6,7 +6,7 @@ import type { WorkCounts } from '../../../lab/sim/work-counts.js'
 export interface ScalePlan {
   readonly seed: number
   readonly nodes: number
-  /** Killed at once, when all have agreed on all. */
+  /** How many nodes crash together after the cluster has formed. */
   readonly killed: number
 }
 
@@ -14,7 +14,7 @@ export interface ScalePlan {
 export interface ScaleResult {
   readonly scenario: string
   readonly nodes: number
-  /** All nodes saw the same in the end. */
+  /** All nodes reached the correct view. */
   readonly ok: boolean
   /** Virtual time until the last one did. */
   readonly lastMs: number
@@ -33,12 +33,12 @@ export interface ScaleProgress {
 
 export type ScaleMessage = { readonly result: ScaleResult } | { readonly progress: ScaleProgress }
 
-/** Virtual time in which everybody must agree. */
+/** The virtual time within which all nodes must agree. */
 const SETTLE_MS_MAX = 60_000
 /** Virtual time between two scenarios. */
 const REST_MS = 3000
 const PROGRESS_MS = 1000
-/** Events between two looks at the real clock. */
+/** Simulation events between two readings of the real clock. */
 const PROGRESS_EVENTS = 64
 
 const port = parentPort
@@ -59,12 +59,12 @@ function run(scenario: string, begin: () => void): boolean {
   const cpuBefore = process.cpuUsage()
   const falseBefore = cluster.falseUnreachable
   let events = 0
-  let toldMs = performance.now()
+  let postedMs = performance.now()
   begin()
   const ok = cluster.settle(SETTLE_MS_MAX, () => {
     events++
-    if (events % PROGRESS_EVENTS !== 0 || performance.now() < toldMs + PROGRESS_MS) return
-    toldMs = performance.now()
+    if (events % PROGRESS_EVENTS !== 0 || performance.now() < postedMs + PROGRESS_MS) return
+    postedMs = performance.now()
     const { passedMs, agreeing } = cluster
     post({ progress: { scenario, passedMs, agreeing, rssMiB: rssMiB() } })
   })

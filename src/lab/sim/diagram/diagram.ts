@@ -1,18 +1,15 @@
-/** The space-time diagram of a simulated run: `diagramOf(plan)` runs it again and draws what led to its end. */
+/** Reruns a plan and draws its space-time diagram. */
 import type { Plan } from '../plan/plan.js'
 import { type Violation, violationOf } from '../rules/rule.js'
 import { Run } from '../run-plan.js'
 import { drawDiagram } from './draw.js'
 import { Recorder, type Recording, type Span } from './recording.js'
 
-/** What led to a violation is seen in so much of the run before it. */
+/** How much of the run before a violation is shown. */
 const BEFORE_MS = 60_000
 const AFTER_MS = 1000
 
-/**
- * One SVG document. Shows the minute before the violation, or the whole run where there is none; times in milliseconds since the
- * beginning of the run.
- */
+/** Returns an SVG of `window`. Default: the minute before the violation, or else the whole run. */
 export async function diagramOf(plan: Plan, window?: Span): Promise<string> {
   const recording = await record(plan)
   return drawDiagram(recording, window ?? windowOf(recording))

@@ -1,4 +1,4 @@
-/** A recording as one SVG that needs nothing else: time from left to right, a lane for each node. */
+/** Draws a recording as a self-contained SVG, with time from left to right and a lane per node. */
 import type { Uid } from '../../../core/model/address.js'
 import type { Fault } from '../plan/plan.js'
 import { LANE_HEIGHT, type Lane, LEFT, lanesOf, pack, RIGHT, rowsOf, Scale } from './lanes.js'
@@ -11,7 +11,7 @@ const STATUS_HEIGHT = 16
 const REACH_HEIGHT = 12
 const STATUSES = ['up', 'leaving', 'exiting', 'weaklyUp', 'joining', 'down'] as const
 const REACHABILITIES = ['unreachable', 'stalled', 'reachable'] as const
-/** Faults of single nodes are seen in their lanes. */
+/** These faults are drawn in the node's own lane. */
 const IN_LANES: ReadonlySet<Fault['kind']> = new Set([
   'crash',
   'move',
@@ -21,7 +21,7 @@ const IN_LANES: ReadonlySet<Fault['kind']> = new Set([
   'pause',
   'block',
 ])
-/** Labels of about so many characters fit above one another. */
+/** The approximate width of one character in a label. */
 const CHARACTER_WIDTH = 5.6
 
 export function drawDiagram(recording: Recording, window: Span): string {
@@ -74,7 +74,7 @@ function drawFault({ fault, ...span }: Span & { fault: Fault }, scale: Scale, to
   const nodes = fault.nodes.map((n) => `n${n}`).join(' ')
   const others = fault.others.length === 0 ? 'the rest' : fault.others.map((n) => `n${n}`).join(' ')
   const label = `${fault.kind}: ${nodes} ${fault.kind === 'deaf' ? '\u2190' : '|'} ${others}`
-  // Where there is no room to the right of its beginning it stands to the left.
+  // Right-align a label that would overflow.
   const isLate = from + label.length * CHARACTER_WIDTH > RIGHT
   const at = isLate ? `x="${RIGHT - 3}" text-anchor="end"` : `x="${from + 4}"`
   return `<rect class="fault" x="${from}" y="${top}" width="${width(from, to)}" height="${FAULT_HEIGHT - 4}"/><text class="small halo" ${at} y="${top + 11}">${escapeText(label)}</text>`
@@ -84,7 +84,7 @@ function drawLane({ nodeId, lives }: Lane, scale: Scale, top: number): string {
   return [
     `<text x="12" y="${top + 15}">${escapeText(nodeId)}</text>`,
     `<text class="small" x="12" y="${top + 28}" opacity=".7">:${lives.map((life) => life.port).at(-1)}</text>`,
-    // The earlier ones last: how they ended is told to the right of it.
+    // Earlier incarnations are drawn last, so that their end labels stay on top.
     ...lives.toReversed().map((life) => drawLife(life, scale, top)),
   ].join('\n')
 }
@@ -114,7 +114,7 @@ function drawLife(life: Life, scale: Scale, top: number): string {
   return parts.join('\n')
 }
 
-/** Stacked from the ground: each mark as high as the part of the others that see it so. */
+/** Draws stacked bands. Each band's height is the share of nodes that have that view. */
 function drawShares<T extends Mark>(
   sights: readonly Sight[],
   scale: Scale,
@@ -139,7 +139,7 @@ function drawShares<T extends Mark>(
   return [...paths].map(([mark, d]) => `<path class="${mark}" d="${d}"/>`)
 }
 
-/** A line from who acts to whom it concerns; `y` is undefined for nodes that are not shown. */
+/** Draws a line from the acting node to each target. `y` is undefined for hidden nodes. */
 function drawAct(act: Act, scale: Scale, y: (uid: Uid) => number | undefined): string {
   const x = scale.x(act.atMs)
   const from = y(act.by)
@@ -153,7 +153,7 @@ function drawAct(act: Act, scale: Scale, y: (uid: Uid) => number | undefined): s
   const at = act.kind === 'decision' ? from : (targets[0] ?? from)
   if (at === undefined) return ''
   const isLate = x + 9 + act.what.length * CHARACTER_WIDTH > RIGHT
-  // A decision is named in the upper band: what its leader makes of it stands in the lower one.
+  // Decisions are labelled in the upper band, and the leader's actions in the lower.
   const lift = act.kind === 'decision' ? -9 : 3
   const label = `<text class="small halo" x="${isLate ? x - 8 : x + 8}" y="${at + lift}"${isLate ? ' text-anchor="end"' : ''}>${escapeText(act.what)}</text>`
   return `<g class="${act.kind} act">${lines.join('')}</g>${label}`

@@ -1,13 +1,13 @@
-/** Where everything stands: which incarnations share a lane, and what a moment is on the paper. */
+/** Diagram layout: assigns incarnations to lanes, and maps time to x coordinates. */
 import type { Uid } from '../../../core/model/address.js'
 import type { Life, Recording, Span } from './recording.js'
 
-/** Where the lanes begin and end from left to right. */
+/** The horizontal extent of the lanes. */
 export const LEFT = 96
 export const RIGHT = 1260
 export const LANE_HEIGHT = 46
 
-/** One row: incarnations of one node, each gone before the next one came. */
+/** One row, with incarnations of one node that do not overlap in time. */
 export interface Lane {
   readonly nodeId: string
   readonly lives: readonly Life[]
@@ -16,7 +16,7 @@ export interface Lane {
 export class Scale {
   constructor(readonly window: Span) {}
 
-  /** Nothing lies beyond the edges. */
+  /** Clamped to the window. */
   x(atMs: number): number {
     const { fromMs, toMs } = this.window
     const part = (Math.min(Math.max(atMs, fromMs), toMs) - fromMs) / (toMs - fromMs)
@@ -28,7 +28,7 @@ export class Scale {
   }
 }
 
-/** Until nobody speaks of it any more, whether it runs or not. */
+/** The time until which the incarnation runs or any node lists it. */
 export function seenUntilMs({ toMs, sights }: Life): number {
   const last = sights.findLast((sight) => Object.keys(sight.status).length > 0)
   const next = last === undefined ? undefined : sights[sights.indexOf(last) + 1]
@@ -54,7 +54,7 @@ export function rowsOf(lanes: readonly Lane[]): ReadonlyMap<Uid, number> {
   return new Map(lanes.flatMap(({ lives }, row) => lives.map(({ uid }) => [uid, row] as const)))
 }
 
-/** Spans in as few rows as it takes: none touches the next one in its row. `widthMs`: the least that each one needs. */
+/** Packs spans into rows without overlap. Each takes at least `widthMs`. */
 export function pack<T extends Span>(spans: readonly T[], widthMs: number): readonly (readonly T[])[] {
   const rows: T[][] = []
   for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {

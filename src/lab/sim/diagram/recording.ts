@@ -1,4 +1,4 @@
-/** What a run looked like from outside, as data: who lived when, how the others saw it, what struck, who acted. */
+/** Records a run for its diagram: incarnations, how other nodes saw them, faults and decisions. */
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model/model.js'
 import type { Fault } from '../plan/plan.js'
@@ -12,7 +12,7 @@ export interface Span {
   readonly toMs: number
 }
 
-/** How many of the others see an incarnation so, from `atMs` on. Who does not know it as a member is in neither count. */
+/** How many other nodes list an incarnation with each status and reachability, from `atMs` on. */
 export interface Sight {
   readonly atMs: number
   readonly others: number
@@ -28,13 +28,12 @@ export interface Life extends Span {
   /** `crashed`, or why its membership ended; undefined while it runs. */
   readonly end: string | undefined
   readonly sights: readonly Sight[]
-  /** While its process, or only its JavaScript loop, stood still. */
+  /** The periods in which it was paused or its event loop was blocked. */
   readonly halts: readonly Span[]
 }
 
 export interface Act {
   readonly atMs: number
-  /** Of a strategy; of a leader; of an operator. */
   readonly kind: 'decision' | 'leader' | 'operator'
   readonly by: Uid
   readonly on: readonly Uid[]
@@ -68,7 +67,7 @@ export class Recorder implements Rule {
   private readonly starts = new Map<SimNode, number>()
   private readonly faults = new Map<Fault, Open<Span>>()
   private readonly acts: Act[] = []
-  /** What has been done to whom, by whoever was first to tell. */
+  /** Status changes already recorded. The first node to publish one is taken as the leader. */
   private readonly done = new Set<string>()
 
   constructor(private readonly run: Run) {}
@@ -154,7 +153,7 @@ export class Recorder implements Rule {
   }
 }
 
-/** Who is alone sees itself. */
+/** A node that runs alone is its own observer. */
 function sightOf({ uid }: SimNode, running: readonly SimNode[], atMs: number): Sight {
   const others = running.filter((node) => node.uid !== uid)
   const observers = others.length > 0 ? others : running

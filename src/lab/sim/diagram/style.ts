@@ -1,6 +1,6 @@
 /** Colours, patterns and the legend. Colours follow the reader's light or dark mode. */
 
-/** Class of a mark, its colour on light and on dark paper. */
+/** The CSS class of each mark, with its colours in light and dark mode. */
 const COLOURS = {
   joining: ['#9ecae9', '#2f5f80'],
   weaklyUp: ['#5fb3b3', '#3b8787'],
@@ -58,7 +58,7 @@ const SWATCHES: readonly (readonly [Mark, string])[] = [
   ['unreachable', 'unreachable'],
 ]
 
-/** What the marks mean, 64 high. */
+/** Draws the legend, which is 64 units high. */
 export function legend(left: number, top: number): string {
   const swatches = SWATCHES.map(([mark, text], i) => {
     const x = left + i * 104

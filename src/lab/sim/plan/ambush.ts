@@ -1,23 +1,23 @@
 /**
- * The scenario `ambush`: one fault, and a few more that lie in wait for what the cluster does about it. Each strikes in the instant of an event, and
- * most last until the end. A swarm seldom hits such an instant, and heals before it shows what was lost in it.
+ * The scenario `ambush`: one fault, and up to three more that the cluster's reactions trigger. Most last
+ * until the end. A swarm rarely hits these moments, and often heals before the damage shows.
  */
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import type { Fault, FaultKind, Plan, TriggerEvent } from './plan.js'
 import { drawSettings, type PlanOptions } from './swarm.js'
 
-/** So that what a plan draws is not what its run draws. */
+/** Separates the plan's random stream from that of its run. */
 const SALT = 0xa3b5
 const AMBUSHES_MAX = 3
 
-const OF_WAYS: readonly FaultKind[] = ['cut', 'cut', 'deaf', 'deaf', 'deaf']
-const OF_NODES: readonly FaultKind[] = ['crash', 'crash', 'pause', 'block', 'leave', 'join']
-const KINDS = [...OF_WAYS, ...OF_NODES]
+const LINK_KINDS: readonly FaultKind[] = ['cut', 'cut', 'deaf', 'deaf', 'deaf']
+const NODE_KINDS: readonly FaultKind[] = ['crash', 'crash', 'pause', 'block', 'leave', 'join']
+const KINDS = [...LINK_KINDS, ...NODE_KINDS]
 
 const LOSS: readonly TriggerEvent[] = ['unreachable', 'memberDowned', 'memberRemoved', 'leaderChanged']
 const RETURN: readonly TriggerEvent[] = ['memberJoined', 'memberUp']
 
-/** What a cluster publishes after a fault of this kind. */
+/** The events that follow a fault of this kind. */
 function eventsAfter(kind: FaultKind): readonly TriggerEvent[] {
   if (kind === 'leave') return ['memberLeft', 'memberExited', 'memberRemoved']
   return kind === 'join' ? RETURN : [...LOSS, ...LOSS, ...RETURN, 'reachable']
@@ -45,7 +45,7 @@ function drawFault(random: Random, kind: FaultKind, known: number, atMs: number,
   if (kind === 'join') return { kind, atMs, forMs: 0, nodes: [known], others: [] }
   const numbers = Array.from({ length: known }, (_, i) => i + 1)
   const one = pick(random, numbers)
-  const isOfWays = OF_WAYS.includes(kind)
+  const isOfWays = LINK_KINDS.includes(kind)
   const lasts = random() < (isOfWays ? 0.7 : 0.2)
   const forMs = lasts ? faultsMs - atMs : randomInteger(random, 200, pick(random, [3000, 25_000]))
   if (!isOfWays) return { kind, atMs, forMs, nodes: [one], others: [] }

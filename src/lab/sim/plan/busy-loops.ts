@@ -1,10 +1,13 @@
-/** A loop that is late again and again while its node is cut off: it finds out later than the others do, who may have its units by then. */
+/**
+ * Blocks the event loop of a partitioned node repeatedly. The node then detects the partition later than the
+ * other side, which may already be taking over its units.
+ */
 import { createRandom, pick, randomInteger } from '../../../time/random.js'
 import type { Fault, Plan } from './plan.js'
 
-/** So that the rest of a plan is that of the swarm. */
+/** A separate random stream, so that the rest of the plan stays the same. */
 const SALT = 0xb057
-/** Of the plans that have a cut in which units can move. */
+/** The share of plans affected, among those with a partition long enough for a failover. */
 const SHARE = 0.3
 const CUT_MIN_MS = 20_000
 

@@ -1,10 +1,10 @@
-/** A plan for people: what differs from the defaults, then one line for each fault. */
+/** Formats a plan as text: the non-default settings, then one line per fault. */
 import type { Fault, Plan, PlanSettings } from './plan.js'
 import { PLAN_DEFAULTS } from './scenarios.js'
 
 const NUMBERS_SHOWN = 12
 
-/** Those that differ from the defaults. */
+/** The settings that differ from the defaults. */
 export function ownSettings({ settings }: Plan): Partial<PlanSettings> {
   const all = Object.entries(settings) as [keyof PlanSettings, unknown][]
   return Object.fromEntries(all.filter(([name, value]) => value !== PLAN_DEFAULTS[name]))
@@ -33,7 +33,7 @@ function nodesText(numbers: readonly number[]): string {
   return shown.join(' ') + (rest > 0 ? ` and ${rest} more` : '')
 }
 
-/** In a column of its own. */
+/** Padded to a fixed width. */
 export function secondsText(ms: number): string {
   return `${(ms / 1000).toFixed(3).padStart(8)} s`
 }

@@ -1,4 +1,4 @@
-/** A plan from JSON, as a report prints it and a person may have edited it. */
+/** Parses and validates a plan in JSON. */
 import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
 import {
   FAULT_KINDS,
@@ -11,13 +11,13 @@ import {
 } from './plan.js'
 import { PLAN_DEFAULTS } from './scenarios.js'
 
-/** The message names the place and what was expected there. */
+/** The message names the field and the expected value. */
 export class BadPlan extends Error {
   override readonly name = 'BadPlan'
 }
 
-/** Values of settings that are words. */
-const WORDS: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> = {
+/** The allowed values of enum settings. */
+const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> = {
   engine: ['native', 'typescript'],
   aggregation: ['quorum', 'any'],
   strategy: DOWNING_NAMES,
@@ -46,12 +46,12 @@ export function readPlan(json: string): Plan {
   }
 }
 
-/** `settings` with those that are given in their place. Throws `BadPlan`. */
+/** Returns `before` with the given overrides. Throws `BadPlan`. */
 export function changeSettings(before: PlanSettings, value: unknown): PlanSettings {
   const given = record(value, 'settings', Object.keys(PLAN_DEFAULTS))
   for (const [name, setting] of Object.entries(given)) {
-    const words = WORDS[name as keyof PlanSettings]
-    if (words !== undefined) oneOf(setting, `settings.${name}`, words)
+    const choices = CHOICES[name as keyof PlanSettings]
+    if (choices !== undefined) oneOf(setting, `settings.${name}`, choices)
     else if (typeof PLAN_DEFAULTS[name as keyof PlanSettings] === 'boolean') {
       if (typeof setting !== 'boolean')
         throw new BadPlan(`settings.${name} is ${JSON.stringify(setting)}: expected true or false`)
@@ -69,7 +69,7 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
   return settings
 }
 
-/** What a node would refuse to start with is no plan. */
+/** False for settings that a node would refuse. */
 export function isConsistent(settings: PlanSettings): boolean {
   return settings.tombstoneKeepMs > settings.joinTimeoutMs && settings.latencyMaxMs >= settings.latencyMinMs
 }
@@ -101,13 +101,13 @@ function whole(value: unknown, at: string, min: number, max: number): number {
   throw new BadPlan(`${at} is ${found}: expected a whole number from ${min} to ${max}`)
 }
 
-function oneOf<T extends string>(value: unknown, at: string, words: readonly T[]): T {
-  const found = words.find((word) => word === value)
+function oneOf<T extends string>(value: unknown, at: string, choices: readonly T[]): T {
+  const found = choices.find((choice) => choice === value)
   if (found !== undefined) return found
-  throw new BadPlan(`${at} is ${JSON.stringify(value) ?? 'missing'}: expected one of ${words.join(', ')}`)
+  throw new BadPlan(`${at} is ${JSON.stringify(value) ?? 'missing'}: expected one of ${choices.join(', ')}`)
 }
 
-/** Numbers that no node has are of nobody: a shrunk plan may have lost them. */
+/** Accepts numbers of nodes that never start, as in shrunk plans. The run reports them. */
 function numbers(value: unknown, at: string): readonly number[] {
   if (!Array.isArray(value)) throw new BadPlan(`${at}: expected a list of node numbers`)
   return value.map((n, i) => whole(n, `${at}[${i}]`, 1, 2 * PLAN_LIMITS.faultsMax))

@@ -1,4 +1,4 @@
-/** Scenarios by name: one kind of trouble each, as plans. `swarm` has all of them, and draws the configuration too. */
+/** The named scenarios, each of which generates a plan from a seed. */
 
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
@@ -10,12 +10,12 @@ import { drawSwarm, type PlanOptions } from './swarm.js'
 import { withZones } from './zones.js'
 
 export interface Scenario {
-  /** One line for a list of them. */
+  /** One line for `--list`. */
   readonly description: string
   readonly draw: (options: PlanOptions) => Plan
 }
 
-/** What a cluster is run with unless a plan says otherwise, and what a failing plan is shrunk towards. */
+/** The default settings, towards which failing plans are shrunk. */
 export const PLAN_DEFAULTS: PlanSettings = {
   engine: 'typescript',
   strategy: 'keepMajority',
@@ -47,28 +47,28 @@ export const PLAN_DEFAULTS: PlanSettings = {
   distanceMs: 0,
 }
 
-/** So that what a plan draws is not what its run draws. */
+/** Separates the plan's random stream from that of its run. */
 const SALT = 0xca1a
 const UNIT_SHARDS = 6
 /** Enough for a cluster to form first. */
 const FORMED_MS = 15_000
 
-type Trouble = (random: Random, nodes: number, faultsMs: number) => readonly Fault[]
+type DrawFaults = (random: Random, nodes: number, faultsMs: number) => readonly Fault[]
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   swarm: {
-    description: 'everything at random, the configuration included',
+    description: 'random faults and a random configuration',
     draw: drawSwarm,
   },
   units: {
-    description: 'the same, and every node runs units: a singleton, shards, and some that have a home',
+    description: 'a swarm with a singleton, shards and hosted units, under the authority checks',
     draw: (options) => {
       const plan = withAuthorityFaults(withBusyLoop(drawSwarm(options)))
       return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS } }
     },
   },
   ambush: {
-    description: 'one fault, and up to three more in the instants in which the cluster acts on it',
+    description: 'one fault, and up to three more triggered by the events that it causes',
     draw: drawAmbush,
   },
   zones: {
@@ -76,7 +76,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     draw: (options) => withZones(drawSwarm(options)),
   },
   quiet: scenario('a cluster forms, and nothing happens', () => []),
-  partition: scenario('every 90 s a part is cut off for 20 to 45 s', (random, nodes, faultsMs) =>
+  partition: scenario('every 90 s a network partition of 20 to 45 s', (random, nodes, faultsMs) =>
     every(90_000, faultsMs, (atMs) => {
       const size = randomInteger(random, 1, Math.max(1, Math.floor(nodes / 2)))
       const first = randomInteger(random, 1, nodes - size + 1)
@@ -84,18 +84,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       return fault('cut', atMs, randomInteger(random, 20_000, 45_000), part)
     }),
   ),
-  flapping: scenario(
-    'one node after the other loses everybody for 3 s of each 7 s',
-    (random, nodes, faultsMs) =>
-      every(60_000, faultsMs, (atMs) => fault('flap', atMs, 40_000, [randomInteger(random, 1, nodes)])),
+  flapping: scenario('one node at a time is isolated for 3 s of every 7 s', (random, nodes, faultsMs) =>
+    every(60_000, faultsMs, (atMs) => fault('flap', atMs, 40_000, [randomInteger(random, 1, nodes)])),
   ),
   'rolling-restart': scenario(
     'one node after the other is killed and started again',
     (_random, nodes, faultsMs) =>
       every(15_000, faultsMs, (atMs, i) => fault('crash', atMs, 3000, [(i % nodes) + 1])),
   ),
-  churn: scenario('every 10 s somebody joins, leaves, or is killed for good', (random, nodes, faultsMs) => {
-    // The seeds stay, so that newcomers have somebody to ask.
+  churn: scenario('every 10 s a node joins, leaves or crashes permanently', (random, nodes, faultsMs) => {
+    // The seeds stay, so that new nodes can join.
     const present = Array.from({ length: nodes }, (_, i) => i + 1).slice(3)
     let last = nodes
     return every(10_000, faultsMs, (atMs) => {
@@ -110,7 +108,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     })
   }),
   'one-bad-link': scenario(
-    'two nodes cannot hear each other, and everybody else hears both',
+    'the link between two nodes fails; all other links work',
     (random, nodes, faultsMs) => {
       if (nodes < 2 || faultsMs <= FORMED_MS) return []
       const one = randomInteger(random, 1, nodes - 1)
@@ -127,7 +125,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ),
 }
 
-function scenario(description: string, trouble: Trouble): Scenario {
+function scenario(description: string, drawFaults: DrawFaults): Scenario {
   const draw = ({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): Plan => {
     const random = createRandom(seed ^ SALT)
     const nodes = randomInteger(random, nodesMin, nodesMax)
@@ -136,7 +134,7 @@ function scenario(description: string, trouble: Trouble): Scenario {
       seed,
       nodes,
       settings: { ...PLAN_DEFAULTS, engine },
-      faults: trouble(random, nodes, faultsMs),
+      faults: drawFaults(random, nodes, faultsMs),
       faultsMs,
     }
   }

@@ -1,4 +1,4 @@
-/** The scenario `swarm`: everything at random, the configuration included, as one seed has it. */
+/** The scenario `swarm`: random faults and a random configuration, both determined by the seed. */
 import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import {
@@ -13,18 +13,18 @@ import {
 import { withRecoveryFaults } from './recovery-faults.js'
 import { drawStories } from './stories.js'
 
-/** So that what a plan draws is not what its run draws. */
+/** Separates the plan's random stream from that of its run. */
 const SALT = 0x5eed
 
 export interface PlanOptions {
   readonly seed: number
   readonly nodesMin: number
   readonly nodesMax: number
-  /** How long there are faults. */
+  /** The length of the fault phase. */
   readonly faultsMs: number
 }
 
-/** How often each kind occurs. Orderly restarts come in a row, as one of the stories. */
+/** Relative frequencies. The missing kinds come from incidents and from `recovery-faults.ts`. */
 const WEIGHTS: Readonly<Record<Exclude<FaultKind, 'restart' | 'diskLoss' | 'crashBeforeSync'>, number>> = {
   crash: 3,
   move: 2,
@@ -59,7 +59,7 @@ export function drawSwarm({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): 
   return withRecoveryFaults({ seed, nodes, settings, faults, faultsMs })
 }
 
-/** Most fleets have the default. One that is named unsafe makes two clusters of every cut, and is there to be compared with. */
+/** Favours the default. `unsafeAutoDown` is rare, because it is exempt from several rules. */
 function drawStrategy(random: Random): PlanSettings['strategy'] {
   if (random() < 0.5) return 'keepMajority'
   if (random() < 0.01) return 'unsafeAutoDown'
@@ -105,43 +105,58 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
 }
 
 /**
- * In a storm faults overlap, and no cut lasts long enough for a decision. In calm water every fault runs its course before the next one,
- * and what comes of it can be held against what was promised.
+ * Overlapping faults test races. Sequential faults last long enough for a downing decision, whose outcome the
+ * rules can then check.
  */
-interface Weather {
-  /** Faults that strike together. */
+interface Intensity {
+  /** The maximum number of faults that begin together. */
   readonly atOnceMax: number
   readonly lastsMinMs: number
   readonly lastsMaxMs: number
-  /** From one to the next; while it is calm from the end of the one. */
+  /** The gap to the next fault: from the end of this one if sequential, else from its start. */
   readonly gapMinMs: number
   readonly gapMaxMs: number
-  readonly isCalm: boolean
+  readonly isSequential: boolean
 }
 
-const WEATHER: readonly Weather[] = [
-  { atOnceMax: 1, lastsMinMs: 20_000, lastsMaxMs: 45_000, gapMinMs: 10_000, gapMaxMs: 25_000, isCalm: true },
-  { atOnceMax: 3, lastsMinMs: 1000, lastsMaxMs: 45_000, gapMinMs: 5000, gapMaxMs: 25_000, isCalm: true },
-  { atOnceMax: 2, lastsMinMs: 100, lastsMaxMs: 30_000, gapMinMs: 10, gapMaxMs: 15_000, isCalm: false },
-  { atOnceMax: 1, lastsMinMs: 100, lastsMaxMs: 20_000, gapMinMs: 10, gapMaxMs: 3000, isCalm: false },
+const INTENSITIES: readonly Intensity[] = [
+  {
+    atOnceMax: 1,
+    lastsMinMs: 20_000,
+    lastsMaxMs: 45_000,
+    gapMinMs: 10_000,
+    gapMaxMs: 25_000,
+    isSequential: true,
+  },
+  {
+    atOnceMax: 3,
+    lastsMinMs: 1000,
+    lastsMaxMs: 45_000,
+    gapMinMs: 5000,
+    gapMaxMs: 25_000,
+    isSequential: true,
+  },
+  { atOnceMax: 2, lastsMinMs: 100, lastsMaxMs: 30_000, gapMinMs: 10, gapMaxMs: 15_000, isSequential: false },
+  { atOnceMax: 1, lastsMinMs: 100, lastsMaxMs: 20_000, gapMinMs: 10, gapMaxMs: 3000, isSequential: false },
 ]
 
 function drawFaults(random: Random, nodes: number, seeds: number, faultsMs: number): Fault[] {
-  const weather = pick(random, WEATHER)
+  const intensity = pick(random, INTENSITIES)
   const faults: Fault[] = []
   let known = nodes
   let atMs = randomInteger(random, 0, 15_000)
   while (atMs < faultsMs) {
     let lastMs = 0
-    for (let left = randomInteger(random, 1, weather.atOnceMax); left > 0; left--) {
+    for (let left = randomInteger(random, 1, intensity.atOnceMax); left > 0; left--) {
       const kind = drawKind(random)
       if (kind === 'join') known += 1
-      const forMs = randomInteger(random, weather.lastsMinMs, weather.lastsMaxMs)
+      const forMs = randomInteger(random, intensity.lastsMinMs, intensity.lastsMaxMs)
       const fault = drawFault(random, kind, atMs, forMs, known, seeds)
       faults.push(random() < 0.25 ? { ...fault, on: pick(random, TRIGGER_EVENTS) } : fault)
       lastMs = Math.max(lastMs, forMs)
     }
-    atMs += randomInteger(random, weather.gapMinMs, weather.gapMaxMs) + (weather.isCalm ? lastMs : 0)
+    atMs +=
+      randomInteger(random, intensity.gapMinMs, intensity.gapMaxMs) + (intensity.isSequential ? lastMs : 0)
   }
   return faults
 }
@@ -165,7 +180,7 @@ function drawFault(
   seeds: number,
 ): Fault {
   const numbers = Array.from({ length: known }, (_, i) => i + 1)
-  // The first one leads while it can.
+  // Node 1 is usually the leader, so it is picked more often.
   const one = (): number => (random() < 0.3 ? 1 : pick(random, numbers))
   const some = (share: number): number[] => numbers.filter(() => random() < share)
   switch (kind) {
@@ -180,7 +195,7 @@ function drawFault(
     }
     default: {
       const node = one()
-      // Seeds are known by their addresses, and keep them.
+      // Seeds keep their addresses.
       const stays = kind === 'move' && node <= seeds
       return { kind: stays ? 'crash' : kind, atMs, forMs, nodes: [node], others: [] }
     }

@@ -1,8 +1,8 @@
-/** A swarm's plan laid out over zones and data centres, with faults that strike a zone as a whole. */
+/** Spreads a swarm plan over zones and data centres, and adds faults of whole zones. */
 import { createRandom, pick, randomInteger } from '../../../time/random.js'
 import type { Fault, Plan } from './plan.js'
 
-/** So that the swarm draws what it draws without. */
+/** A separate random stream, so that the rest of the plan stays the same. */
 const SALT = 0x20e5
 const FORMED_MS = 15_000
 const BETWEEN_MS = [20_000, 60_000] as const
@@ -24,7 +24,7 @@ export function withZones(plan: Plan): Plan {
   for (let atMs = FORMED_MS + gapMs() / 4; atMs < plan.faultsMs; atMs += gapMs()) {
     const zone = randomInteger(random, 0, Math.min(zones, plan.nodes) - 1)
     const kind = pick(random, ['cut', 'cut', 'cut', 'crash', 'deaf'] as const)
-    // From one other zone only, or from all.
+    // Separates the zone from one other zone, or from all.
     const others = kind !== 'crash' && random() < 0.3 ? inZone(zone + 1) : []
     faults.push({
       kind,

@@ -1,17 +1,17 @@
-/** Leaving and being downed differ: who has left is quarantined by nobody. */
+/** Checks that no node quarantines a member that left gracefully. */
 import type { Uid } from '../../../core/model/address.js'
 import type { Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
 export class LeavingIsNoFault implements Rule {
   readonly name = 'leavingIsNoFault'
-  /** Whoever was downed by anybody: behind a cut nobody can know that it was about to leave. */
+  /** Members that any node has downed. Behind a partition, that may happen to a leaver. */
   private readonly downed = new Set<Uid>()
 
   /** When each incarnation was first seen to have left. */
   private readonly leftMs = new Map<Uid, number>()
 
-  /** `forgottenAfterMs`: by then nobody remembers how it went, and whoever still speaks is sent away. */
+  /** After `forgottenAfterMs` the tombstone may be pruned, and a late message then causes quarantine. */
   constructor(
     private readonly sim: Simulation,
     private readonly forgottenAfterMs: number,
@@ -22,7 +22,7 @@ export class LeavingIsNoFault implements Rule {
     for (const event of events) {
       if (event.type === 'downingDecision') for (const { uid } of event.down) this.downed.add(uid)
       if (event.type === 'memberDowned') this.downed.add(event.member.uid)
-      // Downed and removed in one step, which is told as the removal alone.
+      // A member that is downed and removed in one step produces only `memberRemoved`.
       if (event.type === 'memberRemoved' && (event.reason ?? 'none') !== 'none')
         this.downed.add(event.member.uid)
       if (event.type === 'memberRemoved' && event.cause === 'left' && !this.leftMs.has(event.member.uid))
@@ -34,7 +34,7 @@ export class LeavingIsNoFault implements Rule {
       if (hasLeft && event.node.reason === 'removedAfterDown' && !this.downed.has(uid))
         throw new Violation(
           this.name,
-          `${node.nodeId} quarantines ${nodeId}, which has left and was downed by nobody`,
+          `${node.nodeId} quarantines ${nodeId}, which has left and was never downed`,
         )
     }
   }

@@ -1,4 +1,4 @@
-/** Who goes down, when, and why. */
+/** Rules about when and why members are downed. */
 import { sameAddress, type Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
@@ -8,56 +8,56 @@ import type { OneCluster } from './one-cluster.js'
 import { type Rule, type Step, Violation } from './rule.js'
 import { DETECTED_WITHIN_MS, type VerdictsAreTrue } from './verdicts.js'
 
-/** News of a cut is held back until it is whole; the strategy's time runs from what was known before. */
-const TOLD_WITHIN_MS = 2000
+/** `unreachable` events are batched for up to this long, while the strategy's timer already runs. */
+const PUBLISHED_WITHIN_MS = 2000
 
 /**
- * Nobody is downed by a strategy before the reachability of all that count has been quiet for `stableAfterMs`, on the node that decides; nor a newcomer
- * that has not been silent for so long.
+ * A strategy decides only after the reachability of all voting members has been stable for `stableAfterMs` on
+ * the deciding node. It downs a joiner only after that joiner has been unreachable for as long.
  */
 export class QuietBeforeDowning implements Rule {
   readonly name = 'quietBeforeDowning'
   private readonly changedMs = new Map<SimNode, number>()
-  /** Before the first members are up each newcomer is given up for itself. */
+  /** When each member became unreachable. Joiners are timed individually. */
   private readonly silentSinceMs = new Map<SimNode, Map<Uid, number>>()
 
-  /** How long it was quiet when a decision was put down in the lease: from then on it stands, whoever is heard again. */
+  /** The stable time when a decision was noted in the lease. The decision is final from then on. */
   private readonly notedAfterMs = new Map<SimNode, number>()
 
   constructor(private readonly settings: Pick<PlanSettings, 'strategy' | 'stableAfterMs'>) {}
 
   step({ node, events, effects, before }: Step): void {
     const { strategy, stableAfterMs } = this.settings
-    // It judges each member for itself, whatever happens to others.
+    // This strategy times each member separately.
     if (strategy === 'unsafeAutoDown') return
     const nowMs = node.clock.nowMs()
     if (effects.some(({ type }) => type === 'noteLease'))
       this.notedAfterMs.set(node, nowMs - (this.changedMs.get(node) ?? 0))
     for (const event of events) {
       if (event.type === 'unreachable' || event.type === 'reachable') {
-        // Who is down counts as absent already, and newcomers and who has said its last word not at all.
-        if (event.members.some((m) => m.status !== 'down' && m.status !== 'exiting' && !isNewcomer(m)))
+        // Members that are down, exiting or joining do not restart the timer.
+        if (event.members.some((m) => m.status !== 'down' && m.status !== 'exiting' && !isJoiner(m)))
           this.changedMs.set(node, nowMs)
         for (const { uid } of event.members)
           if (event.type === 'reachable') this.silentSince(node).delete(uid)
           else this.silentSince(node).set(uid, nowMs)
       }
-      // Everybody goes down where there is no quiet to be had.
+      // `downAll` is the response to a cluster that does not become stable.
       if (event.type !== 'downingDecision' || event.decision === 'downAll') continue
-      // The other side has the lease, or had it, and goes on: this one must not wait.
+      // The other side won the lease and survives, so this side must not wait.
       if (event.evidence['lease'] === 'refused' || event.evidence['lease'] === 'removed') continue
       const isJudgedAlone = (member: Member): boolean =>
-        !before.formed || (event.decision === 'downUnreachable' && isNewcomer(member))
+        !before.formed || (event.decision === 'downUnreachable' && isJoiner(member))
       const silent = event.down
         .filter(isJudgedAlone)
         .map(({ uid }) => this.silentSince(node).get(uid) ?? nowMs)
       const notedAfterMs = event.evidence['leaseToken'] === undefined ? 0 : (this.notedAfterMs.get(node) ?? 0)
       const sinceMs = Math.max(before.formed ? (this.changedMs.get(node) ?? 0) : 0, ...silent)
       const quietMs = Math.max(notedAfterMs, nowMs - sinceMs)
-      if (quietMs < stableAfterMs - TOLD_WITHIN_MS)
+      if (quietMs < stableAfterMs - PUBLISHED_WITHIN_MS)
         throw new Violation(
           this.name,
-          `${node.nodeId} decided after ${Math.round(quietMs)} ms of quiet, not ${stableAfterMs}`,
+          `${node.nodeId} decided after ${Math.round(quietMs)} ms of stable reachability; stableAfterMs is ${stableAfterMs}`,
         )
     }
   }
@@ -69,7 +69,7 @@ export class QuietBeforeDowning implements Rule {
   }
 }
 
-/** A strategy is shown the truth: it never counts on somebody who is gone, nor against somebody who is well. */
+/** Checks `verdictsAreTrue` at the moment of each downing decision. */
 export class DecidesOnTruth implements Rule {
   readonly name = 'decidesOnTruth'
 
@@ -80,10 +80,10 @@ export class DecidesOnTruth implements Rule {
   }
 }
 
-/** An incarnation takes the place of another of the same nodeId or address only when that one is gone. */
+/** An incarnation replaces another with the same nodeId or address only if that one is gone. */
 export class ReplacesOnlyTheGone implements Rule {
   readonly name = 'replacesOnlyTheGone'
-  private readonly told = new Set<Uid>()
+  private readonly seen = new Set<Uid>()
 
   constructor(
     private readonly sim: Simulation,
@@ -93,20 +93,20 @@ export class ReplacesOnlyTheGone implements Rule {
   step({ node, events, after }: Step): void {
     for (const event of events) {
       const member = replacedIn(event)
-      if (member === undefined || this.told.has(member.uid)) continue
-      this.told.add(member.uid)
+      if (member === undefined || this.seen.has(member.uid)) continue
+      this.seen.add(member.uid)
       const { uid, nodeId } = member
-      // Of two that came in at once, the second is the copy, and goes.
+      // If two nodes join with one nodeId at the same time, the younger is removed.
       if (member.upNumber === 0 && hasElder(after, member)) continue
       const { standing, sinceMs } = this.truth.of(node, uid)
       if (standing !== 'sound' || this.sim.nowMs < sinceMs + DETECTED_WITHIN_MS) continue
-      throw new Violation(this.name, `${node.nodeId} lets another take the place of ${nodeId}, which lives`)
+      throw new Violation(this.name, `${node.nodeId} replaced ${nodeId}, which is running and reachable`)
     }
   }
 }
 
-/** Also one that leaves before it was up. */
-function isNewcomer({ status, upNumber }: Member): boolean {
+/** Includes a member that leaves before it was up. */
+function isJoiner({ status, upNumber }: Member): boolean {
   return status === 'joining' || status === 'weaklyUp' || (status === 'leaving' && upNumber === 0)
 }
 
@@ -118,17 +118,17 @@ function hasSuccessor({ members }: ClusterState, { nodeId, address, uid }: Membe
   return members.some((m) => m.uid > uid && (m.nodeId === nodeId || sameAddress(m.address, address)))
 }
 
-/** Of a member that is marked and removed in one step only the removal is told. */
+/** A member that is downed and removed in one step produces only `memberRemoved`. */
 function replacedIn(event: Step['events'][number]): Member | undefined {
   const isOut = event.type === 'memberDowned' || event.type === 'memberRemoved'
   return isOut && event.reason === 'replaced' ? event.member : undefined
 }
 
-/** No membership ends without somebody having ended it: an operator, a strategy, a successor. */
+/** A membership ends only through a command, a downing decision, a successor or a merge. */
 export class EndsHaveCauses implements Rule {
   readonly name = 'endsHaveCauses'
-  private readonly condemned = new Set<Uid>()
-  /** Members that have said that their cluster gives way to another one. */
+  private readonly expectedToEnd = new Set<Uid>()
+  /** Members that have announced that their cluster yields to another. */
   private readonly yielding = new Set<Uid>()
 
   constructor(
@@ -138,40 +138,41 @@ export class EndsHaveCauses implements Rule {
 
   step({ node, inputs, events, effects, before, after }: Step): void {
     for (const input of inputs) {
-      if (input.type === 'down' || input.type === 'leave') this.condemned.add(input.uid)
+      if (input.type === 'down' || input.type === 'leave') this.expectedToEnd.add(input.uid)
     }
     for (const event of events) {
       if (event.type === 'otherCluster' && event.outcome === 'yields') this.yielding.add(node.uid)
-      if (event.type === 'downingDecision') for (const { uid } of event.down) this.condemned.add(uid)
-      if (event.type === 'memberDowned' && event.reason === 'replaced') this.condemned.add(event.member.uid)
-      // Before the first members are up whoever falls silent goes after the quiet time.
+      if (event.type === 'downingDecision') for (const { uid } of event.down) this.expectedToEnd.add(uid)
+      if (event.type === 'memberDowned' && event.reason === 'replaced')
+        this.expectedToEnd.add(event.member.uid)
+      // Before the cluster has formed, silent joiners are removed without a decision.
       if (event.type === 'memberRemoved' && !before.formed && event.member.upNumber === 0)
-        this.condemned.add(event.member.uid)
-      // Downed and removed in one step: only the last of it is told.
+        this.expectedToEnd.add(event.member.uid)
+      // Replaced and removed in one step.
       if (event.type === 'memberRemoved' && hasSuccessor(after, event.member))
-        this.condemned.add(event.member.uid)
+        this.expectedToEnd.add(event.member.uid)
     }
     for (const effect of effects) {
-      if (effect.type !== 'terminate' || this.condemned.has(node.uid)) continue
+      if (effect.type !== 'terminate' || this.expectedToEnd.has(node.uid)) continue
       if (effect.reason === 'joinRefused' || effect.reason === 'joinTimeout') continue
-      // With all who are members by then: also with those among whom it has just been welcomed.
+      // Any member may have announced the merge, including one that this step's welcome introduces.
       const hosts = inputs.flatMap((input) =>
         input.type === 'message' && input.message.type === 'welcome' ? input.message.state.members : [],
       )
       const companions = [...before.members, ...hosts].map(({ uid }) => uid)
       if (effect.reason === 'yielded' && companions.some((uid) => this.yielding.has(uid))) continue
-      // Where a user's choice makes two clusters, both can let in whoever has asked at both, and one of them gives it up again.
+      // Two clusters can admit the same joiner, and one of them then quarantines it.
       if (effect.reason === 'quarantined' && this.isExcused(node, events)) continue
       throw new Violation(
         this.name,
-        `${node.nodeId} ended at ${Math.round(this.sim.nowMs)} ms as ${effect.reason} (${effect.detail}), and nobody had wanted it`,
+        `${node.nodeId} ended at ${Math.round(this.sim.nowMs)} ms as ${effect.reason} (${effect.detail}) without a command, decision or successor`,
       )
     }
   }
 
   private isExcused(node: SimNode, events: Step['events']): boolean {
-    const told = events.find((event) => event.type === 'thisNodeQuarantined')
-    const by = this.sim.nodes.find(({ uid }) => told?.type === 'thisNodeQuarantined' && uid === told.by.uid)
+    const seen = events.find((event) => event.type === 'thisNodeQuarantined')
+    const by = this.sim.nodes.find(({ uid }) => seen?.type === 'thisNodeQuarantined' && uid === seen.by.uid)
     return by !== undefined && this.oneCluster.leansOn(this.oneCluster.excuseOfPair(node, by))
   }
 }

@@ -1,11 +1,11 @@
-/** What listeners can rely on. */
+/** Checks the guarantees that event listeners rely on. */
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model/model.js'
 import type { SimNode } from '../sim-node.js'
 import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
-/** Within one step: removals, other news of members, reachability, leaders, links, convergence. */
+/** The order within one step: removals, other member events, reachability, leaders, links, convergence. */
 const ORDER: Readonly<Partial<Record<ClusterEvent['type'], number>>> = {
   memberRemoved: 1,
   memberJoined: 2,
@@ -27,18 +27,18 @@ const ORDER: Readonly<Partial<Record<ClusterEvent['type'], number>>> = {
   convergenceReached: 10,
 }
 
-interface Told {
+interface Published {
   status: MemberStatus
   reachability: RowStatus
 }
 
-/** Events come in their promised order, and whoever adds them up has what `state` says: nothing is missing and nothing is told twice. */
+/** Events are ordered as documented, and replaying them yields `state`, without gaps or duplicates. */
 export class EventsTellAll implements Rule {
   readonly name = 'eventsTellAll'
-  private readonly views = new Map<SimNode, Map<Uid, Told>>()
+  private readonly views = new Map<SimNode, Map<Uid, Published>>()
 
   step({ node, events, before, after }: Step): void {
-    const view = this.views.get(node) ?? new Map<Uid, Told>()
+    const view = this.views.get(node) ?? new Map<Uid, Published>()
     this.views.set(node, view)
     this.checkOrder(node, events)
     for (const event of events) this.add(node, view, event)
@@ -46,13 +46,16 @@ export class EventsTellAll implements Rule {
     const isComplete =
       view.size === after.members.length &&
       after.members.every((m) => {
-        const told = view.get(m.uid)
-        return told?.status === m.status && told.reachability === m.reachability
+        const published = view.get(m.uid)
+        return published?.status === m.status && published.reachability === m.reachability
       })
     if (isComplete) return
-    const told = [...view].map(([uid, { status, reachability }]) => `${uid}:${status}:${reachability}`)
+    const published = [...view].map(([uid, { status, reachability }]) => `${uid}:${status}:${reachability}`)
     const state = after.members.map((m) => `${m.uid}:${m.status}:${m.reachability}`)
-    throw new Violation(this.name, `events at ${node.nodeId} add up to [${told}], its state is [${state}]`)
+    throw new Violation(
+      this.name,
+      `events at ${node.nodeId} add up to [${published}], its state is [${state}]`,
+    )
   }
 
   private checkOrder(node: SimNode, events: readonly ClusterEvent[]): void {
@@ -60,13 +63,12 @@ export class EventsTellAll implements Rule {
     for (const { type } of events) {
       const place = ORDER[type]
       if (place === undefined) continue
-      if (place < last)
-        throw new Violation(this.name, `${node.nodeId} told ${type} after later kinds of news`)
+      if (place < last) throw new Violation(this.name, `${node.nodeId} published ${type} out of order`)
       last = place
     }
   }
 
-  private add(node: SimNode, view: Map<Uid, Told>, event: ClusterEvent): void {
+  private add(node: SimNode, view: Map<Uid, Published>, event: ClusterEvent): void {
     for (const member of membersOf(event)) {
       const known = view.get(member.uid)
       if (event.type === 'memberRemoved') {
@@ -76,7 +78,7 @@ export class EventsTellAll implements Rule {
         if (known === undefined || known.reachability === reachability)
           throw new Violation(
             this.name,
-            `${node.nodeId} told ${event.type} of ${member.nodeId}, which is no news`,
+            `${node.nodeId} published ${event.type} of ${member.nodeId}, whose reachability did not change`,
           )
         known.reachability = reachability
       } else {

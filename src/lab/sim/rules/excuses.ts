@@ -1,32 +1,32 @@
 /**
- * Why there may be two clusters for a while: only what a user chose. An excuse is for two clusters that a cut keeps apart, and ends soon after
- * they can hear each other. How long runs lean on it is counted.
+ * Exemptions: the situations in which membership alone does not promise a single cluster. The time that a run
+ * relies on each is reported. The authority rules (G1 to G3) have no exemptions.
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode } from '../sim-node.js'
 
-/** What a user chose, each as it stands in the docs. */
+/** These names are keys in the JSON output. */
 export type Excuse =
-  /** `unsafeAutoDown`: both sides of any cut go on. */
+  /** `unsafeAutoDown`: both sides of a partition survive. */
   | 'unsafeAutoDown'
-  /** An operator downed a node that ran, and that node goes on where it does not hear of it. */
+  /** An operator downed a running node, which continues until it learns of that. */
   | 'order'
   /** A node founded a cluster while another one existed. Founding is best effort. */
   | 'secondCluster'
-  /** All seeds of a cluster were moved or taken away, and neither it nor the other one was given an address of a member. */
+  /** Neither cluster knows an address of the other, because its seeds have moved or gone. */
   | 'noAddress'
 
 export class Excuses {
-  /** How long runs have leaned on each. */
+  /** How long the run has relied on each exemption. */
   readonly usedMs = new Map<Excuse, number>()
-  /** Named by an operator. */
+  /** Members that an operator has downed. */
   private readonly ordered = new Set<Uid>()
-  /** Removed while they ran, and took themselves for members. */
+  /** Members that were removed while they still considered themselves up. */
   private readonly unaware = new Set<Uid>()
-  /** For each founder, those of the clusters that its host had been in. */
+  /** For each founder, the founders of the clusters that its earlier incarnations were in. */
   private readonly pasts = new Map<SimNode, readonly SimNode[]>()
-  /** Founders of clusters beside others. */
+  /** Nodes that founded a cluster while another existed. */
   private readonly founded = new Map<SimNode, Excuse>()
 
   constructor(private readonly settings: Pick<PlanSettings, 'strategy'>) {}
@@ -47,7 +47,7 @@ export class Excuses {
     this.founded.set(node, excuse)
   }
 
-  /** Why one of these is in a cluster of its own beside the other. */
+  /** The exemption, if any, that allows these two to be in separate clusters. */
   of(a: Member, b: Member): Excuse | undefined {
     if (this.outlivesOrder(a.node) || this.outlivesOrder(b.node)) return 'order'
     if (this.settings.strategy === 'unsafeAutoDown') return 'unsafeAutoDown'
@@ -55,12 +55,12 @@ export class Excuses {
     return this.ofFounder(a.founder, b.founder) ?? this.ofFounder(b.founder, a.founder)
   }
 
-  /** An order excuses nothing where the node was dead, or has ended in time. */
+  /** A `down` command exempts nothing if the node was dead, or terminated before its removal. */
   private outlivesOrder({ uid, ended }: SimNode): boolean {
     return this.ordered.has(uid) && (ended === undefined || this.unaware.has(uid))
   }
 
-  /** Whoever has been in that cluster, and founds another one, needs an excuse of its own. */
+  /** A cluster's exemption does not extend to a cluster that one of its members founds later. */
   private ofFounder(founder: SimNode, other: SimNode): Excuse | undefined {
     return this.pasts.get(other)?.includes(founder) ? undefined : this.founded.get(founder)
   }
@@ -70,7 +70,7 @@ export class Excuses {
   }
 }
 
-/** A node, and who founded the cluster that it came into. */
+/** A node, and the founder of the cluster that it joined. */
 export interface Member {
   readonly node: SimNode
   readonly founder: SimNode

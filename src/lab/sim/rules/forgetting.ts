@@ -1,12 +1,11 @@
-/** What was removed is forgotten only when nobody takes it for a member any more. */
+/** Checks that a tombstone is pruned only after every member knows of the removal. */
 import type { Uid } from '../../../core/model/address.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
-/** Whoever raises the floor over a tombstone lets everybody forget it: until then every member has to know of the removal. */
 export class ForgetsTheKnown implements Rule {
   readonly name = 'forgetsTheKnown'
-  /** Up to here all have been checked, whoever passes it on. */
+  /** The highest tombstone watermark that has been checked. */
   private floor: Uid = ''
   private readonly removed = new Map<SimNode, Set<Uid>>()
 
@@ -19,7 +18,7 @@ export class ForgetsTheKnown implements Rule {
     const floor = node.machine.floor()
     if (floor <= this.floor) return
     this.floor = floor
-    // Whoever is down here may live on in a cluster of its own, and is not heard any more.
+    // Downed members do not count: their gossip is ignored.
     const heard = new Set(node.state.members.filter(({ status }) => status !== 'down').map(({ uid }) => uid))
     const forgotten = [...removed].filter((uid) => uid <= floor)
     const members = this.sim.running.filter(({ uid }) => heard.has(uid))
@@ -28,7 +27,7 @@ export class ForgetsTheKnown implements Rule {
       if (stale !== undefined)
         throw new Violation(
           this.name,
-          `${node.nodeId} has the removal of ${stale.nodeId} forgotten, and ${nodeId} still takes it for a member`,
+          `${node.nodeId} pruned the tombstone of ${stale.nodeId}, but ${nodeId} still lists it as a member`,
         )
     }
   }

@@ -1,7 +1,7 @@
 /**
- * What each strategy promises when the network breaks into parts that are whole in themselves, and stays so: whose side goes on. The
- * promise holds for members that knew the same of each other when the cut began, and had nobody unreachable. Where cuts move
- * while sides decide nobody may go on; that never two do is up to `one-cluster.ts`.
+ * Checks that the side which the strategy promises survives a clean, lasting partition. It applies if all
+ * members had the same healthy view when the partition began. If a partition changes during the decision, no
+ * side may survive; `one-cluster.ts` checks that two never do.
  */
 import { type Address, sameAddress } from '../../../core/model/address.js'
 import type { Member } from '../../../core/model/model.js'
@@ -11,23 +11,23 @@ import { isAwake, type Truth } from '../truth.js'
 import { type Rule, Violation } from './rule.js'
 import { DETECTED_WITHIN_MS } from './verdicts.js'
 
-/** Nodes that can all hear one another, and nobody else. */
+/** Nodes that are connected to each other and to no other node. */
 type Part = readonly SimNode[]
 
-interface Cut {
-  /** All members when the cut began, the dead included, ordered by address. */
+interface Partition {
+  /** All members when the partition began, including dead ones, ordered by address. */
   readonly members: readonly Member[]
   readonly parts: readonly Part[]
-  /** Of `staticQuorum`. */
+  /** The size of the `staticQuorum`. */
   readonly quorum: number
 }
 
-interface Claim extends Cut {
+interface Claim extends Partition {
   readonly sinceMs: number
 }
 
-/** The parts that go on; undefined where nothing is promised. */
-type Promise = (cut: Cut) => readonly Part[] | undefined
+/** Returns the sides that must survive, or undefined if the strategy promises nothing. */
+type Survivors = (partition: Partition) => readonly Part[] | undefined
 
 export const REFEREE: Address = FIRST_SEED
 
@@ -37,18 +37,18 @@ export function quorumOf(nodes: number): number {
 }
 
 /** More than half of the members; or half of them, with the lowest address. */
-const majority: Promise = ({ members, parts }) =>
+const majority: Survivors = ({ members, parts }) =>
   parts.filter(
     (part) =>
       part.length * 2 > members.length || (part.length * 2 === members.length && holds(part, members[0])),
   )
 
-const PROMISES: Readonly<Record<Plan['settings']['strategy'], Promise>> = {
+const SURVIVORS: Readonly<Record<Plan['settings']['strategy'], Survivors>> = {
   keepMajority: majority,
-  /** `quorum` members, while two parts cannot have as many. */
+  /** A side with `quorum` members, unless the cluster is so large that two sides could have them. */
   staticQuorum: ({ members, parts, quorum }) =>
     members.length > 2 * quorum - 1 ? [] : parts.filter((part) => part.length >= quorum),
-  /** The part of the oldest; but where one side knows the oldest to be alone, the other. */
+  /** The side of the oldest member; or the other side, if the oldest is alone. */
   keepOldest: ({ members, parts }) => {
     const oldest = members.toSorted((a, b) => a.upNumber - b.upNumber)[0]
     return parts.filter((part) => {
@@ -59,22 +59,22 @@ const PROMISES: Readonly<Record<Plan['settings']['strategy'], Promise>> = {
   keepReferee: ({ parts }) =>
     parts.filter((part) => part.some(({ address }) => sameAddress(address, REFEREE))),
   downAll: () => [],
-  /** Who asks for the lease first is promised only where one side is larger. */
-  leaseMajority: (cut) => {
-    const winners = majority(cut)
+  /** Without a majority, any side may win the lease. */
+  leaseMajority: (partition) => {
+    const winners = majority(partition)
     return winners?.length === 0 ? undefined : winners
   },
-  /** Nobody goes down by itself. */
+  /** No member is downed automatically. */
   manual: ({ parts }) => parts,
   unsafeAutoDown: () => undefined,
 }
 
-/** Time for a decision to spread, and for those it hits to end. */
+/** Time for a decision to spread, and for the downed nodes to terminate. */
 const SPREAD_MS = 5000
 
 export class OneSideGoesOn implements Rule {
   readonly name = 'oneSideGoesOn'
-  /** Cuts that lasted long enough to be judged. */
+  /** Partitions that lasted long enough to be checked. */
   judged = 0
   private claim: Claim | undefined
 
@@ -94,18 +94,18 @@ export class OneSideGoesOn implements Rule {
     const waitMs = DETECTED_WITHIN_MS + stableAfterMs + SPREAD_MS
     if (claim === undefined || this.sim.nowMs < claim.sinceMs + waitMs) return
     this.claim = undefined
-    const winners = PROMISES[strategy](claim)
+    const winners = SURVIVORS[strategy](claim)
     if (winners === undefined) return
     this.judged += 1
     for (const part of claim.parts) {
       for (const node of part) {
-        const goesOn = node.ended === undefined && node.state.self.status !== 'down'
-        if (goesOn === winners.includes(part)) continue
-        const cut = claim.parts.map((p) => p.map((n) => n.nodeId).join()).join(' | ')
-        const fate = goesOn ? 'goes on' : `has ended (${node.ended ?? 'down'})`
+        const survives = node.ended === undefined && node.state.self.status !== 'down'
+        if (survives === winners.includes(part)) continue
+        const partition = claim.parts.map((p) => p.map((n) => n.nodeId).join()).join(' | ')
+        const fate = survives ? 'survives' : `has ended (${node.ended ?? 'down'})`
         throw new Violation(
           this.name,
-          `cut ${cut} of ${claim.members.length} members since ${Math.round(claim.sinceMs)} ms: ${node.nodeId} ${fate} against the promise of ${strategy}`,
+          `partition ${partition} of ${claim.members.length} members since ${Math.round(claim.sinceMs)} ms: ${node.nodeId} ${fate} against the promise of ${strategy}`,
         )
       }
     }
@@ -116,11 +116,11 @@ export class OneSideGoesOn implements Rule {
     const [first] = awake
     if (first === undefined) return undefined
     const { members } = first.state
-    const picture = pictureOf(first)
+    const view = viewOf(first)
     const isCommon =
       members.every((m) => m.status === 'up' && m.reachability === 'reachable') &&
-      awake.every((n) => pictureOf(n) === picture && members.some((m) => m.uid === n.uid))
-    // Whoever has gone down by itself has said so: the others have nobody to decide about.
+      awake.every((n) => viewOf(n) === view && members.some((m) => m.uid === n.uid))
+    // A node that downed itself has announced that, so the others have nothing to decide.
     const saidSo = this.sim.nodes.some(
       ({ ended, uid }) => ended === 'downed' && members.some((m) => m.uid === uid),
     )
@@ -129,7 +129,7 @@ export class OneSideGoesOn implements Rule {
     return { sinceMs: this.sim.nowMs, members, parts, quorum: quorumOf(this.plan.nodes) }
   }
 
-  /** Undefined unless everybody is either well or out of reach. */
+  /** Returns undefined unless every pair of nodes is either fully connected or fully separated. */
   private partsOf(nodes: readonly SimNode[]): readonly Part[] | undefined {
     const parts: SimNode[][] = []
     for (const node of nodes) {
@@ -146,7 +146,7 @@ export class OneSideGoesOn implements Rule {
   }
 }
 
-function pictureOf(node: SimNode): string {
+function viewOf(node: SimNode): string {
   return node.state.members.map((m) => `${m.uid}${m.status}${m.reachability}`).join()
 }
 

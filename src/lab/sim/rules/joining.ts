@@ -1,4 +1,4 @@
-/** Who wants to join comes in, and nobody is sent away who has never been there. */
+/** Checks that a node which can reach a member joins, and that a new node is never refused as removed. */
 import { sameAddress } from '../../../core/model/address.js'
 import type { ClusterState } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
@@ -23,7 +23,7 @@ export class NewcomersComeIn implements Rule {
     }
   }
 
-  /** Only who was a member can have been removed. */
+  /** Only a former member can have been removed. */
   private refusedAsRemoved(node: SimNode): void {
     const isKnown = this.sim.nodes.some(({ events }) =>
       events.some(({ event }) => 'member' in event && event.member.uid === node.uid),
@@ -33,7 +33,7 @@ export class NewcomersComeIn implements Rule {
   }
 
   private gaveUp(node: SimNode): void {
-    // Nearly all its time: it may have been started beside others.
+    // Not the whole timeout, because other nodes may have started just after this one.
     const longMs = 0.8 * this.settings.joinTimeoutMs
     const asked = this.sim.running.find(
       (member) =>
@@ -47,12 +47,12 @@ export class NewcomersComeIn implements Rule {
     if (asked === undefined) return
     throw new Violation(
       this.name,
-      `${node.nodeId} gave up joining, and ${asked.nodeId} was there all the time`,
+      `${node.nodeId} gave up joining, although the seed ${asked.nodeId} was up and reachable`,
       'liveness',
     )
   }
 
-  /** Its place has come free so late that no welcome could arrive in its `joinTimeoutMs`: the word goes to the member that was asked, and on from there. */
+  /** The predecessor was removed less than a round trip ago, so no welcome could arrive in time. */
   private isAnswerUnderWay({ events }: SimNode, { nodeId }: SimNode): boolean {
     const sinceMs = this.sim.nowMs - 2 * this.settings.latencyMaxMs
     return events.some(
@@ -61,7 +61,7 @@ export class NewcomersComeIn implements Rule {
     )
   }
 
-  /** Under `any` the last word of somebody who has died stands against all members until it is down. */
+  /** With aggregation `any`, the suspicions of a dead observer count until it is down. */
   private isBelieved(seed: SimNode): boolean {
     if (this.settings.aggregation === 'quorum') return true
     return seed.state.members.every(
@@ -79,7 +79,7 @@ function isUp(node: SimNode): boolean {
   return node.state.members.length > 0 && isAwake(node) && node.state.self.status === 'up'
 }
 
-/** Its place is free only once all that count have agreed on the removal, and one that is stalled may keep them from it. */
+/** A predecessor blocks the join until its removal has converged, which a stalled member can delay. */
 function hasPredecessor({ members }: ClusterState, { nodeId, address, uid }: SimNode): boolean {
   return members.some((m) => m.uid !== uid && (m.nodeId === nodeId || sameAddress(m.address, address)))
 }

@@ -1,4 +1,4 @@
-/** A leader acts only on what its cut covers: what it moves on, everybody who counts has known before. */
+/** Checks that a leader advances a member only after every voting member has seen its previous status. */
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
 import { statusRank } from '../../../core/state/entry-order.js'
@@ -6,7 +6,7 @@ import type { SimNode, Simulation } from '../simulation.js'
 import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
-/** What a leader decides by agreement, and what everybody must have known before. */
+/** For each status that the leader assigns, the status that all voters must have seen. */
 const NEEDS: Readonly<Partial<Record<MemberStatus, MemberStatus>>> = {
   up: 'joining',
   exiting: 'leaving',
@@ -20,14 +20,14 @@ export class LeaderActsOnAgreement implements Rule {
   /** Highest status of each incarnation anywhere. */
   private readonly reached = new Map<Uid, MemberStatus>()
 
-  /** Who was up or leaving when each member was first exiting or down: its removal waits, and whoever comes up meanwhile has no say in that. */
+  /** The voters when each member first became exiting or down. Later voters need not acknowledge it. */
   private readonly present = new Map<Uid, ReadonlySet<Uid>>()
 
   constructor(private readonly sim: Simulation) {}
 
   step({ node, events, before, after }: Step): void {
     for (const event of events) {
-      // Learned of and removed in one step: it never was in this view.
+      // A member that is learned and removed in one step never appears in the view.
       if (event.type === 'quarantined') this.note(node, event.node.uid, 'removed')
       for (const member of membersOf(event)) {
         const reached = this.reached.get(member.uid)
@@ -53,13 +53,13 @@ export class LeaderActsOnAgreement implements Rule {
       if (other === undefined) continue
       const known = this.seen.get(other)?.get(member.uid)
       if (known !== undefined && statusRank(known) >= statusRank(needed)) continue
-      // It has agreed that all up to there is past, also what it has never heard of.
+      // The voter's tombstone watermark covers the member.
       if (known === undefined && member.uid <= other.machine.floor()) continue
-      // Who heard of it only when it was down and removed has nothing to tell of it, and knows.
+      // A voter that first saw the member as removed publishes no member event for it.
       if (other.state.quarantined.some(({ uid }) => uid === member.uid)) continue
       throw new Violation(
         this.name,
-        `${node.nodeId} moves ${member.nodeId} to ${member.status}, and ${other.nodeId}, which counts, ${known === undefined ? 'has never heard of it' : `only knows it as ${known}`}`,
+        `${node.nodeId} moves ${member.nodeId} to ${member.status}, but the voting member ${other.nodeId} ${known === undefined ? 'has never heard of it' : `only knows it as ${known}`}`,
       )
     }
   }
@@ -72,13 +72,13 @@ export class LeaderActsOnAgreement implements Rule {
   }
 }
 
-/** Who had to agree: up before, and not downed in this very step. */
+/** The members that had to acknowledge: up before this step, and not downed in it. */
 function votersOf(before: ClusterState, after: ClusterState): readonly Member[] {
   const staying = new Set(after.members.filter(counts).map((m) => m.uid))
   return before.members.filter((m) => counts(m) && staying.has(m.uid))
 }
 
-/** From when it is up: who leaves before that never has a say. */
+/** A member that leaves before it was up never votes. */
 function counts({ status, upNumber }: Member): boolean {
   return upNumber > 0 && (status === 'up' || status === 'leaving')
 }

@@ -1,11 +1,11 @@
-/** What every node says of the others' lives. */
+/** Rules about the member lifecycle, as each node observes it. */
 import type { Uid } from '../../../core/model/address.js'
 import type { ClusterEvent, Member, MemberStatus } from '../../../core/model/model.js'
 import { statusRank } from '../../../core/state/entry-order.js'
 import type { SimNode } from '../sim-node.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
-/** The members that an event speaks of. */
+/** The members that an event refers to. */
 export function membersOf(event: ClusterEvent): readonly Member[] {
   switch (event.type) {
     case 'memberJoined':
@@ -46,7 +46,7 @@ export class StatusOnlyRises implements Rule {
   }
 }
 
-/** An incarnation that a node has seen removed never returns to its view, and is never accused or cleared there. */
+/** After a node has seen an incarnation removed, it publishes no further member event for it. */
 export class RemovedStaysOut implements Rule {
   readonly name = 'removedStaysOut'
   private readonly removed = new Map<SimNode, Set<Uid>>()
@@ -60,7 +60,7 @@ export class RemovedStaysOut implements Rule {
         if (removed.has(uid))
           throw new Violation(
             this.name,
-            `${node.nodeId} heard ${event.type} of ${nodeId} (${uid}), which it had seen removed`,
+            `${node.nodeId} published ${event.type} of ${nodeId} (${uid}), which it had seen removed`,
           )
       }
       if (event.type === 'memberRemoved') removed.add(event.member.uid)
@@ -68,7 +68,9 @@ export class RemovedStaysOut implements Rule {
   }
 }
 
-/** Nothing is sent to a quarantined incarnation, and nothing that it says has an effect. No node quarantines itself. */
+/**
+ * A node neither sends to a quarantined incarnation nor acts on its messages, and never quarantines itself.
+ */
 export class QuarantineHolds implements Rule {
   readonly name = 'quarantineHolds'
   private readonly quarantined = new Map<SimNode, Set<Uid>>()
@@ -92,7 +94,7 @@ export class QuarantineHolds implements Rule {
       )
         throw new Violation(
           this.name,
-          `${node.nodeId} believes a ${only.message.type} of ${only.from}, which it has quarantined`,
+          `${node.nodeId} acts on a ${only.message.type} of ${only.from}, which it has quarantined`,
         )
     }
     for (const effect of effects) {
@@ -104,14 +106,14 @@ export class QuarantineHolds implements Rule {
   }
 }
 
-/** In no view do two members that are up hold one nodeId or one address. */
+/** No view has two members that are up with the same nodeId or address. */
 export class OneHolder implements Rule {
   readonly name = 'oneHolder'
   step({ node, before, after }: Step): void {
     if (after.members === before.members) return
     const holders = new Map<string, Member>()
     for (const member of after.members) {
-      // A newcomer that leaves has never been up.
+      // A joiner that leaves was never up.
       if (member.status !== 'up' && (member.status !== 'leaving' || member.upNumber === 0)) continue
       for (const name of [member.nodeId, `${member.address.host}:${member.address.port}`]) {
         const other = holders.get(name)

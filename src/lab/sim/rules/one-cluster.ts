@@ -1,4 +1,8 @@
-/** There is one cluster of a name. Two that come about all the same have an excuse, and become one as soon as they can hear each other. */
+/**
+ * Tracks which clusters exist. A second cluster is legal, but connected clusters that know an address of each
+ * other must merge within 30 s (`oneCluster`, check 3). Downing must not split one cluster into two that both
+ * survive (`oneSideSurvives`).
+ */
 import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { PlanSettings } from '../plan/plan.js'
@@ -7,21 +11,21 @@ import { isAwake, type Truth } from '../truth.js'
 import { type Excuse, Excuses, type Member } from './excuses.js'
 import { type Rule, type Step, Violation } from './rule.js'
 
-/** Two clusters that hear each other find that out, and the members of one stop, begin anew and join the other. */
-const MEETS_MS = 30_000
+/** Time for two clusters to find each other, and for the members of one to rejoin the other. */
+const MERGE_MS = 30_000
 const TICK_MS = 1000
 
 export class OneCluster implements Rule {
   readonly name = 'oneCluster'
   readonly excuses: Excuses
-  /** How long there was more than one cluster for a reason that a user chose. */
+  /** Time during which a rule relied on an exemption. */
   excusedMs = 0
   twoClustersMs = 0
-  /** Since the last tick. */
+  /** The exemptions used since the last tick. */
   private readonly used = new Set<Excuse>()
   private readonly founders = new Map<SimNode, SimNode>()
   private readonly removed = new Map<SimNode, Set<Uid>>()
-  /** Clusters that have given way to others, by their founders. */
+  /** Which cluster has yielded to which, by founder. */
   private readonly yielded = new Map<SimNode, SimNode>()
 
   /** When two clusters last had no address of each other, by their founders. */
@@ -44,7 +48,7 @@ export class OneCluster implements Rule {
     if (before.members.length === 0 && after.members.length > 0) this.enters(node, inputs)
     for (const event of events) {
       if (event.type === 'clusterFounded') this.founds(node)
-      // Nobody but a person ends whoever is cut off there; who gives its name to another process decides for it.
+      // Under `manual`, reusing a member's nodeId counts as an operator's decision to down it.
       const ends = event.type === 'memberDowned' || event.type === 'memberRemoved'
       if (ends && event.reason === 'replaced' && this.settings.strategy === 'manual')
         this.excuses.noteOrder(event.member.uid)
@@ -67,19 +71,19 @@ export class OneCluster implements Rule {
     used.clear()
   }
 
-  /** Whether there is an excuse. What it lets pass is counted, also where that is over before the next tick. */
+  /** Returns whether an exemption applies, and counts it for the current tick. */
   leansOn(excuse: Excuse | undefined): boolean {
     if (excuse !== undefined) this.used.add(excuse)
     return excuse !== undefined
   }
 
-  /** Sides need not have removed each other to go on both: one may never have heard of those that the other consists of. */
+  /** Both sides can survive without mutual removal, if one never learned of the other's members. */
   private expectOneToEnd(...sides: readonly (readonly SimNode[])[]): void {
-    const [a, b] = sides.map((side) => side.find((node) => missesNobody(node, side)))
+    const [a, b] = sides.map((side) => side.find((node) => hasAllMembersOn(node, side)))
     if (a === undefined || b === undefined || !this.haveOneFounder(a, b)) return
     throw new Violation(
       'oneSideSurvives',
-      `${a.nodeId} and ${b.nodeId} were let into one cluster, and go on in two\n${this.sim.describe()}`,
+      `${a.nodeId} and ${b.nodeId} joined one cluster, and now survive in two\n${this.sim.describe()}`,
     )
   }
 
@@ -87,19 +91,19 @@ export class OneCluster implements Rule {
     if (this.areStrangers(cluster, other)) return
     for (const a of cluster) {
       for (const b of other) {
-        if (!this.truth.has(a, b.uid, 'sound', MEETS_MS) || !this.truth.has(b, a.uid, 'sound', MEETS_MS))
+        if (!this.truth.has(a, b.uid, 'sound', MERGE_MS) || !this.truth.has(b, a.uid, 'sound', MERGE_MS))
           continue
         const names = [cluster, other].map((nodes) => nodes.map(({ nodeId }) => nodeId).join())
         throw new Violation(
           this.name,
-          `check 3: the clusters ${names.join(' | ')} have not merged, although ${a.nodeId} and ${b.nodeId} have been connected for ${MEETS_MS} ms\n${this.sim.describe()}`,
+          `check 3: the clusters ${names.join(' | ')} have not merged, although ${a.nodeId} and ${b.nodeId} have been connected for ${MERGE_MS} ms\n${this.sim.describe()}`,
           'liveness',
         )
       }
     }
   }
 
-  /** Each of these may run what there is once in a cluster: a user has chosen it. */
+  /** Whether an exemption allows both nodes to own the same unit. */
   mayBoth(a: SimNode, b: SimNode): boolean {
     return this.leansOn(this.excuseOfOwners(a, b))
   }
@@ -109,7 +113,7 @@ export class OneCluster implements Rule {
     const isParted = [...this.removed.values()].some((uids) => uids.has(a.uid) || uids.has(b.uid))
     if (isParted && (excuse === 'order' || excuse === 'unsafeAutoDown')) return excuse
     const clusters = this.clusters()
-    // Whoever has been let in, and has yet to hear so, is in the cluster of those that know it.
+    // An admitted node belongs to the cluster even before its welcome arrives.
     const [own, other] = [a, b].map((node) =>
       clusters.find((nodes) => nodes.some((member) => member === node || knows(member, node))),
     )
@@ -118,18 +122,18 @@ export class OneCluster implements Rule {
   }
 
   private excuseOfClusters(own: readonly SimNode[], other: readonly SimNode[]): Excuse | undefined {
-    // From when strangers can know of each other they have as long to become one as after a cut.
+    // Clusters have `MERGE_MS` to merge after they first know an address of each other.
     const strangeMs = this.strangeMs.get(this.nameOf(own, other)) ?? Number.NEGATIVE_INFINITY
-    const wereStrangers = this.areStrangers(own, other) || this.sim.nowMs < strangeMs + MEETS_MS
+    const wereStrangers = this.areStrangers(own, other) || this.sim.nowMs < strangeMs + MERGE_MS
     return this.excuseOf(own, other) ?? (wereStrangers ? 'noAddress' : undefined)
   }
 
-  /** It was started within the time that two clusters have to become one. */
+  /** Whether the node started less than `MERGE_MS` ago. */
   hasJustCome(node: SimNode): boolean {
-    return this.sim.nowMs < (this.fleet().startOf(node)?.startedMs ?? 0) + MEETS_MS
+    return this.sim.nowMs < (this.fleet().startOf(node)?.startedMs ?? 0) + MERGE_MS
   }
 
-  /** One has an address of the other, or of somebody through whom it gets one. */
+  /** Whether one node knows an address of the other, directly or through other nodes. */
   mayFind(a: SimNode, b: SimNode): boolean {
     const groups = this.fleet().acquaintance.groupsOf(this.sim.running)
     return groups.some((group) => group.includes(a) && group.includes(b))
@@ -148,12 +152,12 @@ export class OneCluster implements Rule {
       .join()
   }
 
-  /** Why these two may hold against each other what only one of their clusters has done. */
+  /** The exemption, if any, that allows these two to be in separate clusters. */
   excuseOfPair(a: SimNode, b: SimNode): Excuse | undefined {
     return this.excuses.of(this.memberOf(a), this.memberOf(b))
   }
 
-  /** Members that have work, by the clusters that they are in: whoever knows one of them as a member is in its cluster. */
+  /** Groups the running full members. Two are in one cluster if either lists the other. */
   clusters(): readonly (readonly SimNode[])[] {
     const members = this.sim.running.filter(
       (node) => isAwake(node) && (isUp(node) || node.state.self.status === 'exiting'),
@@ -192,7 +196,7 @@ export class OneCluster implements Rule {
     return this.founders.get(node) ?? node
   }
 
-  /** Let in by somebody, or as a founder. */
+  /** Records the founder of the cluster that the node has entered. */
   private enters(node: SimNode, inputs: Step['inputs']): void {
     const welcome = inputs.find((input) => input.type === 'message' && input.message.type === 'welcome')
     const by = this.sim.nodes.find(({ uid }) => welcome?.type === 'message' && uid === welcome.from)
@@ -212,23 +216,23 @@ export class OneCluster implements Rule {
       this.excuses.noteFounder(node, 'secondCluster')
   }
 
-  /** Of two clusters one gives way, and the other one is there to take its members in. */
+  /** Checks that two clusters do not yield to each other. */
   private yields(node: SimNode, addresses: readonly Address[]): void {
     const other = this.sim.nodes.findLast(({ address }) => addresses.some((one) => sameAddress(one, address)))
     if (other === undefined) return
     const [own, its] = [this.founderOf(node), this.founderOf(other)]
     this.yielded.set(own, its)
-    // Two sides that have removed each other can only count who is left of both.
+    // After mutual removal, each side can only estimate the size of the other.
     const excuse = this.excuses.of(this.memberOf(node), this.memberOf(other))
     const mayMiscount = excuse === 'unsafeAutoDown' || excuse === 'order'
     if (own !== its && this.yielded.get(its) === own && !(mayMiscount && this.leansOn(excuse)))
       throw new Violation(
         this.name,
-        `the clusters of ${own.nodeId} and of ${its.nodeId} have both given way\n${this.sim.describe()}`,
+        `the clusters of ${own.nodeId} and of ${its.nodeId} have yielded to each other\n${this.sim.describe()}`,
       )
   }
 
-  /** Of two that run, at most one has removed the other. */
+  /** Checks that two running nodes have not removed each other. */
   private removes(node: SimNode, uid: Uid): void {
     const removed = this.removed.get(node) ?? new Set<Uid>()
     this.removed.set(node, removed.add(uid))
@@ -238,28 +242,28 @@ export class OneCluster implements Rule {
     if (this.leansOn(this.excuseOfPair(node, other))) return
     throw new Violation(
       'oneSideSurvives',
-      `${node.nodeId} and ${other.nodeId} have removed each other, and both go on\n${this.sim.describe()}`,
+      `${node.nodeId} and ${other.nodeId} have removed each other, and both survive\n${this.sim.describe()}`,
     )
   }
 }
 
-/** A newcomer that leaves has never been a full member: nothing runs on it. */
+/** A joiner that leaves was never a full member. */
 function isUp({ state }: SimNode): boolean {
   const { status, upNumber } = state.self
   return state.members.length > 0 && upNumber > 0 && (status === 'up' || status === 'leaving')
 }
 
-/** Who stands still does nothing, nor does it when it wakes, before others have confirmed that it is a member. */
+/** A paused node does no work, and after resuming stays fenced until its membership is confirmed. */
 function isWorking(node: SimNode): boolean {
   return isUp(node) && isAwake(node) && !node.state.fenced
 }
 
-function missesNobody(node: SimNode, side: readonly SimNode[]): boolean {
+function hasAllMembersOn(node: SimNode, side: readonly SimNode[]): boolean {
   const isHere = (uid: Uid) => side.some((one) => one.uid === uid)
   return isWorking(node) && node.state.members.every(({ uid, upNumber }) => upNumber === 0 || isHere(uid))
 }
 
-/** Whoever is marked as down is on the other side, until it has ended or is removed. */
+/** A downed member counts as being on the other side. */
 function knows({ state }: SimNode, { uid }: SimNode): boolean {
   return state.members.some((member) => member.uid === uid && member.status !== 'down')
 }

@@ -1,4 +1,4 @@
-/** A rule watches a simulation and throws a `Violation` at the first thing that must never be. */
+/** A rule observes a simulation, and throws a `Violation` when its property fails. */
 import type { Effect, Input } from '../../../core/model/machine-io.js'
 import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
 import type { SimNode } from '../sim-node.js'
@@ -11,18 +11,18 @@ export interface Step {
   readonly effects: readonly Effect[]
   /** The events among the effects, in their order. */
   readonly events: readonly ClusterEvent[]
-  /** What users saw before, and see now; the same object when nothing changed. */
+  /** The published state before and after the step; the same object if nothing changed. */
   readonly before: ClusterState
   readonly after: ClusterState
 }
 
 export interface Rule {
-  /** Names the rule in reports: what must always be true, as one word. */
+  /** The name in reports. It is part of the JSON output. */
   readonly name: string
   step?(step: Step): void
-  /** Once in each virtual second. */
+  /** Called once per virtual second. */
   tick?(): void
-  /** Who can hear whom has just changed. */
+  /** Called after a node or a link has changed. */
   truthChanged?(): void
 }
 
@@ -32,14 +32,14 @@ export class Violation extends Error {
   constructor(
     readonly rule: string,
     readonly detail: string,
-    /** Safety: something that must never be. Liveness: something that must come in time, and has not. */
+    /** Safety: something forbidden happened. Liveness: something required did not happen in time. */
     readonly kind: 'safety' | 'liveness' = 'safety',
   ) {
     super(`${rule}: ${detail}`)
   }
 }
 
-/** Whatever the production code throws is a finding about a plan, not the end of a search through many. */
+/** Turns any exception into a violation, so that a search continues with the next plan. */
 export function violationOf(error: unknown): Violation {
   return error instanceof Violation ? error : new Violation('neverThrows', (error as Error).stack ?? '')
 }

@@ -1,4 +1,4 @@
-/** What nodes say of each other's reachability is true, once it has been true for long enough to be found out. */
+/** Checks that each node's reachability verdicts match the ground truth, after the detection time. */
 import type { ClusterState, Member, RowStatus } from '../../../core/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
@@ -6,12 +6,12 @@ import { isAwake, type Truth } from '../truth.js'
 import { type Rule, Violation } from './rule.js'
 
 /**
- * Time to find out: silence that phi takes for a failure, a roll call, a dial or two. Measured over the swarm it takes up to
- * 7 s after a change, most of it the detector's; an observer that has been in trouble itself is more patient by up to 4 s.
+ * Bounds detection: the phi timeout, a roll call and a few dials. Swarm runs need up to 7 s, and up to 4 s
+ * more if the observer was itself disturbed.
  */
 export const DETECTED_WITHIN_MS = 12_000
 
-/** Who has come and gone again and again is believed only after having been heard for up to so long. */
+/** Flap damping keeps a recovered member unreachable for up to this long. */
 const HELD_MS_MAX = 30_000
 const FLAPPED_WITHIN_MS = 180_000
 
@@ -47,26 +47,26 @@ export class VerdictsAreTrue implements Rule {
     }
   }
 
-  /** Undefined where the truth is too young, or not clear. */
+  /** Returns undefined if the ground truth is unclear or has changed too recently. */
   private expected(node: SimNode, member: Member, members: readonly Member[]): RowStatus | undefined {
     const { standing } = this.truth.of(node, member.uid)
     if (!this.truth.has(node, member.uid, standing, DETECTED_WITHIN_MS)) return undefined
     if (standing === 'sound') return this.isBelieved(node, member, members) ? 'reachable' : undefined
     if (standing === 'silent') return 'unreachable'
     if (standing !== 'stalled' || !this.isBelieved(node, member, members)) return undefined
-    // By the clock of whoever judges, which may be fast.
+    // The observer's clock may run fast.
     const stillMs = this.truth.stillForMs(member.uid) * (1 + (2 * this.settings.driftPpmMax) / 1e6)
     if (stillMs >= this.settings.maxLoopStallMs + DETECTED_WITHIN_MS) return 'unreachable'
     return stillMs < this.settings.maxLoopStallMs ? 'stalled' : undefined
   }
 
-  /** Whoever has just been let in has as long as others for those that it hears of then. */
+  /** The detection time starts when the node first learns of the member. */
   private hasKnownLong(node: SimNode, { uid }: Member): boolean {
     const heardOf = node.events.find(({ event }) => 'member' in event && event.member.uid === uid)
     return heardOf !== undefined && this.sim.nowMs >= heardOf.atMs + DETECTED_WITHIN_MS
   }
 
-  /** Told to be unreachable more than once lately, and heard for less than the longest time that this may cost it. */
+  /** Whether flap damping may still apply to the member. */
   private mayBeHeld(node: SimNode, { uid }: Member): boolean {
     const { nowMs } = this.sim
     const falls = node.events.filter(
@@ -78,7 +78,7 @@ export class VerdictsAreTrue implements Rule {
     return falls.length > 1 && !this.truth.has(node, uid, 'sound', HELD_MS_MAX + DETECTED_WITHIN_MS)
   }
 
-  /** Under `any` the last word of whoever has gone counts until it is down, and that of whoever is stalled until that is found out. */
+  /** With `any`, a dead observer's suspicions count until it is down, and a stalled one's until detected. */
   private isBelieved(node: SimNode, subject: Member, members: readonly Member[]): boolean {
     if (this.settings.aggregation === 'quorum') return true
     return members.every(({ uid, status }) => {
@@ -96,7 +96,7 @@ export class VerdictsAreTrue implements Rule {
   }
 }
 
-/** Who is on its way out may close before it is removed. */
+/** A departing member may close its links before it is removed. */
 function isExpected({ status }: Member): boolean {
   return status === 'joining' || status === 'weaklyUp' || status === 'up'
 }

@@ -1,6 +1,7 @@
 /**
- * Data centres know of each other, and decide nothing of each other. No node has a member of another centre among its own, and none ends but by a fault
- * of its own centre. A centre that is cut off is told as unreachable, and one that is there and in reach never is. In the end all know who is where.
+ * Checks that data centres are isolated. No node lists a member of another centre as its own, or terminates
+ * because of a fault there. A centre is reported as unreachable exactly when it is partitioned. At the end,
+ * each node knows the members of every centre.
  */
 import type { Member } from '../../../core/model/model.js'
 import { type Rule, type Step, Violation } from '../rules/rule.js'
@@ -9,17 +10,17 @@ import { isAwake } from '../truth.js'
 import { centerName } from './layout.js'
 import type { OtherCenters } from './other-centers.js'
 
-/** The detector, which is more patient after trouble of its own, and a search of 3 s. */
+/** The detector's timeout after a disturbance, plus a search of 3 s. */
 const MISSED_WITHIN_MS = 16_000
 
-/** What was silent in a cut is found so a little later, and dialled anew. */
+/** A partition may still be reported this long after it has healed. */
 const HEALED_WITHIN_MS = 15_000
 
 export const KNOWN_WITHIN_MS = 30_000
 
 export class CentersStandApart implements Rule {
   readonly name = 'centersStandApart'
-  /** Since when each node has run without a stop. */
+  /** When each node last started or resumed. */
   private readonly awakeMs = new Map<SimNode, number>()
 
   constructor(private readonly world: OtherCenters) {}
@@ -32,14 +33,14 @@ export class CentersStandApart implements Rule {
     if (stranger !== undefined)
       this.fail(node, `has ${stranger.nodeId} of ${stranger.dataCenter} as a member`)
     if (own > 0 && !struck.has(node) && effects.some(({ type }) => type === 'terminate'))
-      this.fail(node, 'has ended, and nothing has happened to it')
+      this.fail(node, 'terminated without a fault')
     for (const event of events) {
       if (event.type !== 'dataCenterUnreachable') continue
       const other = numberOf(event.dataCenter)
       const { isCut, sinceMs } = this.world.between(own, other)
-      // The plan's own centre may well be gone as a whole.
+      // The plan's own centre may really have lost all its nodes.
       if (other > 0 && !isCut && (sinceMs === 0 || this.nowMs > sinceMs + HEALED_WITHIN_MS))
-        this.fail(node, `misses ${event.dataCenter}, which is there and in reach`)
+        this.fail(node, `reports ${event.dataCenter} as unreachable, although it is connected`)
     }
   }
 
@@ -51,7 +52,9 @@ export class CentersStandApart implements Rule {
       }
   }
 
-  /** What some member has wrong of another centre; undefined where all is known. Where a centre is several clusters, any of them will do. */
+  /**
+   * Describes a wrong view of another centre, if any. If that centre is split, any of its clusters counts.
+   */
   mistake(): string | undefined {
     const members = this.world.centers.map(({ running }) =>
       running.filter(({ state }) => state.self.upNumber > 0),
@@ -66,7 +69,7 @@ export class CentersStandApart implements Rule {
               ? told === undefined
               : there.some(({ state }) => listOf(state.members) === told)
           if (!isRight)
-            return `${nameOf(node)} has ${centerName(other)} as ${told ?? 'out of reach'}; there: ${listOf(there[0]?.state.members ?? [])}`
+            return `${nameOf(node)} has ${centerName(other)} as ${told ?? 'unreachable'}; there: ${listOf(there[0]?.state.members ?? [])}`
         }
     return undefined
   }

@@ -1,4 +1,4 @@
-/** Where the nodes of a plan are, where it has zones or other data centres. */
+/** Assigns the nodes of a plan to zones and data centres. */
 import type { Address } from '../../../core/model/address.js'
 import type { MachineSettings } from '../../../core/model/settings.js'
 import { siteOf } from '../../../core/model/site.js'
@@ -13,12 +13,12 @@ export function centerHost(center: number): string {
   return `10.${center}.0.1`
 }
 
-/** Nodes take turns: number 1 is in the first zone. */
+/** Round-robin, with node 1 in the first zone. */
 export function zoneOf(number: number, zones: number): string | undefined {
   return zones === 0 ? undefined : `z${((number - 1) % zones) + 1}`
 }
 
-/** Of the node `n<number>` in that centre. */
+/** The site settings of the node `n<number>` in that centre. */
 export function siteSettings(
   { zones, otherCenters }: PlanSettings,
   center: number,
@@ -27,7 +27,7 @@ export function siteSettings(
   const dataCenter = otherCenters === 0 ? undefined : centerName(center)
   const site = siteOf({ zone: zoneOf(Number(nodeId.slice(1)), zones), dataCenter })
   if (site === undefined) return {}
-  // Each centre knows of the next one alone, and has to hear of the rest.
+  // Each centre has contacts in only one other, and must discover the rest.
   const host = centerHost(center === otherCenters ? Math.max(1, center - 1) : center + 1)
   const dataCenterContacts: Address[] = [7000, 7001].map((port) => ({ host, port }))
   return dataCenter === undefined ? { site } : { site, dataCenterContacts }

@@ -1,28 +1,29 @@
 /**
- * Data centres beside that of a plan, on the same network and clock. Their nodes are killed, leave and are replaced, and the ways between centres are cut,
- * all by the plan's seed. No rule on the plan's own nodes is told of any of it: whatever it changed there would be found as a fault without a cause.
+ * Runs additional data centres on the plan's network and clock, with their own crashes, leaves and
+ * partitions. The rules for the plan's nodes do not know of these faults, so any effect on those nodes is a
+ * violation.
  */
 import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
 import type { Plan } from '../plan/plan.js'
 import { type SimNode, Simulation } from '../simulation.js'
 import { centerHost, siteSettings } from './layout.js'
 
-/** So that they draw nothing of what the rest of the run draws. */
+/** A separate random stream, so that the rest of the run stays the same. */
 const SALT = 0xdc
 const NODES = 3
 const FORMED_MS = 15_000
-/** Enough for a centre to be whole again before the next of its nodes goes. */
+/** Long enough for a centre to recover before it loses the next node. */
 const BETWEEN_MS = [20_000, 30_000] as const
 const AWAY_MS = 2000
 const CUT_MS = [2000, 70_000] as const
 
 export class OtherCenters {
-  /** The plan's own first. */
+  /** The plan's own centre comes first. */
   readonly centers: readonly Simulation[]
-  /** Nodes that were meant to end. */
+  /** Nodes that a fault has terminated. */
   readonly struck = new Set<SimNode>()
   private readonly random: Random
-  /** By pairs of centres: whether they are cut, and since when that is so. */
+  /** For each pair of centres: whether they are partitioned, and since when. */
   private readonly ways = new Map<string, { readonly isCut: boolean; readonly sinceMs: number }>()
 
   constructor(
@@ -61,9 +62,9 @@ export class OtherCenters {
     return this.ways.get(keyOf(a, b)) ?? { isCut: false, sinceMs: 0 }
   }
 
-  /** Ways are of addresses, and the plan's own faults set them all anew. */
+  /** Reapplies the partitions between centres, which the injector clears whenever it updates its faults. */
   renewWays(): void {
-    this.eachWay((one, other, a, b) => {
+    this.eachLink((one, other, a, b) => {
       if (this.between(a, b).isCut) this.home.cut(one, other)
     })
   }
@@ -80,13 +81,13 @@ export class OtherCenters {
 
   private setCut(a: number, b: number, isCut: boolean): void {
     this.ways.set(keyOf(a, b), { isCut, sinceMs: this.home.nowMs })
-    this.eachWay((one, other, from, to) => {
+    this.eachLink((one, other, from, to) => {
       if (from === a && to === b && !isCut) this.home.heal(one, other)
     })
     this.renewWays()
   }
 
-  private eachWay(visit: (one: SimNode, other: SimNode, a: number, b: number) => void): void {
+  private eachLink(visit: (one: SimNode, other: SimNode, a: number, b: number) => void): void {
     for (const [a, here] of this.centers.entries())
       for (const [b, there] of this.centers.entries())
         if (a < b) for (const one of here.nodes) for (const other of there.nodes) visit(one, other, a, b)

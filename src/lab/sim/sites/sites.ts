@@ -1,4 +1,4 @@
-/** All that zones and data centres add to a run: distances, other centres, and their rules. */
+/** Adds zones and data centres to a run: their latencies, their nodes and their rules. */
 import type { Plan } from '../plan/plan.js'
 import { type Rule, Violation } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
@@ -31,12 +31,12 @@ export class Sites {
     this.renewWays()
   }
 
-  /** When the plan's own nodes have come to rest. */
+  /** Waits until all centres know each other's members. Called once the plan's nodes have converged. */
   async settle(): Promise<void> {
     if (await this.sim.pace.runUntil(() => this.apart.mistake() === undefined, KNOWN_WITHIN_MS)) return
     throw new Violation(
       this.apart.name,
-      `${KNOWN_WITHIN_MS} ms after all was at rest ${this.apart.mistake()}`,
+      `${KNOWN_WITHIN_MS} ms after convergence, ${this.apart.mistake()}`,
       'liveness',
     )
   }
