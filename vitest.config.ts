@@ -43,8 +43,8 @@ const useBuild: Plugin = {
 const PROJECTS: (TestUserConfig & { testTimeout: number })[] = [
   {
     name: 'unit',
-    include: ['test/**/*.test.ts'],
-    exclude: ['**/*.{io,live}.test.ts', `${INSTALL}/**`],
+    // Negated patterns, because a project's `exclude` would override `--exclude`.
+    include: ['test/**/*.test.ts', '!**/*.{io,live}.test.ts', `!${INSTALL}/**`],
     maxWorkers: '100%',
     testTimeout: 1_200_000,
   },

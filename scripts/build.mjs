@@ -1,23 +1,17 @@
-// Builds what is stale: `node scripts/build.mjs [native|ts]`, both halves without an argument.
-// TypeScript goes to dist/, pages of reports and the dashboard included, the addon to build/Release/skein.node. Without a compiler the native half is skipped, since
-// the `net` transport serves without it; SKEIN_REQUIRE_NATIVE=1 makes that an error.
+// Builds whatever is out of date: `node scripts/build.mjs [native|ts] [--no-check] [--stage]`.
+//
+//   native      the addon, into build/Release. Skipped without a compiler, unless SKEIN_REQUIRE_NATIVE=1.
+//   ts          the bundle, declarations and browser pages that ship, and one file per module for tests
+//   --no-check  skips the type check, which takes half of the time
+//   --stage     also copies the addon into prebuilds/, from where it is packed
 import { spawnSync } from 'node:child_process'
-import {
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isOfDashboard } from './build/dashboard.mjs'
-import { buildEntries, ENTRIES_FOLDER, entryOutputs } from './build/entries.mjs'
+import { buildDeclarations } from './build/declarations.mjs'
+import { buildEntries, exportsAmong } from './build/entries.mjs'
 import { buildPages, isOfPage, pageOutputsOf } from './build/pages.mjs'
-import { dropComments } from './drop-comments.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const srcDir = join(root, 'src')
@@ -29,20 +23,32 @@ const stampFile = join(distDir, '.built')
 /** Read at run time as it is. */
 const isData = (path) => path.endsWith('openapi.json')
 
-const half = process.argv[2]
-if (half !== undefined && half !== 'native' && half !== 'ts') {
-  console.error(`build: unknown half "${half}"; use native, ts or nothing for both`)
+const part = process.argv.slice(2).find((arg) => !arg.startsWith('--'))
+if (part !== undefined && part !== 'native' && part !== 'ts') {
+  console.error(`build: unknown part "${part}"; use native, ts or nothing for both`)
   process.exit(2)
 }
-if (half !== 'ts') run(process.execPath, [join(root, 'scripts/native/build.mjs'), '--if-possible'])
-if (half !== 'native') await buildTypeScript()
+if (part !== 'ts') {
+  run(process.execPath, [join(root, 'scripts/native/build.mjs'), '--if-possible'])
+  if (process.argv.includes('--stage'))
+    run(process.execPath, [join(root, 'scripts/native/stage-binary.mjs'), '--if-built'])
+}
+if (part !== 'native') await buildTypeScript()
 
 async function buildTypeScript() {
   const files = listFiles(srcDir)
   const sources = files.filter(
     (path) => !isOfDashboard(path) && (path.endsWith('.ts') || isOfPage(path) || isData(path)),
   )
-  const outputs = new Set([...sources.flatMap(outputsOf), ...entryOutputs(sources)])
+  const entries = exportsAmong(sources)
+  const outputs = new Set([
+    ...sources.flatMap(outputsOf),
+    ...entries.flatMap(([name, module]) => [
+      `entries/${name}.js`,
+      `entries/${name}.cjs`,
+      `types/${module}.d.cts`,
+    ]),
+  ])
   const hasDashboard = files.some(isOfDashboard)
   removeStale(new Set([...outputs, ...(hasDashboard ? dashboardOutputs() : [])]))
   if (hasDashboard) await buildDashboard(root)
@@ -55,16 +61,15 @@ async function buildTypeScript() {
     join(root, 'node_modules/typescript-7/bin/tsc'),
     '-p',
     join(root, 'tsconfig.build.json'),
-    // Half of the time, for whoever installs a commit, or checks the types by themselves.
     ...(process.argv.includes('--no-check') ? ['--noCheck'] : []),
   ])
-  const modules = sources.filter((path) => !isOfPage(path) && !isData(path))
-  await dropComments(modules.map((path) => join(distDir, path.replace(/\.ts$/, '.js'))))
+  buildDeclarations(
+    distDir,
+    entries.map(([, module]) => module),
+  )
   await buildEntries(distDir, sources)
   await buildPages(root, sources.filter(isOfPage))
   for (const path of sources.filter(isData)) copyFileSync(join(srcDir, path), join(distDir, path))
-  const cli = join(distDir, 'cli/main.js')
-  if (existsSync(cli)) chmodSync(cli, 0o755)
   writeFileSync(stampFile, stamp)
 }
 
@@ -74,8 +79,7 @@ function stampOf(sources) {
     'tsconfig.json',
     'tsconfig.build.json',
     'package.json',
-    'scripts/build/entries.mjs',
-    'scripts/drop-comments.mjs',
+    ...listFiles(join(root, 'scripts/build')).map((path) => join('scripts/build', path)),
     'node_modules/typescript-7/package.json',
   ]
   return inputs
@@ -97,7 +101,7 @@ function removeStale(outputs) {
   const kept = new Set([...outputs, '.tsbuildinfo', '.built', DASHBOARD_STAMP])
   for (const path of listFiles(distDir)) {
     // Which files the entries share is known only when they are built.
-    if (!kept.has(path) && !path.startsWith(ENTRIES_FOLDER)) rmSync(join(distDir, path))
+    if (!kept.has(path) && !/^(entries|types)\//.test(path)) rmSync(join(distDir, path))
   }
 }
 

@@ -38,7 +38,7 @@ export async function buildDashboard(root) {
     configFile: false,
     root: join(root, 'src', FOLDER),
     // Found also behind a proxy that serves it below some path.
-    base: '../',
+    base: './',
     logLevel: 'warn',
     build: {
       outDir: join(dist, FOLDER),

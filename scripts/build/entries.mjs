@@ -1,116 +1,163 @@
-// The entries of the package, each with what it uses: whoever imports skein would else wait for four hundred files. What they share lies
-// in files of its own, so there is one instance of everything, whoever imports and whoever requires. The modules that they are made of
-// stay beside them for the command line, which loads what a command needs.
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { isAbsolute, join } from 'node:path'
+// Bundles the library, the command line and their workers into dist/entries. This is the code that ships.
+// All entries share chunks, so a process has one instance of each module, through `import` and `require` alike.
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, isAbsolute, join, relative, sep } from 'node:path'
 
-/** Relative to dist. */
-export const ENTRIES_FOLDER = 'entries/'
+const { exports } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))
 
-const { exports, engines } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))
-/** By the name of its file: the module that it is made of, relative to dist and without the ending. */
-const ENTRIES = Object.entries(exports).flatMap(([path, { types }]) => {
-  return types === undefined ? [] : [[path.slice(2) || 'index', types.replace(/^\.\/dist\/|\.d\.ts$/g, '')]]
-})
+/** The exports of the package, as [name in dist/entries, module in src without its extension]. */
+const EXPORTS = Object.entries(exports).flatMap(([path, { types }]) =>
+  types === undefined ? [] : [[path.slice(2) || 'index', types.replace(/^\.\/dist\/types\/|\.d\.ts$/g, '')]],
+)
+const COMMAND = 'cli/main'
+/** Files that are copied into dist/entries unchanged. */
+const RUNTIME = new URL('./runtime/', import.meta.url)
+/** Never called. File tracers follow this path, and bundlers do not: see runtime/traced-files.js. */
+const TRACER_HINT = `const tracedFiles = () => __dirname + "/traced-files.js";\n`
 
-/** In the same form: what the command line runs nodes with. The package does not export them. */
-const PROGRAMS = [['agent', 'cli/agent']]
-
-/** For one character beyond Latin-1, V8 keeps a whole file at two bytes each. They stand in texts and patterns only. */
-const ASCII = {
-  name: 'ascii',
-  generateBundle(_, files) {
-    const escaped = (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`
-    for (const file of Object.values(files)) file.code = file.code.replace(/[\u0080-\uffff]/g, escaped)
-  },
+/** The exports whose module is among `sources`, which are paths relative to src. */
+export function exportsAmong(sources) {
+  return EXPORTS.filter(([, module]) => sources.includes(`${module}.ts`))
 }
 
-/** `sources` are paths relative to src; the outputs are relative to dist. */
-export function entryOutputs(sources) {
-  const programs = among(sources, PROGRAMS).map(([name]) => `${ENTRIES_FOLDER}${name}.js`)
-  const entries = among(sources, ENTRIES).flatMap(([name, module]) => [
-    `${ENTRIES_FOLDER}${name}.js`,
-    `${ENTRIES_FOLDER}${name}.cjs`,
-    `${module}.d.cts`,
-  ])
-  return [...entries, ...programs]
-}
-
+/** Replaces dist/entries and dist/cli/main.js. */
 export async function buildEntries(dist, sources) {
-  const entries = among(sources, ENTRIES)
-  if (entries.length === 0) return
-  const output = await bundle(dist, [...entries, ...among(sources, PROGRAMS)])
-  const files = new Set(output.map(({ fileName }) => fileName))
-  for (const [name, module] of entries) {
-    files.add(`${name}.cjs`)
-    const { exports } = output.find(({ fileName }) => fileName === `${name}.js`)
-    writeFileSync(join(dist, ENTRIES_FOLDER, `${name}.cjs`), handOn(`../${name}.js`, exports))
-    const types = `../${module.split('/').at(-1)}.js`
-    // Under `node16` TypeScript objects to this line, and follows it all the same. Through `import type`, version 7 hands on no values.
-    writeFileSync(join(dist, `${module}.d.cts`), `// @ts-ignore\nexport * from '${types}'\n`)
+  const entries = exportsAmong(sources)
+  const inputs = [...entries, ['agent', 'cli/agent']]
+    .map(([name, module]) => [`entries/${name}`, module])
+    .concat([[COMMAND, COMMAND]])
+    .filter(([, module]) => sources.includes(`${module}.ts`))
+  const chunks = await bundle(dist, inputs)
+  chmodSync(join(dist, `${COMMAND}.js`), 0o755)
+
+  const written = new Set(chunks.map(({ fileName }) => fileName))
+  for (const [name] of entries) {
+    const { exports } = chunks.find(({ fileName }) => fileName === `entries/${name}.js`)
+    writeFileSync(join(dist, `entries/${name}.cjs`), commonJsEntry(`./${name}.js`, exports))
+    written.add(`entries/${name}.cjs`)
   }
-  for (const name of readdirSync(join(dist, ENTRIES_FOLDER))) {
-    if (!files.has(name)) rmSync(join(dist, ENTRIES_FOLDER, name))
+  for (const name of readdirSync(RUNTIME)) {
+    copyFileSync(new URL(name, RUNTIME), join(dist, 'entries', name))
+    written.add(`entries/${name}`)
+  }
+  for (const name of readdirSync(join(dist, 'entries'))) {
+    if (!written.has(`entries/${name}`)) rmSync(join(dist, 'entries', name))
   }
 }
 
-/** Packages stay imports. Returns what was written. */
-async function bundle(dist, entries) {
-  // Not needed for anything else, and slow to load.
+async function bundle(dist, inputs) {
+  // Imported here because it is slow to load, and an up-to-date build does not need it.
   const { rolldown } = await import('rolldown')
+  const src = join(dist, '../src')
   const core = new Set()
+  const base = new Set()
   const built = await rolldown({
-    input: Object.fromEntries(entries.map(([name, module]) => [name, join(dist, `${module}.js`)])),
+    input: Object.fromEntries(inputs.map(([name, module]) => [name, join(src, `${module}.ts`)])),
     platform: 'node',
+    tsconfig: join(dist, '../tsconfig.build.json'),
+    transform: { target: 'es2023' },
     external: (id) => !id.startsWith('.') && !isAbsolute(id),
-    plugins: [findCore(join(dist, 'index.js'), core), ASCII],
+    // No chunk may import from a worker's entry: that would deadlock on the worker's top-level await.
+    preserveEntrySignatures: 'strict',
+    checks: { pluginTimings: false },
+    plugins: [
+      KEEP_VERSION_CHECK,
+      relocateUrls(src),
+      collectImports((id) => id === join(src, 'index.ts'), core),
+      collectImports((id) => id.startsWith(join(src, 'cli/operate')), base),
+      FINISH,
+    ],
   })
   const { output } = await built.write({
-    dir: join(dist, ENTRIES_FOLDER),
+    dir: dist,
     format: 'esm',
-    // Each further file takes half a millisecond, and each entry that shares a part would cut out another.
+    // Each file costs about 0.5 ms at startup, so `import 'skein'` loads few chunks. `base` is split off
+    // so that commands such as `skein members` start without parsing the whole library.
     codeSplitting: {
       groups: [
-        { name: 'node-version', test: /node-version\.js$/ },
+        { name: 'node-version', test: VERSION_CHECK },
+        { name: 'base', test: (id) => core.has(id) && base.has(id) },
         { name: 'core', test: (id) => core.has(id) },
       ],
     },
-    chunkFileNames: 'shared-[name].js',
+    chunkFileNames: 'entries/shared-[name].js',
     comments: { legal: false, annotation: true, jsdoc: false },
   })
   await built.close()
   return output
 }
 
-/** Fills `core` with all that the module `main` imports at once. */
-function findCore(main, core) {
+const VERSION_CHECK = /node-version\.ts$/
+
+/** The version check is the only module that is imported for its side effect. */
+const KEEP_VERSION_CHECK = {
+  name: 'keep-version-check',
+  transform: { filter: { id: VERSION_CHECK }, handler: () => ({ moduleSideEffects: true }) },
+}
+
+/**
+ * Keeps URLs that are relative to a module valid after bundling. `new URL('./worker.js', import.meta.url)`
+ * makes that module an entry of its own. Any other `import.meta.url` becomes the module's unbundled URL.
+ */
+function relocateUrls(src) {
+  const moduleOf = (file) => relative(src, file).replaceAll(sep, '/').replace(/\.ts$/, '')
+  const workers = new Set()
+  function handler(code, id) {
+    const ownUrl = `new URL('../${moduleOf(id)}.js', import.meta.url).href`
+    return code.replace(/(?:'(\.[^']*)\.js',\s*)?import\.meta\.url/g, (match, path) => {
+      const file = path === undefined ? undefined : join(dirname(id), `${path}.ts`)
+      if (file === undefined || !existsSync(file) || moduleOf(file) === COMMAND)
+        return match.replace('import.meta.url', ownUrl)
+      const name = `${moduleOf(file).replaceAll('/', '-')}.js`
+      if (!workers.has(name)) this.emitFile({ type: 'chunk', id: file, fileName: `entries/${name}` })
+      workers.add(name)
+      return `'./${name}', import.meta.url`
+    })
+  }
+  // package-files.ts needs its real location, also inside an application's bundle.
+  const filter = { code: 'import.meta.url', id: { exclude: /package-files\.ts$/ } }
+  return { name: 'relocate-urls', transform: { filter, handler } }
+}
+
+/** Adds to `found` every module that the root modules import statically, directly or not. */
+function collectImports(isRoot, found) {
   return {
-    name: 'find-core',
+    name: 'collect-imports',
     buildEnd() {
-      const next = [...(this.getModuleInfo(main)?.importedIds ?? [])]
-      for (const id of next) {
-        if (core.has(id)) continue
-        core.add(id)
-        next.push(...(this.getModuleInfo(id)?.importedIds ?? []))
-      }
+      const importsOf = (id) => this.getModuleInfo(id)?.importedIds ?? []
+      for (const id of [...this.getModuleIds()].filter(isRoot).flatMap(importsOf)) found.add(id)
+      for (const id of found) for (const next of importsOf(id)) found.add(next)
     },
   }
 }
 
-function among(sources, entries) {
-  return entries.filter(([, module]) => sources.includes(`${module}.ts`))
+const FINISH = {
+  name: 'finish',
+  generateBundle(_, chunks) {
+    const escaped = (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
+    for (const chunk of Object.values(chunks)) {
+      // One character outside Latin-1 makes V8 store the whole source with two bytes per character.
+      const ascii = chunk.code.replace(/[\u0080-\uffff]/g, escaped)
+      chunk.code = chunk.name === 'core' ? ascii + TRACER_HINT : ascii
+    }
+  },
 }
 
-/** Node.js does not run a file that is imported to know its names; the last line is there for it to read. */
-function handOn(module, names) {
+/** The last line never runs. Node.js parses it to learn the export names when this file is imported. */
+function commonJsEntry(module, names) {
   return `'use strict'
 try {
   module.exports = require('${module}')
 } catch (error) {
-  if (error.code !== 'ERR_REQUIRE_ESM') throw error
-  const old = new Error(\`skein needs Node.js ${engines.node}, and this is \${process.version}: nothing was loaded\`)
-  old.stack = \`Error: \${old.message}\`
-  throw old
+  module.exports = require('./require-fallback.cjs')('${module}', error)
 }
 0 && (module.exports = { ${names.join(', ')} })
 `

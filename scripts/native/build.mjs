@@ -1,4 +1,4 @@
-// Builds the addon into build/Release when an input changed: sources, native/skein.gyp, the Node that runs, the compiler flags.
+// Builds the addon into build/Release when an input changed: sources, native/skein.gypi, the Node that runs, the compiler flags.
 // It does so in a checkout and in an installed package, where `npm run` says which node-gyp there is: npm's own.
 // Headers beside the running Node are used when they are there, so that nothing is downloaded. SKEIN_WERROR=1 makes
 // warnings errors. In a checkout, which has native/test, the C++ unit tests are built as well, but for --without-tests.
@@ -8,7 +8,6 @@ import { createHash } from 'node:crypto'
 import {
   accessSync,
   constants,
-  copyFileSync,
   existsSync,
   readdirSync,
   readFileSync,
@@ -19,7 +18,7 @@ import {
 import { availableParallelism } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { binaryPath, prebuildPath, writeWhole } from './paths.mjs'
+import { binaryPath, prebuildPath, writeUnitySources } from './paths.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
 const stampFile = join(root, 'build/.skein-native')
@@ -31,7 +30,7 @@ const nodeGyp = [
   process.env.npm_config_node_gyp ?? '',
 ].find((path) => existsSync(path))
 
-const obstacle = whatIsInTheWay()
+const obstacle = findObstacle()
 if (obstacle === undefined) {
   const stamp = stampOfInputs()
   const outputs = withTests ? [binaryPath(root), testBinary] : [binaryPath(root)]
@@ -44,22 +43,24 @@ if (obstacle === undefined) {
 } else {
   const optional = process.argv.includes('--if-possible') && process.env.SKEIN_REQUIRE_NATIVE !== '1'
   const consequence = existsSync(prebuildPath(root))
-    ? 'the prebuilt binary is used as it is, changes under native/ are not'
-    : "transport 'auto' will take 'net': heartbeats then leave from the JavaScript thread and stalls are not reported"
-  console.error(`build: native half ${optional ? 'skipped' : 'cannot be built'}, ${obstacle}; ${consequence}`)
+    ? 'the prebuilt binary is used, without any changes under native/'
+    : "transport 'auto' will use 'net': heartbeats are then sent from the JavaScript thread and stalls are not reported"
+  console.error(
+    `build: native addon ${optional ? 'skipped' : 'cannot be built'}, ${obstacle}; ${consequence}`,
+  )
   process.exitCode = optional ? 0 : 1
 }
 
 function build() {
-  writeWhole(root)
-  if (withTests) writeWhole(root, ['test'])
+  if (withTests) writeUnitySources(root, ['test'])
   // It would be taken for one of these sources.
   else rmSync(testBinary, { force: true })
   const given = { skein_tests: withTests, skein_werror: werror }
   const options = Object.entries(given).map(([name, isOn]) => `-D${name}=${isOn ? 1 : 0}`)
-  // node-gyp reads no other name. It does not lie there for good: pnpm and yarn compile whatever package has such a file.
+  // An installed package has no binding.gyp, and must not keep one: pnpm and yarn would compile it again.
   const gypFile = join(root, 'binding.gyp')
-  copyFileSync(join(root, 'native/skein.gyp'), gypFile)
+  const isTemporary = !existsSync(gypFile)
+  if (isTemporary) writeFileSync(gypFile, "{'includes': ['native/skein.gypi']}\n")
   try {
     // make itself skips what is up to date, so a changed file costs its folder and a link.
     runGyp('configure', [...nodedir(), '--', ...options])
@@ -69,7 +70,7 @@ function build() {
     process.exitCode = 1
     return false
   } finally {
-    rmSync(gypFile, { force: true })
+    if (isTemporary) rmSync(gypFile, { force: true })
   }
   return true
 }
@@ -97,8 +98,8 @@ function removeOlderPrebuild() {
   if (existsSync(shipped) && statSync(shipped).mtimeMs < statSync(binaryPath(root)).mtimeMs) rmSync(shipped)
 }
 
-function whatIsInTheWay() {
-  if (process.platform === 'win32') return 'it is not made for Windows'
+function findObstacle() {
+  if (process.platform === 'win32') return 'Windows is not supported'
   const missing = missingTools()
   return missing.length === 0 ? undefined : `not found: ${missing.join(', ')}`
 }
@@ -111,7 +112,7 @@ function missingTools() {
     ['python3', [process.env.PYTHON, 'python3', 'python']],
   ]
   const tools = wanted.filter(([, names]) => !names.some(isExecutable)).map(([label]) => label)
-  return nodeGyp === undefined ? [...tools, 'node-gyp (`npm run build:native` brings it)'] : tools
+  return nodeGyp === undefined ? [...tools, 'node-gyp (`npm run build:native` provides it)'] : tools
 }
 
 function isExecutable(name) {

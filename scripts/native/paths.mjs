@@ -22,8 +22,8 @@ const TESTED_IO = ['io/event_record.cc', 'io/event_ring.cc', 'io/js_loop.cc']
  * Each folder of sources as one file, whose paths are returned. Most of the compiler's time goes into headers, so that this is a quarter of
  * the work. Names in anonymous namespaces must differ within a folder.
  */
-export function writeWhole(root, folders = ['core', 'io', 'binding']) {
-  const whole = join(root, 'build/whole')
+export function writeUnitySources(root, folders = ['core', 'io', 'binding']) {
+  const whole = join(root, 'build/unity')
   mkdirSync(whole, { recursive: true })
   return folders.map((folder) => {
     const names = readdirSync(join(root, 'native', folder)).filter((name) => name.endsWith('.cc'))

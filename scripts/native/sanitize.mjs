@@ -30,15 +30,11 @@ const COPIED = [
   ...['package.json', 'tsconfig.json', 'vitest.config.ts'],
 ]
 const ALL_SUITES = [
-  'test/transport/contract/native.test.ts',
-  'test/transport/contract/native-tls.test.ts',
-  'test/transport/contract/interop.test.ts',
-  'test/transport/contract/interop-tls.test.ts',
-  'test/transport/contract/memory.test.ts',
+  ...['native', 'interop', 'memory'].map((name) => `test/transport/contract/${name}`),
   'test/transport/native',
 ]
 const isFuzzing = process.env.SKEIN_FUZZ_INPUTS !== undefined
-const SUITES = isFuzzing ? ['test/transport/native/fuzz-seeded.test.ts'] : ALL_SUITES
+const SUITES = isFuzzing ? ['test/transport/native/fuzz-seeded'] : ALL_SUITES
 const BOUND_MS = (isFuzzing ? 240 : 20) * 60 * 1000
 
 const KINDS = {

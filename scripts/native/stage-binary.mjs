@@ -1,4 +1,4 @@
-// Fills prebuilds/, which the package ships, with the binaries that `npm run build:cross` has made of the sources as they are.
+// Fills prebuilds/, which the package ships, with the binaries that `npm run cross -- build` has made of the sources as they are.
 // Without --if-built all platforms must be there: so it is for publishing. With it, this machine's own build stands in for its platform,
 // stripped: so it is for `npm pack`, where a git URL is installed, and before `build`, where npm runs the script of this name too.
 import { spawnSync } from 'node:child_process'
@@ -29,7 +29,7 @@ const current = currentTargets()
 const missing = TARGETS.filter((target) => !current.includes(target))
 if (missing.length > 0 && !process.argv.includes('--if-built')) {
   const names = missing.map(({ name }) => name).join(', ')
-  console.error(`prebuild: no binary of these sources for ${names}; run: npm run build:cross`)
+  console.error(`prebuild: no binary of these sources for ${names}; run: npm run cross -- build`)
   process.exit(1)
 }
 for (const target of current) ship(target)

@@ -1,9 +1,9 @@
-// Builds the addon for every platform that is published, or for those named: `npm run build:cross -- [linux-arm64 …]`.
+// Builds the addon for every platform that is published, or for those named: `npm run cross -- build [linux-arm64 …]`.
 // Zig is clang with the headers and C libraries of all of them, and links its C++ library in. It compiles that library once for each
 // platform, and keeps it in its cache. `tools.mjs` fetches it; ZIG names another one.
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { writeWhole } from '../paths.mjs'
+import { writeUnitySources } from '../paths.mjs'
 import {
   chosenTargets,
   crossBinary,
@@ -30,7 +30,7 @@ function build(target) {
   const digest = sourcesDigest()
   mkdirSync(workFolder(target), { recursive: true })
   rmSync(stampFile(target), { force: true })
-  const objects = writeWhole(ROOT).map((source) => compile(target, source))
+  const objects = writeUnitySources(ROOT).map((source) => compile(target, source))
   link(target, crossBinary(target), ['-shared', ...objects, ...linkFlags(target)])
   writeFileSync(stampFile(target), digest)
 }

@@ -1,5 +1,5 @@
-// Checks the binaries of `npm run build:cross` as far as Debian on x64 can, and names what was not run:
-//   npm run check:cross -- [--quick] [linux-arm64 …]
+// Checks the binaries of `npm run cross -- build` as far as Debian on x64 can, and names what was not run:
+//   npm run cross -- check [--quick] [linux-arm64 …]
 // --quick leaves out the unit tests and the contract suite on arm64. A check that lacks a tool fails the run, as one that fails does.
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { buildShim, systemsOf } from './systems.mjs'
 import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
 
 /** A minute of processor time in qemu; with TLS and on Unix sockets the suite takes more than five. */
-const CONTRACT = ['test/transport/contract/native.test.ts']
+const CONTRACT = ['test/transport/contract/native.io.test.ts']
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true })
 const counts = { passed: 0, failed: 0 }
@@ -18,7 +18,7 @@ const notRun = []
 
 await check('tarball', () => {
   runScript('build.mjs', 'ts')
-  runScript('prebuild.mjs', '--if-built')
+  runScript('native/stage-binary.mjs', '--if-built')
   return install()
 })
 for (const target of chosenTargets(positionals)) await checkTarget(target)
@@ -30,7 +30,7 @@ async function checkTarget(target) {
   const { name, system } = target
   const isBuilt = await check(`${name}: headers`, () => {
     if (!currentTargets().includes(target))
-      throw new NotRun('no binary of these sources: npm run build:cross')
+      throw new NotRun('no binary of these sources: npm run cross -- build')
     return inspectHeaders(target)
   })
   if (isBuilt === undefined) return

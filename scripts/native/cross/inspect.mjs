@@ -116,8 +116,7 @@ function exportsOf({ system }, file) {
 }
 
 export function existing(path) {
-  if (!existsSync(path))
-    throw new NotRun(`${path} is missing; node scripts/native/cross/tools.mjs fetches it`)
+  if (!existsSync(path)) throw new NotRun(`${path} is missing; run: npm run cross -- tools`)
   return path
 }
 

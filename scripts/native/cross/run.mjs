@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { writeWhole } from '../paths.mjs'
+import { writeUnitySources } from '../paths.mjs'
 import { existing, must, NotRun } from './inspect.mjs'
 import { onOldestGlibc } from './systems.mjs'
 import { ROOT, workFolder } from './targets.mjs'
@@ -60,12 +60,9 @@ export function install() {
 /** Through the loader of the package. */
 export function loads(target, { command }) {
   expectPrograms(command)
-  const loader = JSON.stringify(join(INSTALLED, 'dist/transport/native/load.js'))
-  const printed = finish([
-    ...command,
-    '--print',
-    `require(${loader}).loadAddon(); Object.keys(require.cache)`,
-  ])
+  // Resolving the option `transport: 'auto'` loads the addon without starting its thread.
+  const resolveOptions = `require(${JSON.stringify(INSTALLED)}).describeOptions({ name: 'a', listen: '127.0.0.1:0' })`
+  const printed = finish([...command, '--print', `${resolveOptions}; Object.keys(require.cache)`])
   must(printed.includes(`prebuilds/${target.name}/skein.node`), `has loaded ${printed}`)
   return 'it is chosen, and all its symbols are found'
 }
@@ -114,7 +111,7 @@ function startMember([program, ...words], args) {
 export function unitTests(target) {
   const launcher = onOldestGlibc(target.arch)
   expectPrograms(launcher)
-  const objects = writeWhole(ROOT, ['test']).map((source) => compile(target, source, ['-O1']))
+  const objects = writeUnitySources(ROOT, ['test']).map((source) => compile(target, source, ['-O1']))
   const program = join(workFolder(target), 'unit-tests')
   link(target, program, [join(workFolder(target), 'core.o'), ...objects, '-Wl,--gc-sections'])
   return finish([...launcher, program]).trim()
@@ -138,8 +135,7 @@ export function contractSuite(target, { command }, files) {
   finish([process.execPath, ...vitest, '--reporter=dot', '--reporter=json', `--outputFile.json=${report}`], {
     NODE_OPTIONS: `--require ${JSON.stringify(preload)}`,
     SKEIN_REQUIRE_NATIVE: '1',
-    // So that the tests take the build, as under `npm run test:built`.
-    npm_lifecycle_event: 'test:built',
+    SKEIN_TEST_BUILT: '1',
   })
   return `${JSON.parse(readFileSync(report, 'utf8')).numPassedTests} passed`
 }

@@ -1,4 +1,4 @@
-// Zig as a C and C++ compiler for one target, with the flags of native/skein.gyp.
+// Zig as a C and C++ compiler for one target, with the flags of native/skein.gypi.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -53,7 +53,7 @@ function zig(driver, { name, arch, triple }, args) {
     maxBuffer: 256 * 1024 * 1024,
   })
   if (error !== undefined)
-    throw new Error(`${ZIG} cannot be run (${error.code}); node scripts/native/cross/tools.mjs fetches it`)
+    throw new Error(`${ZIG} cannot be run (${error.code}); run: npm run cross -- tools`)
   // Where it succeeds, it has only warnings about its own library.
   if (status !== 0) throw new Error(`${name} does not build:\n${stderr}`)
 }

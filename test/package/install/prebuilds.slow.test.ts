@@ -43,7 +43,7 @@ test('publishing takes all six, and packing does not put the build of this machi
   crossBuild(PLATFORMS.slice(1))
   const refused = prebuild()
   expect(refused.status).toBe(1)
-  expect(refused.stderr).toContain('no binary of these sources for darwin-arm64; run: npm run build:cross')
+  expect(refused.stderr).toContain('no binary of these sources for darwin-arm64; run: npm run cross -- build')
 
   crossBuild(PLATFORMS)
   expect(prebuild().status).toBe(0)

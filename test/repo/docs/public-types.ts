@@ -38,7 +38,7 @@ function entriesOf({
   const entries = new Map<string, string>()
   for (const [path, target] of Object.entries(exports))
     if (typeof target === 'object')
-      entries.set(path, join(ROOT, target.types.replace('dist/', 'src/').replace(/\.d\.ts$/, '.ts')))
+      entries.set(path, join(ROOT, target.types.replace('dist/types/', 'src/').replace(/\.d\.ts$/, '.ts')))
   return entries
 }
 

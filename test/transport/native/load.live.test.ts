@@ -9,7 +9,7 @@ import { NATIVE_MISSING } from '../../cluster/support.js'
 import { BINARY } from './support.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-const LOADER = ['errors', 'own-files', 'transport/native/addon', 'transport/native/load']
+const LOADER = ['errors', 'platform/package-files', 'transport/native/addon', 'transport/native/load']
 
 /** The loader as it lies in an installed package, with binaries of the test's choice. */
 describe('the loader', () => {

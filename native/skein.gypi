@@ -1,9 +1,11 @@
-# The sources are the folders of native/, each as one file, which scripts/native/paths.mjs writes.
+# The addon's targets, included by binding.gyp. Each folder of native/ is compiled as one unity source.
 {
   'variables': {
     # 1 builds the C++ unit tests too; their sources are not in the published package.
     'skein_tests%': 0,
     'skein_werror%': 0,
+    # Evaluated for its side effect: it writes the unity sources.
+    'skein_unity': '<!(node -e "import(\'./scripts/native/paths.mjs\').then((m) => m.writeUnitySources(\'.\'))")',
   },
   'target_defaults': {
     'cflags!': ['-flto', '-flto=4', '-Wno-unused-parameter'],
@@ -31,11 +33,11 @@
                   'NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS'],
       'include_dirs': ['<!(node -p "require(\'node-addon-api\').include_dir")'],
       'dependencies': ['skein_core'],
-      'sources': ['build/whole/io.cc', 'build/whole/binding.cc'],
+      'sources': ['../build/unity/io.cc', '../build/unity/binding.cc'],
       'conditions': [
         ['OS=="linux"', {
           'ldflags': [
-            # Prebuilt binaries travel: no C++ runtime of the system is needed, none of ours is exported.
+            # Prebuilt binaries must not depend on the system's C++ runtime, or export their own.
             '-static-libstdc++', '-Wl,--gc-sections', '-Wl,--exclude-libs,ALL',
             # A program that lacks one of Node's symbols fails to load the addon, instead of dying at the first call.
             '-Wl,-z,now',
@@ -44,7 +46,7 @@
       ],
     },
     # Compiled once, for the addon and for its unit tests.
-    {'target_name': 'skein_core', 'type': 'static_library', 'sources': ['build/whole/core.cc']},
+    {'target_name': 'skein_core', 'type': 'static_library', 'sources': ['../build/unity/core.cc']},
   ],
   'conditions': [
     ['skein_tests==1', {
@@ -56,7 +58,7 @@
           # The tests themselves run for seconds; optimizing them further would take longer.
           'cflags!': ['-O3'],
           'cflags': ['-O1'],
-          'sources': ['build/whole/test.cc'],
+          'sources': ['../build/unity/test.cc'],
           'ldflags': ['-static-libstdc++', '-Wl,--gc-sections'],
         },
       ],

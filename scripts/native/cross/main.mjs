@@ -1,0 +1,9 @@
+// Cross-compiles the addon: `npm run cross -- tools|build|check [arguments]`. Each command's file describes it.
+const COMMANDS = ['tools', 'build', 'check']
+
+const [command] = process.argv.splice(2, 1)
+if (!COMMANDS.includes(command)) {
+  console.error(`Usage: npm run cross -- ${COMMANDS.join('|')} [arguments]`)
+  process.exit(2)
+}
+await import(`./${command}.mjs`)
