@@ -1,10 +1,13 @@
-/** One entry for each member that has one, by place; how new each is can be asked without a look at the entry itself. */
+/**
+ * A `SlotMap` of versioned entries. It keeps their sequence numbers in a typed array, so that a merge can
+ * compare versions without loading the entries.
+ */
 import type { Uid } from '../model/address.js'
 import { PlaceMap } from './slot-map.js'
 import { type Move, moved, type Seats } from './slots.js'
 
 export class Table<T extends { readonly seq: number }> extends PlaceMap<T> {
-  /** Of the entries; 0 where there is none. */
+  /** The sequence number of the entry in each slot, or 0 if the slot is empty. */
   private seqs: Uint32Array
 
   constructor(seats: Seats) {
@@ -12,7 +15,7 @@ export class Table<T extends { readonly seq: number }> extends PlaceMap<T> {
     this.seqs = new Uint32Array(seats.count)
   }
 
-  /** 0 where there is none. */
+  /** Returns the sequence number of the member's entry, or 0 if it has none. */
   seqOf(uid: Uid): number {
     const place = this.seats.placeOf(uid)
     return place === undefined ? 0 : (this.seqs[place] as number)

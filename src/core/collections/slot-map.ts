@@ -1,4 +1,7 @@
-/** Something of each member that has a place: used like a map from uids, and eight bytes a member instead of fifty. Ordered by uid. */
+/**
+ * A map from uid to value, stored as an array indexed by slot (see `slots.ts`). It takes about 8 bytes per
+ * member, where a `Map` takes 50, and iterates in uid order.
+ */
 import type { Uid } from '../model/address.js'
 import { type Column, type Move, movedList, type Seats } from './slots.js'
 
@@ -28,19 +31,19 @@ export class PlaceMap<T extends object> implements Column {
     return this.get(uid) !== undefined
   }
 
-  /** Without effect for whoever has no place. */
+  /** Does nothing if `uid` has no slot. */
   set(uid: Uid, value: T): void {
     const place = this.seats.placeOf(uid)
     if (place !== undefined) this.put(place, value)
   }
 
-  /** `place` must be one. */
+  /** Stores a value in a slot that must already be allocated. */
   put(place: number, value: T): void {
     if (this.entries[place] === undefined) this.count++
     this.entries[place] = value
   }
 
-  /** True when there was something. */
+  /** Returns true if there was a value to delete. */
   delete(uid: Uid): boolean {
     const place = this.seats.placeOf(uid)
     if (place === undefined || this.entries[place] === undefined) return false
@@ -49,7 +52,7 @@ export class PlaceMap<T extends object> implements Column {
     return true
   }
 
-  /** Ordered by uid. Not to be changed. */
+  /** Returns the values in uid order. This may be the backing array: do not modify it. */
   values(): readonly T[] {
     const { entries, count } = this
     return (count === entries.length ? entries : entries.filter((entry) => entry !== undefined)) as T[]
@@ -72,7 +75,7 @@ export class PlaceMap<T extends object> implements Column {
 
   reseat(move: Move): void {
     this.entries = movedList(this.entries, move)
-    // Whoever has lost its place had something, perhaps.
+    // A released slot may have held a value, so count again.
     if (move.former.length < move.now.length)
       this.count = this.entries.reduce((sum, entry) => sum + Number(entry !== undefined), 0)
   }

@@ -1,14 +1,19 @@
-/** The places of all uids of which one node knows something, and the columns that are kept by these places. */
+/**
+ * Assigns an array index (a slot) to every uid that this node knows, in uid order. Per-member data is stored
+ * in parallel arrays (columns), which are reindexed together when a uid is added or released.
+ */
 import type { Uid } from '../model/address.js'
 import { type Roster, rosterOf } from './uid-index.js'
 
-/** How places have moved: -1 where there is none. */
+/** Maps between the slots before and after a change. -1 means that there is no corresponding slot. */
 export interface Move {
-  /** The old place of each new one. */
+  /** The old slot of each new slot. */
   readonly former: Int32Array
-  /** The new place of each old one. */
+  /** The new slot of each old slot. */
   readonly now: Int32Array
-  /** So many places, the first, are as they were: newcomers have the highest uids as a rule. */
+  /**
+   * The number of leading slots that did not move. Usually all of them, since joiners have the highest uids.
+   */
   readonly kept: number
 }
 
@@ -16,11 +21,11 @@ export interface Column {
   reseat(move: Move): void
 }
 
-/** Room for newcomers, so that most of them move nobody; of the places there are, and at most. */
+/** Spare capacity of a column, as a fraction of its length and at most. It lets most joins avoid a copy. */
 const SPARE_SHARE = 0.25
 const SPARE_MAX = 256
 
-/** The same numbers at their new places; 0 for newcomers, and beyond the last place. */
+/** Returns a numeric column with its values at their new slots. New and spare slots hold 0. */
 export function moved<T extends Uint32Array | Int32Array | Float64Array>(values: T, move: Move): T {
   const { former, now, kept } = move
   if (kept === now.length && former.length <= values.length) return values
@@ -34,13 +39,13 @@ export function moved<T extends Uint32Array | Int32Array | Float64Array>(values:
   return into
 }
 
-/** The same of a list, which has as many entries as there are places. */
+/** Like `reindexed`, for a plain array with exactly one element per slot. */
 export function movedList<T>(values: (T | undefined)[], { former, now, kept }: Move): (T | undefined)[] {
   if (kept === now.length && former.length <= kept + SPARE_MAX) {
     while (values.length < former.length) values.push(undefined)
     return values
   }
-  // Of the right length from the start: a list that grows by itself takes half as much again.
+  // Preallocate: an array that grows by itself takes 50% more memory.
   const into = new Array<T | undefined>(former.length)
   for (let place = 0; place < former.length; place++) {
     const from = former[place] as number
@@ -53,7 +58,7 @@ export class Seats {
   roster: Roster = rosterOf([])
   private readonly columns: Column[] = []
 
-  /** From now on the column follows when places move. It begins with as many as there are now. */
+  /** Registers a column to be reindexed. The column must start with `count` slots. */
   add(column: Column): void {
     this.columns.push(column)
   }
@@ -66,7 +71,7 @@ export class Seats {
     return this.roster.placeOf(uid)
   }
 
-  /** Gives those a place that have none. Costs a pass over everybody: many at once are no dearer than one. */
+  /** Allocates slots for the uids that have none. Each call is O(members), so batch them. */
   seat(uids: readonly Uid[]): void {
     const newcomers = uids
       .toSorted()
@@ -86,7 +91,7 @@ export class Seats {
     this.move(after, former)
   }
 
-  /** Takes the place away, and with it what lies there in every column. */
+  /** Frees the uid's slot and drops its value from every column. */
   unseat(uid: Uid): void {
     const place = this.placeOf(uid)
     if (place === undefined) return

@@ -1,15 +1,15 @@
 /**
- * Uids in order, and the place of each in that order. What is known of each member lies in arrays by these places, so that a pass over
- * a thousand members is one over contiguous memory. Immutable, and found by content: nodes of one process that know the same members
- * share one.
+ * An immutable sorted list of uids with a lookup from uid to position (slot). Per-member data lives in arrays
+ * indexed by slot, so a pass over all members reads contiguous memory. Nodes in one process that know the
+ * same uids share an instance.
  */
 import type { Uid } from '../model/address.js'
 import { half, positionOnRing, ringSalt } from '../model/hash.js'
 
 export class Roster {
-  /** Ordered, distinct. */
+  /** Sorted and distinct. */
   readonly uids: readonly Uid[]
-  /** The halves of each uid. */
+  /** The high and low 32 bits of each uid. */
   readonly highs: Int32Array
   readonly lows: Int32Array
   private readonly places = new Map<Uid, number>()
@@ -31,7 +31,7 @@ export class Roster {
     return this.places.get(uid)
   }
 
-  /** Where each stands on this ring of the overlay: the bits of `ringPosition`. */
+  /** Returns each uid's `ringPosition` on the given overlay ring, as signed integers. */
   positionsOn(ring: number): Int32Array {
     const { highs, lows } = this
     const salt = ringSalt(ring)
@@ -40,12 +40,12 @@ export class Roster {
   }
 }
 
-/** While a change spreads there are two sets of members about, and a few when several do. */
+/** Cache size. While changes spread, the nodes of one process see a few different member sets. */
 const RECENT_MAX = 32
 
 const recent: Roster[] = []
 
-/** The roster of these uids, which must be in order. */
+/** Returns the shared index of `uids`, which must be sorted. */
 export function rosterOf(uids: readonly Uid[]): Roster {
   const at = recent.findIndex((roster) => sameUids(roster.uids, uids))
   const roster = at < 0 ? new Roster(uids) : (recent[at] as Roster)
@@ -56,7 +56,7 @@ export function rosterOf(uids: readonly Uid[]): Roster {
   return roster
 }
 
-/** From the end: newcomers are there. */
+/** Compares from the end, where joiners are, to find a difference early. */
 export function sameUids(a: readonly Uid[], b: readonly Uid[]): boolean {
   if (a === b) return true
   if (a.length !== b.length) return false
