@@ -1,7 +1,9 @@
 /**
- * The order in which a node learned what it knows. A link's cursor is a position in this log, and a push is
- * everything after it: so knowing a change implies knowing all that its author knew.
- * Each item has one position: learning something about it again moves it to the end.
+ * Records the order in which this node learned each item of the replicated state. A gossip link holds a
+ * cursor into the log, and a push sends everything from the cursor on. This gives causal delivery: a node
+ * that knows a change also knows everything its author knew.
+ *
+ * The log is compacted: each item has one position, and an update moves it to the end.
  */
 
 import { type Column, type Move, moved, type Seats } from '../collections/slots.js'
@@ -18,17 +20,17 @@ export const ITEM_KINDS = [
 ] as const
 export type ItemKind = (typeof ITEM_KINDS)[number]
 
-/** Numbers of more bits are slower. */
+/** Neighbours tracked per bit mask. More bits would leave V8's fast small-integer range. */
 const BITS = 30
 
-/** So many of the newest positions are found without a search; a power of two. */
+/** Size of the ring buffer that finds the newest positions without a scan. Must be a power of two. */
 const RECENT = 256
 
-/** Of one kind, by place. */
+/** The log positions of all items of one kind, indexed by slot. */
 class Marks {
-  /** 0: not in the log. */
+  /** 0 means that the item is not in the log. */
   positions: Float64Array
-  /** One bit for each neighbour that has told it, and need not be told. */
+  /** One bit for each neighbour that sent us the item, and so does not need it back. */
   knownBy: Int32Array
   newest = 0
 
@@ -44,30 +46,33 @@ class Marks {
 }
 
 export class LearnLog implements Column {
-  /** The bit of each neighbour. */
+  /** Each neighbour's bit in `knownBy`. */
   private readonly neighbours = new Map<Uid, number>()
   private next = 1
   private afterUrgent = 1
-  /** By kind; undefined until there is something of it. */
+  /** Indexed by item kind, and allocated on first use. */
   private readonly marks: (Marks | undefined)[] = ITEM_KINDS.map(() => undefined)
-  /** Kind and place of the item that took each of the newest positions: `place * ITEM_KINDS.length + kind`, -1 for none. */
+  /** Ring buffer of the newest items, each encoded as `slot * ITEM_KINDS.length + kind`, or -1. */
   private readonly recent = new Int32Array(RECENT).fill(-1)
 
   constructor(private readonly seats: Seats) {
     seats.add(this)
   }
 
-  /** The cursor of a link that has been told everything. */
+  /** The cursor of a link that has been sent everything. */
   get end(): number {
     return this.next
   }
 
-  /** The least cursor of a link that has been told everything that others must act upon. */
+  /** The lowest cursor of a link that has been sent every urgent change. */
   get urgentEnd(): number {
     return this.afterUrgent
   }
 
-  /** Undefined `from`: a change of our own. `isUrgent`: others must act upon it. */
+  /**
+   * Moves an item to the end of the log. `from` is the neighbour that sent it, or undefined for a local
+   * change. `isUrgent` means that other members must act on it.
+   */
   append(kind: ItemKind, place: number, from: Uid | undefined, isUrgent: boolean): void {
     const code = ITEM_KINDS.indexOf(kind)
     const marks = this.marksOf(code)
@@ -84,19 +89,22 @@ export class LearnLog implements Column {
     if (marks !== undefined) marks.positions[place] = 0
   }
 
-  /** No cursor lies before this one any more. A cluster at rest needs no memory for the order in which it learned all that it knows. */
+  /**
+   * Frees the kinds with no item at or after `cursor`, the lowest cursor in use. An idle cluster then spends
+   * no memory on log positions.
+   */
   letGo(cursor: number): void {
     for (const [code, marks] of this.marks.entries())
       if (marks !== undefined && marks.newest < cursor) this.marks[code] = undefined
   }
 
-  /** The neighbour has told what is known already. */
+  /** Records that the neighbour sent an item that this node already had. */
   noteKnownBy(neighbour: Uid, kind: ItemKind, place: number): void {
     const marks = this.marks[ITEM_KINDS.indexOf(kind)]
     if (marks !== undefined) marks.knownBy[place]! |= this.bitOf(neighbour)
   }
 
-  /** The neighbour has told all that is known of this kind. */
+  /** Records that the neighbour has every item of this kind. */
   noteAllKnownBy(neighbour: Uid, kind: ItemKind): void {
     const marks = this.marks[ITEM_KINDS.indexOf(kind)]
     if (marks === undefined) return
@@ -104,7 +112,7 @@ export class LearnLog implements Column {
     for (let place = 0; place < marks.knownBy.length; place++) marks.knownBy[place]! |= bit
   }
 
-  /** Visits items at or after `cursor`, without those that `except` has told. */
+  /** Visits the items at or after `cursor`, skipping those that the neighbour `except` sent. */
   since(cursor: number, except: Uid, visit: (kind: ItemKind, place: number) => void): void {
     const bit = this.neighbours.get(except) ?? 0
     if (cursor < this.next - RECENT) return this.search(cursor, bit, visit)
@@ -114,13 +122,13 @@ export class LearnLog implements Column {
       const code = item % ITEM_KINDS.length
       const place = (item - code) / ITEM_KINDS.length
       const marks = this.marks[code] as Marks
-      // Else it has been learned again since, or forgotten.
+      // A different position means that the item was updated or forgotten since.
       if (marks.positions[place] === position && ((marks.knownBy[place] as number) & bit) === 0)
         visit(ITEM_KINDS[code] as ItemKind, place)
     }
   }
 
-  /** Whether the neighbour has told all items from `cursor` on. */
+  /** Whether the neighbour itself sent every item from `cursor` on. */
   isKnownBy(neighbour: Uid, cursor: number): boolean {
     let isKnown = true
     this.since(cursor, neighbour, () => {
@@ -166,7 +174,7 @@ export class LearnLog implements Column {
     let bit = this.neighbours.get(neighbour)
     if (bit !== undefined) return bit
     if (this.neighbours.size === BITS) {
-      // There have been many over time. To forget who knows what costs a few words said twice.
+      // Out of bits: start over. The only cost is that a few items are sent twice.
       this.neighbours.clear()
       for (const marks of this.marks) marks?.knownBy.fill(0)
     }

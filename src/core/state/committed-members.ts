@@ -1,6 +1,7 @@
 /**
- * Members that all who count know to be up: a set that only grows, while they live. The leader tells of them in the step in which it says
- * that all have reported, so that whoever knows that word knows them too.
+ * The committed members: those that every voting member is known to see as up. A member leaves the set only
+ * when it is removed. The leader commits members in the step in which it announces that an epoch is fully
+ * acknowledged, so a node that has the announcement also has the set. `Delta.settled` carries it.
  */
 
 import { Table } from '../collections/entry-table.js'
@@ -11,7 +12,7 @@ type Stamp = readonly [origin: Uid, seq: number]
 
 interface Entry {
   readonly seq: 1
-  /** Whoever knows these knows the member to be settled; empty where nothing says so. */
+  /** A node that has these stamps knows that the member is committed. Empty if no stamp implies it. */
   readonly told: readonly Stamp[]
 }
 
@@ -20,7 +21,7 @@ function isLacked({ told }: Entry, lacks: (origin: Uid, seq: number) => boolean)
 }
 
 export class Settled {
-  /** Rises when one is added. */
+  /** Incremented when a member is added. */
   version = 0
   private readonly entries: Table<Entry>
   private latest: Entry = { seq: 1, told: [] }
@@ -41,7 +42,7 @@ export class Settled {
     return this.entries.at(place) !== undefined
   }
 
-  /** `place` must be one. Members that are told together are given the same list. */
+  /** Commits the member in an allocated slot. Members committed together share one list of stamps. */
   put(place: number, told: readonly Stamp[]): void {
     if (this.latest.told !== told) this.latest = { seq: 1, told }
     this.entries.put(place, this.latest)
@@ -52,7 +53,7 @@ export class Settled {
     this.entries.delete(uid)
   }
 
-  /** Those of whom a node need not have heard that lacks what `lacks` says. */
+  /** Returns the members that a peer may not know to be committed, given which stamps it `lacks`. */
   unknownTo(lacks: (origin: Uid, seq: number) => boolean): Uid[] {
     const unknown: Uid[] = []
     let known: Entry | undefined

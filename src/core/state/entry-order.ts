@@ -1,4 +1,4 @@
-/** Which of two entries on one member stands. */
+/** Conflict resolution between two entries for the same member. */
 import { MEMBER_STATUSES, type MemberEntry, type MemberStatus } from '../model/model.js'
 
 const STATUS_RANK: ReadonlyMap<MemberStatus, number> = new Map(
@@ -10,8 +10,9 @@ export function statusRank(status: MemberStatus): number {
 }
 
 /**
- * Positive when `a` wins over `b`: higher status; of removals the one by `down`; then the lower upNumber (0 is none), then
- * the lower stamp. A total order over entries of one uid, so the maximum is a semilattice join.
+ * Returns a positive number if `a` wins over `b`. The criteria, in order: higher status; removal by downing
+ * over a graceful one; lower `upNumber` (0 ranks last); lower stamp. This is a total order on the entries of
+ * one uid, so taking the maximum is a semilattice join.
  */
 export function compareMemberEntries(a: MemberEntry, b: MemberEntry): number {
   const rank = statusRank(a.status) - statusRank(b.status)
@@ -28,8 +29,8 @@ function upOrder(entry: MemberEntry): number {
 }
 
 /**
- * One has marked as down whom it took for a newcomer, and another has brought it up: the mark wins, and with it a number that says that it
- * never was up. It counts all the same.
+ * Detects that one node downed a joiner while another promoted it. The `down` entry wins the merge, and its
+ * `upNumber` of 0 hides the promotion. For safety, the member must still count as a voter.
  */
 export function hidesThatItWasUp(a: MemberEntry, b: MemberEntry): boolean {
   return (a.status === 'down' || b.status === 'down') && a.upNumber > 0 !== b.upNumber > 0

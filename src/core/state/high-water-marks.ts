@@ -1,8 +1,11 @@
-/** The newest that presences and rows tell of, kept up as they come: the rules ask for it at every turn. */
+/**
+ * The highest epoch and roll call in the replicated state. They are maintained incrementally, because the
+ * rules read them in every step.
+ */
 import { NO_UID, type Uid } from '../model/address.js'
 import type { PresenceEntry, RowsEntry } from '../model/model.js'
 
-/** Totally ordered: by number, then by leader. */
+/** Identifies a convergence round. Epochs are totally ordered by number, then by leader. */
 export interface Epoch {
   readonly number: number
   readonly leader: Uid
@@ -20,13 +23,16 @@ export function reportOf(presence: Pick<PresenceEntry, 'reportNumber' | 'reportL
 }
 
 export class Newest {
-  /** The highest epoch any living member has cut. */
+  /** The highest epoch that a current member has started. */
   cut = NO_EPOCH
-  /** The highest that any of them has reported. */
+  /** The highest epoch that a current member has acknowledged. */
   reported = NO_EPOCH
-  /** Answers count too, since the rows of who opened the call may be gone. 0 when nobody was ever suspected. */
+  /**
+   * The highest roll call, or 0 if there was none. Answers count too, because the member that opened it may
+   * have been removed.
+   */
   rollCall = 0
-  /** Somebody knows that the whole cluster is about to be shut down. */
+  /** True if any member has announced a cluster shutdown. */
   shuttingDown = false
 
   noteRows({ rollCall }: RowsEntry): void {

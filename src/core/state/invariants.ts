@@ -1,4 +1,7 @@
-/** What must hold after every step. A violation is a bug of ours, never of a peer, and therefore throws. */
+/**
+ * Invariants of the replicated state, checked after each step in tests and simulations. Peer input cannot
+ * break them, so a violation is a bug in skein and throws.
+ */
 import type { Uid } from '../model/address.js'
 import type { ReplicatedState } from './replicated-state.js'
 
@@ -6,7 +9,7 @@ export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation'
 }
 
-/** The text is made only where it is needed: the simulator asks after each of millions of steps. */
+/** Builds the message only on failure, because the simulator checks millions of steps. */
 function must(holds: boolean, of: string, uid: Uid, what: string): void {
   if (!holds) throw new InvariantViolation(`${of} ${uid}${what}`)
 }

@@ -1,32 +1,33 @@
-/** What the rules ask about all living members together, counted once for each set of them. */
+/** Statistics over the current (not removed) members, computed once per member set. */
 import { compareAddress, type Uid } from '../model/address.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { standingOf } from './member-status.js'
 
 export interface Census {
-  /** How many there are of each status. */
+  /** The number of members in each status. */
   readonly counts: ReadonlyMap<MemberStatus, number>
-  /** All roles that anybody has, in order. */
+  /** Every role that a member has, sorted. */
   readonly roles: readonly string[]
-  /** How many have a zone, and how many zones there are. */
+  /** The number of members that have a zone. */
   readonly zoned: number
+  /** The number of distinct zones. */
   readonly zones: number
-  /** Ordered. */
+  /** Sorted. */
   readonly uids: readonly Uid[]
-  /** The lowest address of those that are up, or were and are leaving. */
+  /** The member with the lowest address among those that are up, or leaving after having been up. */
   readonly lowestUp: MemberEntry | undefined
 }
 
-/** A set of members, and what there is to say of it. */
+/** A member set with its statistics. */
 export interface Counted {
   readonly members: readonly MemberEntry[]
   readonly census: Census
 }
 
-/** While changes spread, the nodes of a process know a few sets of members between them. */
+/** Cache size. While changes spread, the nodes of one process see a few different member sets. */
 const RECENT_MAX = 16
 
-/** The last ones made: nodes of one process that were handed the same entries need one, not one each. */
+/** Recent results, shared by the nodes of one process that hold identical entries. */
 const recent: Counted[] = []
 
 export function countMembers(living: readonly MemberEntry[]): Counted {
@@ -37,7 +38,7 @@ export function countMembers(living: readonly MemberEntry[]): Counted {
   return counted
 }
 
-/** From the end: newcomers are there. */
+/** Compares from the end, where joiners are, to find a difference early. */
 function areSame(a: readonly MemberEntry[], b: readonly MemberEntry[]): boolean {
   if (a.length !== b.length) return false
   for (let i = a.length - 1; i >= 0; i--) if (a[i] !== b[i]) return false
@@ -52,7 +53,7 @@ function censusOf(living: readonly MemberEntry[]): Census {
   let up = 0
   let lowestUp: MemberEntry | undefined
   let noted: readonly string[] | undefined
-  // Most members are up, and have the roles of the one before them.
+  // Optimised for the common case: a member is up and shares its `roles` array with the previous one.
   for (const member of living) {
     if (member.status === 'up') up++
     else counts.set(member.status, (counts.get(member.status) ?? 0) + 1)

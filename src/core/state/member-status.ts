@@ -1,49 +1,52 @@
-/** Who counts in a cut, and who can be downed. */
+/** Predicates on member status: which members count in a partition, may decide, and can be downed. */
 
 import type { ObservedMember } from '../downing/strategy.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 
 type WithStatus = { readonly status: MemberStatus }
 
-/** Newcomers do not count yet, those on their way out no longer. */
+/** Whether a strategy counts the member. Joiners do not count yet, and exiting members no longer do. */
 export function counts({ status }: WithStatus): boolean {
   return status === 'up' || status === 'leaving'
 }
 
-/** May have become up where this side does not see it. */
+/** Whether the member is not up yet. The other side of a partition may already have promoted it. */
 export function isNewcomer({ status }: WithStatus): boolean {
   return status === 'joining' || status === 'weaklyUp'
 }
 
-/** May be gone already where this side does not see it. */
+/** Whether the member is leaving. The other side of a partition may already have removed it. */
 export function isLeaving({ status }: WithStatus): boolean {
   return status === 'leaving'
 }
 
-/** Whole sides go down, newcomers included; who is down or exiting is on its way already. */
+/** Whether a downing decision applies to the member. Joiners go down with their side. */
 export function isDownable({ status }: WithStatus): boolean {
   return status !== 'down' && status !== 'exiting' && status !== 'removed'
 }
 
-/** A newcomer that leaves has never been a full member: it decides for nobody else, leads nobody who is up, and is no cluster by itself. */
+/**
+ * Returns the status to use for leadership and downing. A member that leaves before it was ever up is treated
+ * as `joining`, so that leaving does not give it the rights of a full member.
+ */
 export function standingOf({ status, upNumber }: Pick<MemberEntry, 'status' | 'upNumber'>): MemberStatus {
   return status === 'leaving' && upNumber === 0 ? 'joining' : status
 }
 
-/** Who may decide for others. A newcomer knows too little, and who is on its way out leaves it to them. */
+/** Whether a member in this status may make downing decisions for others. */
 export function isEntitled(status: MemberStatus | undefined): boolean {
   return status === 'up' || status === 'leaving' || status === 'weaklyUp'
 }
 
 /**
- * Whether the word of a member that has quarantined this node ends its membership. That of a stranger does not, nor that of one
- * held for down: two sides that have downed each other must not end each other once they meet again.
+ * Whether this node terminates when a member with status `by` quarantines it. Unknown and downed peers are
+ * ignored: two sides that downed each other must not both terminate when they reconnect.
  */
 export function endsByQuarantine(self: MemberStatus | undefined, by: MemberStatus | undefined): boolean {
   return by !== undefined && by !== 'down' && self !== undefined && isDownable({ status: self })
 }
 
-/** The members that a role restricts the counting to; all of them without one. */
+/** Returns the members that have `role`, or all of them if it is undefined. */
 export function withRole(
   members: readonly ObservedMember[],
   role: string | undefined,
@@ -51,6 +54,7 @@ export function withRole(
   return role === undefined ? members : members.filter((m) => m.roles.includes(role))
 }
 
+/** Splits members into this side of a partition (`here`) and the other side (`there`). */
 export function split(members: readonly ObservedMember[]): {
   readonly here: readonly ObservedMember[]
   readonly there: readonly ObservedMember[]

@@ -1,11 +1,11 @@
 /**
- * The replicated state of one node: entries, version vector, digest and learn log. A join-semilattice: `merge` is
- * commutative, associative, idempotent and monotone, and a tombstone is never overwritten (property-tested).
- * It knows nothing of links, time or leaders.
+ * This node's replica of the membership state, a delta CRDT: entries, version vector, digest and change log.
+ * `merge` is commutative, associative, idempotent and monotone, and never revives a tombstone. The class
+ * knows nothing about links or time. `model/model.ts` describes the entries.
  *
- * Removed incarnations are remembered as tombstones until they lie below the *floor* and every member knows of them. The floor is
- * a uid, and uids are ordered by start: an incarnation up to the floor that is no member has been removed, or is too old to
- * become one. So what was removed stays out for good, and remembering it costs nothing.
+ * A removed incarnation remains as a tombstone until every member knows of the removal and the *floor* (the
+ * tombstone watermark) has passed it. The floor is a uid, and uids are ordered by start time. A non-member at
+ * or below the floor was removed or is too old to join, so it stays out at no cost in memory.
  */
 
 import { Table } from '../collections/entry-table.js'
@@ -32,14 +32,14 @@ import { mergeLineages } from './lineage.js'
 import { RowTally } from './suspicion-counts.js'
 import { type Knowledge, VersionVector } from './version-vector.js'
 
-/** What a member entry may be given locally; identity and stamp are not among it. */
+/** The fields of a member entry that a local change may set. */
 export type MemberChange = Partial<Pick<MemberEntry, 'status' | 'upNumber' | 'cause' | 'downReason'>>
 
-/** What a member says of itself; it goes with its membership. */
+/** Entry kinds that only their own member writes. They are deleted when it is removed. */
 const OWNED_KINDS = ['rows', 'presence', 'metadata', 'broadcasts'] as const satisfies readonly ItemKind[]
 type OwnedKind = (typeof OWNED_KINDS)[number]
 
-/** Of a member that has not spoken. */
+/** The presence of a member that has not written one yet. */
 const SILENT = {
   rollCall: 0,
   cut: 0,
@@ -49,11 +49,15 @@ const SILENT = {
   shuttingDown: false,
 } as const
 
+/** Every member's first sequence number is reserved for its admission. */
 const ADMISSION_SEQ = 1
 
 type VectorComponent = readonly [origin: Uid, seq: number]
 
-/** Whether a presence only answers: a roll call, or a cut. There are as many answers as members, and they can wait for each other. */
+/**
+ * Whether a presence update only answers a roll call or acknowledges an epoch. Every member sends such
+ * updates, so gossip batches them instead of treating them as urgent.
+ */
 function onlyAnswers(before: PresenceEntry | undefined, after: PresenceEntry): boolean {
   return (
     (before?.cut ?? 0) === after.cut &&
@@ -63,7 +67,7 @@ function onlyAnswers(before: PresenceEntry | undefined, after: PresenceEntry): b
   )
 }
 
-/** What concerns the cluster as a whole. */
+/** The unstamped fields that describe the cluster as a whole. */
 export type Agreement = Pick<Delta, 'lineage' | 'yieldsTo' | 'yieldsBy'>
 
 const NOWHERE: readonly Address[] = []
@@ -71,65 +75,65 @@ const NOWHERE: readonly Address[] = []
 export class ReplicatedState {
   readonly self: Uid
   readonly seats = new Seats()
-  /** Tombstones included. */
+  /** Includes tombstones. */
   readonly members = new Table<MemberEntry>(this.seats)
   readonly presences = new Table<PresenceEntry>(this.seats)
-  /** Of few members at a time, as are metadata and broadcasts. */
+  /** Rows, metadata and broadcasts are sparse, so they use plain maps. */
   readonly rows = new Map<Uid, RowsEntry>()
   readonly metadata = new Map<Uid, MetadataEntry>()
   readonly broadcasts = new Map<Uid, BroadcastsEntry>()
   readonly vector = new VersionVector(this.seats)
   /**
-   * Of the components of living members: removed ones are forgotten at different times, and two nodes that know the same must
-   * agree meanwhile.
+   * Digest of the version vector over current members only. Nodes prune tombstones at different times, and
+   * their digests must agree meanwhile.
    */
   readonly digest = new VectorDigest()
   readonly log = new LearnLog(this.seats)
   readonly settled = new Settled(this.seats)
-  /** Incarnations up to here that are not among the members are out for good. Only rises. */
+  /** The tombstone watermark: non-members up to this uid can never join. It only rises. */
   floor: Uid = NO_UID
-  /** Rises with the floor. */
+  /** Incremented when the floor rises. */
   floorVersion = 0
   /**
-   * Which cluster this is; undefined in one that was founded by a node of 9bb8f11 or older. It has no stamp of its own: it goes with every
-   * delta, and whoever changes it changes something else in the same step.
+   * Identifies the cluster; undefined if a node of 0.1.0 or older formed it. The lineage has no stamp and is
+   * piggybacked on deltas, so code that changes it must make a stamped change in the same step.
    */
   lineage: Lineage | undefined
-  /** Where the cluster is that this one gives way to; spreads like the lineage. */
+  /** Addresses of the cluster that this one yields to. Spreads like the lineage. */
   yieldsTo: readonly Address[] = NOWHERE
-  /** Who has decided that. */
+  /** The member that decided to yield. */
   yieldsBy: Uid | undefined
   private agreed: Agreement = {}
-  /** Rises with every change of anything. */
+  /** Incremented on every change. Components use this and the narrower counters below as cache keys. */
   version = 0
-  /** Rises when a member entry changes. */
+  /** Incremented when a member entry changes. */
   membersVersion = 0
-  /** Rises when a rows entry changes. */
+  /** Incremented when a rows entry changes. */
   rowsVersion = 0
   readonly tally = new RowTally()
-  /** Tombstones of members that this node had heard give up their vote. */
+  /** Tombstones of members that this node saw give up their vote. */
   readonly voteless = new WeakSet<MemberEntry>()
-  /** Rises when a member's metadata changes. */
+  /** Incremented when a member's metadata changes. */
   metadataVersion = 0
-  /** Rises when a broadcast arrives. */
+  /** Incremented when a broadcasts entry changes. */
   broadcastsVersion = 0
-  /** Rises when a member answers a newer roll call. */
+  /** Incremented when a member answers a newer roll call. */
   rollCallVersion = 0
-  /** Rises when a member says its last word. */
+  /** Incremented when a member confirms its exit. */
   lastWordsVersion = 0
 
-  /** Where the learn log ended when `changedSince` was asked last. */
+  /** The end of the change log at the last call of `changedSince`. */
   viewedEnd = 0
 
-  /** Who told of the highest epoch; undefined where this node has cut it. */
+  /** The neighbour that delivered the highest epoch, or undefined if this node started it. */
   newestCutFrom: Uid | undefined
 
-  /** Somebody has reported an epoch without a view, as members of 9bb8f11 and older do. */
+  /** True once a member has acknowledged an epoch without a view digest, as 0.1.0 and older do. */
   hasHeardOld = false
 
   private removed: { readonly version: number; readonly entries: readonly MemberEntry[] } | undefined
 
-  /** Undefined when somebody has gone who may have held the highest of something. */
+  /** Cache for `newest`. Cleared on a removal, since the removed member may have held a maximum. */
   private summary: Newest | undefined
 
   constructor(self: Uid) {
@@ -149,13 +153,13 @@ export class ReplicatedState {
     return this.summary
   }
 
-  /** A member that is not a tombstone. */
+  /** Returns the member's entry unless it is unknown or removed. The member may be down or unreachable. */
   living(uid: Uid): MemberEntry | undefined {
     const entry = this.members.get(uid)
     return entry?.status === 'removed' ? undefined : entry
   }
 
-  /** Ordered by uid. */
+  /** Returns the entries of removed members, in uid order. */
   tombstones(): readonly MemberEntry[] {
     const version = this.membersVersion
     if (this.removed?.version !== version)
@@ -163,35 +167,38 @@ export class ReplicatedState {
     return this.removed.entries
   }
 
-  /** True for an incarnation that was removed and forgotten, or that is too old to become a member. */
+  /** Whether the incarnation was removed and pruned, or is too old to join. */
   isForgotten(uid: Uid): boolean {
     return uid <= this.floor && !this.members.has(uid)
   }
 
-  /** True of a forgotten origin: all that it ever stamped is known to everybody. */
+  /** True if the origin was pruned, which implies that every member has all its changes. */
   knowsAllOf(origin: Uid): boolean {
     return origin <= this.floor && !this.vector.has(origin)
   }
 
-  /** True when this change, or one that replaced it, has arrived here. */
+  /** Whether this node has the change with this stamp, or one that superseded it. */
   knows(origin: Uid, seq: number): boolean {
     return (this.vector.get(origin) ?? 0) >= seq || this.knowsAllOf(origin)
   }
 
-  /** Adds a member under a stamp of our own. Whoever adds itself founds a cluster, and all who count there know it. */
+  /** Adds a member. A node that adds itself forms a cluster; as the only voter, it is committed at once. */
   addMember(entry: Omit<MemberEntry, 'origin' | 'seq'>): void {
     const seq = this.stamp()
     this.storeMember(stamped(entry, this.self, seq), undefined)
     if (entry.uid === this.self) this.storeSettled([entry.uid], [[this.self, seq]], undefined)
   }
 
-  /** All who count know that these are up. The next stamp of our own, which must follow in the same step, tells it. */
+  /**
+   * Marks members as committed. The caller must make a stamped change in the same step, because that stamp is
+   * what announces the commit.
+   */
   settle(uids: readonly Uid[]): void {
     const next = Math.max(this.vector.get(this.self) ?? 0, ADMISSION_SEQ) + 1
     this.storeSettled(uids, [[this.self, next]], undefined)
   }
 
-  /** Moves a member on under a stamp of our own. The status may only rise. */
+  /** Advances a member's status. Does nothing unless the new status is higher. */
   changeMember(uid: Uid, change: MemberChange): void {
     const current = this.members.get(uid)
     if (current === undefined) return
@@ -204,12 +211,12 @@ export class ReplicatedState {
     this.storeRows({ observer: this.self, seq: this.stamp(), rollCall, rows }, undefined)
   }
 
-  /** What this node says of itself; nothing yet, where it has not spoken. */
+  /** This node's presence, or the defaults if it has not written one. */
   get ownPresence(): Omit<PresenceEntry, 'uid' | 'seq' | 'floor'> {
     return this.presences.get(this.self) ?? SILENT
   }
 
-  /** The floor goes along with it: whoever speaks passes on how far is forgotten. */
+  /** Replaces this node's presence. The entry carries the current floor, which is how the floor spreads. */
   putPresence(change: Omit<PresenceEntry, 'uid' | 'seq' | 'floor'>): void {
     this.storePresence({ ...change, uid: this.self, seq: this.stamp(), floor: this.floor }, undefined)
   }
@@ -222,7 +229,7 @@ export class ReplicatedState {
     this.storeBroadcasts({ uid: this.self, sent, broadcasts, seq: this.stamp() }, undefined)
   }
 
-  /** From now on whoever lies below it and is no member stays out. Only above what every member is known to know. */
+  /** Raises the tombstone watermark. For safety, it may only pass removals that every member knows of. */
   raiseFloor(floor: Uid): void {
     if (floor <= this.floor) return
     this.floor = floor
@@ -230,7 +237,7 @@ export class ReplicatedState {
     this.version++
   }
 
-  /** Lets go a tombstone below the floor, and what its incarnation has stamped: every member is known to know it. */
+  /** Prunes a tombstone at or below the floor, together with its version vector component. */
   forget(uid: Uid): void {
     if (uid > this.floor || this.members.get(uid)?.status !== 'removed') return
     this.version++
@@ -240,16 +247,19 @@ export class ReplicatedState {
   }
 
   /**
-   * Whoever lies below a neighbour's floor, and is not in its vector, was removed there and forgotten before the word came here.
-   * The same holds of this node itself. But a newcomer may have drawn a uid below a floor that is still under way: of what the neighbour has yet
-   * to hear it says nothing.
+   * Removes the members that a neighbour has already removed and pruned: those at or below its floor and
+   * missing from its vector. This node may be one of them.
+   *
+   * Entries that the neighbour has not received yet are skipped, because a joiner may have been admitted with
+   * a uid below a floor that was still spreading.
    */
   buryForgotten(vector: Knowledge, floor: Uid): void {
     for (const { uid, status, origin, seq } of this.members.values()) {
       if (uid > floor) break
       if (vector.has(uid) || status === 'removed') continue
       if ((vector.get(origin) ?? (origin > floor ? 0 : seq)) < seq) continue
-      // A newcomer of 9bb8f11 keeps no removal below the floor, however fresh: this one may have left a moment ago.
+      // A 0.1.0 joiner drops even recent tombstones below the floor, so this member may have just left
+      // gracefully.
       const downReason = this.presences.get(uid)?.exitConfirmed === true ? 'none' : 'strategy'
       if (status === 'exiting') this.changeMember(uid, { status: 'removed', cause: 'left', downReason })
       else this.changeMember(uid, { status: 'removed', cause: 'downed' })
@@ -257,12 +267,12 @@ export class ReplicatedState {
   }
 
   /**
-   * Folds in what a neighbour sent. The floor first: the neighbour has forgotten what lies below it. Then members, since all
-   * else counts only of living ones.
+   * Merges a neighbour's delta. The floor goes first, because the sender has pruned what is below it. Members
+   * go next, because other entries are stored only for current members.
    */
   merge(delta: Delta, from: Uid): void {
     this.lineage = mergeLineages(this.lineage, delta.lineage)
-    // A member that was removed, and does not know, may be giving way to this very cluster.
+    // Ignore a removed sender: unaware of its removal, it may be yielding to this very cluster.
     if (
       this.yieldsTo.length === 0 &&
       delta.yieldsTo !== undefined &&
@@ -291,7 +301,8 @@ export class ReplicatedState {
     if (strangers.length > 0) this.seats.seat(strangers)
     const hidden: Uid[] = []
     for (const entry of delta.members) {
-      // An old word on somebody forgotten. A newcomer takes all that it is given: a removal below the floor may be fresh, and others may hear of it here.
+      // Skip stale entries of pruned members. A joiner keeps all tombstones, because one below the floor may
+      // be recent and other members may learn of it from this node.
       const isPast = (entry.status === 'removed' && !isNewcomer) || entry.uid <= floorBefore
       if (isPast && this.isForgotten(entry.uid)) continue
       const current = this.members.get(entry.uid)
@@ -320,7 +331,7 @@ export class ReplicatedState {
     if (hidden.length > 0) this.storeSettled(hidden, [], undefined)
   }
 
-  /** Whoever knows these knows whom the delta calls settled. */
+  /** Returns the leader stamps that imply knowledge of the members that the delta commits. */
   private wordsOfLeaders({ presences }: Delta): readonly VectorComponent[] {
     const words = presences.filter(({ cut }) => cut > 0)
     const leader = this.presences.get(this.newest.cut.leader)
@@ -328,7 +339,7 @@ export class ReplicatedState {
     return words.map(({ uid, seq }) => [uid, seq])
   }
 
-  /** Uids that have no place yet and are to get one: all at once, since everybody moves. */
+  /** Returns the uids in the delta that need a slot, so that they can be allocated in one batch. */
   private strangersOf(delta: Delta, floorBefore: Uid, isNewcomer: boolean): readonly Uid[] {
     const strangers: Uid[] = []
     const note = (uid: Uid, isWelcome: boolean): void => {
@@ -344,7 +355,10 @@ export class ReplicatedState {
     return strangers
   }
 
-  /** Everything learned at or after `cursor` that did not come from `peer`, but for the agreement; undefined when there is nothing. */
+  /**
+   * Returns the changes at or after `cursor` that did not come from `peer`, or undefined if there are none.
+   * The delta does not include the cluster identity.
+   */
   deltaSince(cursor: number, peer: Uid): Delta | undefined {
     const members: MemberEntry[] = []
     const rows: RowsEntry[] = []
@@ -370,7 +384,7 @@ export class ReplicatedState {
     return deltaOf(words, { settled }, {})
   }
 
-  /** The places of members of whom, and of those of whose metadata, something was learned at or after `cursor`. */
+  /** Returns the slots of members whose entry or metadata changed at or after `cursor`. */
   changedSince(cursor: number): number[] {
     this.viewedEnd = this.log.end
     const places: number[] = []
@@ -380,23 +394,25 @@ export class ReplicatedState {
     return places
   }
 
-  /** Everything a node with this vector and this floor may lack, whole. */
+  /** Returns everything that a node with this version vector and floor may lack. */
   deltaFor(vector: Knowledge, floor: Uid = NO_UID): Delta {
-    // Most entries have the same origin, the leader.
+    // Cache the last lookup: most entries have the same origin, the leader.
     let last: Uid | undefined
     let known: number | undefined
     const lacks = (origin: Uid, seq: number): boolean => {
       if (origin !== last) known = vector.get(origin)
       last = origin
       if (known !== undefined) return seq > known
-      // Forgotten there means known there: the floor rises only above what everybody knows.
+      // If the peer pruned the origin, it has all of that origin's changes.
       return origin > floor || this.living(origin) !== undefined
     }
     const settled = this.settled.unknownTo(lacks)
     const stamps = this.vector.above(ADMISSION_SEQ).filter(([origin, seq]) => lacks(origin, seq))
-    // Most neighbours lack nothing. Stamps of origins that are forgotten here are not in the vector.
+    // Fast path: most neighbours lack nothing. Compare floors too, since pruned origins are not in the
+    // vector.
     const isAbreast = stamps.length === 0 && floor >= this.floor
-    // Who was let in by a member that was cut off may be known to newcomers only when that member is forgotten.
+    // A joiner admitted behind a partition may become known only after the member that admitted it was
+    // pruned. The vector cannot show that gap, so always send such entries.
     const isStray = ({ status, origin }: MemberEntry) =>
       status === 'joining' && origin <= floor && !vector.has(origin)
     const isLacked = (e: MemberEntry) => isStray(e) || (!isAbreast && lacks(e.origin, e.seq))
@@ -411,7 +427,7 @@ export class ReplicatedState {
     return deltaOf(words, { settled }, this.agreement())
   }
 
-  /** What concerns the cluster as a whole; the same object until it changes. */
+  /** Returns the same object until one of its fields changes. */
   agreement(): Agreement {
     const { lineage, yieldsTo, yieldsBy } = this
     if (this.agreed.lineage !== lineage || (this.agreed.yieldsTo ?? NOWHERE) !== yieldsTo)
@@ -419,17 +435,20 @@ export class ReplicatedState {
     return this.agreed
   }
 
-  /** What is known of those that have spoken, of whoever may be thought forgotten, and of this node. */
+  /**
+   * Returns the version vector to send. It omits members that have changed nothing since their admission,
+   * except this node and those at or below the floor, whose absence would mean "pruned".
+   */
   spokenVector(): VectorComponent[] {
     return this.vector.above(ADMISSION_SEQ, this.floor, this.self)
   }
 
-  /** The whole state, for a newcomer. */
+  /** Returns the full state, for a joiner. */
   whole(): Delta {
     return this.deltaFor(new Map())
   }
 
-  /** Whether what `uid` says of itself is newer than what is `known`. Its stamp is heard in any case. */
+  /** Whether a member's own entry is newer than the `known` one. Records its stamp in either case. */
   private isNews(kind: OwnedKind, uid: Uid, seq: number, known: number, from: Uid): boolean {
     if (seq === known) {
       this.log.noteKnownBy(from, kind, this.placeOf(uid))
@@ -446,7 +465,7 @@ export class ReplicatedState {
     const before = this.members.at(place)
     const wasLiving = before !== undefined && before.status !== 'removed'
     this.members.put(place, entry)
-    // The first stamp of an incarnation is that it is a member: whoever knows the one knows the other.
+    // Knowing a member implies knowing its admission stamp.
     if (this.vector.at(place) < ADMISSION_SEQ) this.vector.put(place, ADMISSION_SEQ)
     if (before !== undefined && this.vector.get(before.origin) === before.seq) this.keepStamp(before.origin)
     this.membersVersion++
@@ -467,7 +486,7 @@ export class ReplicatedState {
     this.log.forget('settled', place)
   }
 
-  /** `told`: as in `Settled`. */
+  /** Commits the current members among `uids`. See `CommittedMembers` for `impliedBy`. */
   private storeSettled(uids: readonly Uid[], told: readonly VectorComponent[], from: Uid | undefined): void {
     for (const uid of uids) {
       const place = this.seats.placeOf(uid)
@@ -520,7 +539,7 @@ export class ReplicatedState {
     this.log.append(kind, place, from, isUrgent)
   }
 
-  /** The next sequence of our own, already counted as known. The entry that takes it follows. */
+  /** Allocates this node's next sequence number. The caller must store an entry with it. */
   private stamp(): number {
     const place = this.placeOf(this.self)
     const seq = Math.max(this.vector.at(place), ADMISSION_SEQ) + 1
@@ -530,11 +549,11 @@ export class ReplicatedState {
   }
 
   /**
-   * A stamp that a neighbour told, by an entry or by its vector: knowing its delta whole is knowing all up to there. It needs
-   * an item of its own in the log unless an entry `carries` it.
+   * Raises the version vector to a stamp received from a neighbour. Deltas have no gaps, so all earlier
+   * changes of the origin are known too. The stamp gets its own log item unless a stored entry `carries` it.
    */
   private hear(origin: Uid, seq: number, from: Uid, carries: boolean): void {
-    // What others claim of our own sequence never counts: only this node makes its stamps.
+    // Only this node advances its own sequence.
     if (origin === this.self || this.isForgotten(origin)) return
     const place = this.placeOf(origin)
     if (seq <= this.vector.at(place)) return
@@ -543,7 +562,10 @@ export class ReplicatedState {
     else this.learned('vector', place, from, false)
   }
 
-  /** The entry that carried the newest stamp of `origin` has been replaced. Who sent the new one need not have known the old one. */
+  /**
+   * Logs the origin's newest stamp separately after the entry that carried it was replaced. The sender of the
+   * replacement may not have that stamp.
+   */
   private keepStamp(origin: Uid): void {
     this.log.append('vector', this.placeOf(origin), undefined, false)
   }
@@ -554,13 +576,13 @@ export class ReplicatedState {
     this.vector.put(place, seq)
   }
 
-  /** In the digest: the component of the one at this place changes, appears or goes. */
+  /** Updates a member's component in the digest. If `to` is undefined, toggles the component in or out. */
   private note(place: number, from: number, to: number | undefined): void {
     const { highs, lows } = this.seats.roster
     this.digest.exchange(highs[place] as number, lows[place] as number, from, to)
   }
 
-  /** Where whatever is known of `uid` lies; a new place for whoever has none. */
+  /** Returns the uid's slot, allocating one if needed. */
   private placeOf(uid: Uid): number {
     const place = this.seats.placeOf(uid)
     if (place !== undefined) return place

@@ -1,16 +1,19 @@
-/** What all observers' rows add up to, kept as they come and go: it is asked for with each message while members are missed. */
+/**
+ * Running totals over all observers' rows. They are maintained incrementally, because every message reads
+ * them while members are suspected.
+ */
 import type { Uid } from '../model/address.js'
 import type { RowsEntry } from '../model/model.js'
 
 export class RowTally {
-  /** Rows of all observers together. */
+  /** The total number of rows. */
   count = 0
-  /** Members of whom anybody says that they are unreachable, with the number of those who do. */
+  /** For each suspected member, the number of observers that report it unreachable. */
   readonly silent = new Map<Uid, number>()
-  /** Rises with each change that is more than a further word against one of these. */
+  /** Incremented on every change other than one more suspicion of an already suspected member. */
   turns = 0
 
-  /** One observer's entry takes the place of its last. */
+  /** Updates the totals when an observer's entry is replaced. */
   replace(before: RowsEntry | undefined, after: RowsEntry | undefined): void {
     if (after !== undefined) this.add(after, 1)
     if (before === undefined) return

@@ -1,6 +1,6 @@
 /**
- * What a well-formed delta from an honest peer can contain. The wire's verifier has checked shapes and bounds; this
- * checks meaning, so that nothing a peer sends can break an invariant of the state.
+ * Semantic validation of a received delta. The wire layer has already checked shapes and bounds. These checks
+ * ensure that merging the delta cannot break an invariant of the state.
  */
 import { NO_UID, sameAddress, type Uid } from '../model/address.js'
 import { hasOnlyRows } from '../model/entry-factories.js'
@@ -12,7 +12,7 @@ type IsStamp = (origin: Uid, seq: number) => boolean
 
 export function isPlausible(state: ReplicatedState, delta: Delta): boolean {
   if (delta.members.length > CORE_LIMITS.membersMax + CORE_LIMITS.tombstonesMax) return false
-  // Nobody else can have a stamp of ours that we have not made.
+  // A peer cannot hold a stamp of this node that this node has not issued.
   const own = state.vector.get(state.self) ?? 0
   const isStamp: IsStamp = (origin, seq) =>
     origin !== NO_UID && seq > 0 && seq <= (origin === state.self ? own : CORE_LIMITS.sequenceMax)
@@ -38,7 +38,9 @@ function areOthersSound(state: ReplicatedState, delta: Delta, isStamp: IsStamp):
   )
 }
 
-/** A removal has a cause and nothing else has; an incarnation never changes its node or its address. */
+/**
+ * An entry has a cause exactly if it is a tombstone, and an incarnation never changes its nodeId or address.
+ */
 function isSound(state: ReplicatedState, entry: MemberEntry): boolean {
   if ((entry.status === 'removed') !== (entry.cause !== 'none')) return false
   const known = state.members.get(entry.uid)

@@ -1,11 +1,11 @@
-/** The highest sequence known of each origin that has a place. */
+/** The version vector: the highest known sequence number of each origin, stored by slot. */
 
 import { type Column, type Move, moved, type Seats } from '../collections/slots.js'
 import { NO_UID, type Uid } from '../model/address.js'
 
-/** What can be asked about somebody's knowledge. */
+/** Read access to a version vector, either this node's or a peer's. */
 export interface Knowledge {
-  /** Undefined where nothing is known of the origin. */
+  /** Returns undefined for an unknown origin. */
   get(origin: Uid): number | undefined
   has(origin: Uid): boolean
 }
@@ -31,7 +31,7 @@ export class VersionVector implements Column, Knowledge {
     return this.get(origin) !== undefined
   }
 
-  /** 0 where nothing is known. */
+  /** Returns 0 for an unknown origin. */
   at(place: number): number {
     return this.seqs[place] as number
   }
@@ -40,7 +40,9 @@ export class VersionVector implements Column, Knowledge {
     this.seqs[place] = seq
   }
 
-  /** In order: components above `seqMax`, and those of `origin` and of all up to `floor`. Most members have said nothing. */
+  /**
+   * Returns, in uid order, the components above `seqMax`, plus those of `origin` and of uids up to `floor`.
+   */
   above(seqMax: number, floor: Uid = NO_UID, origin: Uid = NO_UID): [origin: Uid, seq: number][] {
     const { seqs } = this
     const own = this.seats.placeOf(origin)
