@@ -1,26 +1,29 @@
 /**
- * Who watches whom, computed alike by everybody from the set of members. Up to K + 1 members: everyone watches
- * everyone. Above: K pseudo-random rings, and each node watches its successor on each, walking past those it has
- * already; an expander, so that news reaches N nodes in O(log N) steps over O(K) links each.
+ * The monitoring overlay: which members (observers) watch which (subjects). Every node derives the same
+ * overlay from the member set.
+ *
+ * Up to K + 1 members form a full mesh. Larger clusters use K pseudo-random rings, as Rapid does: a node
+ * watches its successor on each ring, skipping members that it already watches. The graph is an expander, so
+ * an update reaches N nodes in O(log N) hops over O(K) links per node.
  */
 
 import { type Roster, rosterOf } from '../collections/uid-index.js'
 import type { Uid } from '../model/address.js'
 import { Topology } from './rings.js'
 
-/** The last one made: nodes of one process mostly know the same members, and a thousand of them need one, not a thousand. */
+/** The last topology built. Nodes in one process mostly know the same members, and share it. */
 let latest:
   | { readonly topology: Topology; readonly roster: Roster; readonly observersMax: number }
   | undefined
 
-/** Those that gossip takes (`following.ts`). */
+/** The rings kept closed during a large partition: those that gossip uses (`gossip/gossip-peers.ts`). */
 const RINGS_IN_CUT = 3
 
 export class Overlay {
   private readonly observersMax: number
   private roster = rosterOf([])
   private known: Topology | undefined
-  /** Whom somebody watches while all of them can be reached. */
+  /** Cached result of `watchedBy`, valid while all its subjects are reachable. */
   private undisturbed: { readonly observer: Uid; readonly subjects: readonly Uid[] } | undefined
 
   /** `observersMax` is K, the number of rings. */
@@ -28,7 +31,7 @@ export class Overlay {
     this.observersMax = observersMax
   }
 
-  /** Takes the members in order, removed ones excluded; cheap when they have not changed. */
+  /** Sets the current members, sorted by uid. Cheap if they have not changed. */
   update(members: readonly Uid[]): void {
     const roster = rosterOf(members)
     if (roster === this.roster) return
@@ -37,7 +40,7 @@ export class Overlay {
     this.undisturbed = undefined
   }
 
-  /** The whole of it; made when somebody asks. */
+  /** The full observer graph, built on demand. */
   get topology(): Topology {
     if (this.known !== undefined) return this.known
     const { roster, observersMax } = this
@@ -47,14 +50,14 @@ export class Overlay {
     return this.known
   }
 
-  /** Whom `observer` watches when nobody is unreachable. */
+  /** Returns the members that `observer` watches when all are reachable. */
   subjectsOf(observer: Uid): readonly Uid[] {
     const { topology } = this
     const place = topology.placeOf(observer)
     return place === undefined ? [] : this.named(topology.subjectsOf(place))
   }
 
-  /** Who watches `subject`: the inverse of `subjectsOf`. */
+  /** Returns the members that watch `subject`: the inverse of `subjectsOf`. */
   observersOf(subject: Uid): readonly Uid[] {
     const { topology } = this
     const place = topology.placeOf(subject)
@@ -62,8 +65,9 @@ export class Overlay {
   }
 
   /**
-   * Whom `observer` watches now: K reachable subjects, and the unreachable ones met on the way, so that many
-   * that die at once are still watched by somebody living. Needs no topology: members come and go often.
+   * Returns the members that `observer` should watch now: K reachable successors, plus the unreachable
+   * members before them on the rings. Members that fail together thus keep a live observer. It avoids
+   * building the topology, which every membership change invalidates.
    */
   watchedBy(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
     const { roster, observersMax } = this
@@ -71,7 +75,7 @@ export class Overlay {
     const place = roster.placeOf(observer)
     if (place === undefined) return []
     if (uids.length <= observersMax + 1) return uids.filter((uid) => uid !== observer)
-    // Most deaths concern none of one's own subjects.
+    // Fast path: most failures affect none of this observer's subjects.
     if (this.undisturbed?.observer === observer && !this.undisturbed.subjects.some(unreachable))
       return this.undisturbed.subjects
     const chosen = new Set<Uid>()
@@ -83,9 +87,10 @@ export class Overlay {
   }
 
   /**
-   * The same where a large part is missing: its subjects as they were, and the next reachable member on a few rings, so that all of this side are
-   * watched and linked. The roll call tells of the others. To watch all on the way would double the accusations, and on a small side have
-   * everybody dial everybody.
+   * Replaces `watchedBy` when many members are unreachable. Returns the regular subjects plus the next
+   * reachable member on a few rings, which keeps this side connected. The roll call covers the rest. Watching
+   * every skipped member would double the suspicions, and make each node of a small side dial the whole
+   * cluster.
    */
   watchedInCut(observer: Uid, unreachable: (uid: Uid) => boolean): readonly Uid[] {
     const { roster, observersMax } = this
@@ -102,12 +107,12 @@ export class Overlay {
   }
 }
 
-/** Turns an unsigned distance into a signed number of the same order: V8 takes memory for half of all unsigned ones. */
+/** XOR with this maps an unsigned distance to a signed one in the same order, which V8 need not box. */
 const SIGN = 1 << 31
 
 /**
- * Adds to `chosen` the first reachable successor that it lacks, and the unreachable ones before it. Reads all members instead of keeping their order
- * on each ring: to sort them would cost more, and they come and go often.
+ * Adds to `chosen` the first reachable successor not yet in it, and the unreachable members before that one.
+ * A linear scan is cheaper than sorting each ring after every membership change.
  */
 function walk(
   { uids }: Roster,

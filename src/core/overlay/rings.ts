@@ -1,6 +1,6 @@
 /**
- * The rings of one set of members, and who watches whom on them: numbers only, members named by their place in the order of
- * uids. Immutable, so that all who ask about the same members share one.
+ * The observer graph of one member set, built from the overlay's rings (see `overlay.ts`). Members are
+ * identified by slot: their index in uid order. Instances are immutable and shared.
  */
 
 import type { Roster } from '../collections/uid-index.js'
@@ -9,11 +9,11 @@ import { ringPosition } from '../model/hash.js'
 
 export class Topology {
   private readonly roster: Roster
-  /** How many each member watches. */
+  /** The number of subjects per observer. */
   readonly degree: number
-  /** For each member the `degree` members that it watches, one after the other. */
+  /** The `degree` subjects of each observer, concatenated. */
   private readonly subjects: Int32Array
-  /** Who watches each member, one after the other; those of member `i` begin at `starts[i]`. */
+  /** The observers of each subject, concatenated. Those of member `i` begin at `starts[i]`. */
   private readonly observers: Int32Array
   private readonly starts: Int32Array
 
@@ -28,7 +28,7 @@ export class Topology {
     this.invert()
   }
 
-  /** Ordered. */
+  /** Sorted. */
   get uids(): readonly Uid[] {
     return this.roster.uids
   }
@@ -37,7 +37,7 @@ export class Topology {
     return this.roster.placeOf(uid)
   }
 
-  /** Whom `observer` watches, in the order of the rings. */
+  /** Returns the observer's subjects, in ring order. */
   subjectsOf(observer: number): Int32Array {
     return this.subjects.subarray(observer * this.degree, (observer + 1) * this.degree)
   }
@@ -46,7 +46,7 @@ export class Topology {
     return this.subjects[observer * this.degree + ring] as number
   }
 
-  /** Ordered by uid. */
+  /** Returns the subject's observers, in uid order. */
   observersOf(subject: number): Int32Array {
     return this.observers.subarray(this.starts[subject], this.starts[subject + 1])
   }
@@ -69,7 +69,7 @@ function everybodyElse(count: number): Int32Array {
   return Int32Array.from(all.flatMap((observer) => all.filter((subject) => subject !== observer)))
 }
 
-/** Each member's successor on each ring, walking past those that it has already. */
+/** Returns each member's successor on each ring, skipping those already chosen on an earlier ring. */
 function successors(uids: readonly Uid[], ringCount: number): Int32Array {
   const count = uids.length
   const chosen = new Int32Array(count * ringCount)
@@ -91,9 +91,9 @@ function isAmong(places: Int32Array, from: number, to: number, place: number): b
   return false
 }
 
-/** Places of all members in the order of their positions on one ring; at one position the lower uid comes first. */
+/** Returns all slots in the order of their positions on one ring. The lower uid wins a tie. */
 function ringOrder(uids: readonly Uid[], ring: number): Int32Array {
-  // Position and place in one number: both fit, and numbers are sorted without a comparison in JavaScript.
+  // Pack position and slot into one number, so that the native sort needs no comparator.
   const count = uids.length
   const keys = new Float64Array(count)
   for (let place = 0; place < count; place++) keys[place] = ringPosition(uids[place]!, ring) * count + place

@@ -1,8 +1,10 @@
 /**
- * Observers that members have for the sake of zones, besides those of the rings, which know nothing of zones and stay as they are. Each member is watched by
- * the three before it in its own zone, which find it dead without a word from abroad; and by one of another zone where the rings give it none, which misses
- * it when its whole zone is gone. Computed alike by everybody, and only where all members have a zone: one that has none may be of a release that computes
- * none of this.
+ * Extra observers for clusters that span zones, in addition to the zone-unaware rings. Each member gets:
+ * - its three predecessors in its own zone, which detect its failure without cross-zone traffic;
+ * - one observer in another zone, if the rings give it none, which detects the loss of its whole zone.
+ *
+ * Every node derives the same assignment. It applies only if all members have a zone, because a member
+ * without one may run a release that lacks this feature.
  */
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'
@@ -11,7 +13,7 @@ import type { Topology } from './rings.js'
 
 const MATES = 3
 
-/** Members of other zones that one member watches besides: the first one of a new zone cannot watch a thousand. */
+/** Limit on a member's extra subjects in other zones. It protects the first member of a new zone. */
 const ABROAD_MAX = 32
 
 const NOBODY: readonly Uid[] = []
@@ -21,7 +23,7 @@ export class ZoneObservers {
   private readonly abroad = new Map<Uid, Uid>()
   private readonly subjects = new Map<Uid, Uid[]>()
 
-  /** `living`: the members of `topology`, in its order. */
+  /** `living` must list the members of `topology` in the same order. */
   constructor(living: readonly MemberEntry[], topology: Topology) {
     const zones = new Map<string | undefined, Uid[]>()
     for (const { uid, site } of living) append(zones, site?.zone, uid)
@@ -39,7 +41,7 @@ export class ZoneObservers {
     }
   }
 
-  /** Who watches it from its own zone. */
+  /** Returns the subject's extra observers in its own zone. */
   matesOf(subject: Uid): readonly Uid[] {
     return this.mates.get(subject) ?? NOBODY
   }
@@ -89,7 +91,7 @@ function append<Key>(lists: Map<Key, Uid[]>, key: Key, uid: Uid): void {
   else list.push(uid)
 }
 
-/** Nodes of one process that know the same members share one. */
+/** Cache shared by the nodes of one process that know the same members. */
 const known = new WeakMap<readonly MemberEntry[], { topology: Topology; observers: ZoneObservers }>()
 
 export function zoneObserversOf(living: readonly MemberEntry[], topology: Topology): ZoneObservers {
