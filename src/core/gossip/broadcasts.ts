@@ -1,6 +1,7 @@
 /**
- * Words for everybody, carried by gossip: a node keeps its newest ones in an entry of its own for as long as they need to
- * spread, and each member takes every number once.
+ * Small user broadcasts, carried by gossip. The sender keeps its newest broadcasts in its own entry of the
+ * replicated state for `broadcastKeepMs`. Each member delivers a broadcast at most once, and publishes
+ * `broadcastsMissed` for those that expired before they arrived.
  */
 
 import type { Env } from '../context/context.js'
@@ -12,7 +13,7 @@ export class Broadcasts {
   private readonly env: Env
   private own: { readonly broadcast: Broadcast; readonly untilMs: number }[] = []
   private sent = 0
-  /** How many of each member have been taken, or went by. */
+  /** For each sender, the number of broadcasts already delivered or missed. */
   private readonly taken = new Map<Uid, number>()
   private seenVersion = 0
 
@@ -20,14 +21,16 @@ export class Broadcasts {
     this.env = env
   }
 
-  /** How long until one more may be sent; 0 when now. */
+  /** Returns the time until another broadcast may be sent, or 0 if one may be sent now. */
   roomInMs(nowMs: number): number {
     const oldest = this.own[0]
     if (this.own.length < CORE_LIMITS.broadcastsMax || oldest === undefined) return 0
     return Math.max(0, oldest.untilMs - nowMs)
   }
 
-  /** Without effect when there is no room: the shell asks first, and says so. */
+  /**
+   * Does nothing if the buffer is full. The I/O layer checks `roomInMs` first and reports that to the caller.
+   */
   send(name: string, bytes: Uint8Array): void {
     const { nowMs, settings } = this.env
     if (!this.env.isMember || this.roomInMs(nowMs) > 0) return
@@ -38,13 +41,13 @@ export class Broadcasts {
     this.publishOwn()
   }
 
-  /** What was said before this node came is not for it. */
+  /** Skips the broadcasts that were sent before this node joined. */
   skip(): void {
     this.seenVersion = this.env.state.broadcastsVersion
     for (const { uid, sent } of this.env.state.broadcasts.values()) this.taken.set(uid, sent)
   }
 
-  /** Takes back what has had its time to spread, and hands on what has arrived. `viewOf` gives members as users see them. */
+  /** Expires this node's broadcasts and delivers new ones. `viewOf` returns a member as users see it. */
   settle(viewOf: (uid: Uid) => Member | undefined): void {
     const { state, nowMs } = this.env
     if (this.own.length > 0 && this.own.every(({ untilMs }) => untilMs <= nowMs)) {

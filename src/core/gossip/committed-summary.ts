@@ -1,7 +1,9 @@
 /**
- * A long list of settled members in twelve bytes: "all that are up by a number no higher than this", with a digest of who that is. While a
- * large cluster forms, most of what is said would be that list. The digest differs only where the receiver has heard of somebody who came
- * up, or was removed, meanwhile: it then asks for the list itself, by a vector.
+ * Compresses a long list of committed members to 12 bytes: "all members with an `upNumber` up to n", plus a
+ * digest of that set. An optimisation: the list would dominate gossip while a large cluster forms.
+ *
+ * The receiver rebuilds the list from its own state. If a concurrent promotion or removal makes the digest
+ * differ, it requests the explicit list with a vector exchange.
  */
 import type { Uid } from '../model/address.js'
 import { deltaOf } from '../model/entry-factories.js'
@@ -10,7 +12,7 @@ import type { Delta, Digest, MemberEntry } from '../model/model.js'
 import { compareMemberEntries } from '../state/entry-order.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 
-/** Shorter lists are told as they are. */
+/** Lists up to this length are sent uncompressed. */
 const LISTED_MAX = 2
 
 interface Meant {
@@ -19,12 +21,12 @@ interface Meant {
   readonly digest: Digest
 }
 
-/** All that are settled here. */
+/** The summary of this node's committed members. */
 interface Said extends Omit<Meant, 'uids'> {
   readonly version: number
-  /** Nobody else is up by such a number. */
+  /** True if every member numbered up to `upNumber` is committed, so that the summary can be used. */
   readonly isWhole: boolean
-  /** There are some that came up by no number. */
+  /** True if some committed members have no `upNumber`. They must be listed explicitly. */
   readonly hasOthers: boolean
 }
 
@@ -33,7 +35,7 @@ export class Shorthand {
 
   constructor(private readonly state: ReplicatedState) {}
 
-  /** The same delta with as much in shorthand as there can be. */
+  /** Returns the delta with its committed members summarised, if possible. */
   shorten(delta: Delta): Delta {
     const { settled = [] } = delta
     if (settled.length <= LISTED_MAX) return delta
@@ -43,12 +45,12 @@ export class Shorthand {
     return deltaOf(delta, { settled: others, settledTo: { upNumber, digest } }, delta)
   }
 
-  /** What `from` says with the list written out; undefined where it cannot be told here who is meant. */
+  /** Returns the delta with the summary expanded to a list, or undefined if the digest does not match. */
   expand(from: Uid, delta: Delta): Delta | undefined {
     const { settledTo, settled = [] } = delta
     if (settledTo === undefined) return delta
     if (this.isAllSettled(settledTo.digest)) {
-      // Most neighbours say what is known already.
+      // Fast path: the neighbour's set equals this node's.
       this.state.log.noteAllKnownBy(from, 'settled')
       return deltaOf(delta, { settled }, delta)
     }
@@ -89,7 +91,7 @@ export class Shorthand {
     return this.latest
   }
 
-  /** With what is about to be learned of members. */
+  /** Returns the members numbered up to `upNumber`, as they will be once `updates` are merged. */
   private upTo(upNumber: number, news: readonly MemberEntry[]): Meant {
     const told = new Map(news.map((entry) => [entry.uid, entry]))
     const uids: Uid[] = []

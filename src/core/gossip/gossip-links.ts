@@ -1,8 +1,10 @@
 /**
- * Gossip over links. A link carries gossip while one of its ends follows the other (`following.ts`), and then keeps a
- * cursor into the learn log: what lies before it the peer knows. It starts without one; vectors are exchanged, what the other
- * lacks is sent whole, and from then on pushes carry only news. Digests, compared now and then with any linked member, find what
- * should never happen: a difference nobody noticed.
+ * Disseminates the replicated state over control links. A link carries gossip while either end follows the
+ * other (`gossip-peers.ts`). There are three mechanisms:
+ * - Initial sync: the ends exchange version vectors, and each sends what the other lacks.
+ * - Push: the link then holds a cursor into the change log, and newer changes are pushed in batches.
+ * - Anti-entropy: a node periodically sends its digest to a random linked member. A mismatch starts a new
+ *   vector exchange.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -21,38 +23,43 @@ interface Link {
   readonly peer: UniqueAddress
   readonly session: number
   readonly places: Places
-  /** This end wants to hear at once of what is new at the other. */
+  /** This node has subscribed to the peer's updates. */
   follows: boolean
-  /** The other end wants to hear of it from here. */
+  /** The peer has subscribed to this node's updates. */
   followed: boolean
-  /** Position in the learn log up to which the peer knows everything; undefined until its vector has come. */
+  /** The peer has everything before this position of the change log. Undefined until its vector arrives. */
   cursor: number | undefined
-  /** What it was told last of the cluster as a whole. */
+  /** The cluster identity last sent on this link. */
   told: Agreement | undefined
   vectorSent: boolean
-  /** When it was. */
+  /** When this node last sent its vector. */
   vectorMs: number
-  /** The peer sent its vector before we knew it as a member. */
+  /** The peer sent its vector before this node knew it as a member, and still needs a reply. */
   vectorOwed: boolean
-  /** When it did; what it was told since, if anything, is not repeated before the next comparison of digests. */
+  /** When `vectorOwed` was set. */
   owedSinceMs: number
-  /** What it said could not be understood without the answer to a vector of ours: what comes before is not taken. */
+  /** A summary from the peer could not be expanded. Its gossip is ignored until it answers our vector. */
   misses: boolean
 }
 
-/** In a row, since there was news. */
+/** How many digest comparisons in a row may be skipped because the state is changing. */
 const COMPARISONS_SKIPPED_MAX = 10
 
-/** After so many comparisons without news a large cluster compares so many times as seldom: they are all that its loops wake for. */
+/**
+ * After this many idle digest intervals, a large cluster multiplies the interval by the same number. Digests
+ * are all that wakes its event loops.
+ */
 const RESTING_INTERVALS = 5
 
-/** Members that are told the whole state by one that goes: it grows with the cluster. */
+/** The number of peers to which a terminating node sends the full state, which is O(members) in size. */
 const TOLD_WHOLE_MAX = 3
 
-/** Longer than the word of an admission takes to spread. */
+/** How long a peer may claim membership while unknown here. Longer than an admission takes to spread. */
 const STRANGER_AFTER_MS = 2000
 
-/** Up to so many observers' rows cost less to repeat to a neighbour that has told some of them, than a message of its own costs to encode. */
+/**
+ * Up to this many rows entries, resending some to a neighbour is cheaper than encoding a separate message.
+ */
 const ALIKE_ROWS_MAX = 64
 
 type VectorMessage = Extract<Message, { type: 'vector' }>
@@ -67,23 +74,22 @@ export class Links {
   private followed: ReadonlySet<Uid> = new Set()
   private nextDigestMs: number | undefined
   private lastPushMs = Number.NEGATIVE_INFINITY
-  /** Where the learn log ended then: links know all before. */
+  /** The end of the change log at the last push. */
   private pushedEnd = 0
-  /** Something has changed on a link since the last `flush`, besides news. */
+  /** A link's own state has changed since the last `flush`. */
   private isTouched = false
   private seenVersion = -1
-  /** Rises when a link opens or closes. */
+  /** Incremented when a link opens or closes. */
   version = 0
   private readonly inquiry: Inquiry
-  /** Where the learn log ended when digests were to be compared last. */
+  /** The end of the change log when a digest comparison was last due. */
   private comparedEnd = 0
   private comparisonsSkipped = 0
-  /** Comparisons in a row with nothing new between them. */
+  /** The number of consecutive digest intervals without a change. */
   private restingCount = 0
-  /** When a difference has last led to an exchange of vectors. */
+  /** When a digest mismatch last started a vector exchange. */
   private comparedMs = Number.NEGATIVE_INFINITY
 
-  /** `greet`: offers admission. */
   constructor(
     env: Env,
     private readonly greet: (to: Uid) => void,
@@ -95,7 +101,7 @@ export class Links {
     this.inquiry = new Inquiry(env)
   }
 
-  /** Whoever is linked. */
+  /** Returns all linked peers, including non-members. */
   peers(): readonly UniqueAddress[] {
     return [...this.links.values()].map(({ peer }) => peer)
   }
@@ -104,7 +110,7 @@ export class Links {
     return this.links.get(uid)?.peer
   }
 
-  /** Living members that this node is linked to. */
+  /** Returns the linked peers that are current members. */
   neighbours(): readonly Uid[] {
     return [...this.links.keys()].filter((uid) => this.env.state.living(uid) !== undefined)
   }
@@ -135,7 +141,7 @@ export class Links {
     this.links.delete(uid)
   }
 
-  /** The peer begins or ends to follow this node. */
+  /** Handles a peer's `follow` or `unfollow`. */
   receiveFollow(from: Uid, follows: boolean): void {
     const link = this.links.get(from)
     if (link === undefined) return
@@ -145,8 +151,8 @@ export class Links {
   }
 
   /**
-   * The transport did not take what we sent, so the peer may lack it: nothing is pushed on this link until vectors
-   * have been exchanged anew, at the next comparison of digests. At once would be a loop without time passing.
+   * Handles a message that the transport rejected. The peer may now have a gap, so pushes stop until vectors
+   * are exchanged at the next digest interval. An immediate retry could loop without time passing.
    */
   sendFailed(uid: Uid): void {
     const link = this.links.get(uid)
@@ -155,8 +161,9 @@ export class Links {
   }
 
   /**
-   * What a peer's gossip says, written out; undefined where that takes the answer to a vector, which is asked for. What it says before then builds on
-   * what was not understood.
+   * Returns the delta of a gossip message with its committed summary expanded. If that fails, requests a
+   * resync and returns undefined. Later pushes depend on the skipped one, so they are ignored until the
+   * answer arrives.
    */
   understand(from: Uid, { delta, answers = false }: Extract<Message, { type: 'gossip' }>): Delta | undefined {
     const link = this.links.get(from)
@@ -171,7 +178,7 @@ export class Links {
   receiveVector(from: Uid, { vector, floor, reply, insists = false }: VectorMessage): void {
     const link = this.links.get(from)
     if (link === undefined) return
-    // Whoever has left, and stood still meanwhile, asks like a member, and hears of its removal.
+    // A member that left gracefully passes this check, so it can still learn of its removal after a pause.
     if (!this.mayTalk(from) || !this.env.isMember) {
       if (!link.vectorOwed) link.owedSinceMs = this.env.nowMs
       link.vectorOwed = true
@@ -179,7 +186,7 @@ export class Links {
       return
     }
     const known = new Map(vector)
-    // Everybody tells what it knows of itself.
+    // A valid vector always includes its sender.
     if (!known.has(from)) return this.env.drop(from, 'malformed')
     this.env.state.buryForgotten(known, floor)
     const whole = this.env.state.deltaFor(known, floor)
@@ -194,24 +201,30 @@ export class Links {
   receiveDigest(from: Uid, { high, low, asks }: DigestMessage): void {
     const link = this.links.get(from)
     const { digest } = this.env.state
-    // What a stranger answers would be dropped, and it would think that it was heard.
+    // Do not sync with a non-member: its gossip would be dropped here, while it assumed delivery.
     if (link === undefined || this.env.state.living(from) === undefined) return
     if (asks !== undefined) return this.answer(link, asks)
     if (digest.high === high && digest.low === low) return
-    // When a cut heals many compare at once, and what one exchange brings to light settles most of the others.
+    // Rate-limit the exchanges. After a partition heals, many digests differ and one exchange fixes most of
+    // them.
     const { nowMs } = this.env
     if (nowMs < this.comparedMs + this.env.pauseMs(PACE.vectorMs)) return
     this.comparedMs = nowMs
     this.sendVector(link, true)
   }
 
-  /** Asks neighbours, later ones too, until there is no question any more. */
+  /**
+   * Starts a membership check among current and future neighbours, or stops it if `question` is undefined.
+   */
   inquire(question: Question | undefined): void {
     this.isTouched = true
     this.inquiry.begin(question)
   }
 
-  /** Yes, once the peer has been told all that is known here; nothing to whoever is marked as down, which has heard that by then. */
+  /**
+   * Confirms the peer's membership, after sending it everything known here. A downed peer gets only the push,
+   * from which it learns its status.
+   */
   private answer(link: Link, asks: number): void {
     const { state } = this.env
     if (link.cursor === undefined) return this.sendVector(link, true)
@@ -225,7 +238,7 @@ export class Links {
     return { type: 'digest', high, low }
   }
 
-  /** Opens the exchange on links that begin to carry gossip, and sends what is new on the others. */
+  /** Starts the initial sync on links that now carry gossip, and pushes changes on the others when due. */
   flush(): void {
     const { state, nowMs } = this.env
     if (!this.env.isMember) return
@@ -234,7 +247,7 @@ export class Links {
     const isDue = nowMs >= (this.pushDueMs() ?? Number.POSITIVE_INFINITY)
     const isTouched =
       this.isTouched || followed !== this.followed || state.membersVersion !== this.seenVersion
-    // Most of the time there is nothing to say.
+    // Fast path: nothing to send.
     if (!isDue && !isTouched && !this.inquiry.isOpen) return
     this.isTouched = false
     this.inquiry.tick()
@@ -248,7 +261,11 @@ export class Links {
     this.surplus.pushed()
   }
 
-  /** Words against a few members come from all sides, so that no two neighbours lack the same: they are all sent one message. */
+  /**
+   * Sends one shared message to all up-to-date neighbours if only a few rows changed. An optimisation for
+   * large clusters: suspicions arrive from all directions, so each neighbour would otherwise need its own
+   * encoding.
+   */
   private pushRowsAlike(): void {
     const { env, pushedEnd } = this
     const { state } = env
@@ -270,7 +287,8 @@ export class Links {
   }
 
   private serve(link: Link, follows: boolean, isDue: boolean): void {
-    // The transport says so, too; but a loop that stands still may read that when the removal is forgotten.
+    // The transport closes this link too, but a blocked event loop may see that only after the tombstone is
+    // pruned.
     if (this.env.state.members.get(link.uid)?.cause === 'downed') return this.down(link.uid, link.session)
     this.follow(link, follows)
     if (!carriesGossip(link) || !this.mayTalk(link.uid)) return
@@ -283,7 +301,7 @@ export class Links {
     else this.env.send(link.uid, { ...this.ownDigest(), asks: question.number })
   }
 
-  /** What is new goes out on all links together; undefined when nothing is. */
+  /** Returns when the next push is due on all links, or undefined if nothing has changed. */
   private pushDueMs(): number | undefined {
     const { settings, state } = this.env
     if (state.log.end === this.pushedEnd) return undefined
@@ -298,8 +316,8 @@ export class Links {
   }
 
   /**
-   * Sends what is new at once, before this node goes. Where nobody has said yet what it knows, as just after this node has come, a few are told
-   * everything: they pass it on.
+   * Pushes pending changes immediately, before this node terminates. If no link is synced yet, as just after
+   * joining, it sends the full state to a few peers, which pass it on.
    */
   flushNow(): void {
     const links = [...this.links.values()].filter((link) => this.mayTalk(link.uid))
@@ -323,14 +341,17 @@ export class Links {
     this.closeIfIdle(link)
   }
 
-  /** No cursor is kept where neither end follows: the exchange starts anew when one does. */
+  /** Drops the cursor if neither end follows the other. A later `follow` starts a new initial sync. */
   private closeIfIdle(link: Link): void {
     if (carriesGossip(link)) return
     link.cursor = undefined
     link.vectorSent = false
   }
 
-  /** Living members, and those who have left and may still be listening for the confirmation of it. */
+  /**
+   * Whether to gossip with the peer: a current member, or one that left and may be waiting to see its
+   * removal.
+   */
   private mayTalk(uid: Uid): boolean {
     const entry = this.env.state.members.get(uid)
     return entry !== undefined && entry.cause !== 'downed'
@@ -354,14 +375,14 @@ export class Links {
     })
   }
 
-  /** `isLast`: nobody can ask what is meant. */
+  /** `isLast` disables the committed summary, because this node will not be there to answer a resync. */
   private push(link: Link, isLast = false): void {
     const { state } = this.env
     if (link.cursor === undefined || link.cursor >= state.log.end) return
     const news = state.deltaSince(link.cursor, link.uid)
     link.cursor = state.log.end
     if (news === undefined) return
-    // Told once on each link: it hardly ever changes, and most of what is pushed is a word or two.
+    // Send the cluster identity only when it changes: it would be a large part of a typical push.
     const agreement = state.agreement()
     const short = isLast ? news : this.shorthand.shorten(news)
     const delta = link.told === agreement ? short : deltaOf(short, short, agreement)
@@ -389,17 +410,18 @@ export class Links {
     this.nextDigestMs = nowMs + settings.digestIntervalMs * (rests ? RESTING_INTERVALS : 1)
   }
 
+  /** Returns from the idle digest interval to the normal one. */
   private wake(): void {
     const { nowMs, settings } = this.env
     const rested = this.restingCount > RESTING_INTERVALS
     this.restingCount = 0
     if (!rested || this.nextDigestMs === undefined) return
-    // All hear the same news at once, and are not to compare at once afterwards.
+    // Keep this node's phase. All members wake on the same update, and should not send digests in lockstep.
     while (this.nextDigestMs > nowMs + settings.digestIntervalMs)
       this.nextDigestMs -= settings.digestIntervalMs
   }
 
-  /** What this node's own rules and all links have been told need not be found again. */
+  /** Frees the part of the change log that the published view and all links have consumed. */
   private forgetOrder(): void {
     const { state } = this.env
     let told = Math.min(state.viewedEnd, this.pushedEnd)
@@ -407,7 +429,10 @@ export class Links {
     state.log.letGo(told)
   }
 
-  /** Digests differ while news is under way, and that would be taken for a lack of it; but there may always be some. */
+  /**
+   * Whether to send a digest now. Updates in flight cause false mismatches, so this waits for an interval
+   * without changes, but only a bounded number of times.
+   */
   private isQuiet(): boolean {
     const { end } = this.env.state.log
     if (end === this.comparedEnd) this.forgetOrder()
@@ -418,8 +443,8 @@ export class Links {
   }
 
   /**
-   * A peer that takes itself for a member, and of which no word has come for a while: whoever let it in did not live to
-   * tell. It is offered admission again.
+   * Offers admission again to peers that act as members but remain unknown here. The member that admitted
+   * them probably failed before it could gossip the admission.
    */
   private answerStrangers(): void {
     const { nowMs, state } = this.env
@@ -434,7 +459,7 @@ function carriesGossip(link: Link): boolean {
   return link.follows || link.followed
 }
 
-/** What concerns the cluster as a whole goes along with something else, never alone. */
+/** Ignores the cluster identity, which is only ever piggybacked on other content. */
 function isEmpty({ members, rows, presences, metadata, broadcasts, vector }: Delta): boolean {
   return [members, rows, presences, metadata, broadcasts, vector].every((list) => list.length === 0)
 }

@@ -1,20 +1,24 @@
 /**
- * Whose news a node follows. Every link carries beats; if every link carried gossip as well, each change would reach a
- * node once over each of its 2 K links. So a node follows the nearest of its linked peers on both sides of a few rings:
- * each ring is a closed circle through all members, and a few of them together spread news in O(log N) steps.
+ * Chooses the peers whose updates this node subscribes to (follows). If all 2K monitoring links carried
+ * gossip, each change would arrive 2K times. Instead, a node follows its nearest linked peer in both
+ * directions on a few rings. Each ring connects all members, and together they spread an update in O(log N)
+ * hops.
  */
 
 import type { Env } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { ringPosition } from '../model/hash.js'
 
-/** Rings on which both neighbours are followed: up to six peers, of which half may fall silent before news slows down. */
+/** The rings used for gossip. They give up to six peers, half of which can fail before gossip slows down. */
 const RINGS = 3
 
-/** While links open and members come a nearer neighbour may appear at any moment, and each change of mind costs an exchange of vectors. */
+/**
+ * Minimum interval between changes of gossip peers. Each change costs a vector exchange, and nearer peers
+ * keep appearing while members join.
+ */
 const CHOICE_INTERVAL_MS = 100
 
-/** Where an incarnation stands on each of the rings. */
+/** An incarnation's position on each gossip ring. */
 export type Places = readonly number[]
 
 export interface Followable {
@@ -28,7 +32,7 @@ export function placesOf(uid: Uid): Places {
   return places
 }
 
-/** Those of `peers` that stand next to `self`, on either side of each ring. */
+/** Returns the nearest of `peers` in both directions on each ring. */
 export function neighboursOf(self: Places, peers: readonly Followable[]): ReadonlySet<Uid> {
   const neighbours = new Set<Uid>()
   const [first] = peers
@@ -51,9 +55,9 @@ export class Following {
   private readonly places: Places
   private chosen: ReadonlySet<Uid> = new Set()
   private chosenMs = Number.NEGATIVE_INFINITY
-  /** What the choice was made from. */
+  /** The inputs of the last choice. */
   private basis: readonly unknown[] = []
-  /** The basis has changed since. */
+  /** The inputs have changed since the last choice. */
   private isOpen = false
 
   constructor(env: Env) {
@@ -61,7 +65,10 @@ export class Following {
     this.places = placesOf(env.self)
   }
 
-  /** Whom to follow; the same set until a better one is due. `linksVersion` rises when a link opens or closes. */
+  /**
+   * Returns the peers to follow; the same set until it is chosen again. `linksVersion` changes when a link
+   * opens or closes.
+   */
   choose(links: ReadonlyMap<Uid, Followable>, linksVersion: number): ReadonlySet<Uid> {
     const { state, verdicts, self, nowMs } = this.env
     const basis = [linksVersion, state.membersVersion, verdicts, state.rows.get(self)]
@@ -77,7 +84,9 @@ export class Following {
     return this.chosen
   }
 
-  /** Each zone has circles of its own, too: its news reaches its members without a way through others. */
+  /**
+   * Adds the ring neighbours within this node's zone, so that updates spread in a zone without leaving it.
+   */
   private withOwnZone(chosen: ReadonlySet<Uid>, well: readonly Followable[]): ReadonlySet<Uid> {
     const { settings, state } = this.env
     const zone = settings.site?.zone
@@ -91,8 +100,9 @@ export class Following {
   }
 
   /**
-   * Living members that neither this node nor the cluster takes for unreachable or stalled: others pass nothing on. Where there is none, those
-   * that this node has nothing against: they may take each other for unreachable for as long as neither hears of the other.
+   * Returns the linked members that can relay gossip: not down, not suspected here, and without a verdict. If
+   * there are none, verdicts are ignored. Otherwise two members could consider each other unreachable
+   * forever, because neither receives the other's updates.
    */
   private wellAmong(links: ReadonlyMap<Uid, Followable>): Followable[] {
     const { state, verdicts, self } = this.env

@@ -1,26 +1,30 @@
 /**
- * Words against members that are convicted already. In a large cluster they are still under way when the verdict is made, and neighbours that have
- * been told enough for it do not need them: they go out later, together, and hold up nobody who has yet to hear of the deaths.
+ * Detects that the only pending gossip is more suspicions of members that are already unreachable. An
+ * optimisation for large clusters: neighbours already have enough suspicions for the verdict, so the rest can
+ * be batched. They then do not delay members that have yet to learn of the failure.
  */
 import type { Env } from '../context/context.js'
 
 export class Surplus {
-  /** As it was at the last push, if that told of convicted members only. */
+  /** `version()` at the last push, if every suspect was unreachable by then. */
   private pushedVersion: number | undefined
 
   constructor(private readonly env: Env) {}
 
-  /** Neighbours have been told all that is known here. */
+  /** Called after each push to the neighbours. */
   pushed(): void {
     this.pushedVersion = this.areAllConvicted() ? this.version() : undefined
   }
 
-  /** Whether all that is new since then only adds to it. */
+  /**
+   * True if every suspect was unreachable at the last push, and the only changes since are more suspicions of
+   * the same members.
+   */
   get isAllNews(): boolean {
     return this.pushedVersion !== undefined && this.pushedVersion === this.version()
   }
 
-  /** Rises with everything but further words against the same members. */
+  /** A counter that rises on every change except further suspicions of the same members. */
   private version(): number {
     const { version, rowsVersion, newest, tally } = this.env.state
     return version - rowsVersion + newest.rollCall + tally.turns
