@@ -1,12 +1,15 @@
 /**
- * From observers' rows to verdicts, as seen from one node. Reachability is not membership: nothing here changes a
- * status. Pure functions of the state, the overlay and the roll call.
+ * Aggregates the observers' suspicions (rows) into this node's verdict on each member: reachable, stalled or
+ * unreachable. These are pure functions of the state, the overlay and the roll call. They never change a
+ * member's status.
  *
- * Under `quorum` a subject is unreachable when more than half of its voices say so: of two observers one that still
- * hears it clears it. Whose voice counts is `isVoice`; where nobody's does, the confirmed accusers decide alone.
+ * Under `any`, one suspicion suffices, as in Akka. Under `quorum`, more than half of the counted votes must
+ * agree (see `voteCounts`). If no vote counts, the suspecting observers that are confirmed alive decide.
  *
- * With "at least half" one deaf node of three would convict both healthy ones. Only the two ends of a bad link are set aside, not everybody
- * who is accused: else a single deaf node would silence all others and decide alone. The price is one more verdict, milliseconds after a kill.
+ * Two choices protect against a node that has lost its inbound traffic and so suspects all its subjects:
+ * - The majority is strict. With "at least half", one such node of three would mark both others unreachable.
+ * - A suspected observer keeps its vote unless the suspicion is mutual. Otherwise that node would disqualify
+ *   all others and decide alone. The cost is one extra verdict, milliseconds after a crash.
  */
 
 import type { Uid } from '../model/address.js'
@@ -20,11 +23,17 @@ import { type BadStatus, Evidence, type IsFresh, type Word } from './suspicion-i
 export interface Verdicts {
   /** Members known to be alive by fresh evidence. */
   readonly confirmed: Confirmed
-  /** Members that are not reachable; a uid that is absent is reachable. */
+  /** The members that are stalled or unreachable. All others are reachable. */
   readonly status: ReadonlyMap<Uid, BadStatus>
-  /** Under `any`: members that do not hear, or are not heard, and alone are at fault for it. Nothing said by or against them is about a link. */
+  /**
+   * Under `any`, the members at fault for one-way failures. Suspicions by or of them do not indicate a bad
+   * link.
+   */
   readonly culprits: ReadonlySet<Uid>
-  /** Somebody counts as alive only because it may still answer: that has to be looked at again. */
+  /**
+   * True if a member is reachable only because roll call answers are pending. The verdicts must be recomputed
+   * soon.
+   */
   readonly isOpen: boolean
 }
 
@@ -37,15 +46,18 @@ export interface ReachabilityInputs {
   readonly state: ReplicatedState
   readonly overlay: Overlay
   readonly policy: AggregationPolicy
-  /** Members, none of them a tombstone. */
+  /** The current members, in uid order. */
   readonly living: readonly MemberEntry[]
-  /** Members that have left a roll call unanswered for its whole time. */
+  /** Members whose roll call answer has timed out. */
   readonly unheard: ReadonlySet<Uid>
-  /** Members that were away until a moment ago (`returns.ts`). */
+  /** Observers whose suspicions may predate a healed partition (`stale-observers.ts`). */
   readonly unsettled: ReadonlySet<Uid>
-  /** Members that have answered all calls but the newest, for which there was hardly time yet. */
+  /** Whether the member has answered every roll call except one that has only just opened. */
   readonly isAnswering?: (uid: Uid) => boolean
-  /** Members that owe an answer, or have just been late with one: they may have been cut off without anybody here having noticed. */
+  /**
+   * Whether the observer owes a roll call answer or just gave a late one. It may have been partitioned away
+   * unnoticed.
+   */
   readonly wasLate?: ((observer: Uid, subject: Uid) => boolean) | undefined
   readonly isFresh?: IsFresh | undefined
   readonly zones?: ZoneObservers | undefined
@@ -58,7 +70,7 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
   const evidence = new Evidence(state, overlay.topology, living, unheard, unsettled, isFresh)
   const { self, confirmed } = evidence
   const nameOf = (place: number): Uid => evidence.topology.uids[place] as Uid
-  // Under `quorum` they are outvoted.
+  // Under `quorum`, faulty members are simply outvoted.
   const culprits = policy === 'any' ? evidence.culprits() : NO_PLACES
   const status = new Map<Uid, BadStatus>()
   let isOpen = false
@@ -87,7 +99,10 @@ export function computeVerdicts(inputs: ReachabilityInputs): Verdicts {
   return { confirmed, status, culprits: names, isOpen }
 }
 
-/** By subject: rows by living observers that are not down, about living subjects; `culprits` are left out. */
+/**
+ * Groups the rows about current members by subject. Skips downed observers, and rows by or about `faulty`
+ * members.
+ */
 export function collectAccusations(
   state: ReplicatedState,
   culprits: ReadonlySet<Uid> = NOBODY,
@@ -106,7 +121,9 @@ export function collectAccusations(
   return accusations
 }
 
-/** Accusations that the aggregate does not share: bad links, not bad nodes. */
+/**
+ * Returns the suspicions that did not lead to a verdict. They indicate bad links rather than failed members.
+ */
 export function degradedLinks(
   state: ReplicatedState,
   { status, confirmed }: Verdicts,
@@ -124,9 +141,9 @@ export function degradedLinks(
   return links.sort(([a, b], [c, d]) => (a === c ? (b < d ? -1 : 1) : a < c ? -1 : 1))
 }
 
-/** All living members, without a set of them. */
+/** A set view of the sorted member list, which avoids building a `Set`. */
 class Everybody implements Confirmed {
-  /** Most who ask go through the members in their order. */
+  /** The index to try before a binary search. Most callers look members up in order. */
   private next = 0
 
   constructor(private readonly living: readonly MemberEntry[]) {}
@@ -193,16 +210,17 @@ function verdictOfQuorum(
       if (confirmed.hasPlace(word.observer) && !isOutdated(word, evidence)) count.add(word.status)
   }
   const { voices, unreachable, stalled } = count
-  // Who has answered the newest call is alive through somebody: one word alone is about a link.
+  // If the subject answered the newest roll call, it is alive, and a single suspicion indicates a bad link.
   const isAboutLink = unreachable < 2 && topology.uids.length > 2
   const isAlive = (): boolean => evidence.hasAnswered(subject) || mayAnswer(subject)
   if (unreachable * 2 > voices && !(isAboutLink && isAlive())) return 'unreachable'
-  // A stall is what the process itself says of its loop: who hears that needs nobody to agree, and may hear of nobody through it.
+  // A process reports its own stall in its heartbeats, so this needs no quorum. The stalled member may also
+  // be this node's only source of other votes.
   if (evidence.wordOf(evidence.self, subject) === 'stalled') return 'stalled'
   return stalled > 0 && (unreachable + stalled) * 2 > voices ? 'stalled' : 'reachable'
 }
 
-/** Somebody hears it, and it is unreachable only by the words of those that were late. */
+/** Whether some observer hears the subject, and the majority against it depends on late observers. */
 function isClearedByPunctual(
   subject: number,
   evidence: Evidence,
@@ -220,7 +238,10 @@ function isClearedByPunctual(
   return late > 0 && hearing > 0 && accusing <= hearing
 }
 
-/** All that watch it from its own zone agree, and are more than one: nobody waits for words from far away. */
+/**
+ * Whether at least two confirmed observers in the subject's own zone exist, and all of them suspect it. The
+ * verdict then does not wait for other zones.
+ */
 function isMissedAtHome(
   subject: number,
   mates: readonly Uid[],
@@ -252,8 +273,13 @@ function isOutdated({ observer, status }: Word, evidence: Evidence): boolean {
 }
 
 /**
- * An accuser, unless subject and accuser are confirmed and accuse each other: the two ends of a bad link; or unless it accuses this node
- * too, which knows better: it is deaf. Of two that it does not hear each would down the other. Else a witness.
+ * Whether the observer's vote on the subject counts.
+ *
+ * Without a row, it counts if the observer is credible and has watched the subject long enough. With a row,
+ * it counts unless the observer is stalled. An `unreachable` row is also ignored if:
+ * - the observer has only just become reachable again, so the row may be stale;
+ * - the observer suspects this node too, so the fault is probably in its own inbound traffic;
+ * - the two suspect each other, and the subject is confirmed or may still answer: that is a bad link.
  */
 function isVoice(
   observer: number,

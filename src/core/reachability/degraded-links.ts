@@ -1,14 +1,20 @@
-/** Links that are bad though both their ends are reachable through others: told of once they have been so for a while. */
+/**
+ * Publishes `linkDegraded` and `linkRestored`. A link is degraded if its observer keeps suspecting a subject
+ * that the cluster as a whole can reach.
+ */
 
 import { type Env, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
 import { degradedLinks, type Verdicts } from './aggregate.js'
 
-/** How long a link is bad before it is worth an event. */
+/** How long a link must be bad before `linkDegraded` is published. */
 const DEGRADED_AFTER_MS = 3000
 
-/** A cut makes thousands of links look bad until it is decided who is behind it: they are looked at no more often than this. */
+/**
+ * Minimum interval between scans for degraded links. A partition makes thousands of links look bad until its
+ * verdicts are in.
+ */
 const LOOK_INTERVAL_MS = 500
 
 interface BadLink {
@@ -24,13 +30,13 @@ export class BadLinks {
   private lookedMs = Number.NEGATIVE_INFINITY
   private seenRows = -1
   private seenVerdicts: Verdicts | undefined
-  /** Something has changed since the last look. */
+  /** Rows or verdicts have changed since the last scan. */
   private isStale = false
-  /** The last look was put off, and nothing is told until the next one. */
+  /** The last scan was deferred. Nothing is published until one completes. */
   private waits = false
   private toldList: readonly BadLink[] | undefined
 
-  /** `isInFlux`: who is behind a cut, or back from it, is not known yet. */
+  /** `isInFlux` returns true while a partition is still being detected or is healing. */
   constructor(
     env: Env,
     private readonly isInFlux: () => boolean,
@@ -38,7 +44,7 @@ export class BadLinks {
     this.env = env
   }
 
-  /** Publishes what has lasted long enough, and what is over. */
+  /** Publishes the links that have been bad long enough, and those that have recovered. */
   refresh(viewOf: (uid: Uid) => Member | undefined): void {
     const { state, verdicts, nowMs } = this.env
     this.isStale ||= state.rowsVersion !== this.seenRows || verdicts !== this.seenVerdicts
@@ -53,13 +59,13 @@ export class BadLinks {
     }
   }
 
-  /** Those that were told of; the same list until it changes. */
+  /** Returns the links published as degraded; the same list until it changes. */
   told(): readonly Pick<BadLink, 'observer' | 'subject'>[] {
     this.toldList ??= [...this.links.values()].filter(({ told }) => told)
     return this.toldList
   }
 
-  /** Those that are bad now, also those not bad for long enough to be told of. */
+  /** Returns all links that are bad now, including those not yet published. */
   current(): { observer: Uid; subject: Uid; sinceMs: number }[] {
     return degradedLinks(this.env.state, this.env.verdicts).map(([observer, subject]) => {
       const sinceMs = this.links.get(observer + subject)?.sinceMs ?? this.env.nowMs
@@ -78,7 +84,7 @@ export class BadLinks {
   private look(viewOf: (uid: Uid) => Member | undefined): void {
     const { state, verdicts, nowMs } = this.env
     this.lookedMs = nowMs
-    // In a large cluster that may take longer than a link has to be bad.
+    // In a large cluster, detecting a partition can take longer than `DEGRADED_AFTER_MS`.
     this.waits = this.env.isLarge && state.rowCount > this.env.settings.observersMax && this.isInFlux()
     if (this.waits) return
     this.isStale = false

@@ -1,7 +1,9 @@
 /**
- * Members that have left a roll call unanswered, though nobody says that they are silent, may be well and linked to nobody who hears this node.
- * Behind a way that is open in one direction only that is so for all whom this node does not watch. So a few of them are called themselves, and kept
- * linked for as long as anybody is missing: else each new call would lose them again.
+ * Dials members whose roll call answer timed out although no observer suspects them. They may be healthy but
+ * have no gossip path from this node, which is typical of a one-way partition. This avoids false positives.
+ *
+ * Up to `observersMax` members are dialled at a time. The links stay open while any member has a verdict or
+ * this node is suspected; otherwise the next roll call would miss the same members again.
  */
 
 import type { Env } from '../context/context.js'
@@ -9,7 +11,7 @@ import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from './roll-call.js'
 
-/** Whoever has not answered by then gives way to others that are missing; twice as long each time. */
+/** How long direct probes wait before moving on to other members. Doubles each round, up to the maximum. */
 const TRY_MS = 1500
 const TRY_MS_MAX = 60_000
 
@@ -20,7 +22,7 @@ export class Seeking {
   private settledFor: readonly unknown[] = []
   private latest: Uid
   private waitMs = TRY_MS
-  /** When others are to be tried; undefined where all that are missing are called already. */
+  /** When to try other members. Undefined if all candidates are already being dialled. */
   private othersMs: number | undefined
 
   constructor(env: Env, rollCall: RollCall) {
@@ -38,7 +40,7 @@ export class Seeking {
     const isDue = this.othersMs !== undefined && env.nowMs >= this.othersMs
     if (!isDue && basis.every((value, i) => value === this.settledFor[i])) return
     this.settledFor = basis
-    // As long as others do not hear this node, all that it knows may come through one of these.
+    // While this node is suspected, these links may be its only source of gossip.
     const isOver = status.size === 0 && isHeard
     if (isOver) this.waitMs = TRY_MS
     for (const uid of sought.keys())
@@ -50,7 +52,10 @@ export class Seeking {
     )
   }
 
-  /** Differing digests lead to an exchange of all that both know, also of others. */
+  /**
+   * Sends a digest to a probed member. A mismatch starts a full sync, which also brings other members'
+   * answers.
+   */
   linkUp(uid: Uid): void {
     if (!this.sought.has(uid)) return
     const { high, low } = this.env.state.digest
@@ -61,7 +66,9 @@ export class Seeking {
     return this.env.isMember ? this.othersMs : undefined
   }
 
-  /** Those that come after the latest one in the order of uids, and first after this node: others choose others. */
+  /**
+   * Picks targets round-robin in uid order. It starts after this node's uid, so nodes pick different targets.
+   */
   private choose(unheard: ReadonlySet<Uid>, isDue: boolean): void {
     const { env, sought } = this
     const missing = unheard.size === 0 ? [] : env.living().filter((member) => this.isMissing(member, unheard))

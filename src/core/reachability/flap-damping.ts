@@ -1,20 +1,20 @@
 /**
- * Reachability with a memory, after route flap damping (RFC 2439): each time a peer falls silent its penalty grows by one, and the
- * penalty halves every minute. Who falls again while it stands must be heard for longer each time before it counts as reachable.
- * So a node behind a link that comes and goes is unreachable for good soon, and is decided upon once, instead of changing the
- * view of everybody with each turn.
+ * Flap damping for one peer, modelled on RFC 2439. Each new suspicion adds one to a penalty that halves every
+ * minute. The higher the penalty, the longer the peer must be heard before the suspicion is withdrawn. A node
+ * behind a flapping link thus stays unreachable, and the downing strategy can decide on it once.
  */
 const HALF_LIFE_MS = 60_000
+/** How long a suspicion is held at a flap penalty of 2. Grows exponentially, up to the maximum. */
 const HOLD_MS = 5000
 const HOLD_MS_MAX = 30_000
-/** A verdict after so long without one is a first one. */
+/** Flap damping treats a verdict as the first one after this long without any. */
 const VERDICT_COUNTS_MS = 2 * HALF_LIFE_MS
 
 export class FlapDamping {
   private penalty = 0
   private atMs = 0
   private isUnreachable = false
-  /** When a verdict has last stood. */
+  /** When the peer was last published as unreachable. */
   private convictedMs = Number.NEGATIVE_INFINITY
 
   fall(nowMs: number): void {
@@ -23,8 +23,9 @@ export class FlapDamping {
   }
 
   /**
-   * Notes what users are told of the peer; true where that is a first verdict. The falls before it were about a link, and are forgiven: a hold
-   * for them could outlast the quiet time, and have a member downed that was missed for a second.
+   * Records the peer's published reachability, and returns true on a first verdict. Earlier flaps concerned
+   * only a link and are forgiven. A hold for them could outlast `stableAfterMs`, and get a member downed that
+   * was unreachable for a second.
    */
   told(isUnreachable: boolean, nowMs: number): boolean {
     const isNew = isUnreachable && !this.isUnreachable
@@ -37,7 +38,7 @@ export class FlapDamping {
     return true
   }
 
-  /** How long it must be heard without a break before it counts as reachable: 0 after a single fall. */
+  /** Returns how long the peer must be heard continuously to count as reachable: 0 after a single flap. */
   holdMs(nowMs: number): number {
     const repeated = this.penaltyAt(nowMs) - 1
     return repeated <= 0 ? 0 : Math.min(HOLD_MS_MAX, Math.round(HOLD_MS * (2 ** repeated - 1)))

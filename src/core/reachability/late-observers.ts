@@ -1,25 +1,28 @@
 /**
- * Members whose welcome was lost in a cut. They are up before they know it, and begin to watch seconds later, when somebody else has let them in.
- * Until they have had time to find out, their silence clears nobody who is unreachable already.
+ * Tracks members that started monitoring late because a partition lost their welcome message. They were
+ * promoted before they knew that they had joined. Until their failure detectors have had time to fire, their
+ * lack of a suspicion must not clear a member that is already unreachable.
  */
 
 import { type Env, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 
-/** An observer finds out within this time that it does not hear somebody. */
+/** The time a new observer needs to suspect a subject that it has never heard. */
 export const FINDS_OUT_MS = 12_000
 
 export class LateObservers {
-  /** Members that are up, and have not said a word. */
+  /** Members that are up but have not written a presence. */
   private unspoken: readonly Uid[] = []
-  /** Those that have spoken since, and until when each has yet to find out. */
+  /** Members that have written their first presence since, and when the warm-up of each ends. */
   private readonly untilMs = new Map<Uid, number>()
-  /** There a member may watch for long without a word to all. */
+  /**
+   * Disables the rule: in a large cluster, an active member may go a long time without writing a presence.
+   */
   private wasLarge = false
 
   constructor(private readonly env: Env) {}
 
-  /** True where somebody has just spoken for the first time. */
+  /** Returns true if a member has just written its first presence. */
   settle(): boolean {
     const { verdicts, isLarge, state, nowMs, self } = this.env
     this.wasLarge ||= isLarge

@@ -1,5 +1,6 @@
 /**
- * What this node sees for itself: the peers it watches, the transport's verdicts on them, and its own rows made of these.
+ * This node's role as an observer. It tells the transport which peers to watch, records the failure
+ * detector's events for them, and writes the resulting suspicions to the replicated state as its own rows.
  */
 
 import { type Env, earliest, nextAfter, type ToldStatus } from '../context/context.js'
@@ -10,34 +11,47 @@ import { PACE } from '../model/pacing.js'
 import { FlapDamping } from './flap-damping.js'
 import type { RollCall } from './roll-call.js'
 
-/** Of the peers that are watched, at most so large a share may be silent for it to be their own fault: else it is a cut. */
+/**
+ * If more than this fraction of the watched peers is silent, the cause is a partition and no flap is counted.
+ */
 const FLAPPING_SHARE_MAX = 0.25
 
-/** A shorter pause between two tales gathers nothing. */
+/**
+ * Suspicion updates are not rate-limited if the interval would be shorter than this: it would batch nothing.
+ */
 const TALE_MS_MIN = 20
 
-/** Another loop has to be so many times as late as this one before it is told of: processes of one machine get unequal shares of it. */
+/**
+ * A peer's event loop lag must be this multiple of the local lag to count as a stall. Processes on one
+ * overloaded host get unequal shares of it.
+ */
 const STALL_LAGS = 5
-/** But this node may have stood still once, for long, where others do now. Longer in a large cluster, where all are late together. */
+/**
+ * Caps that allowance, so that one long local pause does not hide other members' stalls. `PACE.stallLagMs` is
+ * added per member.
+ */
 const LAG_MS_MAX = 10_000
 
-/** With fewer observers that are up a member is still watched by those that it had before the rings changed, for so long. */
+/**
+ * A member with fewer observers that are up keeps its previous observers for a while after the rings change.
+ */
 const OBSERVERS_FEW = 3
+/** How long a previous observer keeps watching a member that has few observers after the rings change. */
 const HANDOVER_MS = 5000
 
 interface Sighting {
   silent: boolean
   readonly damping: FlapDamping
-  /** Heard again after one fall too many: it counts as reachable if it is still heard then. */
+  /** Flap damping: the peer is heard again, but stays suspected until this time. */
   heldUntilMs: number | undefined
   gone: boolean
-  /** When the peer's loop last turned, by its own beats; undefined while it turns. */
+  /** When the peer's event loop last ran, according to its heartbeats. Undefined unless it is stalled. */
   stalledSinceMs: number | undefined
-  /** Others watch it now, and this node beside them until then. */
+  /** The peer has new observers, and this node keeps watching it until this time. */
   handedOverMs: number | undefined
 }
 
-/** What this node holds against a peer that it watches, the gravest first. */
+/** Why this node suspects a peer that it watches, most severe first. */
 export type Sight = 'gone' | 'silent' | 'flapping' | 'stalled'
 
 export class Observation {
@@ -46,13 +60,16 @@ export class Observation {
   private readonly rollCall: RollCall
   private readonly sightings = new Map<Uid, Sighting>()
   private readonly watched = new Map<Uid, Address>()
-  /** When this node may next tell of more that it holds against others; and when of stalled loops alone. */
+  /**
+   * Rate limits: the earliest time for the next update that adds suspicions, and for one that adds only
+   * stalls.
+   */
   private nextTaleMs = 0
   private nextStallTaleMs = 0
-  /** When it tells of those that it hears again, though others are still missing. */
+  /** When to withdraw the suspicions of recovered peers while others are still suspected. */
   private returnsMs: number | undefined
   private wanted: ReadonlySet<Uid> = new Set()
-  /** What `wanted` was made from. */
+  /** The inputs from which `wanted` was computed. */
   private wantedFor: readonly unknown[] = []
   private told: ToldStatus | undefined
 
@@ -70,7 +87,7 @@ export class Observation {
     else if (cause === 'gone') sighting.gone = true
     else {
       sighting.silent = true
-      // A fall that nobody else notices shows that the hold is long enough.
+      // A flap during the hold is invisible to other members, so the hold is long enough: add no penalty.
       const isHeld = this.env.nowMs < (sighting.heldUntilMs ?? Number.NEGATIVE_INFINITY)
       sighting.heldUntilMs = undefined
       if (!isHeld && this.isAlone()) sighting.damping.fall(this.env.nowMs)
@@ -93,7 +110,7 @@ export class Observation {
       if (sighting.damping.told(told.get(uid) === 'unreachable', nowMs)) sighting.heldUntilMs = undefined
   }
 
-  /** Whether so few are silent that it is about them, not about a cut or about this node. */
+  /** Whether so few peers are silent that the fault is theirs, and not a partition or this node's. */
   private isAlone(): boolean {
     let silent = 0
     for (const sighting of this.sightings.values()) if (sighting.silent) silent++
@@ -110,7 +127,7 @@ export class Observation {
     sighting.stalledSinceMs = stalled ? this.env.nowMs - loopAgeMs : undefined
   }
 
-  /** A pause of this process may be a jump of its clock. It adds to no stall, until the transport tells its age anew. */
+  /** Excludes a local pause from the age of peers' stalls, because the pause may have been a clock jump. */
   paused(gapMs: number): void {
     for (const sighting of this.sightings.values()) {
       const { stalledSinceMs } = sighting
@@ -119,12 +136,12 @@ export class Observation {
     }
   }
 
-  /** True while this node itself holds the process of `uid` for gone. */
+  /** Whether this node's transport reports the peer's process as gone. */
   seesGone(uid: Uid): boolean {
     return this.sightings.get(uid)?.gone ?? false
   }
 
-  /** Undefined for a peer that is heard, or not watched. */
+  /** Returns why this node suspects the peer, or undefined if the peer is healthy or not watched. */
   sees(uid: Uid): Sight | undefined {
     const sighting = this.sightings.get(uid)
     if (sighting === undefined) return undefined
@@ -134,7 +151,10 @@ export class Observation {
     return sighting.stalledSinceMs === undefined ? undefined : 'stalled'
   }
 
-  /** Watches whom the overlay says, and goes on watching whom it accuses until they are heard or removed. */
+  /**
+   * Starts and stops watches to match the overlay. A suspected peer stays watched until it recovers or is
+   * removed.
+   */
   reconcileWatches(): void {
     const { env } = this
     const wanted = this.whomToWatch()
@@ -165,7 +185,10 @@ export class Observation {
     }
   }
 
-  /** A new observer has never heard its subject, and takes far longer to miss one that fell silent just before. */
+  /**
+   * Whether to keep watching a former subject. Its new observers have no heartbeat history, so they would be
+   * much slower to detect a failure just before the change.
+   */
   private isHandingOver(uid: Uid, sighting: Sighting): boolean {
     const { env } = this
     if (env.isLarge || !env.isMember) return false
@@ -175,15 +198,17 @@ export class Observation {
     return env.nowMs < sighting.handedOverMs
   }
 
-  /** By the overlay; the same set until something changes that it depends on. */
+  /** Returns the peers that the overlay assigns to this node; the same set until an input changes. */
   private whomToWatch(): ReadonlySet<Uid> {
     const { env, quarantine } = this
-    // Whoever is at fault for its bad links takes their other ends for reachable, and hears of them through others: it has to notice when that ends.
+    // If this node is at fault for one-way failures, it hears of its suspects only through other members. It
+    // must watch past them to notice when that path fails too.
     const unheard = env.verdicts.culprits.has(env.self) ? env.state.rows.get(env.self) : undefined
     const basis = [env.living(), env.verdicts.status, quarantine.all(), unheard]
     if (basis.every((value, i) => value === this.wantedFor[i])) return this.wanted
     const { status } = env.verdicts
-    // A stalled member tells nothing of those that it watches. Where many are stalled machines are short of time, and more links would cost more.
+    // Watch past stalled members too, since they report nothing on their subjects. But many stalls mean
+    // overloaded hosts, where more links would add load.
     const areFew = status.size <= 2 * env.settings.observersMax
     const isPassed = (uid: Uid): boolean =>
       (areFew ? status.has(uid) : env.isUnreachable(uid)) || (unheard !== undefined && this.accuses(uid))
@@ -199,7 +224,9 @@ export class Observation {
     return this.watched.has(uid)
   }
 
-  /** Publishes own rows when they have changed; a new suspicion opens a roll call. */
+  /**
+   * Writes this node's rows if they changed, subject to rate limits. A new suspicion may open a roll call.
+   */
   updateRows(): void {
     const { state, self, nowMs } = this.env
     this.noteVerdicts()
@@ -207,13 +234,13 @@ export class Observation {
     const rows = this.ownRows()
     if (sameRows(own?.rows ?? [], rows)) return
     const before = new Map(own?.rows.map((r) => [r.subject, r.status]))
-    // A stalled member passes nothing on: whoever was heard through it only may be silent now.
+    // A new stall counts too: a stalled member relays no gossip, which may cut other members off.
     const worse = rows.filter(
       ({ subject, status }) => status !== before.get(subject) && before.get(subject) !== 'unreachable',
     )
     if (this.gathersReturns(worse.length === 0 && rows.length > 0)) return
     const areGone = worse.every(({ subject }) => this.sees(subject) === 'gone')
-    // In a cut half of the peers fall silent one after the other, at every node: each tells of them in a few lots.
+    // Batch the updates: in a partition, every node suspects many peers in quick succession.
     if (!areGone && nowMs < this.nextTaleMs) return
     const isStall = worse.length > 0 && worse.every(({ status }) => status === 'stalled')
     if (isStall && nowMs < this.nextStallTaleMs) return
@@ -227,7 +254,10 @@ export class Observation {
     })
   }
 
-  /** When a cut heals its peers are heard one after the other, at every node: each tells of them when all are back, or in a few lots. */
+  /**
+   * Whether to delay an update that withdraws only some suspicions. When a partition heals in a large
+   * cluster, every node hears its peers again one by one.
+   */
   private gathersReturns(areSomeBack: boolean): boolean {
     const { env } = this
     if (areSomeBack && env.isLarge) {
@@ -243,7 +273,7 @@ export class Observation {
     let deadline = nextAfter(nowMs, nextAfter(nowMs, this.nextTaleMs, this.nextStallTaleMs), this.returnsMs)
     for (const { stalledSinceMs, heldUntilMs, handedOverMs } of this.sightings.values()) {
       deadline = earliest(deadline, nextAfter(nowMs, handedOverMs))
-      // What was told in this step may end the hold.
+      // A verdict published in this step may end the hold.
       if (heldUntilMs !== undefined && heldUntilMs > nowMs)
         deadline = earliest(deadline, this.told === this.env.told ? heldUntilMs : nowMs)
       if (stalledSinceMs === undefined) continue
@@ -286,17 +316,18 @@ export class Observation {
   }
 
   private judge(entry: MemberEntry, sighting: Sighting): Row['status'] | undefined {
-    // A process that goes away on purpose is not missing: only its silence counts.
+    // A leaving member is expected to close its connections, so only silence counts against it.
     const expected = entry.status === 'leaving' || entry.status === 'exiting'
     if (sighting.silent || (sighting.gone && !expected) || this.isHeld(sighting)) return 'unreachable'
     if (sighting.stalledSinceMs === undefined) return undefined
-    // Reckoned as the deadline is, or a rounding error keeps it from ever being met.
+    // Use the same arithmetic as `nextDeadline`, or rounding could keep the deadline from ever being met.
     const isStalledFor = (ms: number) => this.env.nowMs >= (sighting.stalledSinceMs as number) + ms
-    // A dead application must not live for ever behind a native thread that answers.
+    // Liveness: a hung application must not stay a member forever because its native thread sends heartbeats.
     if (isStalledFor(this.env.settings.maxLoopStallMs)) return 'unreachable'
     return isStalledFor(this.stalledAfterMs()) ? 'stalled' : undefined
   }
 
+  /** Returns how long a peer's event loop must be blocked before this node reports it as stalled. */
   private stalledAfterMs(): number {
     const { worstLagMs, settings } = this.env
     const members = this.env.living().length

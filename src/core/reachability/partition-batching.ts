@@ -1,9 +1,13 @@
 /**
- * Cuts are told whole: a rack that vanishes is one event, though its members are convicted one after the other. Where several are
- * suspected, news of unreachable members is held back until everybody who is not part of the cut has answered the roll call, or its
- * time is up. So is news of a member that has only just come back: while a cut heals, its two ends hear of each other one after the
- * other, and for a moment it may stand accused again. Leader choice, convergence and downing do not wait for that, so news waits only
- * for the first moments of a strategy's quiet time.
+ * Batches verdicts so that users see a partition as one `unreachable` event, although its members are marked
+ * unreachable one by one.
+ *
+ * If several members are suspected, new verdicts are held until all other members have answered the roll
+ * call, or it times out. A verdict on a member that has just recovered is held too, because stale suspicions
+ * can briefly return while a partition heals.
+ *
+ * Leader selection, convergence and downing use the verdicts without this delay. The hold is therefore
+ * limited to the start of the strategy's `stableAfterMs`.
  */
 
 import type { Env, ToldStatus } from '../context/context.js'
@@ -12,19 +16,24 @@ import { PACE } from '../model/pacing.js'
 import type { RollCall } from './roll-call.js'
 import { HOPS } from './roll-call-timeout.js'
 
-/** Processes that die together are convicted within so long of each other, though no roll call is open. */
+/**
+ * Processes that crash together get their verdicts within this time of each other, even without a roll call.
+ */
 const GATHER_MS = 10
 
 /**
- * Who was given up for not having answered, and is accused by nobody, may be on this side of a cut and linked to nobody here: it is
- * dialled only now that others are given up, and answers at once.
+ * How long a batch waits for a member that missed the roll call but is not suspected. It may be on this side
+ * without a link, and answer as soon as it is dialled.
  */
 const SEARCH_MS = 250
 
-/** Who was told reachable again so shortly ago is not news yet. */
+/** A new verdict on a member that recovered within this time is held back. */
 const BACK_MS = 1000
 
-/** While a strategy's quiet time runs nothing is held back for longer, whole or not: users must have that time as well. */
+/**
+ * The longest that a batch is held while `stableAfterMs` is running. Users need the rest of that time to
+ * react.
+ */
 const HELD_IN_QUIET_MS = 1900
 
 export class Cuts {
@@ -32,18 +41,21 @@ export class Cuts {
   private readonly rollCall: RollCall
   private told: ToldStatus = new Map()
   private heldSinceMs: number | undefined
-  /** How many are news, and since when. */
+  /** The number of unpublished verdicts, and when it last grew. */
   private newsCount = 0
   private newsSinceMs = 0
-  /** How many are suspected, and since when. */
+  /** The number of suspects, and when it last grew. */
   private suspectCount = 0
   private suspectedMs = 0
-  /** When nobody more is expected to be convicted, or to be found. */
+  /** When the batch is expected to be complete. */
   private gatheredMs = 0
-  /** When members were last told reachable again, for as long as it matters. */
+  /** When each recently recovered member was published as reachable. */
   private readonly backMs = new Map<Uid, number>()
 
-  /** `quietSinceMs`: when the time began after which a strategy decides; undefined while none will. */
+  /**
+   * `stableSinceMs` returns when the strategy's `stableAfterMs` began, or undefined if no decision is
+   * pending.
+   */
   constructor(
     env: Env,
     rollCall: RollCall,
@@ -53,7 +65,7 @@ export class Cuts {
     this.rollCall = rollCall
   }
 
-  /** Whom users are told not to be reachable now; the same map until it changes. */
+  /** Returns the reachability to publish now; the same map until it changes. */
   settle(): ToldStatus {
     const { status } = this.env.verdicts
     if (this.env.isLarge) this.suspects()
@@ -98,7 +110,7 @@ export class Cuts {
     return Math.min(...ends, this.overMs(heldSinceMs))
   }
 
-  /** When what is held back has to be told, whatever else is put off. */
+  /** Returns when the held verdicts must be published, even if rule evaluation is being deferred. */
   firmDeadline(): number | undefined {
     const { heldSinceMs } = this
     if (heldSinceMs === undefined) return undefined
@@ -106,7 +118,7 @@ export class Cuts {
     return quietSinceMs === undefined ? undefined : Math.max(heldSinceMs, quietSinceMs) + HELD_IN_QUIET_MS
   }
 
-  /** Notes when they last became more, also between two looks: the wait for yet others begins then. */
+  /** Returns the unpublished suspects. If their number grew, restarts the wait for further ones. */
   suspects(): ReadonlyMap<Uid, number> {
     const suspects = this.rollCall.suspects()
     if (suspects.size > this.suspectCount) this.suspectedMs = this.env.nowMs
@@ -114,12 +126,15 @@ export class Cuts {
     return suspects
   }
 
-  /** Among many, nobody is told of before this. */
+  /** Returns the earliest time at which a large cluster publishes the batch. */
   earliestMs(): number {
     return this.suspectedMs + this.gatherMs()
   }
 
-  /** Among many the first word against a member comes some hops before the one that convicts it: whoever has died with it is suspected by then. */
+  /**
+   * Returns when the batch last grew. A large cluster counts from the last new suspect, because a first
+   * suspicion arrives several hops before the verdict.
+   */
   private lastMissedMs(): number {
     return this.env.isLarge ? this.suspectedMs : this.newsSinceMs
   }
@@ -138,7 +153,10 @@ export class Cuts {
     this.told = status
   }
 
-  /** Nobody more has been convicted for a moment, and nobody else is in doubt; nor the one, as it would be by one word alone. */
+  /**
+   * Whether the batch is complete: it has stopped growing, and either there is a single suspect that several
+   * observers agree on, or no member is still in doubt.
+   */
   private isWhole(news: readonly Uid[], heldSinceMs: number): boolean {
     const { nowMs } = this.env
     if (nowMs < this.gatheredMs) return false
@@ -146,7 +164,7 @@ export class Cuts {
     const suspects = this.rollCall.suspects()
     const [accusers = 0, ...others] = suspects.values()
     if (accusers > 1 && others.length === 0) return true
-    // The call that asks for all may come a moment after the first conviction.
+    // The roll call may open shortly after the first verdict.
     const isAnybodyInDoubt = [...suspects.keys()].some((uid) => !this.env.verdicts.status.has(uid))
     return !this.rollCall.isOpen() && !(isAnybodyInDoubt && nowMs < heldSinceMs + SEARCH_MS)
   }
@@ -160,7 +178,7 @@ export class Cuts {
     return GATHER_MS + this.env.living().length * PACE.gatherCutMs
   }
 
-  /** Where suspicions do not end there is always a call open: what is known is told all the same. */
+  /** Whether the batch has timed out. Continuous suspicions could otherwise keep a roll call open forever. */
   private isOver(heldSinceMs: number): boolean {
     return this.env.nowMs >= this.overMs(heldSinceMs)
   }

@@ -1,13 +1,14 @@
 /**
- * How long the answers to a roll call are waited for. Among few that is `rollCallTimeoutMs`. Among many they pass several members, which have all the
- * more to do when many are missing: whoever gave up by the clock would take its own side for gone.
+ * Computes how long to wait for roll call answers. A small cluster waits `rollCallTimeoutMs`. In a large one,
+ * answers are relayed by members that are busiest during a partition, so the timeout adapts to size, lag and
+ * progress. A fixed timeout would mark this node's own side unreachable.
  */
 
 import type { Env } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import { LATE_MS, PACE } from '../model/pacing.js'
 
-/** In a large cluster a call and its answer pass so many nodes, each of which may be as late as this one. */
+/** Gossip hops for a roll call and its answer in a large cluster. Each hop may lag as much as this node. */
 export const HOPS = 8
 
 export class AnswerTime {
@@ -27,7 +28,7 @@ export class AnswerTime {
     this.lastAnswerMs = Math.min(this.env.nowMs, this.lastAnswerMs + gapMs)
   }
 
-  /** Where all goes as it should. Turns that are later than `LATE_MS` are excused as a whole. */
+  /** Returns the base timeout. Lag is capped at `LATE_MS`, because longer delays are discounted as pauses. */
   timeoutMs(): number {
     const { env } = this
     const { rollCallTimeoutMs } = env.settings
@@ -36,7 +37,10 @@ export class AnswerTime {
     return rollCallTimeoutMs + env.withinPatience(waysMs + env.rowsPauseMs())
   }
 
-  /** When the time is up for a call that was heard at `sinceMs`: not while answers still come, or are under way. */
+  /**
+   * Returns a function from the start of a roll call to its deadline. A large cluster extends the deadline,
+   * up to a bound, while answers are still arriving or expected.
+   */
   dueTimes(): (sinceMs: number) => number {
     const { env } = this
     const timeoutMs = this.timeoutMs()
@@ -46,7 +50,9 @@ export class AnswerTime {
     return (sinceMs) => Math.min(sinceMs + longestMs, Math.max(sinceMs + timeoutMs, quietMs))
   }
 
-  /** Somebody has yet to answer whom a member hears that has: it is on this side, and so are those that it hears. */
+  /**
+   * Whether a member that owes an answer is heard by an observer that has answered, and so is on this side.
+   */
   private isAnswerUnderWay(): boolean {
     const { rollCallVersion, rowsVersion, membersVersion } = this.env.state
     const version = rollCallVersion + rowsVersion + membersVersion

@@ -1,15 +1,18 @@
 /**
- * Roll calls: a new suspicion opens one, whoever learns of it answers by stamping its presence, and who has left one
- * unanswered for its whole time is unheard. The time runs per member from the oldest call it owes, so that new calls, however
- * many, do not put it off. A call outlives whoever has opened it.
+ * A roll call is a cluster-wide liveness probe. It finds members that no observer on this side suspects,
+ * because all their observers are behind the same partition.
  *
- * In a call everybody hears of everybody, and a cut raises thousands of suspicions: a suspicion that comes soon after a call
- * waits, and one more call is for all that have come meanwhile. So does the suspicion of a single process that is gone by the word of
- * its own machine: most likely nobody else is missing, and the verdict must not stand in line behind all those answers.
+ * A new suspicion opens one by raising a counter in the replicated state. Each member answers by copying the
+ * number into its presence. A member's timeout runs from the oldest roll call that it owes, so new ones do
+ * not extend it. A roll call continues if its opener fails.
  *
- * A call also finds out who is deaf: whoever is accused, and lives, calls for itself, by a number that those who do not hear it cannot reach
- * by counting on. Who answers hears it, by whatever way, and the accusation is about a link. Who does not is taken for what it takes others
- * for: a way that is open in one direction only is a cut, and both its sides see the same one.
+ * Every answer reaches every member, so roll calls are rate-limited, and one serves all waiting suspicions.
+ * The roll call for a single process that its host reports gone is delayed too, so that the answers do not
+ * hold up the verdict.
+ *
+ * Roll calls also detect one-way partitions. A suspected node opens a *challenge*: a roll call with a number
+ * that the other side cannot reach by counting. An observer that answers hears the node by some path, so only
+ * a link is bad. One that does not becomes unreachable, and both sides see the same partition.
  */
 
 import { type Env, earliest, nextAfter } from '../context/context.js'
@@ -22,14 +25,17 @@ import { Accusations } from './suspicions-by-subject.js'
 
 interface Debt {
   readonly uid: Uid
-  /** The oldest call left unanswered. */
+  /** The oldest roll call that the member has not answered. */
   readonly call: number
+  /** When the member's timeout started, moved forward by local pauses. */
   sinceMs: number
-  /** The same, whatever time was not ours. */
+  /** When this node learned of the roll call, not adjusted for pauses. */
   readonly heardMs: number
-  /** It has been asked itself. */
+  /** The member has been asked directly. */
   asked: boolean
-  /** Its time is up. In a large cluster it stays so, though that time grows when turns come late. */
+  /**
+   * The answer has timed out. In a large cluster this is sticky, although lag may lengthen the timeout later.
+   */
   isOverdue: boolean
 }
 
@@ -38,33 +44,48 @@ export interface RollCallPorts {
   readonly returns: Pick<Returns, 'unsettled' | 'areManyBack' | 'noteLate'>
 }
 
-/** Part of its time after which a call is put to those themselves who have not answered and are linked: behind a cut news may have no other way. */
+/**
+ * After this fraction of the roll call timeout, linked members that owe an answer are asked directly. A
+ * partition may have broken every gossip path to them.
+ */
 const ASK_AT = 0.5
 
-/** A call that is heard so long after a suspicion was opened by somebody after it, and serves it too. */
+/**
+ * The time a roll call takes to spread. One that arrives this long after a suspicion was opened after it, and
+ * covers it.
+ */
 const SPREAD_MS = 100
 
-/** So that the first call after a death serves all who suspect it. */
+/** Delay of the roll call for a single crashed process, so that one roll call serves all its observers. */
 const GONE_WAIT_MS = 2 * SPREAD_MS
 
-/** Whoever is not accused by anybody has so many times as long to answer: less than strategies wait before they decide. */
+/**
+ * Multiplies the roll call timeout for members that are not suspected. The result should stay below
+ * `stableAfterMs`.
+ */
 const SLOW_TIMES = 3
 
+/** Interval of the idle steps that measure event loop lag during a roll call in a large cluster. */
 const PULSE_MS = 250
 
-/** So many members may stay hidden in the mean. */
+/** No roll call is opened if the expected number of undetected failures is at most this. */
 const HIDDEN_MAX = 0.001
 
-/** By so many a call runs ahead that is to find out who is deaf; more than suspicions on the other side open while it waits for answers. */
+/** How far a challenge raises the roll call number: more than the other side can open before it times out. */
 const CHALLENGE = 256
 
-/** While a cut heals, each side hears of what the other has held against it until a moment ago. */
+/**
+ * Delay before a challenge. While a partition heals, stale suspicions arrive shortly before their withdrawal.
+ */
 const TAKEN_BACK_MS = 200
 
-/** Through gossip, where nothing is in the way. */
+/** The time a roll call answer takes to arrive by gossip in a healthy cluster. */
 export const ANSWERS_WITHIN_MS = 500
 
-/** Between calls for whoever this node does not hear, and others take for alive: less each time. */
+/**
+ * Interval between roll calls for a member that this node suspects but that passes for alive. Doubles each
+ * time, up to the maximum.
+ */
 const DOUBT_MS = 2000
 const DOUBT_MS_MAX = 60_000
 
@@ -73,12 +94,12 @@ export class RollCall {
   private readonly ports: RollCallPorts
   private readonly answerTime: AnswerTime
   private newestSinceMs = Number.NEGATIVE_INFINITY
-  /** The oldest suspicion of this node that no call has followed yet, and when one may. */
+  /** The oldest local suspicion that still needs a roll call, and when one may be opened. */
   private awaited: { readonly sinceMs: number; callMs: number } | undefined
-  /** No call has followed the last suspicion of this node. */
+  /** No roll call has been opened since this node's last suspicion. */
   private isUncalled = false
   private readonly debts = new Map<Uid, Debt>()
-  /** Those that have answered late, since the rules were last applied. */
+  /** Members that answered late since the last evaluation. */
   private readonly latecomers: Uid[] = []
   private memberSinceMs: number | undefined
   private trackedVersion = -1
@@ -87,10 +108,13 @@ export class RollCall {
   private trackedMembers: readonly MemberEntry[] = []
   private unheardSet: ReadonlySet<Uid> = new Set()
   private accused: Accusations | undefined
-  /** Accusers of this node that were called upon to answer, and when others are to be. */
+  /** The observers suspecting this node that were already challenged, and when the next challenge is due. */
   private challenged: ReadonlySet<Uid> = new Set()
   private challengeMs: number | undefined
-  /** Whom this node does not hear, and takes for alive by what others say; when that is to be asked anew, and after how long. */
+  /**
+   * Members that this node suspects but that pass for alive, with the time and back-off of the next roll
+   * call.
+   */
   private doubt: { readonly subjects: ReadonlySet<Uid>; dueMs: number; waitMs: number } | undefined
 
   constructor(env: Env, ports: RollCallPorts) {
@@ -100,13 +124,15 @@ export class RollCall {
   }
 
   /**
-   * For a new suspicion of this node: the number of a new call, or of the newest one where another has to wait. `cause`: the gravest
-   * that is new. `gone`: nobody is silent, only processes are gone; `stall`: loops do not turn, and no more. `accused`: how many peers
-   * this node has something against.
+   * Requests a roll call for a new local suspicion. Returns the number to write in this node's rows: a new
+   * one, or the current one if the roll call is deferred or unnecessary.
+   *
+   * `cause` is the most severe new suspicion. `suspectCount` is the number of peers that this node suspects.
    */
   open(cause: 'silence' | 'gone' | 'stall', accused: number): number {
     const { state, nowMs } = this.env
-    // Where many stall, machines are short of time. Whom these watch is found out when they go on, or are given up.
+    // Stalls in a large cluster suggest overload. The stalled members' subjects are checked once those
+    // members resume or become unreachable.
     if (cause === 'stall' && this.env.isLarge) return state.newest.rollCall
     this.noteCallIfLarge()
     this.isUncalled = true
@@ -121,30 +147,34 @@ export class RollCall {
   }
 
   /**
-   * Whether somebody may be missing whom nobody accuses, since all who watch it are missing too. Only such a member needs a roll call to be
-   * found out, and it is as unlikely as its observers are many: of N members, a share g of them missing, N * g^(K + 1).
+   * Whether a member may have failed together with all its observers, which only a roll call detects. If a
+   * fraction g of N members is missing, the expected number of such members is N * g^(K + 1).
    */
   private mayHideOthers(accused: number): boolean {
     const { observersMax } = this.env.settings
     const members = this.env.living().length
     if (members <= observersMax + 1) return true
     if (this.isNew()) return false
-    // Members of one zone go together, however small a share they are.
+    // Failures within a zone are correlated, so the estimate does not apply.
     if (this.env.census().zones > 1 && Math.max(accused, this.accusations().silent.size) > 1) return true
-    // Of a few peers three may die by chance; half of them do so where this node is on the smaller side.
+    // This node's subjects are a small sample. Use it only if half are suspected, which suggests a minority
+    // side.
     const own = accused / observersMax
     const share = Math.max(own < 0.5 ? 0 : own, this.accusations().silent.size / members)
     return members * share ** (observersMax + 1) > HIDDEN_MAX
   }
 
-  /** A newcomer hears few, since its links are still being made: where a thousand come at once, for seconds. */
+  /**
+   * Whether this node joined so recently that its links may still be opening. In a mass join that takes
+   * seconds.
+   */
   private isNew(): boolean {
     const { nowMs, settings } = this.env
     const members = this.env.living().length
     return members > settings.observersMax + 1 && nowMs < (this.memberSinceMs ?? nowMs) + members * PACE.newMs
   }
 
-  /** Says that this node is there, and notes who has not yet. */
+  /** Opens the roll calls that are due, answers the newest one, and tracks which members owe an answer. */
   attend(): void {
     const { state, nowMs } = this.env
     this.memberSinceMs ??= nowMs
@@ -153,7 +183,7 @@ export class RollCall {
     if (this.awaited !== undefined && this.suspects().size > 1)
       this.awaited.callMs = Math.min(this.awaited.callMs, this.newestSinceMs + this.intervalMs())
     if (this.awaited !== undefined && nowMs >= this.awaited.callMs) {
-      // It is known by now who is missing, or that nobody is, and where there are many a call is dear.
+      // Skip the deferred roll call if no suspect needs it any more. Beyond a full mesh it is expensive.
       const isSparse = this.env.living().length > this.env.settings.observersMax + 1
       if (isSparse && !this.isAnySuspectUncalled()) this.awaited = undefined
       else this.callAgain()
@@ -168,7 +198,10 @@ export class RollCall {
       if (!asked && sinceMs < askedSinceMs + 1) this.ask(uid)
   }
 
-  /** What they say of others may be of a time when they were cut off. */
+  /**
+   * Passes late members to `StaleObservers`: their suspicions may date from a time when they were
+   * partitioned.
+   */
   private tellOfLate(): void {
     const { env, debts, latecomers } = this
     if (!env.isLarge || debts.size + latecomers.length === 0)
@@ -183,7 +216,7 @@ export class RollCall {
     return this.debts.size > 0
   }
 
-  /** Who has yet to answer, and since when. */
+  /** Returns the members that owe an answer, and since when. */
   owed(): Iterable<Pick<Debt, 'uid' | 'heardMs' | 'sinceMs'>> {
     return this.debts.values()
   }
@@ -202,7 +235,10 @@ export class RollCall {
     return this.env.isLarge ? suspects.some((uid) => this.mayHaveAnswered(uid)) : suspects.length > 0
   }
 
-  /** That alone does not wait for a look at all accusations: the time of others runs. */
+  /**
+   * Answers the newest roll call. This also runs while rule evaluation is deferred, because other members'
+   * timeouts are running.
+   */
   answer(): void {
     const { state } = this.env
     const { rollCall } = state.newest
@@ -212,15 +248,15 @@ export class RollCall {
     if (rollCall !== this.trackedCall) this.track(rollCall)
   }
 
-  /** Whom this node hears, and who says that it does not hear this node, has to answer a call. */
+  /** Opens a challenge if an observer that this node hears has begun to suspect this node. */
   private challengeAccusers(): void {
     const { env } = this
     const { status, confirmed } = env.verdicts
     const { accusers, own } = this.accusations()
     if (accusers.length === 0 && this.challenged.size === 0 && this.challengeMs === undefined) return
-    // What cannot be reached at all has nothing to answer, until it is heard again.
+    // An observer that cannot be reached at all is challenged only once it is heard again.
     const isHeard = (uid: Uid): boolean => !own.has(uid) && (!status.has(uid) || confirmed.has(uid))
-    // Those that are just back take their words back, and where there are many each call is dear.
+    // In a large cluster, skip observers that just recovered: they are about to withdraw their suspicions.
     const justBack = env.isLarge ? this.ports.returns.unsettled() : undefined
     const heard = accusers.filter((uid) => isHeard(uid) && justBack?.has(uid) !== true)
     const known = heard.filter((uid) => this.challenged.has(uid))
@@ -238,8 +274,9 @@ export class RollCall {
   }
 
   /**
-   * Whoever has answered the newest call is alive, and an accusation of it is about a link. But the calls of both sides of a cut have the same
-   * numbers, so that an answer may be older than the accusation. Where few watch each member that would hide a silent one for good.
+   * Repeats the roll call while this node suspects a member that has answered the newest one. Both sides of a
+   * partition use the same numbers, so the answer may predate the suspicion. With few observers, it would
+   * hide the failure forever.
    */
   private doubtAnswers(): void {
     const { env } = this
@@ -262,14 +299,17 @@ export class RollCall {
     this.callAgain()
   }
 
-  /** Whoever has yet to answer is found out by the call that is open; where there are many another one is too dear for it. */
+  /**
+   * False for removed members and, in a large cluster, for those that the open roll call will decide on
+   * anyway.
+   */
   private mayHaveAnswered(uid: Uid): boolean {
     return this.env.state.living(uid) !== undefined && !(this.env.isLarge && this.debts.has(uid))
   }
 
   /**
-   * Until when a call that is about links, or about a standstill of this node, waits in a large cluster: for the pause after the last one, by how late turns are now, and for a cut to heal.
-   * Undefined when it need not.
+   * Returns when to retry a low-priority roll call (about a link, or after a local pause), or undefined if it
+   * may open now. A large cluster defers it during the rate limit and while a partition heals.
    */
   putOffMs(): number | undefined {
     const { nowMs, isLarge } = this.env
@@ -279,13 +319,19 @@ export class RollCall {
     return waits ? nowMs + DOUBT_MS : undefined
   }
 
-  /** Rings may give a member one observer only. Its word alone convicts nobody who has answered the newest call, however old that is. */
+  /**
+   * Whether this node is the member's only healthy observer. A single suspicion never outweighs an answer to
+   * the newest roll call, however old.
+   */
   private watchesAlone(uid: Uid): boolean {
     const { overlay, verdicts, self } = this.env
     return overlay.observersOf(uid).every((observer) => observer === self || verdicts.status.has(observer))
   }
 
-  /** Under `any` an answer clears nobody, but whoever accuses two that have answered passes for deaf: also where they died after the last call. */
+  /**
+   * Whether an old answer keeps the member reachable. Under `any` that happens only indirectly: a node that
+   * suspects two members that have answered is considered at fault, even if they crashed afterwards.
+   */
   private passesForAlive(uid: Uid): boolean {
     const { settings, verdicts } = this.env
     if (settings.aggregation !== 'any') return !verdicts.status.has(uid)
@@ -293,8 +339,9 @@ export class RollCall {
   }
 
   /**
-   * Puts the call to a member itself, once, if it owes an answer for long and is linked: digests that differ lead to an exchange of all
-   * that is known. Not to those told unreachable: when a large cut heals all of them come back at once, and news finds its way.
+   * Asks a linked member directly, once, if its answer is slow. The digest mismatch starts a full sync.
+   * Members published as unreachable are skipped: they all return at once when a partition heals, and gossip
+   * reaches them.
    */
   ask(uid: Uid): void {
     const { env } = this
@@ -306,7 +353,7 @@ export class RollCall {
     env.send(uid, { type: 'digest', high, low })
   }
 
-  /** Members that owe an answer for too long; the same set until it changes. */
+  /** Returns the members whose answer has timed out; the same set until it changes. */
   unheard(): ReadonlySet<Uid> {
     const { nowMs } = this.env
     if (this.debts.size + this.unheardSet.size === 0) return this.unheardSet
@@ -322,20 +369,23 @@ export class RollCall {
     return this.unheardSet
   }
 
-  /** It has answered all calls before, and this one was hardly heard: each call would else make it pass for silent for a moment. */
+  /**
+   * Whether the member owes only a roll call that has just arrived. Without this grace period, each roll call
+   * would briefly make it look silent.
+   */
   isAnswering(uid: Uid): boolean {
     const debt = this.debts.get(uid)
     return debt !== undefined && this.env.nowMs < debt.sinceMs + ANSWERS_WITHIN_MS
   }
 
-  /** Somebody says that it is silent. */
+  /** Whether any observer reports the member unreachable. */
   isAccused(uid: Uid): boolean {
     return this.accusations().silent.has(uid)
   }
 
   /**
-   * Until when an answer is waited for. Longer where nobody accuses the member and this node hears those that it watches: then it is
-   * not behind a cut, by all that is known, but slow, as everybody is on machines that have too much to do.
+   * Returns a function that gives the deadline of a pending answer. A member gets longer if it is not
+   * suspected and this node sees no sign of a partition: it is then probably on an overloaded host.
    */
   private dueTimes(): (debt: Debt) => number {
     const timeoutMs = this.answerTime.timeoutMs()
@@ -348,12 +398,12 @@ export class RollCall {
       Math.max(dueMs(sinceMs), hasDoubts && (silent.has(uid) || deaf.has(uid)) ? 0 : sinceMs + slowMs)
   }
 
-  /** Until when answers to a call of this time are waited for at least. */
+  /** Returns the earliest deadline for answers to a roll call that started at `sinceMs`. */
   answersDueMs(sinceMs: number): number {
     return this.answerTime.dueTimes()(sinceMs)
   }
 
-  /** For members that nothing speaks against. */
+  /** Returns the timeout for members that are not suspected. */
   private slowMs(deaf: ReadonlySet<Uid>): number {
     const { nowMs, settings, isLarge, worstLagMs } = this.env
     const patienceMs = this.answerTime.timeoutMs()
@@ -368,7 +418,7 @@ export class RollCall {
     return this.accused
   }
 
-  /** True while somebody who can be reached, and whose loop turns, has still to answer, and time to do so. */
+  /** Whether a member without a verdict still owes an answer and has time left. */
   isOpen(): boolean {
     const { nowMs, verdicts } = this.env
     if (this.debts.size === 0) return false
@@ -379,12 +429,14 @@ export class RollCall {
     return false
   }
 
-  /** Members that are suspected and of whom users have not been told, with the number of those who say so. */
+  /**
+   * Returns the suspects not yet published as unreachable, each with the number of observers that suspect it.
+   */
   suspects(): ReadonlyMap<Uid, number> {
     return this.env.told.size === 0 ? this.env.state.tally.silent : this.accusations().suspects()
   }
 
-  /** Time that was not ours is not time that others were silent. */
+  /** Extends the timeouts by a local pause, so that no peer is blamed for it. */
   excuse(gapMs: number): void {
     this.answerTime.excuse(gapMs)
     for (const debt of this.debts.values()) debt.sinceMs = Math.min(this.env.nowMs, debt.sinceMs + gapMs)
@@ -406,7 +458,10 @@ export class RollCall {
     return deadline
   }
 
-  /** A turn with nothing to do, while many have yet to answer: only a deadline shows that this loop is late. */
+  /**
+   * Schedules an idle step while a large cluster awaits answers. Only a missed deadline reveals event loop
+   * lag.
+   */
   nextPulseMs(): number | undefined {
     const { nowMs, isLarge } = this.env
     return isLarge && this.debts.size > this.unheardSet.size ? nowMs + PULSE_MS : undefined
@@ -416,7 +471,10 @@ export class RollCall {
     return this.env.pauseMs(PACE.rollCallMs)
   }
 
-  /** Where turns are rare, a call and a reason for the next one come in the same turn as a rule: each node on its way would raise it. */
+  /**
+   * Registers an incoming roll call before deciding on a new one. On a busy node, both often fall in one
+   * step, and every relaying node would otherwise raise the number again.
+   */
   private noteCallIfLarge(): void {
     if (this.env.isLarge) this.noteCall()
   }
@@ -441,7 +499,7 @@ export class RollCall {
   private track(newest: number): void {
     const { state } = this.env
     const living = this.env.living()
-    // Nobody was ever suspected.
+    // There has never been a roll call.
     if (newest === 0) return
     if (newest !== this.trackedCall || living !== this.trackedMembers) {
       for (const uid of this.debts.keys()) if (state.living(uid) === undefined) this.debts.delete(uid)
@@ -455,6 +513,7 @@ export class RollCall {
     this.trackedVersion = state.rollCallVersion
   }
 
+  /** Creates, renews or clears the member's pending answer. */
   private reckon(uid: Uid, newest: number): void {
     const { state, self, nowMs } = this.env
     const answered = state.presences.get(uid)?.rollCall ?? 0

@@ -1,7 +1,7 @@
 /**
- * Observers that were away until a moment ago. What they hold against others is of that time: when a cut heals, each side hears
- * of members of its own whom the other side could not reach, and most of a member's observers may be over there. Such a word says nothing
- * until its observer has had time to hear again whom it accuses.
+ * Tracks observers that are, or just were, behind a partition. When it heals, their old suspicions of this
+ * side arrive, and may form a majority against a healthy member. Their suspicions are therefore ignored until
+ * they have had time to reconnect and withdraw them.
  */
 
 import type { Env } from '../context/context.js'
@@ -9,17 +9,23 @@ import type { Uid } from '../model/address.js'
 import { HOPS } from './roll-call-timeout.js'
 import { Accusations } from './suspicions-by-subject.js'
 
-/** Longer than a peer that can be reached again takes to be dialled and heard: a connect that was lost, a pause, another, and a busy machine. */
+/**
+ * How long a recovered observer's suspicions are ignored. Covers a lost connection attempt, the back-off and
+ * a second attempt on a busy host.
+ */
 const SETTLE_MS = 5000
 
 export class Returns {
   private readonly env: Env
-  /** Since when each of them is back. */
+  /** When each observer became reachable again. */
   private readonly backMs = new Map<Uid, number>()
   private away: readonly Uid[] = []
-  /** Among many a cut may heal before all its members are convicted here. */
+  /**
+   * Suspected members with a late roll call answer. In a large cluster, a partition may heal before they get
+   * a verdict.
+   */
   private late: readonly Uid[] = []
-  /** And before they are accused. When the last of these has answered. */
+  /** Members that answered late without being suspected, and when the last one did. */
   private readonly answeredLate = new Set<Uid>()
   private answeredMs = 0
   private unsettledSet: ReadonlySet<Uid> = new Set()
@@ -29,7 +35,7 @@ export class Returns {
     this.env = env
   }
 
-  /** Whose accusations say nothing now, those included that are still away; the same set until it changes. */
+  /** Returns the stale observers, including those still unreachable; the same set until it changes. */
   unsettled(): ReadonlySet<Uid> {
     const { nowMs } = this.env
     if (this.away.length + this.late.length + this.backMs.size + this.unsettledSet.size === 0)
@@ -43,8 +49,8 @@ export class Returns {
   }
 
   /**
-   * Members that have left a roll call unanswered for long: `owing` still do, and are accused; `answered` did until now. Of these the `accused` were
-   * away, and the others may have been.
+   * Records members that are late for a roll call. `owing` are suspected and have not answered; `answered`
+   * just did. Those of the latter that are `suspected` were partitioned away, and the others may have been.
    */
   noteLate(owing: readonly Uid[], answered: readonly Uid[], accused: Pick<ReadonlySet<Uid>, 'has'>): void {
     const { nowMs } = this.env
@@ -66,7 +72,7 @@ export class Returns {
     return this.answeredLate.has(uid)
   }
 
-  /** A cut is healing, and all that accuse this member were behind it. */
+  /** Whether a partition is healing and every observer that suspects this member was behind it. */
   mayBeCleared(uid: Uid): boolean {
     if (this.backMs.size === 0) return false
     if (this.accusations?.version !== this.env.state.rowsVersion) this.accusations = new Accusations(this.env)
@@ -75,12 +81,12 @@ export class Returns {
     return accusers.length > 0 && accusers.every(wasAway)
   }
 
-  /** A cut is healing: more have come back than a few that flap. */
+  /** Whether more members have recovered than flapping explains, which means that a partition is healing. */
   areManyBack(): boolean {
     return this.backMs.size > this.env.settings.observersMax
   }
 
-  /** Takes note of new verdicts: away is who cannot be reached and is not known to be alive. */
+  /** Called after new verdicts. A member is away if it is unreachable and not confirmed alive. */
   judged(): void {
     const { verdicts, state, nowMs } = this.env
     const isAway = (uid: Uid): boolean =>
@@ -91,7 +97,7 @@ export class Returns {
     for (const uid of this.away) this.backMs.delete(uid)
   }
 
-  /** Time that was not ours is not time that others had to hear each other, and to tell. */
+  /** Extends the grace periods by a local pause, during which no withdrawal could be received. */
   excuse(gapMs: number): void {
     this.answeredMs = Math.min(this.env.nowMs, this.answeredMs + gapMs)
     for (const [uid, backMs] of this.backMs) this.backMs.set(uid, Math.min(this.env.nowMs, backMs + gapMs))
@@ -103,7 +109,10 @@ export class Returns {
     return this.backMs.size === 0 ? undefined : firstMs + this.settleMs()
   }
 
-  /** Among many what is taken back passes several members, each as late as this one. */
+  /**
+   * Returns the grace period. In a large cluster, a withdrawal takes several hops that may each lag like this
+   * node.
+   */
   private settleMs(): number {
     return SETTLE_MS + (this.env.isLarge ? this.env.worstLagMs * HOPS : 0)
   }

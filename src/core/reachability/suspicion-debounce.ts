@@ -1,19 +1,23 @@
 /**
- * When members of a large cluster die, the words against them come over several turns, and nothing is told before the last of them is convicted.
- * Until there is something to tell the words are only passed on: a look at them costs more than that, and would hold up the rest.
+ * Delays rule evaluation while the first suspicions of a failure are still arriving. An optimisation for
+ * large clusters: evaluating costs more than forwarding gossip, which continues meanwhile.
+ *
+ * It waits until each suspect has suspicions from half of `observersMax` and the batch of verdicts could be
+ * published. It does not wait if a member already has a verdict, this node is a suspect, aggregation is
+ * `any`, or there are several zones.
  */
 
 import type { Env } from '../context/context.js'
 import { PACE } from '../model/pacing.js'
 import type { Cuts } from './partition-batching.js'
 
-/** No longer than this, however many members there are: a word may be about a link, and stay the only one. */
+/** The longest that suspicions wait to be evaluated. One caused by a bad link may remain the only one. */
 const WAIT_MS_MAX = 500
 
 const AT_ONCE = Number.NEGATIVE_INFINITY
 
 export class Hearsay {
-  /** When the first word came, after a time without any. */
+  /** When the first suspicion arrived after a period without any. */
   private sinceMs: number | undefined
 
   constructor(
@@ -25,7 +29,7 @@ export class Hearsay {
     if (this.env.state.rowCount === 0) this.sinceMs = undefined
   }
 
-  /** Until when a look at the rows can wait; in the past where it cannot. */
+  /** Returns the time until which evaluation can wait. It is in the past if evaluation cannot wait. */
   untilMs(): number {
     const { env } = this
     if (env.state.rowCount === 0 || !env.isLarge) return AT_ONCE

@@ -1,6 +1,7 @@
 /**
- * What the judgement of one moment looks things up in. Members are named by their places in the overlay's topology, so that a
- * thousand of them, each watched by ten, are judged in a fraction of a millisecond.
+ * A snapshot of suspicions and roll call answers, indexed for one run of `computeVerdicts`. It also derives
+ * which members are confirmed alive, and which are at fault for one-way failures. Members are identified by
+ * their slot in the topology, so that a thousand are evaluated in under a millisecond.
  */
 import type { Uid } from '../model/address.js'
 import type { MemberEntry, RowStatus } from '../model/model.js'
@@ -9,25 +10,25 @@ import type { ReplicatedState } from '../state/replicated-state.js'
 
 export type BadStatus = Exclude<RowStatus, 'reachable'>
 
-/** What one observer says against a subject. */
+/** One observer's suspicion of a subject. */
 export interface Word {
   readonly observer: number
   readonly status: BadStatus
 }
 
-/** Whether `observer` has just begun to watch somebody who could not be reached: it has yet to find that out. */
+/** Whether `observer` began to watch an unreachable subject too recently to have suspected it. */
 export type IsFresh = (observer: number, subject: number) => boolean
 
 const NO_WORDS: readonly Word[] = []
 
-/** What is known of a member, as bits of one byte. */
+/** Bit flags, stored in one byte per member. */
 const CONFIRMED = 1
 const ANSWERED = 2
 const UNHEARD = 4
 const UNSETTLED = 8
 const STALLED = 16
 
-/** Members known to be alive, as a set of uids and of places. */
+/** The members known to be alive, by uid or by slot. */
 class ConfirmedMembers {
   constructor(
     private readonly topology: Topology,
@@ -52,15 +53,15 @@ class ConfirmedMembers {
 export class Evidence {
   readonly topology: Topology
   readonly self: number
-  /** By subject: rows by living observers that are not down, about living subjects. */
+  /** The suspicions of each subject, excluding those by downed observers. */
   private readonly words: (Word[] | undefined)[]
   private readonly flags: Uint8Array
   private readonly suspected: number[] = []
-  /** Somebody is heard by members that it does not hear, and answers no call. */
+  /** True if some member is still heard, but suspects responsive members and answers no roll call. */
   private readonly isAnybodyDeaf: boolean
   readonly confirmed: ConfirmedMembers
 
-  /** `living` are those of the topology, in its order. */
+  /** `living` must list the members of `topology` in the same order. */
   constructor(
     state: ReplicatedState,
     topology: Topology,
@@ -76,7 +77,7 @@ export class Evidence {
     this.flags = new Uint8Array(count)
     this.confirmed = new ConfirmedMembers(topology, this.flags)
     const { rollCall } = state.newest
-    // A few deaths among many call no roll: then nothing here goes through all members.
+    // Fast path: a few failures in a large cluster open no roll call, so all members count as confirmed.
     if (rollCall === 0) this.flags.fill(ANSWERED | CONFIRMED)
     else this.collectAnswers(state, rollCall)
     this.collectWords(state)
@@ -90,7 +91,7 @@ export class Evidence {
     if (rollCall > 0) this.confirm()
   }
 
-  /** Those of whom somebody says something bad, and those that are unheard. */
+  /** Returns the members that are suspected or whose roll call answer timed out. */
   suspects(): readonly number[] {
     return this.suspected
   }
@@ -108,14 +109,14 @@ export class Evidence {
     return this.wordOf(observer, subject) === 'unreachable'
   }
 
-  /** Has answered the newest roll call. */
+  /** Whether the member has answered the newest roll call. */
   hasAnswered(place: number): boolean {
     return this.has(place, ANSWERED)
   }
 
   /**
-   * Whether the *absence* of an accusation by `observer` says anything. A process whose loop stands still goes on beating
-   * and accuses nobody; one that is unheard may be behind a cut; a newcomer has hardly begun to watch.
+   * Whether the *absence* of a suspicion by `observer` is evidence. It is not if the observer is stalled (it
+   * cannot write rows), has timed out (it may be partitioned away), or has only just joined.
    */
   isWitness(observer: number): boolean {
     if (observer === this.self) return true
@@ -124,27 +125,31 @@ export class Evidence {
     return works && !this.has(observer, UNHEARD | STALLED)
   }
 
-  /** Has said nothing against the subject, and has watched it for long enough to. */
+  /**
+   * For an observer without a row on the subject: whether it is credible and has watched the subject long
+   * enough.
+   */
   isContent(observer: number, subject: number): boolean {
     return this.isWitness(observer) && this.isFresh?.(observer, subject) !== true
   }
 
-  /** Has left a roll call unanswered for its whole time. */
+  /** Whether the member's roll call answer has timed out. */
   isUnheard(place: number): boolean {
     return this.has(place, UNHEARD)
   }
 
   /**
-   * Does not hear this side, though it may be heard here. Where anybody is deaf, all that leave calls unanswered are taken to be so: whoever
-   * watches few others has nobody to accuse.
+   * Whether the member receives nothing from this side, although it may be heard here. Once one such member
+   * is found, all timed-out members are treated alike, since some have no subject on this side to suspect.
    */
   isDeaf(place: number): boolean {
     return this.isAnybodyDeaf && this.isUnheard(place) && !this.isStalled(place)
   }
 
   /**
-   * Who is at fault where one end of a link is not heard by the other, and lives. Besides those that do not hear this side at all: the end with more
-   * such links, and of two with as many the deaf one. Of a single bad link nobody can tell, and neither end is.
+   * Returns the members at fault for one-way failures: those that receive nothing from this side and, for
+   * each one-way link, the end with more such links (the observer in a tie). An isolated bad link blames
+   * neither end.
    */
   culprits(): ReadonlySet<number> {
     const links = [...this.oneWayLinks()]
@@ -159,7 +164,7 @@ export class Evidence {
     return culprits
   }
 
-  /** Who does not hear whom, though it is heard there. */
+  /** Yields the pairs in which the observer suspects a live subject that does not suspect it back. */
   private *oneWayLinks(): Generator<readonly [observer: number, subject: number], undefined> {
     for (const subject of this.suspected) {
       if (!this.isLiving(subject)) continue
@@ -175,7 +180,7 @@ export class Evidence {
     return undefined
   }
 
-  /** By one of those that watch it, and answer calls. */
+  /** Whether at least one observer that answers roll calls does not suspect the member. */
   private isHeard(place: number): boolean {
     return this.topology
       .observersOf(place)
@@ -188,7 +193,7 @@ export class Evidence {
 
   private findDeaf(): boolean {
     for (const subject of this.suspected) {
-      // A new call is unanswered for a moment by everybody.
+      // Test for a timeout rather than an answer: just after a roll call opens, no member has answered it.
       if (this.isUnheard(subject)) continue
       const isDeaf = ({ observer, status }: Word): boolean =>
         status === 'unreachable' &&
@@ -200,17 +205,20 @@ export class Evidence {
     return false
   }
 
-  /** Was away until a moment ago: its accusations are of that time. */
+  /** Whether the observer's suspicions may date from a partition (`stale-observers.ts`). */
   isUnsettled(place: number): boolean {
     return this.has(place, UNSETTLED)
   }
 
-  /** Its loop stands still, and what it says is of the time before. */
+  /** Whether the member's event loop is reported blocked, so that its rows are out of date. */
   isStalled(place: number): boolean {
     return this.has(place, STALLED)
   }
 
-  /** Whoever says that a loop does not turn hears the process: also a newcomer, and who has no duty to watch it. */
+  /**
+   * Whether a confirmed member reports this one as stalled. That proves that its heartbeats arrive, even if
+   * the reporter is a joiner or not a regular observer.
+   */
   private isHeardStalled(place: number): boolean {
     return this.wordsOn(place).some(
       ({ observer, status }) =>
@@ -248,7 +256,8 @@ export class Evidence {
       for (const { subject, status } of entry.rows) {
         const place = topology.placeOf(subject)
         if (place === undefined) continue
-        // This node knows better of its own loop, and whoever has said so may be gone before it takes that back.
+        // This node knows that its own event loop runs, and the observer may fail before it withdraws the
+        // row.
         if (status === 'stalled' && place !== this.self) this.flag(place, STALLED)
         const known = words[place]
         if (known === undefined) {
@@ -260,9 +269,10 @@ export class Evidence {
   }
 
   /**
-   * The overlay's silence is not evidence: after a cut one side hears nothing bad of members that only the other
-   * side watches. So a member counts as alive only if it has answered the newest roll call, or if a confirmed
-   * witness watches it and does not accuse it; that says nothing where it is deaf. The least such set that contains this node.
+   * Computes the members that are confirmed alive. The lack of a suspicion is not enough, because all of a
+   * member's observers may be behind a partition. Starting from this node and the members that answered the
+   * newest roll call, it transitively adds each subject that a confirmed observer vouches for, unless the
+   * subject has lost its inbound traffic.
    */
   private confirm(): void {
     const { topology, confirmed, self } = this

@@ -1,20 +1,23 @@
-/** Who says of whom that it is silent, read from the rows once for each change of them. */
+/**
+ * Lookups over the `unreachable` rows: which observers suspect which members. Valid for one `rowsVersion`.
+ */
 
 import type { Env, ToldStatus } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 
-/** Of the peers that are watched, silent from so large a share on it may be a cut. */
+/** If this node suspects more than this fraction of its subjects, it may be in a partition. */
 const CUT_SHARE = 0.15
 
 const NOBODY: ReadonlySet<Uid> = new Set()
 
 export class Accusations {
-  /** `rowsVersion` that they were read from. */
+  /** The `rowsVersion` for which this instance is valid. */
   readonly version: number
-  /** As in `RowTally`. */
+  /** For each suspected member, the number of observers that suspect it. */
   readonly silent: ReadonlyMap<Uid, number>
-  /** Whoever says it of this node, and of whom this node says it. */
+  /** The observers that suspect this node. */
   readonly accusers: readonly Uid[]
+  /** The members that this node suspects. */
   readonly own = new Set<Uid>()
   readonly isCutOff: boolean
   private bySubject: Map<Uid, Uid[]> | undefined
@@ -32,7 +35,10 @@ export class Accusations {
     this.isCutOff = this.own.size > Math.max(0, watched) * CUT_SHARE
   }
 
-  /** Whoever says it of that member. All are read at once: after a cut it is asked of many. */
+  /**
+   * Returns the observers that suspect `uid`. The first call indexes all subjects, since more calls usually
+   * follow.
+   */
   against(uid: Uid): readonly Uid[] {
     if (this.bySubject === undefined) {
       this.bySubject = new Map([...this.silent.keys()].map((subject) => [subject, []]))
@@ -43,7 +49,7 @@ export class Accusations {
     return this.bySubject.get(uid) ?? []
   }
 
-  /** Those of `silent` of whom users have not been told. */
+  /** Returns the entries of `bySuspect` that are not yet published as unreachable. */
   suspects(): ReadonlyMap<Uid, number> {
     const { told } = this.env
     if (this.untold?.told !== told) {
@@ -53,7 +59,10 @@ export class Accusations {
     return this.untold.suspects
   }
 
-  /** Those that do not hear somebody who has answered the newest roll call, or this node. */
+  /**
+   * Returns the observers that may have lost inbound traffic: they suspect this node, or a member that has
+   * answered the newest roll call.
+   */
   deaf(): ReadonlySet<Uid> {
     const { state, self } = this.env
     if (this.silent.size === 0) return NOBODY

@@ -1,4 +1,7 @@
-/** Keeps the verdicts on reachability up to date: they are made anew when something has changed that they depend on. */
+/**
+ * Keeps the context's `verdicts` up to date. It calls `computeVerdicts` only if an input has changed or a
+ * grace period has ended.
+ */
 
 import { type Env, earliest } from '../context/context.js'
 import type { Uid } from '../model/address.js'
@@ -13,10 +16,10 @@ export class Judgement {
   private version = -1
   private unheard: ReadonlySet<Uid> | undefined
   private unsettled: ReadonlySet<Uid> | undefined
-  /** When those that may still have answered are looked at again. */
+  /** When the verdicts must be recomputed even if no input changes. */
   private againMs: number | undefined
   private topology: Topology | undefined
-  /** Who watched whom before members came or went, and until when that matters. */
+  /** The topology before the last membership changes, and when the new observers' warm-up ends. */
   private former: { readonly topology: Topology; untilMs: number } | undefined
   private readonly late: LateObservers
 
@@ -30,7 +33,8 @@ export class Judgement {
 
   settle(): void {
     const { env } = this
-    // Its own accusations count no more: all that it misses would seem to be back in its last moment.
+    // Freeze the verdicts once this node is down. Its suspicions no longer count, so its suspects would
+    // appear to recover just before it terminates.
     if (env.selfEntry?.status === 'down') return
     const { membersVersion, rowsVersion, rollCallVersion } = env.state
     const version = membersVersion + rowsVersion + rollCallVersion
@@ -51,9 +55,9 @@ export class Judgement {
       living: env.living(),
       unheard,
       unsettled,
-      // Whoever was silent before the call is not alive by it.
+      // A member that already has a verdict gets no grace period from a new roll call.
       isAnswering: (uid) => !before.has(uid) && this.rollCall.isAnswering(uid),
-      // Nobody of whom users were told is cleared by a new call, or by slow answers to it.
+      // Neither a new roll call nor slow answers may clear a member that is published as unreachable.
       wasLate:
         env.isLarge && (this.rollCall.isOwed || this.returns.wasAnybodyLate)
           ? (uid, subject) =>
@@ -68,14 +72,14 @@ export class Judgement {
       this.former?.untilMs,
       this.late.nextDeadline(),
     )
-    // Most rules look at the status alone, and know by the map that nothing has changed.
+    // Keep the same map if nothing changed: most rules detect changes by its identity.
     env.verdicts = { confirmed, status: isSameStatus(before, status) ? before : status, culprits, isOpen }
     this.returns.judged()
   }
 
   /**
-   * Where somebody is removed, others take over whom it watched. Of one that could not be reached their silence says nothing yet: it would be
-   * reachable for a moment, and all that waits for quiet would begin anew.
+   * Returns a test for observers that only just took over an unreachable subject, or undefined if there are
+   * none. They must not vouch for it yet: it would briefly become reachable, which restarts `stableAfterMs`.
    */
   private freshness(): IsFresh | undefined {
     const { overlay, verdicts, nowMs } = this.env
@@ -103,7 +107,7 @@ export class Judgement {
     }
   }
 
-  /** Time that was not ours is not time in which anybody was found out. */
+  /** Extends the new observers' warm-up by a local pause. */
   excuse(gapMs: number): void {
     if (this.former !== undefined) this.former.untilMs += gapMs
     this.late.excuse(gapMs)

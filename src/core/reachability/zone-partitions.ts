@@ -1,6 +1,7 @@
 /**
- * A cut between zones as one event. Members are missed, and come back, a few at a time: so the word on a zone waits a little while other zones may follow.
- * It is only a word: nothing is decided by it.
+ * Publishes the zone events: `zoneUnreachable`, `zoneReachable`, `zoneLinkDegraded` and `zoneLinkRestored`.
+ * Members fail and recover a few at a time, so an event waits briefly if other zones may follow. The events
+ * are informational: no decision depends on them.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -8,21 +9,24 @@ import type { Uid } from '../model/address.js'
 import type { Member } from '../model/model.js'
 import { type Zone, type ZonePair, zonesOf } from '../model/zones.js'
 
-/** Observers miss a cut within a beat of each other, and a roll call finds the rest. */
+/**
+ * How long a zone event waits for further zones. Observers detect a partition within one heartbeat of each
+ * other, and a roll call finds the rest.
+ */
 const GATHER_MS = 2500
 
-/** Zones that are remembered as lost after their members were removed. */
+/** Limit on the zones remembered as unreachable. They outlive the removal of their members. */
 const LOST_MAX = 256
 
-/** What is known of the cluster that users see. */
+/** The parts of the published view from which zone events are derived. */
 export interface ZoneSight {
   members(): readonly Member[]
-  /** Links that have been told of as bad; the same list until it changes. */
+  /** Returns the links published as degraded; the same list until it changes. */
   badLinks(): readonly { readonly observer: Uid; readonly subject: Uid }[]
 }
 
 export class ZoneCuts {
-  /** As users were told. */
+  /** The zones published as unreachable. */
   private readonly lost = new Set<string>()
   private apart = new Map<string, ZonePair>()
   private losingMs: number | undefined
@@ -34,7 +38,7 @@ export class ZoneCuts {
     private readonly sight: ZoneSight,
   ) {}
 
-  /** Pairs of zones that do not hear each other, as users were told. */
+  /** The pairs of zones whose link is published as degraded. */
   get pairsApart(): readonly ZonePair[] {
     return [...this.apart.values()]
   }
@@ -79,7 +83,7 @@ export class ZoneCuts {
     })
   }
 
-  /** Somebody in a further zone is missed, or in doubt. */
+  /** Whether a member of a further remote zone is unreachable, suspected or unconfirmed. */
   private mayLoseMore(zones: readonly Zone[]): boolean {
     const { settings, state, verdicts } = this.env
     const accused = new Set(
@@ -108,7 +112,9 @@ export class ZoneCuts {
     env.publish({ type: 'zoneReachable', zones: back, from: env.settings.site?.zone })
   }
 
-  /** Two zones are apart from when all links between them are bad, until none is. */
+  /**
+   * A zone link becomes degraded when all member links in one direction are, and is restored when none is.
+   */
   private tellLinks(zones: readonly Zone[]): void {
     const { env } = this
     const zoneOf = (uid: Uid) => env.state.living(uid)?.site?.zone
@@ -135,7 +141,7 @@ export class ZoneCuts {
     )
     for (const [key, pair] of before) {
       if (this.apart.has(key)) continue
-      // Its links are not good because one of its ends is missed altogether.
+      // If one of the zones became unreachable altogether, the link has not been restored.
       const isLost = zones.some(
         ({ name, reachability }) => pair.includes(name) && reachability === 'unreachable',
       )
