@@ -1,11 +1,13 @@
 /**
- * How the leader hears who knows its epoch in a large cluster. By gossip each of N members would tell N others at every cut. Here each passes its
- * report on to the neighbour from which it heard of the cut, with those that reach it meanwhile: these neighbours are a tree whose root is the
- * leader. The leader then says once to everybody that all have reported. Where that word does not come in time, the tree is broken or somebody is
- * missing, and members report by gossip as well.
+ * Collects epoch acknowledgements (`report` messages) over a tree. An optimisation for large clusters, where
+ * acknowledging by gossip costs O(N²) per epoch.
  *
- * Unlike gossip a report does not bring along what its members know: it carries the digest of their view, and those whose views differ are
- * reported apart.
+ * Each member sends its ack, with those it has received, to the neighbour that delivered the epoch. These
+ * edges form a tree rooted at the leader, which announces once that all have acknowledged. If the
+ * announcement is overdue, members also acknowledge by gossip.
+ *
+ * Unlike gossip, an ack does not bring its sender's state along. It carries a digest of the sender's view
+ * instead, and acks are grouped by that digest.
  */
 
 import { type Env, nextAfter } from '../context/context.js'
@@ -15,18 +17,23 @@ import { PACE } from '../model/pacing.js'
 import { sameView } from '../quorum/voting-members.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
 
-/** Before gossip is used as well, besides what the cluster's size adds. */
+/**
+ * Base timeout of the ack tree, after which members acknowledge by gossip. `PACE.ackMs` is added per member.
+ */
 const WORD_WAIT_MS = 1000
 
-/** How long the word of an epoch, and the reports of it, may take. */
+/** Returns how long an epoch and its acks may take to travel. */
 export function reportWaitMs(env: Env): number {
   return WORD_WAIT_MS + env.pauseMs(PACE.reportMs)
 }
 
-/** While a change spreads there are two views about, or a few. Members of 9bb8f11 and older tell none. */
+/**
+ * Limit on distinct views per epoch. There are only a few while a change spreads. Members of 0.1.0 and older
+ * send none.
+ */
 const VIEWS_MAX = 8
 
-/** Members that have reported in one view. */
+/** The members that acknowledged with the same view. */
 interface Group {
   readonly view: Digest | undefined
   readonly members: Set<Uid>
@@ -37,16 +44,19 @@ export class Reports {
   private readonly env: Env
   private epoch: Epoch = NO_EPOCH
   private groups: Group[] = []
-  /** Rises with each report. */
+  /** Incremented for each new ack. */
   version = 0
-  /** The neighbour that told this node of the epoch, first; another one once that is gone. */
+  /**
+   * The parent in the tree: the neighbour that first delivered the epoch, or a replacement if that link was
+   * lost.
+   */
   private upstream: Uid | undefined
-  /** Neighbours that report here. */
+  /** The children in the tree: neighbours that send their acks here. */
   private readonly downstream = new Set<Uid>()
   private sinceMs = 0
   private sentMs = Number.NEGATIVE_INFINITY
 
-  /** `neighbours`: members that this node is linked to. */
+  /** `neighbours` returns the linked members. */
   constructor(
     env: Env,
     private readonly neighbours: () => readonly Uid[],
@@ -54,13 +64,18 @@ export class Reports {
     this.env = env
   }
 
-  /** Whether it is known to have reported the epoch, in one of these views if there are any. Whoever tells no view counts as well. */
+  /**
+   * Whether the member acknowledged the epoch, in one of `views` if given. An ack without a view matches any.
+   */
   has(uid: Uid, epoch: Epoch, views?: readonly Digest[]): boolean {
     if (compareEpochs(epoch, this.epoch) !== 0) return false
     return this.groups.some(({ members, view }) => members.has(uid) && isOneOf(view, views))
   }
 
-  /** This node knows a newer epoch; by whom, if by somebody else. `speaks`: it reports it this way. */
+  /**
+   * Starts collecting for a new epoch, delivered by `from`. With `addsOwnAck`, this node acknowledges over
+   * the tree.
+   */
   begin(epoch: Epoch, from: Uid | undefined, speaks: boolean): void {
     const { self, nowMs } = this.env
     this.epoch = epoch
@@ -73,27 +88,30 @@ export class Reports {
   }
 
   receive(from: Uid, { number, leader, members, view }: Extract<Message, { type: 'report' }>): void {
-    // Of an older epoch it is of no use any more; a newer one was heard of here first.
+    // Acks of an older epoch are useless, and a child cannot know a newer epoch before its parent.
     if (compareEpochs({ number, leader }, this.epoch) !== 0) return
     this.downstream.add(from)
     this.add(members, view)
   }
 
-  /** True from when this node should have heard that all have reported. */
+  /** True once the leader's announcement should have arrived. */
   get isOverdue(): boolean {
     return this.env.nowMs >= this.overdueMs()
   }
 
-  /** A neighbour did not take what it was sent, or its link is gone. `isAwaited`: the leader may still lack reports of this epoch. */
+  /**
+   * Handles a failed send or a closed link. `isAwaited` says whether the leader may still need acks of the
+   * epoch.
+   */
   lost(peer: Uid, isAwaited: (epoch: Epoch) => boolean): void {
     if (peer !== this.upstream) return
     this.upstream = undefined
     if (!isAwaited(this.epoch)) return
-    // What it was sent last may not have gone on.
+    // The old parent may not have forwarded them, so send all acks again.
     for (const group of this.groups) group.unsent = [...group.members]
   }
 
-  /** Passes on what has gathered. */
+  /** Forwards the collected acks to the parent, subject to a rate limit. */
   flush(): void {
     const { self, nowMs } = this.env
     if (!this.hasUnsent || this.epoch.leader === self || nowMs < this.dueMs()) return
@@ -122,7 +140,7 @@ export class Reports {
   private add(uids: readonly Uid[], view: Digest | undefined): void {
     let group = this.groups.find((g) => (g.view && view ? sameView(g.view, view) : g.view === view))
     if (group === undefined) {
-      // Those that are left out are heard again at the next cut, which differing views lead to.
+      // Dropping these is safe: differing views lead to a new epoch, which they acknowledge again.
       if (this.groups.length === VIEWS_MAX) return
       group = { view, members: new Set(), unsent: [] }
       this.groups.push(group)
@@ -144,7 +162,7 @@ export class Reports {
   }
 }
 
-/** A report without a view counts in any. */
+/** Whether `view` is among `views`. An undefined argument matches anything. */
 export function isOneOf(view: Digest | undefined, views: readonly Digest[] | undefined): boolean {
   return view === undefined || views === undefined || views.some((other) => sameView(view, other))
 }

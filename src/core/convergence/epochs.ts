@@ -1,7 +1,12 @@
 /**
- * Convergence by epochs. The leader cuts an epoch by stamping its own presence; whoever knows that stamp knows
- * all the leader knew, and reports it. When all members that count have reported it in the leader's view, and they are enough
- * (`agreement.ts`), the leader acts on the entries that the cut covers, and only on those: a stream of joins after the cut cannot starve it.
+ * Leader selection and convergence. Epochs take the place of Akka's "seen" set.
+ *
+ * The leader starts an epoch by writing a new number to its presence. Gossip is causal, so a member that sees
+ * the number knows everything the leader knew, and acknowledges it. The epoch has converged when all voting
+ * members have acknowledged it in the leader's view and form a quorum (`quorum/voting-members.ts`).
+ *
+ * The leader then acts only on the entries that the epoch covers: those it knew at the start. Later changes
+ * do not reset the epoch, so a stream of joins cannot starve it.
  */
 
 import { type Env, nextAfter } from '../context/context.js'
@@ -15,39 +20,46 @@ import { standingOf } from '../state/member-status.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 import { isOneOf, type Reports } from './epoch-acks.js'
 
+/** An epoch that this node started as leader. */
 interface Cut {
   readonly number: number
   readonly atMs: number
-  /** How many other members there were to report it. */
+  /** The number of other members that had to acknowledge it. */
   readonly reporters: number
-  /** All of them have. */
+  /** The epoch has converged at least once. */
   isDone: boolean
-  /** The leader's knowledge when it cut. */
+  /** The leader's version vector at the start. */
   readonly vector: ReadonlyMap<Uid, number>
-  /** The living members then; as a set once that is asked for. */
+  /** The members at the start. `entries` holds them as a set, built on demand. */
   readonly living: readonly MemberEntry[]
   entries?: ReadonlySet<MemberEntry>
   readonly membersVersion: number
   readonly rowsVersion: number
   /**
-   * The leader's views since, the newest last. Whoever reports in one of them knew nothing then that the leader does not know now; whoever
-   * knows more tells the leader, which cuts anew.
+   * The leader's view digests since the start, oldest first. A member that acknowledges in one of them knew
+   * nothing that the leader does not know now. A member that knows more gossips it, and the leader starts a
+   * new epoch.
    */
   readonly views: Digest[]
 }
 
-/** More changes of the view than that lead to a new cut in any case. */
+/** Limit on the views remembered per epoch. More changes than this lead to a new epoch anyway. */
 const VIEWS_MAX = 32
 
-/** Two nodes that both take themselves for the leader must not outbid each other at the speed of the network. */
+/**
+ * Minimum interval between competing epochs, so that two nodes that both act as leader do not outbid each
+ * other at network speed.
+ */
 const OUTBID_INTERVAL_MS = 100
 
-/** Time for gossip to even out two views. */
+/**
+ * Delay before a new epoch if a member acknowledged in another view. Gossip reconciles the views meanwhile.
+ */
 const ASK_AGAIN_MS = 1000
 
 const NEWCOMERS: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp'])
 
-/** Who leads before whom. */
+/** Rank of each status in leader selection. The lowest leads. */
 const PRECEDENCE: Readonly<Partial<Record<MemberStatus, number>>> = {
   up: 0,
   leaving: 0,
@@ -59,12 +71,12 @@ const PRECEDENCE: Readonly<Partial<Record<MemberStatus, number>>> = {
 export class Epochs {
   private readonly env: Env
   private readonly reports: Reports
-  /** The highest epoch that this node has reported in one way or the other. */
+  /** The epoch for which acks are being collected. */
   private heeded = NO_EPOCH
   private cut: Cut | undefined
-  /** Among the living: who was found in the way last. */
+  /** Index of the member that last blocked convergence. The next scan starts there. */
   private lastObstacle = 0
-  /** Who kept this node's own cut from converging when it last looked. */
+  /** The member that blocked this node's own epoch at the last check. */
   private dissenter: MemberEntry | undefined
   private lastOutbidMs = Number.NEGATIVE_INFINITY
   private agreed: { readonly basis: readonly unknown[]; readonly isSo: boolean } | undefined
@@ -75,7 +87,7 @@ export class Epochs {
         readonly leader: MemberEntry | undefined
       }
     | undefined
-  /** When a cut that is needed may be made. */
+  /** When a needed but rate-limited epoch may start. */
   private cutDueMs: number | undefined
 
   constructor(env: Env, reports: Reports) {
@@ -84,10 +96,11 @@ export class Epochs {
   }
 
   /**
-   * The lowest address among reachable, unstalled members that are up or leaving; if there is none, the founder, then the lowest among those on
-   * their way in, then on their way out. Every node computes it for itself: there is no election. Who has yet to answer a roll call stays: within
-   * its time it is confirmed, or unreachable. Deposed meanwhile, it would leave the lead to a newcomer that watches nobody but the dead, and decides
-   * on them too early.
+   * Returns the leader. There is no election: each node picks the lowest address among the reachable,
+   * unstalled members of the best `PRECEDENCE`. Among joining members, the founder comes first.
+   *
+   * A member that merely owes a roll call answer remains eligible. Otherwise leadership could pass to a
+   * joiner that watches only failed members, and would decide on them too early.
    */
   leader(): MemberEntry | undefined {
     const { status } = this.env.verdicts
@@ -100,7 +113,7 @@ export class Epochs {
     return this.led.leader
   }
 
-  /** Who would lead if only these were members. */
+  /** Returns the leader among the members that satisfy `counts`. */
   leaderAmong(counts: (member: MemberEntry) => boolean): MemberEntry | undefined {
     const { status: bad } = this.env.verdicts
     let first: MemberEntry | undefined
@@ -115,26 +128,29 @@ export class Epochs {
     return this.leader()?.uid === this.env.self
   }
 
-  /** The highest epoch any living member has cut. */
+  /** Returns the highest epoch that a current member has started. */
   highest(): Epoch {
     return this.env.state.newest.cut
   }
 
-  /** Reports the highest epoch known: this node knows all that its leader knew when it cut. */
+  /** Acknowledges the highest known epoch, over the ack tree or by gossip. */
   report(): void {
     this.heed()
     const { state, self } = this.env
     const highest = this.highest()
     const own = state.ownPresence
     if (highest.leader === self || compareEpochs(highest, reportOf(own)) <= 0) return
-    // While somebody is missing nobody can say that all have reported, and there is nothing to make up for.
+    // While a member is unreachable, the epoch cannot converge, so falling back to gossip would not help.
     const isAwaited = !this.reports.isOverdue || this.needsNoReports(highest) || this.isAnybodyMissing()
     if (this.goesByTree() && isAwaited) return
     const view = this.env.agreement.view()
     state.putPresence({ ...own, reportNumber: highest.number, reportLeader: highest.leader, view })
   }
 
-  /** Takes note of a new epoch, before others report it here. True where it is new. */
+  /**
+   * Starts collecting acks for the highest epoch. Call it before handling an ack. Returns true if the epoch
+   * is new.
+   */
   heed(): boolean {
     const highest = this.highest()
     if (highest.number === 0 || compareEpochs(highest, this.heeded) === 0) return false
@@ -143,12 +159,15 @@ export class Epochs {
     return true
   }
 
-  /** What was reported to this neighbour may be lost. */
+  /** Handles the possible loss of acks sent to this neighbour. */
   lost(peer: Uid): void {
     this.reports.lost(peer, (epoch) => !this.needsNoReports(epoch))
   }
 
-  /** The leader's word that all have reported its cut, which it then need not ask for again; and so who is settled. */
+  /**
+   * Announces that this node's epoch has converged, by acknowledging it last, and commits the voters that it
+   * covers.
+   */
   conclude(): void {
     const { state, self, agreement } = this.env
     const own = state.ownPresence
@@ -169,7 +188,10 @@ export class Epochs {
     })
   }
 
-  /** A leader may cut a while after it has removed somebody: until then the last epoch is the highest, and says nothing of who knows. */
+  /**
+   * Whether all voters know of the recent removals. The leader may start the next epoch some time after a
+   * removal, and the previous epoch proves nothing about it.
+   */
   areRemovalsKnown(): boolean {
     const { agreement, state } = this.env
     if (agreement.recentlyRemoved().length === 0 || !agreement.asksSettled()) return true
@@ -178,7 +200,10 @@ export class Epochs {
     return this.isConcluded(epoch) && (view === undefined || sameView(view, agreement.view()))
   }
 
-  /** A founder concludes alone, and still needs those of the first members to bring them up. */
+  /**
+   * Whether the leader needs no more acks. A founder concludes its epoch alone, but needs the acks of the
+   * initial members to promote them.
+   */
   private needsNoReports(epoch: Epoch): boolean {
     const { env } = this
     return this.isConcluded(epoch) && (env.formed || !env.isEnough(env.living()))
@@ -188,21 +213,24 @@ export class Epochs {
     return isReported(this.env.state.presences.get(epoch.leader), epoch)
   }
 
-  /** In a small cluster gossip is as cheap. Under `any` a strategy asks every member whom it has heard. */
+  /**
+   * Whether acks use the tree. In a small cluster gossip is as cheap, and under `any` downing reads the
+   * gossiped acks.
+   */
   private goesByTree(): boolean {
     return this.env.settings.aggregation === 'quorum' && this.env.isLarge
   }
 
-  /** Who stands in the way of convergence on `epoch`, tested now; ordered by uid. */
+  /** Returns the members that currently block convergence on `epoch`, in uid order. */
   blockers(epoch: Epoch): Blocker[] {
     return [...this.obstacles(epoch)]
   }
 
-  /** True when nobody does. Whoever did the last time is asked first: most of the time it still does. */
+  /** Whether no member blocks `epoch`. It tests the previous blocker first, which usually still blocks. */
   isClear(epoch: Epoch): boolean {
     const living = this.env.living()
     const isConcluded = this.isConcluded(epoch)
-    // Where no roll was ever called all are confirmed, so that only the unreachable are left to ask about.
+    // Fast path: without a roll call all members are confirmed, so only unreachable ones can block.
     if (isConcluded && this.env.state.newest.rollCall === 0) return !this.isAnybodyMissing()
     for (let asked = 0; asked < living.length; asked++, this.lastObstacle++) {
       if (this.lastObstacle >= living.length) this.lastObstacle = 0
@@ -221,8 +249,8 @@ export class Epochs {
   }
 
   /**
-   * Reports are awaited of all that count, but not of who is marked as down, nor of who is on its way out and cannot be reached. Newcomers
-   * keep nobody from agreeing; only where nobody counts any more they have to agree among themselves.
+   * Whether convergence needs this member's ack. It needs all voters, except those that are down, or exiting
+   * and finished or unreachable. Joiners are needed only if no voter is left.
    */
   isAwaited(member: MemberEntry): boolean {
     const { agreement } = this.env
@@ -242,7 +270,10 @@ export class Epochs {
     return undefined
   }
 
-  /** Why this member stands in the way. `isConcluded`: of the epoch, since it is the same for all. `views`: only a report in one of them counts. */
+  /**
+   * Returns why the member blocks convergence, if it does. If `views` is given, only an ack in one of them
+   * counts.
+   */
   private reasonAgainst(
     member: MemberEntry,
     epoch: Epoch,
@@ -263,8 +294,8 @@ export class Epochs {
   }
 
   /**
-   * True when this node's own newest cut is the highest epoch, everybody who counts has reported it in the same view, and these are enough:
-   * then this node may act.
+   * True if this node may act as leader: its own epoch is the highest, every awaited member has acknowledged
+   * it in one of this node's views, and those members form a quorum.
    */
   get hasConverged(): boolean {
     const highest = this.highest()
@@ -298,13 +329,16 @@ export class Epochs {
     if (view !== views.at(-1) && views.length < VIEWS_MAX) views.push(view)
   }
 
-  /** True when every member that may still speak has reported this node's own cut, unreachable ones included. */
+  /**
+   * Whether every member that is not down has acknowledged this node's epoch, including joiners and
+   * unreachable members.
+   */
   isKnownToAll(): boolean {
     if (this.cut === undefined) return false
     return this.env.living().every(({ uid, status }) => status === 'down' || this.hasReported(uid))
   }
 
-  /** It has reported this node's own cut, and so was alive after it. */
+  /** Whether the member has acknowledged this node's epoch, and so was alive after it started. */
   hasReported(uid: Uid): boolean {
     if (this.cut === undefined) return false
     const epoch = { number: this.cut.number, leader: this.env.self }
@@ -315,18 +349,24 @@ export class Epochs {
     )
   }
 
-  /** True for an entry that everybody knew when the cut converged. */
+  /**
+   * Whether this node knew the entry when it started its epoch. After convergence, every voter knows it too.
+   */
   covers(entry: MemberEntry): boolean {
     const { cut } = this
     if (cut === undefined) return false
     const known = cut.vector.get(entry.origin)
     if (known !== undefined) return known >= entry.seq
-    // A member that was removed and forgotten may have let somebody in behind a cut, of whom word comes only now.
+    // The origin was pruned. It may have admitted a member behind a partition whose entry arrived only now,
+    // so compare the entries themselves.
     cut.entries ??= new Set(cut.living)
     return cut.entries.has(entry)
   }
 
-  /** Cuts a new epoch when there is something that the last one, now done or outbid, does not cover. */
+  /**
+   * On the leader, starts an epoch if it has none, if its epoch was outbid, or if `nextEpochAfterMs` calls
+   * for one.
+   */
   cutIfNeeded(): void {
     this.cutDueMs = undefined
     if (!this.isLeader) return
@@ -351,8 +391,8 @@ export class Epochs {
   }
 
   /**
-   * Has everybody who is alive say so: a leader cuts anew, although its last epoch may not have converged. Nothing converges while somebody is
-   * unreachable, so no cut follows by itself then; and one for each decision costs less than one for each change.
+   * On the leader, starts an epoch unless one has started since `sinceMs`. Downing uses the acks as proof of
+   * life. No epoch would start by itself then, because nothing converges while a member is unreachable.
    */
   cutAfter(sinceMs: number): void {
     const own = this.env.state.ownPresence
@@ -361,8 +401,8 @@ export class Epochs {
   }
 
   /**
-   * Members heard of, directly or through others, since this node cut an epoch after `sinceMs`: the numbers they report were not
-   * known when it cut. This node alone where it has not.
+   * Returns this node, plus the members that acknowledged by gossip an epoch that it started at or after
+   * `sinceMs`, or a later one.
    */
   seenSince(sinceMs: number): ReadonlySet<Uid> {
     const { cut } = this
@@ -376,24 +416,27 @@ export class Epochs {
 
   nextDeadline(): number | undefined {
     const { nowMs } = this.env
-    // What is due already waits for something else.
+    // A time that has already passed is waiting for another condition, not for a timer.
     return nextAfter(nowMs, this.lastOutbidMs + OUTBID_INTERVAL_MS, this.cutDueMs)
   }
 
-  /** Undefined where this one will do. */
+  /** Returns the delay from this epoch to the next, or undefined if no new epoch is needed. */
   private nextCutAfterMs(cut: Cut): number | undefined {
-    // Whoever came up by the last one need not report it: the next one is for them too.
+    // Members promoted by this epoch need not acknowledge it: the next one includes them.
     if (cut.isDone || this.hasConverged) return this.isStale(cut) ? 0 : undefined
-    // Somebody may have reported in a view that was never the leader's.
+    // The view has changed, so a member may have acknowledged in a view that the leader never had.
     if (cut.views.length > 1) return OUTBID_INTERVAL_MS
     return this.isReportedInOtherView(cut) ? ASK_AGAIN_MS : undefined
   }
 
-  /** By whoever is in the way. An epoch is reported once, also by a member that knew less than the leader then, and has caught up since. */
+  /**
+   * Whether the blocking member acknowledged in a different view. A member acknowledges each epoch only once,
+   * so it needs a new epoch even if it has caught up since.
+   */
   private isReportedInOtherView({ number, views }: Cut): boolean {
     const member = this.dissenter
     if (member === undefined || !this.hasReported(member.uid)) return false
-    // Nothing could converge then, and a strategy may be counting the reports of this cut.
+    // A new epoch could not converge either, and downing may be counting the acks of this one.
     if (this.isAnybodyMissing()) return false
     return this.reasonAgainst(member, { number, leader: this.env.self }, false, views) === 'unseen'
   }
@@ -418,11 +461,11 @@ export class Epochs {
   private isStale(cut: Cut): boolean {
     const { state, settings } = this.env
     if (cut.membersVersion !== state.membersVersion) return true
-    // Under `any` a strategy asks who has been heard since reachability changed.
+    // Under `any`, downing needs to know which members were alive after reachability changed.
     return settings.aggregation === 'any' && cut.rowsVersion !== state.rowsVersion
   }
 
-  /** The highest epoch that anybody has cut or reported, those of removed leaders included. */
+  /** Returns the highest epoch started or acknowledged, including those of removed leaders. */
   private ceiling(): Epoch {
     const { cut, reported } = this.env.state.newest
     return compareEpochs(reported, cut) > 0 ? reported : cut

@@ -1,4 +1,8 @@
-/** What a leader does: once an epoch has converged, on the entries that the cut covers and on no others. */
+/**
+ * The leader's status transitions: joining to up, leaving to exiting, and exiting or down to removed. They
+ * apply only after an epoch has converged, and only to the entries that it covers. Without convergence, the
+ * leader can only make joiners weakly up.
+ */
 
 import { type Env, nextAfter } from '../context/context.js'
 import { silentMayFound } from '../join/initial-members.js'
@@ -8,21 +12,24 @@ import type { MemberEntry } from '../model/model.js'
 import { begunAnew } from '../state/lineage.js'
 import type { Epochs } from './epochs.js'
 
-/** Who is down and can hear of it ends at once. Who is still there after this time cannot, or holds this side for down. */
+/**
+ * How long a downed member may stay reachable before it is removed anyway. A member terminates as soon as it
+ * learns that it is down, so this one cannot hear this side, or has downed it.
+ */
 const DOWN_STAYS_MS = 10_000
 
 export class Leadership {
   private readonly env: Env
   private readonly epochs: Epochs
-  /** Members that are down, and since when this node knows. */
+  /** When this node learned that each member is down. */
   private readonly downSinceMs = new Map<Uid, number>()
   private notedVersion = -1
-  /** Newcomers that have to wait for a removal, and the epoch by which it was made. */
+  /** Joiners whose promotion is deferred by a removal, with the epoch of that removal. */
   private readonly putOff = new Map<Uid, number>()
-  /** Since when somebody waits to come up and convergence does not come. */
+  /** Since when a joiner has been waiting without convergence. */
   private stuckSinceMs: number | undefined
 
-  /** `unheard`: those that have left a roll call unanswered for its whole time. */
+  /** `timedOut` returns the members whose roll call answer has timed out. */
   constructor(
     env: Env,
     epochs: Epochs,
@@ -32,7 +39,7 @@ export class Leadership {
     this.epochs = epochs
   }
 
-  /** Moves newcomers up, leaving members to exiting, and removes what is down and unreachable, or exiting and done. */
+  /** Performs the transitions that are due, if this node is the leader. */
   act(): void {
     const { env, epochs } = this
     this.noteDown()
@@ -57,11 +64,13 @@ export class Leadership {
         env.state.changeMember(member.uid, { status: 'exiting' })
     }
     this.putOffNewcomers(covered)
-    // A newcomer that has died since it was let in may not be missed yet: the first ones are counted by what they have said.
+    // Only joiners that acknowledged count towards `minMembers`: one may have crashed without being suspected
+    // yet.
     if (!mayPromote(env, env.formed ? covered : covered.filter((m) => epochs.hasReported(m.uid)))) return
     const newcomers = covered.filter((m) => isEntering(m) && !env.isUnreachable(m.uid))
     if (newcomers.length === 0) return
-    // Observers that have never heard a newcomer take long to accuse it. Brought up behind a cut, it would count for the other side.
+    // Skip joiners that missed a roll call. Observers are slow to suspect a member that they never heard, and
+    // one promoted behind a partition would count for the other side.
     const unheard = this.unheard()
     promote(
       env,
@@ -70,7 +79,10 @@ export class Leadership {
     )
   }
 
-  /** All that count are leaving, and a newcomer can come up: they exit after it has, for newcomers alone cannot decide on one that is missing. */
+  /**
+   * Whether all voters are leaving while a joiner can be promoted. They then exit after its promotion,
+   * because joiners alone cannot down an unreachable member.
+   */
   private hasHeir(): boolean {
     const { env } = this
     if (env.count('up') > 0 || !env.formed || !mayPromote(env, env.living())) return false
@@ -79,8 +91,9 @@ export class Leadership {
   }
 
   /**
-   * Whoever misses this step may found a cluster with those that it removes, and would not count those that it brings up. So these wait for the next
-   * epoch; in a large cluster, where each epoch may remove somebody, not twice in a row.
+   * Defers promotions to the next epoch if this step removed a downed voter. For safety: a node that misses
+   * this step could form a cluster with the removed members, without counting the promoted ones. A large
+   * cluster may remove a member in every epoch, so it never defers a joiner twice in a row.
    */
   private putOffNewcomers(covered: readonly MemberEntry[]): void {
     const { env, putOff } = this
@@ -97,14 +110,20 @@ export class Leadership {
     for (const { uid } of concerned.filter(isEntering)) putOff.set(uid, state.ownPresence.cut)
   }
 
-  /** It has to report the next epoch itself: it may have been cut off meanwhile. In a large cluster no report is sent of an epoch that is concluded. */
+  /**
+   * Whether the joiner must still wait. In a small cluster it must also acknowledge the next epoch, since it
+   * may have been partitioned meanwhile. A large cluster sends no acks for a concluded epoch.
+   */
   private isPutOff(uid: Uid): boolean {
     const epoch = this.putOff.get(uid)
     if (epoch === undefined) return false
     return epoch === this.env.state.ownPresence.cut || (!this.env.isLarge && !this.epochs.hasReported(uid))
   }
 
-  /** Time that was not ours is not time in which others failed to agree. Only where there are many does one more step for each newcomer matter. */
+  /**
+   * Excludes a local pause from `weaklyUpAfterMs`. Only in a large cluster is the extra transition per joiner
+   * worth avoiding.
+   */
   excuse(gapMs: number): void {
     if (this.stuckSinceMs !== undefined && this.env.isLarge)
       this.stuckSinceMs = Math.min(this.env.nowMs, this.stuckSinceMs + gapMs)
@@ -129,7 +148,10 @@ export class Leadership {
       if (status === 'down' && !this.downSinceMs.has(uid)) this.downSinceMs.set(uid, nowMs)
   }
 
-  /** Once it has ended or is unreachable; or at last all the same, or two sides that have downed each other would never part. */
+  /**
+   * Removes a downed member once it has terminated or is unreachable, or else after a timeout. Without the
+   * timeout, two sides that downed each other would never separate.
+   */
   private removeDown(member: MemberEntry): void {
     const { env } = this
     const { uid } = member
@@ -149,7 +171,10 @@ export class Leadership {
       : this.stuckSinceMs + weaklyUpAfterMs
   }
 
-  /** Somebody unreachable keeps the others from agreeing: newcomers may work meanwhile, without counting for anything. */
+  /**
+   * Makes reachable joiners weakly up after `weaklyUpAfterMs` without convergence. They can work, but do not
+   * vote.
+   */
   private admitWeakly(): void {
     const { env } = this
     const at = this.weaklyUpAtMs()
@@ -161,12 +186,15 @@ export class Leadership {
   }
 }
 
-/** Nobody comes up in a cluster that is being shut down, nor before as many can as the first ones are to be. */
+/** No member is promoted during a cluster shutdown, or before enough initial members are present. */
 function mayPromote(env: Env, candidates: readonly MemberEntry[]): boolean {
   return shutdownPhase(env) === 'none' && (env.formed || (env.isEnough(candidates) && !silentMayFound(env)))
 }
 
-/** Exiting and confirmed, or unreachable, has left. The latter may not know it, and work on: a reason tells all members of that. */
+/**
+ * Removes an exiting member that has confirmed its exit or is unreachable. The latter may still be running,
+ * which `downReason` signals to all members.
+ */
 function removeExiting(env: Env, { uid }: MemberEntry): void {
   const confirmed = env.state.presences.get(uid)?.exitConfirmed ?? false
   if (!confirmed && !env.isUnreachable(uid)) return
@@ -177,18 +205,18 @@ function removeExiting(env: Env, { uid }: MemberEntry): void {
   })
 }
 
-/** Moves these newcomers up, in this order. */
+/** Moves the joiners to `up`, numbering them in the given order. */
 function promote(env: Env, epochs: Epochs, newcomers: readonly MemberEntry[]): void {
   const holders = holdersOfNodeIds(env, epochs)
   let highest = env.living().reduce((max, m) => Math.max(max, m.upNumber), 0)
   for (const { uid, nodeId } of newcomers) {
-    // Two seeds let in two nodes of one nodeId at once: the one that came second is the copy.
+    // Two seeds may have admitted the same nodeId concurrently. The duplicate is downed.
     if (holders.get(nodeId) === uid) env.state.changeMember(uid, { status: 'up', upNumber: ++highest })
     else env.state.changeMember(uid, { status: 'down', downReason: 'replaced' })
   }
 }
 
-/** Whoever is in already, else the eldest of those that come in together. */
+/** Maps each nodeId to its owner: the established member, or else the oldest reachable joiner. */
 function holdersOfNodeIds(env: Env, epochs: Epochs): ReadonlyMap<string, Uid> {
   const holders = new Map<string, Uid>()
   const here = env.living().filter((m) => m.status !== 'down')

@@ -1,10 +1,10 @@
 /**
- * When removed incarnations may be forgotten: the leader raises the floor above tombstones that have been kept for their
- * time, once every member, unreachable ones included, has reported an epoch that contains them. Who has reported it can bring
- * none of them back, and neither can whoever was let in by somebody who has.
+ * Prunes tombstones. The leader raises the floor (the tombstone watermark) over tombstones older than
+ * `tombstoneKeepMs`, once every member, even an unreachable one, has acknowledged an epoch that covers them.
+ * After that, neither those members nor any that they admit can bring a removed incarnation back.
  *
- * The floor also lies above members that are older than what was removed. One of them may be removed while the word of the floor
- * is under way, and that removal is not known to everybody: so only old tombstones go, and fresh ones wait for the next raise.
+ * Long-running members also have uids below the floor. One may be removed while the new floor spreads, before
+ * all members know of it. So a node prunes only old tombstones, and recent ones wait for the next raise.
  */
 
 import type { Env } from '../context/context.js'
@@ -12,7 +12,7 @@ import { lastUidOf, NO_UID, startOf, type Uid } from '../model/address.js'
 import { BACKLOG_MS } from '../model/pacing.js'
 import type { Epochs } from './epochs.js'
 
-/** Looks so many times in the life of a tombstone: each raise costs every member one report. */
+/** Pruning attempts per `tombstoneKeepMs`. Each raise of the floor costs every member one ack. */
 const LOOKS = 8
 
 export class Pruning {
@@ -40,7 +40,8 @@ export class Pruning {
     if (this.nextLookMs === undefined || env.nowMs < this.nextLookMs) return
     this.nextLookMs = env.nowMs + this.lookEveryMs()
     if (!this.epochs.isLeader || !this.epochs.isKnownToAll()) return
-    // These still count against this side, however old they are: to forget them would make a quorum of what is none.
+    // Safety: these removals still count against this side's quorum. Pruning them could turn a minority into
+    // one.
     if (env.agreement.recentlyRemoved().length > 0) return
     const floor = this.floor()
     if (floor === undefined) return
@@ -49,7 +50,10 @@ export class Pruning {
     this.heedFloor()
   }
 
-  /** Last words of a member that has left may wait to be read: once it is forgotten they would have it quarantined. */
+  /**
+   * Delays pruning after a long pause. The last messages of a member that left may still be queued, and would
+   * get it quarantined if its tombstone were gone.
+   */
   excuse(gapMs: number): void {
     const { nowMs, settings } = this.env
     if (this.nextLookMs !== undefined && gapMs >= settings.fenceAfterMs)
@@ -60,7 +64,10 @@ export class Pruning {
     return this.nextLookMs
   }
 
-  /** What came with the welcome, and lies below the floor, goes at the first raise that was not under way then: else newcomers would hand it on to each other for ever. */
+  /**
+   * Backdates the tombstones below the floor that came with the welcome, so that the next new raise prunes
+   * them. Otherwise joiners could pass them on to each other forever.
+   */
   private start(): void {
     const { state, nowMs, settings } = this.env
     this.startedMs = nowMs
@@ -73,14 +80,17 @@ export class Pruning {
     return this.env.settings.tombstoneKeepMs / LOOKS
   }
 
-  /** The word came from whoever raised it, who had kept these for their whole time. */
+  /**
+   * Prunes old tombstones after the floor has risen. The leader that raised it kept them for the full period.
+   */
   private heedFloor(): void {
     const { state, nowMs, settings } = this.env
     if (state.floor === this.heededFloor) return
-    // Whoever wakes may read of a removal and of the floor at once: its users hear of the first at the end of this step.
+    // After a pause, a removal and the floor may arrive together. Keep the tombstone until the removal is
+    // published.
     if (this.since.get(state.floor) === nowMs) return
     this.heededFloor = state.floor
-    // The one at the floor itself is old wherever it was heard of late: it was raised to there because everybody knows of that removal.
+    // The tombstone at the floor itself can always go: the leader chose it because all members know of it.
     for (const [uid, sinceMs] of this.since)
       if (uid === state.floor || nowMs - sinceMs >= settings.tombstoneKeepMs / 2) state.forget(uid)
   }
@@ -93,12 +103,16 @@ export class Pruning {
     for (const { uid } of state.tombstones()) if (!this.since.has(uid)) this.since.set(uid, nowMs)
   }
 
-  /** The highest tombstone below all that must still be kept. Never above a start that a newcomer may still have. */
+  /**
+   * Returns the new floor: the highest tombstone below all that must be kept. It never passes a start time
+   * that a joiner could still have.
+   */
   private floor(): Uid | undefined {
     const { state, nowMs, self, settings } = this.env
     const elapsedMs = nowMs - (this.startedMs as number)
     const newest = lastUidOf(startOf(self) + elapsedMs - settings.tombstoneKeepMs)
-    // Its removal may follow in this very step: whoever heard of both at once, and of that member never, would drop it as forgotten.
+    // Stay below members about to be removed. A node that never knew one, and received its tombstone together
+    // with the floor, would discard the tombstone.
     const going = this.env.living().find(({ status }) => status === 'down' || status === 'exiting')
     let floor: Uid | undefined
     for (const uid of [...this.since.keys()].sort()) {
