@@ -1,17 +1,18 @@
 /**
- * Shutting down the whole cluster: whoever knows of it says so, and from then on nobody comes in or is promoted. When
- * everybody has said so, members may leave in any order without work being moved about.
+ * Coordinated shutdown of the whole cluster. Each member that learns of it sets a flag in its presence, and
+ * stops admitting and promoting members. Once all have set the flag, they can leave in any order without
+ * units being moved between them.
  */
 import type { Env } from '../context/context.js'
 import type { ClusterState } from '../model/model.js'
 
-/** An operator's word at this node. */
+/** Sets this node's shutdown flag. */
 export function prepareShutdown(env: Env): void {
   const own = env.state.ownPresence
   if (env.isMember && !own.shuttingDown) env.state.putPresence({ ...own, shuttingDown: true })
 }
 
-/** Passes the word on. */
+/** Sets this node's shutdown flag if any other member has set its own. */
 export function attendShutdown(env: Env): void {
   if (env.state.newest.shuttingDown) prepareShutdown(env)
 }

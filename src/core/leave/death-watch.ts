@@ -1,7 +1,7 @@
 /**
- * Hearing of another node's end. A watch fires when the watched node says goodbye to its watchers, or is removed. With
- * `failAfterMs` it fires too when the node has been unreachable for so long: then it is declared failed *to this watcher*, which
- * quarantines it. Nobody is quarantined for being unreachable alone.
+ * Death watch: publishes `terminated` when a watched member announces its exit or is removed. With
+ * `failAfterMs`, a watch also fires after the member has been unreachable for that long, and this node then
+ * quarantines it. Without that option, unreachability alone never fires a watch.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -10,14 +10,14 @@ import type { Notice, TerminationCause } from '../model/model.js'
 
 interface Watch {
   readonly node: UniqueAddress
-  /** Undefined: only its removal counts. */
+  /** If undefined, unreachability does not fire the watch. */
   readonly failAfterMs: number | undefined
   unreachableSinceMs: number | undefined
 }
 
 export interface DeathWatchHooks {
   tell(node: UniqueAddress, notice: Notice): void
-  /** The watched node has failed: it is to be quarantined. */
+  /** Called when a watch times out. The node must then be quarantined. */
   failed(node: UniqueAddress): void
 }
 
@@ -25,7 +25,7 @@ export class DeathWatch {
   private readonly env: Env
   private readonly hooks: DeathWatchHooks
   private readonly watches = new Map<Uid, Watch>()
-  /** Members that want to hear of this node's end. */
+  /** The members that watch this node. */
   private readonly watchers = new Set<Uid>()
 
   constructor(env: Env, hooks: DeathWatchHooks) {
@@ -33,7 +33,9 @@ export class DeathWatch {
     this.hooks = hooks
   }
 
-  /** Watching again replaces the terms. An incarnation that has been removed is terminated at once. */
+  /**
+   * Starts a watch, or replaces its `failAfterMs`. A watch on a removed incarnation fires in the same step.
+   */
   watch(uid: Uid, failAfterMs: number | undefined): void {
     const entry = this.env.state.members.get(uid)
     if (entry === undefined || uid === this.env.self) return
@@ -57,7 +59,7 @@ export class DeathWatch {
     else this.fire(from, 'ended')
   }
 
-  /** This node ends in an orderly way: whoever watches it need not wait for its removal. */
+  /** Notifies the watchers of this node's graceful exit, so that they need not wait for its removal. */
   sayGoodbye(): void {
     for (const uid of [...this.watchers].sort()) {
       const entry = this.env.state.living(uid)
@@ -66,7 +68,7 @@ export class DeathWatch {
     this.watchers.clear()
   }
 
-  /** Declares failed whoever has been unreachable for as long as its watch allows. */
+  /** Fires the watches whose member has been unreachable for `failAfterMs`. */
   time(): void {
     const { nowMs } = this.env
     for (const watch of [...this.watches.values()]) {
@@ -80,7 +82,7 @@ export class DeathWatch {
     }
   }
 
-  /** Fires for whoever has been removed: after the event of its removal. */
+  /** Fires the watches of removed members. Call it after `memberRemoved` is published. */
   settle(): void {
     for (const uid of this.watchers) if (this.env.state.living(uid) === undefined) this.watchers.delete(uid)
     for (const uid of [...this.watches.keys()]) {
@@ -90,7 +92,7 @@ export class DeathWatch {
     }
   }
 
-  /** Time that was not ours is not time that the others were unreachable. */
+  /** Excludes a local pause from the time that members have been unreachable. */
   excuse(gapMs: number): void {
     for (const watch of this.watches.values()) {
       if (watch.unreachableSinceMs === undefined) continue

@@ -1,25 +1,28 @@
 /**
- * A node does not listen to whom it holds for down, but for one thing: the last word, by which that member says that it has stopped and all
- * that it knows. From then on it counts no more. It is taken whole, with what that member has said since it was marked, or not at all.
+ * Handles gossip from downed members. It is ignored, except for the exit confirmation, by which the member
+ * says that it has stopped and no longer needs to be counted.
+ *
+ * The confirmation is safe to use only with everything that the member knew. Its deltas are therefore
+ * buffered, and merged either all together with the confirmation or not at all.
  */
 
 import type { Env } from '../context/context.js'
 import type { Uid } from '../model/address.js'
 import type { Delta, MemberEntry } from '../model/model.js'
 
-/** Whoever is marked hears of it by its next exchange of words, and then says its last one. */
+/** Limit on buffered deltas per member. A downed member normally confirms after its next gossip exchange. */
 const HELD_MAX = 32
 
 export class LastWords {
   private readonly env: Env
-  /** What members that are held for down have said since; undefined where it was too much. */
+  /** The deltas of each downed member, or undefined if its buffer overflowed. */
   private readonly held = new Map<Uid, Delta[] | undefined>()
 
   constructor(env: Env) {
     this.env = env
   }
 
-  /** Gossip of a member that is held for down. */
+  /** Buffers a downed member's delta, and merges the buffer if the delta confirms the exit. */
   hear(from: Uid, delta: Delta): void {
     const { state } = this.env
     const before = this.held.has(from) ? this.held.get(from) : []
@@ -32,12 +35,15 @@ export class LastWords {
     for (const word of words) state.merge(word, from)
   }
 
-  /** Lets go what was said by those that are no members any more. */
+  /** Drops the buffers of removed members. */
   settle(): void {
     for (const uid of this.held.keys()) if (this.env.state.living(uid) === undefined) this.held.delete(uid)
   }
 
-  /** It holds somebody for down who is heard here: of two that have marked each other neither must end the other. */
+  /**
+   * Whether the delta downs a member, other than its sender, that is healthy here. Such a delta is dropped:
+   * otherwise two sides that downed each other would both terminate when they reconnect.
+   */
   private isAgainstUs(from: Uid, { members }: Delta): boolean {
     return members.some((entry) => entry.uid !== from && isOut(entry) && this.isHeard(entry.uid))
   }

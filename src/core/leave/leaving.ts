@@ -1,14 +1,17 @@
-/** How this node's own membership ends, and how it parts from members that leave. */
+/**
+ * Ends this node's membership: confirms its exit and decides when it terminates. Also closes the links to
+ * other members that have left.
+ */
 
 import { type Env, earliest } from '../context/context.js'
 import type { Links } from '../gossip/gossip-links.js'
 import type { Uid } from '../model/address.js'
 import type { TerminationReason } from '../model/model.js'
 
-/** How long an exiting node waits to see its own removal before it goes without. */
+/** How long an exiting node waits to see its own removal before it terminates anyway. */
 const EXIT_WAIT_MS = 5000
 
-/** How long a link to a member that has left is kept, so that it learns of its removal. */
+/** How long the link to a member that has left stays open, so that it learns of its removal. */
 const FAREWELL_MS = 2000
 
 export class Departure {
@@ -26,12 +29,15 @@ export class Departure {
     this.ready = env.settings.holdExit !== true
   }
 
-  /** What the shell does on its way out is done. */
+  /** Called when the I/O layer has finished its work before the exit. */
   finish(): void {
     this.ready = true
   }
 
-  /** Says that this exiting node has finished, which lets the leader remove it. True when it has just said so. */
+  /**
+   * Confirms the exit once this node is exiting and ready, which lets the leader remove it. Returns true the
+   * first time.
+   */
   confirmExit(): boolean {
     const own = this.env.state.ownPresence
     if (!this.ready || this.env.selfEntry?.status !== 'exiting') return false
@@ -42,8 +48,8 @@ export class Departure {
   }
 
   /**
-   * Of a node that is down: it has stopped, and others count it no more. The word goes out with all that this node knows, since whoever
-   * counts without it must know what it has agreed to.
+   * If this node is down, confirms that it has stopped, so that others no longer count it. The confirmation
+   * is gossiped with all its state, because a quorum without it must know what it acknowledged.
    */
   sayLastWord(): void {
     const { state, selfEntry, agreement } = this.env
@@ -53,7 +59,7 @@ export class Departure {
     state.putPresence({ ...state.ownPresence, exitConfirmed: true, ...(isVoteless && { isVoteless }) })
   }
 
-  /** Links to members that have left are kept a little, so that they learn of it, and then let go. */
+  /** Closes the links to members that have left, after `LINK_LINGER_MS`. */
   bidFarewell(): void {
     const { env } = this
     const version = env.state.membersVersion + this.links.version
@@ -72,7 +78,10 @@ export class Departure {
     }
   }
 
-  /** Why this membership is over: found down or removed, or waited for the removal in vain. */
+  /**
+   * Returns why this node must terminate, if it is down, is removed, or has timed out waiting for its
+   * removal.
+   */
   ending(): { readonly reason: TerminationReason; readonly detail: string } | undefined {
     const entry = this.env.selfEntry
     if (entry === undefined) return undefined

@@ -1,6 +1,7 @@
 /**
- * Incarnations that this node never listens to again, and why. One that was removed as down is quarantined by everybody. One
- * that is still a member is quarantined by this node alone: its row says so, which tells the others and the quarantined node.
+ * The incarnations whose messages this node rejects permanently. Every member quarantines an incarnation that
+ * was downed and removed. A node can also quarantine a current member on its own; its row then informs the
+ * cluster, including that member.
  */
 
 import type { Env } from '../context/context.js'
@@ -26,13 +27,13 @@ export class Quarantine {
     return this.nodes.get(uid)?.reason
   }
 
-  /** Ordered by uid; the same array until one changes. */
+  /** Returns the quarantined nodes in uid order; the same array until it changes. */
   all(): readonly QuarantinedNode[] {
     this.list ??= [...this.nodes.values()].sort((a, b) => (a.uid < b.uid ? -1 : 1))
     return this.list
   }
 
-  /** For good, for this incarnation. Never this node itself. */
+  /** Quarantines an incarnation other than this node. The event is queued for `publish`. */
   add({ uid, nodeId, address }: UniqueAddress, reason: QuarantineCause): void {
     if (uid === this.env.self || this.nodes.has(uid)) return
     const node = { uid, nodeId, address, reason }
@@ -42,13 +43,18 @@ export class Quarantine {
     this.untold.push(node)
   }
 
-  /** After what led to it: a removal is told before its consequence. */
+  /**
+   * Publishes the queued events. Call it after the view is refreshed, so that a removal precedes its
+   * quarantine.
+   */
   tell(): void {
     if (this.untold.length === 0) return
     for (const node of this.untold.splice(0)) this.env.publish({ type: 'quarantined', node })
   }
 
-  /** Follows removals, and lets go what is forgotten: from then on the floor keeps it out. */
+  /**
+   * Quarantines members removed after downing, and drops pruned ones, which the floor keeps out from then on.
+   */
   settle(): void {
     const { state } = this.env
     if (state.membersVersion === this.seenVersion) return

@@ -1,21 +1,31 @@
 /**
- * A member whose process was replaced by its restart can say no last word, and of two nodes, or without its referee, the rest would not be
- * enough to remove it: a quick restart would end the cluster. So it counts as having said it where another incarnation answers at its address,
- * and this node heard the old one until shortly before: no strategy can have decided anything in that time that only the old one knew. A refused
- * connection alone is no such proof, since firewalls refuse, too; but it is where the other incarnation asks to be let in from the same host.
+ * Treats a proven restart as the old incarnation's exit confirmation. This is for liveness: a crashed process
+ * cannot confirm, so a quick restart of one of two nodes, or of the referee, would cost the cluster its
+ * quorum.
+ *
+ * For safety, both conditions must hold:
+ * - Another incarnation answers at the member's address. A refused connection could be a firewall, so it
+ *   counts only if the new incarnation asks to join from the same host.
+ * - This node heard the old incarnation so recently that it cannot have made a downing decision meanwhile.
  */
 
 import type { Env } from '../context/context.js'
 import { type Address, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 
-/** Of the quiet time; with the time that it takes to miss somebody it is less than half of it. */
+/**
+ * A restarted member must have been heard within this fraction of `stableAfterMs`. With the detection time
+ * added, that is less than half.
+ */
 const HEARD_WITHIN = 0.25
 
-/** An answer that says nothing comes at once where an address is not called for good. */
+/** Minimum interval between probes of a replaced member. An inconclusive result can arrive immediately. */
 const AGAIN_MS = 1000
 
-/** Longer than it takes to miss somebody, however short the quiet time is. */
+/**
+ * How long a member must stay unsuspected to count as heard again. Longer than failure detection takes,
+ * whatever `stableAfterMs` is.
+ */
 const DOUBT_MS = 10_000
 
 interface Call {
@@ -28,17 +38,20 @@ export class Restarts {
   private readonly env: Env
   private readonly isWatched: (uid: Uid) => boolean
   private readonly newcomers: () => readonly UniqueAddress[]
-  /** Members that are silent, and since when this node knows. */
+  /** When this node began to suspect each silent member. */
   private readonly silentSinceMs = new Map<Uid, number>()
-  /** After a standstill of this process, or a long silence of theirs: whoever is not missed until then has been heard since. */
+  /**
+   * After a local pause or a long silence, a member counts as heard only if it stays unsuspected until this
+   * time.
+   */
   private readonly doubtedUntilMs = new Map<Uid, number>()
-  /** The same for all, after a standstill before this node knew any. */
+  /** The default for `doubtedUntilMs`, after a pause before this node knew any members. */
   private allDoubtedUntilMs = Number.NEGATIVE_INFINITY
   private readonly proven = new Set<Uid>()
-  /** Replaced members whose address is being called, to see who answers there; and whether it has refused since. */
+  /** Probes of replaced members' addresses, which find out what process answers there. */
   private readonly called = new Map<Uid, Call>()
 
-  /** `newcomers`: those that have asked here to be let in, and wait. */
+  /** `joiners` returns the nodes that are waiting for admission at this node. */
   constructor(env: Env, isWatched: (uid: Uid) => boolean, newcomers: () => readonly UniqueAddress[]) {
     this.env = env
     this.isWatched = isWatched
@@ -51,7 +64,8 @@ export class Restarts {
       this.doubtedUntilMs.delete(uid)
       return
     }
-    // What ends a long silence may have been said before it, by a process that has removed this node and died since.
+    // The heartbeat that ends a long silence may be old. Its sender may have removed this node and crashed
+    // since.
     if (this.isLongSilent(uid)) this.doubt(uid)
     this.silentSinceMs.delete(uid)
   }
@@ -63,7 +77,7 @@ export class Restarts {
     this.doubtedUntilMs.set(uid, Math.max(nowMs + DOUBT_MS, this.doubtedUntilMs.get(uid) ?? 0))
   }
 
-  /** Somebody else answers where `expected` was. */
+  /** Handles another incarnation answering at the address of `expected`. */
   answered(expected: Uid, actual: UniqueAddress): void {
     const { state } = this.env
     const known = state.living(expected)
@@ -72,7 +86,7 @@ export class Restarts {
     if (this.wasHeard(expected)) this.proven.add(expected)
   }
 
-  /** Of a call by this node: `gone` without a refusal means that another incarnation has answered. */
+  /** Handles a probe result. `gone` without a refused connection means that another incarnation answered. */
   probed(uid: Uid, outcome: 'alive' | 'gone' | 'unknown'): void {
     const call = this.called.get(uid)
     if (call === undefined) return
@@ -94,7 +108,7 @@ export class Restarts {
     }
   }
 
-  /** Of a member that is not missed. */
+  /** Returns when an unsuspected member was last heard for certain: now, or never if it is in doubt. */
   private heardMs(uid: Uid): number {
     const { nowMs } = this.env
     return nowMs < (this.doubtedUntilMs.get(uid) ?? this.allDoubtedUntilMs) ? Number.NEGATIVE_INFINITY : nowMs
@@ -110,7 +124,10 @@ export class Restarts {
     return silentMs >= HEARD_WITHIN * settings.downing.stableAfterMs
   }
 
-  /** The younger one may have called here first: then nobody has asked who is at its address. */
+  /**
+   * Probes a replaced member's address. If the new incarnation dialled first, this node has not yet checked
+   * it.
+   */
   private call({ uid, address }: MemberEntry): void {
     const { nowMs } = this.env
     const last = this.called.get(uid)
@@ -120,7 +137,10 @@ export class Restarts {
     this.env.emit({ type: 'probe', uid, address })
   }
 
-  /** This process stood still: whom it has heard last says nothing any more, and a restarted referee may have founded a cluster since. */
+  /**
+   * Discards all evidence after a local pause. It is out of date, and a restarted referee may have formed a
+   * cluster since.
+   */
   forget(): void {
     this.proven.clear()
     this.env.agreement.forgetRestarts()
@@ -131,10 +151,13 @@ export class Restarts {
     for (const uid of this.silentSinceMs.keys()) this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
 
-  /** This node is in, and first asked for that at `askedMs`. A welcome that took long may be as old, and tell of members that have died since. */
+  /**
+   * Called on joining; `askedMs` is when this node first asked. A slow welcome may list members that have
+   * crashed since.
+   */
   welcomed(askedMs: number): void {
     if (this.env.nowMs - askedMs >= HEARD_WITHIN * this.env.settings.downing.stableAfterMs) this.forget()
-    // Whoever was marked before this node came has never been heard here.
+    // This node has never heard the members that were downed before it joined.
     for (const { uid, status } of this.env.count('down') > 0 ? this.env.living() : [])
       if (status === 'down') this.silentSinceMs.set(uid, Number.NEGATIVE_INFINITY)
   }
@@ -158,7 +181,7 @@ export class Restarts {
     }
   }
 
-  /** Also of whoever was marked by an order, and is back before its last word has come. */
+  /** Also true of a member downed for another reason that restarts before its exit confirmation arrives. */
   private isReplaced({ uid, status, downReason }: MemberEntry): boolean {
     return status === 'down' && (downReason === 'replaced' || this.hasSuccessor(uid))
   }

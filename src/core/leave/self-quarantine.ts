@@ -1,4 +1,4 @@
-/** What comes of it when another node has quarantined this one. */
+/** Decides whether this node terminates when it learns that another node has quarantined it. */
 
 import type { Env } from '../context/context.js'
 import type { Joining } from '../join/joining.js'
@@ -17,21 +17,24 @@ export class OwnQuarantine {
     private readonly end: (reason: TerminationReason, detail: string) => void,
   ) {}
 
-  /** Only a current member's word ends this membership: stale quarantines of nodes removed here kill nobody. */
+  /**
+   * Handles a quarantine by a peer. Only a current member that is not down can end this node's membership.
+   */
   by(by: Uid, reason: QuarantineCause, at?: Address): void {
     if (!this.env.isMember) return this.joining.removed(at)
     if (at !== undefined) this.meeting.refusedBy(by, at)
     const entry = this.env.state.living(by)
     if (entry === undefined || !endsByQuarantine(this.env.selfEntry?.status, entry.status)) return
     const { uid, nodeId, address } = entry
-    // Whoever let this newcomer in may have gone before it told anybody: then it is taken for removed, and never was.
+    // The admitting member may have failed before it gossiped the admission. This joiner then looks removed,
+    // but never was.
     if (reason === 'removedAfterDown' && this.env.selfEntry?.status === 'joining')
       return this.joining.removed(address)
     this.env.publish({ type: 'thisNodeQuarantined', by: { uid, nodeId, address }, reason })
     this.end('quarantined', `${nodeId} has quarantined this incarnation: ${reason}`)
   }
 
-  /** A member's row may say that it has quarantined this node. */
+  /** Checks whether any member's row says that it has quarantined this node. */
   settle(): void {
     const { state, self } = this.env
     if (state.rowsVersion === this.accusedVersion) return

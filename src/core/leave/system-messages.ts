@@ -1,10 +1,10 @@
 /**
- * Notices that must arrive: numbered per pair of incarnations, acknowledged, sent again until they are, delivered once and in
- * order. However long a peer cannot be reached, it is owed them while it is a member, and gets them when it can: a cut is no fault of its own,
- * and nothing that was owed is worth its membership.
+ * Reliable delivery of system notices. They are numbered per pair of incarnations, resent until acknowledged,
+ * and delivered once and in order.
  *
- * That costs no memory, for only the last word of each kind matters: what has never left gives way to what comes after it. What has left may
- * have been taken, and keeps its number.
+ * Notices are kept for as long as the peer is a member, however long it is unreachable. Memory stays bounded
+ * because a new notice supersedes unsent ones of its kind. A sent notice may have been delivered, so it keeps
+ * its number.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -15,19 +15,19 @@ import type { Quarantine } from './quarantine.js'
 
 interface Outbox {
   readonly peer: UniqueAddress
-  /** Unacknowledged, oldest first; the first one has the number `first`. */
+  /** The unacknowledged notices, oldest first. They are numbered from `first`. */
   notices: Notice[]
   first: number
-  /** How many of them have left. */
+  /** How many of `notices` have been sent. */
   sent: number
   resendAtMs: number
-  /** A link to the peer is wished for, since there was none. */
+  /** This component has requested a link to the peer. */
   dialled: boolean
 }
 
 export interface SystemMessageHooks {
   isLinked(uid: Uid): boolean
-  /** A notice, once. */
+  /** Called once for each notice, in order. */
   deliver(from: Uid, notice: Notice): void
 }
 
@@ -36,7 +36,7 @@ export class SystemMessages {
   private readonly quarantine: Quarantine
   private readonly hooks: SystemMessageHooks
   private readonly outboxes = new Map<Uid, Outbox>()
-  /** Number of the last notice taken from each peer. */
+  /** The number of the last notice delivered from each peer. */
   private readonly taken = new Map<Uid, number>()
   private seenVersion = -1
   private seenQuarantined: readonly QuarantinedNode[] = []
@@ -47,7 +47,7 @@ export class SystemMessages {
     this.hooks = hooks
   }
 
-  /** Without effect for a peer that is quarantined: it is told of that, and of nothing else. */
+  /** Queues a notice and sends it if possible. Does nothing if the peer is quarantined. */
   send(peer: UniqueAddress, notice: Notice): void {
     if (this.quarantine.has(peer.uid)) return
     const { nowMs, settings } = this.env
@@ -71,7 +71,7 @@ export class SystemMessages {
     const last = this.taken.get(from) ?? 0
     const isNext = number === last + 1
     if (isNext) this.taken.set(from, number)
-    // A gap is answered like a repetition, by what has arrived: the rest comes again.
+    // Acks are cumulative. After a gap or a duplicate, repeat the last one; the sender resends the rest.
     const arrived = isNext ? number : last
     if (arrived > 0) this.env.send(from, { type: 'systemAck', number: arrived })
     if (isNext) this.hooks.deliver(from, notice)
@@ -88,7 +88,7 @@ export class SystemMessages {
     else if (this.reaches(box)) this.sendWaiting(box)
   }
 
-  /** Sends again what is due, and forgets whoever is gone. */
+  /** Resends overdue notices, and drops the state of removed and quarantined peers. */
   settle(): void {
     this.forgetGone()
     for (const box of this.outboxes.values())
@@ -102,7 +102,7 @@ export class SystemMessages {
     return deadline
   }
 
-  /** Behind a cut a link may stand for long, and would gather all that is repeated. */
+  /** Whether to resend. Not to an unreachable peer: its link may stay open and would buffer every copy. */
   private isWaiting({ notices, peer }: Outbox): boolean {
     return notices.length > 0 && !this.env.isUnreachable(peer.uid)
   }
@@ -125,7 +125,7 @@ export class SystemMessages {
     return this.env.state.living(uid) === undefined || this.quarantine.has(uid)
   }
 
-  /** True when there is a link; else one is asked for. */
+  /** Returns true if the peer is linked. Otherwise requests a link. */
   private reaches(box: Outbox): boolean {
     const { uid, address } = box.peer
     if (this.hooks.isLinked(uid)) return true
@@ -146,7 +146,7 @@ export class SystemMessages {
     this.sendWaiting(box)
   }
 
-  /** As many as may be under way. */
+  /** Sends unsent notices, up to `systemMessagesMax` in flight. */
   private sendWaiting(box: Outbox): void {
     const { uid } = box.peer
     for (; box.sent < Math.min(box.notices.length, CORE_LIMITS.systemMessagesMax); box.sent++)
@@ -160,7 +160,7 @@ export class SystemMessages {
 
 const OF_WATCHES: ReadonlySet<Notice> = new Set(['watch', 'unwatch'])
 
-/** Whether a notice need not be told any more once the later one is. */
+/** Whether `later` makes an unsent `notice` unnecessary. */
 function isSettledBy(notice: Notice, later: Notice): boolean {
   return notice === later || (OF_WATCHES.has(notice) && OF_WATCHES.has(later))
 }
