@@ -1,22 +1,34 @@
 /**
- * Whether this node, which leaves, may have been let go without knowing it. A cut can lose the word that it is to exit. The others then remove it as
- * soon as they miss it, with no quiet time, if they are enough and nobody who stays is missing with it.
+ * Detects that this node, while leaving, may have been removed without knowing it, and so must fence itself.
+ *
+ * A partition can lose its transition to `exiting`. The other side then removes it as soon as it is
+ * unreachable, without waiting for `stableAfterMs`, provided that side has a quorum and reaches all members
+ * that stay.
  */
 import type { Env } from '../context/context.js'
 import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
 
-/** While a cut heals, the leader's word comes a moment before it counts as reachable. The others wait ten seconds longer than their margin. */
+/**
+ * How long an isolated leaver waits before it fences itself. While a partition heals, the leader's gossip
+ * arrives just before the leader counts as reachable. The other side waits 10 s beyond its removal margin.
+ */
 const GRACE_MS = 2000
 
 export class LeftBehind {
   private epoch: Epoch = NO_EPOCH
-  /** It has heard of another leader's cut while it leaves: without its report of one nobody tells it to exit. */
+  /**
+   * Set once this node, while `leaving`, sees a new epoch of another leader. A leader moves it to `exiting`
+   * only after it has acknowledged such an epoch.
+   */
   private mayHaveReported = false
   private sinceMs: number | undefined
 
   constructor(private readonly env: Env) {}
 
-  /** For how long, once its work has to wait; else undefined. To be asked in each round. */
+  /**
+   * Returns how long this node has been isolated if it must fence itself, else undefined. Call it in every
+   * round.
+   */
   overdueMs(): number | undefined {
     const { state, self, selfEntry, nowMs } = this.env
     const { cut } = state.newest
@@ -36,7 +48,7 @@ export class LeftBehind {
   private isCutOff(): boolean {
     const { env } = this
     const { isEnough, decidesByLease } = env.settings.downing
-    // Under a lease nobody is enough without it, and it is asked for after the quiet time.
+    // With a lease strategy, the other side needs the lease, which it requests only after `stableAfterMs`.
     if (env.verdicts.status.size === 0 || decidesByLease === true) return false
     const members = env.living().filter(({ status }) => status === 'up' || status === 'leaving')
     const reached = members.filter(({ uid }) => !env.isUnreachable(uid))

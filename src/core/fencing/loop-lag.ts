@@ -1,6 +1,12 @@
-/** How much an event loop has fallen behind by turning late. Time in which it turns makes up for that. */
+/**
+ * Accumulated event loop lag, as a leaky bucket: each late step adds its delay, and time without lag drains
+ * it. It estimates how late this node may be in detecting a partition.
+ */
 
-/** The first silence is found out within this time, however seldom the loop turns. */
+/**
+ * Cap on accumulated lag. A node detects the first silent peer within this time, however rarely its event
+ * loop runs.
+ */
 const BEHIND_MS_MAX = 15_000
 
 export class LoopBacklog {

@@ -1,4 +1,7 @@
-/** Whom a node asks, one after the other, whether it is still a member: one answer will do, and on a busy machine everybody asks. */
+/**
+ * Paces a fenced node's question "am I still a member?" to its neighbours; `GossipLinks` sends it. Only a few
+ * are asked at a time, because one answer suffices and on an overloaded host all nodes ask at once.
+ */
 
 import type { Env } from '../context/context.js'
 import type { Uid } from '../model/address.js'
@@ -6,14 +9,17 @@ import { PACE } from '../model/pacing.js'
 
 export interface Question {
   readonly number: number
-  /** Beside nodes of 9bb8f11: by an exchange of all that both know. */
+  /** Ask by a vector exchange, because members of 0.1.0 do not answer numbered questions. */
   readonly byVector: boolean
 }
 
-/** Asked at once; as many more follow after each wait. */
+/** The number of neighbours asked per round. */
 const TOGETHER = 2
 
-/** Before the next ones are asked. Behind a cut links stand for long, and would gather all that is repeated: each round waits longer. */
+/**
+ * Interval between rounds of a membership check. Doubles after all neighbours were asked, up to the maximum,
+ * because a partitioned link buffers every retry.
+ */
 const WAIT_MS = 100
 const WAIT_MS_MAX = 10_000
 
@@ -37,10 +43,10 @@ export class Inquiry {
     this.allowMore()
   }
 
-  /** Before links are looked at. */
+  /** Starts the next round if it is due. Call it before `mayAsk`. */
   tick(): void {
     if (!this.isOpen || this.env.nowMs < this.moreMs) return
-    // Nobody was left: an answer may have been lost.
+    // All neighbours were asked. An answer may have been lost, so back off and start over.
     if (this.left > 0) {
       this.waitMs = Math.min(WAIT_MS_MAX, 2 * this.waitMs)
       this.asked.clear()
@@ -48,7 +54,7 @@ export class Inquiry {
     this.allowMore()
   }
 
-  /** Whether it is its turn; taken as asked then. */
+  /** Whether to ask this neighbour now. If so, records it as asked. */
   mayAsk(uid: Uid): boolean {
     if (this.left === 0 || this.asked.has(uid)) return false
     this.left--

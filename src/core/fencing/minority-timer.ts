@@ -1,6 +1,7 @@
 /**
- * How long those in reach have been too few to go on. A strategy decides only when all is quiet, and on this side of a cut that may never be, while
- * the other side has long removed this one. So the time is kept here as well, and nothing puts it off.
+ * Measures how long this node has been without a quorum, so that it fences itself before the other side takes
+ * over its work. A safety rule: the downing strategy waits for stable reachability, which this side may never
+ * get while the other side has long removed it. Changes in reachability do not restart this timer.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -12,20 +13,28 @@ import type { RollCall } from '../reachability/roll-call.js'
 import { LoopBacklog } from './loop-lag.js'
 import { Unanswered } from './roll-call-wall-timer.js'
 
-/** A decision that is on time comes first, also where the margin is 0. */
+/**
+ * Minimum time between `stableAfterMs` and self-fencing, so that a punctual downing decision comes first even
+ * with a removal margin of 0.
+ */
 const MARGIN_MS_MIN = 3000
 
-/** Of the margin. */
+/** The fraction of the removal margin by which a large cluster defers counting its quorum. */
 const COUNT_AFTER_SHARE = 0.25
 
 export class Minority {
   private sinceMs: number | undefined
-  /** The first change since those in reach were counted: if they turn out to be too few, they are taken to be so since then. */
+  /**
+   * The first change since the last count. If the next count finds no quorum, the timer is backdated to it.
+   */
   private uncountedMs: number | undefined
   private readonly backlog = new LoopBacklog()
   private status: unknown
   private version = -1
-  /** So far that others may have gone on before it misses them: only those count that have answered the roll call. */
+  /**
+   * The event loop lags so much that the other side may act before this node suspects it. Only members
+   * confirmed by the roll call are then counted.
+   */
   private isFarBehind = false
   private readonly unanswered: Unanswered
 
@@ -36,7 +45,7 @@ export class Minority {
     this.unanswered = new Unanswered(env, rollCall, (lost) => this.isTooFewWithout(lost))
   }
 
-  /** For how long, once others may be about to take over what runs here; else undefined. */
+  /** Returns the time without a quorum once the other side may be about to take over, else undefined. */
   overdueMs(): number | undefined {
     const { verdicts, agreement, nowMs } = this.env
     const hasChanged = verdicts.status !== this.status || agreement.version !== this.version
@@ -54,7 +63,10 @@ export class Minority {
     return this.sinceMs !== undefined && this.dueMs() === undefined ? nowMs - this.sinceMs : unansweredMs
   }
 
-  /** To count a large cluster takes as long as all else that a death leads to, and nothing follows from it for a quiet time. */
+  /**
+   * Returns when to count. Counting a large cluster would double the cost of handling a failure, and the
+   * result is not needed before `stableAfterMs`.
+   */
   private countAtMs(changedMs: number): number {
     const { isLarge, verdicts, settings } = this.env
     const mayWait = isLarge && this.sinceMs === undefined && verdicts.status.size > 0
@@ -77,9 +89,11 @@ export class Minority {
     return stableAfterMs + Math.max(downRemovalMarginMs, decidesByLease ? LEASE_ANSWER_MS : MARGIN_MS_MIN)
   }
 
-  /** A loop that is late again and again finds out late, and the other side does not wait for it. */
+  /**
+   * Records event loop lag. A lagging node detects a partition late, and the other side does not wait for it.
+   */
   late(lateMs: number, atMostMs: number): void {
-    // A longer standstill fences by itself.
+    // A longer pause fences this node by itself.
     if (lateMs < this.env.settings.fenceAfterMs) this.backlog.add(atMostMs, this.env.nowMs)
     this.unanswered.backlog.add(atMostMs, this.env.nowMs)
   }

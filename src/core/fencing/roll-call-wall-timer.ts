@@ -1,6 +1,7 @@
 /**
- * The time to answer a roll call runs only while this loop turns, so that a busy node convicts nobody. A loop that is blocked again and again may then
- * take any time to find out that it is cut off, and the other side does not wait for it. For its own work such a node goes by the clock.
+ * Times roll call answers in elapsed time, for self-fencing only. The regular timeout excludes local pauses,
+ * so that a busy node blames no peer. A node that is blocked repeatedly could therefore take arbitrarily long
+ * to detect a partition, while the other side takes over its work. This timer closes that safety gap.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -9,14 +10,20 @@ import type { RollCall } from '../reachability/roll-call.js'
 import { LoopBacklog } from './loop-lag.js'
 
 export class Unanswered {
-  /** With standstills that have fenced: the neighbour that has ended such a fence may be behind the same cut. */
+  /**
+   * Includes pauses that fenced this node, because the neighbour that lifted the fence may be on the same
+   * minority side.
+   */
   readonly backlog = new LoopBacklog()
-  /** How late each call that is still owed may have come, by the time at which it was heard. */
+  /** For each pending roll call, keyed by arrival time, how late lag may have made it arrive. */
   private lateMs: ReadonlyMap<number, number> | undefined
   private counted:
     | { readonly lost: ReadonlySet<Uid>; readonly version: number; readonly isTooFew: boolean }
     | undefined
-  /** Until when those that owe an answer were stalled, and so heard; infinite while they are. */
+  /**
+   * When each pending member's stall ended, or infinity while it lasts. A stalled member still sends
+   * heartbeats.
+   */
   private stalledUntilMs: ReadonlyMap<Uid, number> | undefined
   private dueMs: number | undefined
 
@@ -26,7 +33,10 @@ export class Unanswered {
     private readonly isTooFewWithout: (lost: ReadonlySet<Uid>) => boolean,
   ) {}
 
-  /** For how long too few have answered, once that may be `limitMs` after a cut; else undefined. */
+  /**
+   * Returns how long a quorum of answers has been missing, once a partition may be `limitMs` old. Else
+   * undefined.
+   */
   overdueMs(limitMs: number): number | undefined {
     const { nowMs, verdicts } = this.env
     const lost: Uid[] = []
@@ -43,7 +53,7 @@ export class Unanswered {
       if (isStalled || fromMs > heardMs)
         stalls = (stalls ?? new Map()).set(uid, isStalled ? Number.POSITIVE_INFINITY : fromMs)
       if (wasOnTime || isStalled) continue
-      // Answers need some turns to be read, however late the call was.
+      // However late the roll call arrived, allow half the limit for reading the answers.
       const dueMs = Math.max(heardMs, fromMs) + Math.max(limitMs - lateMs, limitMs / 2)
       if (nowMs < dueMs) this.dueMs = earliest(this.dueMs, dueMs)
       else lost.push(uid)
@@ -55,7 +65,10 @@ export class Unanswered {
     return lost.length > 0 && this.isTooFew(lost) ? forMs : undefined
   }
 
-  /** To count a large cluster is dear, and a dead member owes its answer until it is removed. */
+  /**
+   * Cached, because counting a large cluster is expensive and a crashed member stays pending until it is
+   * removed.
+   */
   private isTooFew(uids: readonly Uid[]): boolean {
     const { counted } = this
     const { version } = this.env.agreement

@@ -1,12 +1,16 @@
 /**
- * A node that stood still for long may have been removed without knowing it. Until a neighbour has told it what the others know,
- * this node's own removal included, its work waits. What was said during the pause and is only read now proves nothing: the
- * neighbour must answer a question that was asked after it.
+ * Self-fencing: for safety, a node suspends its work while it may have been removed without knowing it. It
+ * publishes `selfFenced` and later `selfConfirmed`. There are three triggers:
+ * - a process pause or blocked event loop of `fenceAfterMs` or more;
+ * - too long without a quorum (`minority-timer.ts`);
+ * - a partition while it is leaving (`isolated-leaver.ts`).
  *
- * Where a machine has too much to do all its nodes stand still, again and again. So a question is a few bytes, and nobody else hears of it. But after a standstill
- * as long as the quiet time, or the margin, the neighbour may have been removed with this node: then enough members have to answer a roll call.
+ * To resume, the node needs a neighbour's answer to a question asked after the pause (`membership-check.ts`).
+ * Messages queued during the pause prove nothing. The check is small and not gossiped, because all nodes on
+ * an overloaded host pause repeatedly.
  *
- * Work waits, too, where those in reach have been too few for too long (`minority.ts`), and where a node is cut off while it leaves (`left-behind.ts`).
+ * After a pause as long as `stableAfterMs` or the removal margin, and after the other two triggers, the
+ * neighbour may have been removed too. A quorum must then also answer a new roll call.
  */
 
 import { type Env, earliest, nextAfter } from '../context/context.js'
@@ -17,7 +21,10 @@ import type { RollCall } from '../reachability/roll-call.js'
 import { LeftBehind } from './isolated-leaver.js'
 import { Minority } from './minority-timer.js'
 
-/** Whoever has founded a cluster meanwhile is found within this time: addresses are called as soon as a node goes on. */
+/**
+ * How long a fenced sole member searches for a cluster that others formed during its pause. It dials as soon
+ * as it resumes.
+ */
 const LOOKS_MS = 2000
 
 type Cause = 'stoodStill' | 'tooFew'
@@ -25,25 +32,31 @@ type Cause = 'stoodStill' | 'tooFew'
 export class Fence {
   private readonly env: Env
   private readonly links: Links
-  /** How many have been asked. */
+  /** The number of the current membership check. */
   private questions = 0
   private up = false
-  /** Beside nodes of 9bb8f11, which answer no question: own stamp that a neighbour must know. */
+  /**
+   * With members of 0.1.0, which answer no questions: a stamp of this node that a neighbour's vector must
+   * contain.
+   */
   private stamp: number | undefined
   private answered = false
   private isNew = false
-  /** Of the members that were asked. */
+  /** The `membersVersion` at the last question. */
   private askedVersion = -1
-  /** Until when others may be found that are no members here. */
+  /** When the search for another cluster ends. */
   private looksUntilMs: number | undefined
-  /** The standstill was long enough for a removal; the first roll call that is opened since, and when this node may open it. */
+  /**
+   * Set if a quorum must confirm the membership. Holds the roll call to be answered, and when this node may
+   * open it.
+   */
   private longGap: { rollCall?: number; callMs?: number | undefined } | undefined
-  /** A long standstill before this node knew itself a member: it may have been one all that time. */
+  /** A long pause before the welcome arrived. This node may have been a member throughout it. */
   private earlyGapMs: number | undefined
   private readonly minority: Minority
   private readonly leftBehind: LeftBehind
   private wasTooFew = false
-  /** Why work waits, as users were told. */
+  /** The published reason for suspending work. */
   private cause: Cause | undefined
 
   constructor(
@@ -57,28 +70,29 @@ export class Fence {
     this.leftBehind = new LeftBehind(env)
   }
 
+  /** True from `selfFenced` to `selfConfirmed`. */
   get holdsWork(): boolean {
     return this.cause !== undefined
   }
 
-  /** This node stood still, and does not know yet what it has missed. */
+  /** True while this node waits for its membership to be confirmed. */
   get isUp(): boolean {
     return this.up
   }
 
-  /** It has nobody to ask, and waits a moment for a cluster that others may have founded meanwhile. */
+  /** True while this node has no member to ask, and searches for a cluster that others may have formed. */
   get isLooking(): boolean {
     return this.up && !this.hasOthers()
   }
 
-  /** It has just gone up, and work must stop, or a neighbour has answered: the rules are to be applied at once. */
+  /** True if the rules must run at once, because this node was just fenced or a neighbour has answered. */
   get isUrgent(): boolean {
     return (this.answered && this.longGap?.rollCall === undefined) || this.isNew
   }
 
   /**
-   * The loop did not turn, for `lateMs` at least and `atMostMs` at most: others may have ended this membership as well. What they say of it may wait to
-   * be read.
+   * Handles an event loop that was blocked for between `lateMs` and `atMostMs`. As after a process pause,
+   * this node may have been removed meanwhile.
    */
   late(lateMs: number, atMostMs = lateMs): void {
     const waitsForEnough = lateMs >= this.env.settings.fenceAfterMs && this.isLong(lateMs)
@@ -106,12 +120,15 @@ export class Fence {
     this.ask()
   }
 
-  /** What a neighbour says after it has sent what this node lacked. */
+  /**
+   * Checks whether a neighbour's message answers the membership check. The neighbour has sent its updates
+   * before it.
+   */
   hear(from: Uid, message: MemberMessage): void {
     const { state, self, formed } = this.env
     const status = state.living(from)?.status
     if (!this.isUp || status === undefined || status === 'down') return
-    // Whoever has come since knows nothing but what it was told here.
+    // A joiner cannot confirm anything: it may know only what this node told it.
     if (formed && status !== 'up' && status !== 'leaving') return
     if (message.type === 'digest') this.answered ||= message.answers === this.questions
     if (message.type !== 'vector' || this.stamp === undefined) return
@@ -125,7 +142,8 @@ export class Fence {
     if (this.isUp) this.confirm()
     const leftBehindMs = this.leftBehind.overdueMs()
     const overdueMs = this.minority.overdueMs() ?? leftBehindMs
-    // What makes others seem reachable again may have been said before the cut, by processes that have ended.
+    // Verify a regained quorum. The messages that restored it may predate the partition, and their senders
+    // may be gone.
     if (this.wasTooFew && overdueMs === undefined && this.hasOthers()) {
       this.longGap = {}
       this.raise()
@@ -138,7 +156,10 @@ export class Fence {
     }
   }
 
-  /** Who is welcomed as `joining` comes up by an agreement that is still to be made. */
+  /**
+   * Fences for a pause before the welcome, if this node is already up. A promotion still to come needs a new
+   * epoch anyway.
+   */
   private heedEarlyGap(): void {
     const { earlyGapMs, env } = this
     if (earlyGapMs === undefined || !env.isMember) return
@@ -152,6 +173,7 @@ export class Fence {
     this.env.publish({ type: 'selfFenced', gapMs, cause })
   }
 
+  /** Whether the pause was long enough for the other members to down and replace this node. */
   private isLong(gapMs: number): boolean {
     const { stableAfterMs, downRemovalMarginMs = stableAfterMs, isEnough } = this.env.settings.downing
     return (
@@ -168,14 +190,14 @@ export class Fence {
       this.links.inquire(undefined)
     }
     const { rollCall } = longGap
-    // Where all stand still for lack of time, a call of its own from each would keep them so: one serves all that wait for it.
+    // Share one roll call among paused nodes. On overloaded hosts, one from each would prolong the overload.
     longGap.callMs = state.newest.rollCall < rollCall ? this.rollCall.putOffMs() : undefined
     if (longGap.callMs !== undefined) return false
     if (state.newest.rollCall < rollCall) state.putPresence({ ...state.ownPresence, rollCall })
     return agreement.isEnough((uid) => (state.presences.get(uid)?.rollCall ?? 0) >= rollCall)
   }
 
-  /** Where others have answered, or nobody is left who could know better. */
+  /** Ends the check if it has been answered, or if there is no member left to ask. */
   private confirm(): void {
     if (this.answered && !this.haveEnoughAnswered()) return
     if (!this.answered && this.hasOthers()) return this.askAgain()
@@ -199,7 +221,7 @@ export class Fence {
     )
   }
 
-  /** Whoever was asked before it came up has said nothing that counts. */
+  /** Asks again after a membership change, since an answer given before its sender was up did not count. */
   private askAgain(): void {
     const isSame = this.askedVersion === this.env.state.membersVersion
     if (!isSame || (this.stamp === undefined && this.isBesideOld())) this.ask()
@@ -208,7 +230,7 @@ export class Fence {
   private ask(): void {
     const { state, self } = this.env
     this.askedVersion = state.membersVersion
-    // One for each standstill: with a newer one the answers under way would count for nothing.
+    // Use one stamp per pause. A newer one would invalidate the answers in flight.
     if (this.stamp === undefined && this.isBesideOld()) {
       state.putPresence(state.ownPresence)
       this.stamp = state.vector.get(self)
@@ -220,11 +242,12 @@ export class Fence {
     return !this.env.agreement.asksSettled()
   }
 
-  /** All others have left, or ended: they may be in the next cluster, which did not wait for a member that stood still. */
+  /** Whether this sole member knows of other nodes. They may have formed a new cluster during its pause. */
   private mayMeetOthers(): boolean {
     const { settings, seeds, calls } = this.env
     const { nodeId, address } = settings.self
-    // The only seed knows of no others when it first starts: it has lost them since, or hears only now that the last has ended.
+    // A sole seed has no configured peers. It knows of others only if it lost them, or just learned that they
+    // are down.
     const hasLostSome = calls.isCalling('search') || (this.isUp && this.env.count('down') > 0)
     return (
       hasLostSome ||
