@@ -1,6 +1,6 @@
 /**
- * Why the cluster is as it is, as one node sees it: a pure reading of the machine's parts. Facts only; the sentences are
- * the shell's.
+ * Collects the facts behind `cluster.explain()`: why the cluster is in its current state, as this node sees
+ * it. The I/O layer turns them into text.
  */
 
 import type { Env } from '../context/context.js'
@@ -21,68 +21,72 @@ import type { Observation, Sight } from '../reachability/local-suspicions.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import type { View } from './published-view.js'
 
-/** What a member that is on its way in or out waits for. */
+/** What a joining or departing member is waiting for. */
 export type Awaited =
-  /** All members must know the leader's newest state first. */
+  /** All members must first acknowledge the leader's latest state. */
   | 'convergence'
-  /** Nothing stands in the way: the leader acts next. */
+  /** Nothing blocks it: the leader acts next. */
   | 'leader'
-  /** Down and still reachable: it ends as soon as it learns of it, and is removed then. */
+  /** It is down but still reachable. It terminates when it learns of that, and is then removed. */
   | 'itsEnd'
-  /** Exiting: it says itself when it has finished. */
+  /** It is exiting, and has not yet confirmed that its work is finished. */
   | 'itsConfirmation'
-  /** Joining a cluster that has not formed: as many as the first members are to be must be there. */
+  /** The cluster has not formed, and waits for `minMembers` and `minMembersByRole`. */
   | 'firstMembers'
-  /** Joining a cluster that is being shut down: it never comes up. */
+  /** The cluster is shutting down, so the member will not be promoted. */
   | 'shutdown'
 
+/** One observer's suspicion of a member. */
 export interface Accusation {
   readonly observer: Uid
   readonly status: Exclude<RowStatus, 'reachable'>
-  /** Why the observer never listens to it again; `none` while it would. */
+  /** Why the observer has quarantined the member, or `none`. */
   readonly quarantine: QuarantineCause | 'none'
 }
 
 export interface MemberFacts extends Member {
-  /** How long this node has known it in this status. */
+  /** How long this node has seen the member in its current status. */
   readonly statusForMs: number
   readonly reachabilityForMs: number
-  /** Who watches it, by the overlay. */
+  /** The members assigned to monitor it. */
   readonly observers: readonly Uid[]
-  /** Who says something against it, and what. */
+  /** The current suspicions of this member. */
   readonly accusers: readonly Accusation[]
-  /** Whether it has answered the newest roll call; `unheard` after the whole time of one. */
+  /**
+   * Whether it has answered the latest roll call (a cluster-wide liveness probe). `unheard` means that it
+   * timed out.
+   */
   readonly rollCall: 'answered' | 'awaited' | 'unheard'
-  /** True while fresh evidence says that it lives: its own answer, or somebody confirmed who hears it. */
+  /** True if it is known to be alive: it answered the roll call, or a confirmed observer hears it. */
   readonly confirmed: boolean
-  /** What this node itself holds against it, if it watches it. */
+  /** Why this node suspects it. Undefined if this node does not suspect it or does not monitor it. */
   readonly seenHere: Sight | undefined
-  /** Undefined for a member that is up. */
+  /** What its next status change is waiting for. Undefined for a member that is up. */
   readonly waitsFor: Awaited | undefined
 }
 
-/** What holds the whole cluster, or this node, up. */
+/** Conditions that hold up the whole cluster or this node. */
 export interface PhaseFacts {
   /** False until the first member has come up. */
   readonly formed: boolean
-  /** How many the first members are to be, in all and of each role. */
+  /** The number of members required to form the cluster, in total and per role. */
   readonly minMembers: number
   readonly minMembersByRole: Readonly<Record<string, number>>
   readonly shutdown: ClusterState['shutdown']
-  /** This process stood still, and holds its work until others have confirmed its membership. */
+  /** True while this node has suspended its work because it may have been removed. */
   readonly fenced: boolean
 }
 
 export interface ConvergenceFacts {
   readonly converged: boolean
-  /** How long somebody has stood in the way; undefined when nobody does. */
+  /** How long convergence has been blocked. Undefined if it is not blocked. */
   readonly blockedForMs: number | undefined
   readonly blockers: readonly Blocker[]
 }
 
 export interface LeaderFacts {
   readonly leader: Uid | undefined
-  /** Who would lead by address, and why it does not. */
+  /** The members that precede the leader by address, and why each does not lead. */
   readonly skipped: readonly {
     readonly uid: Uid
     readonly reason: 'unreachable' | 'stalled' | 'unconfirmed'
@@ -96,11 +100,11 @@ export interface BadLinkFacts {
 }
 
 export interface QuarantineFacts extends QuarantinedNode {
-  /** The incarnation under which its nodeId is a member again. */
+  /** The uid of the incarnation with the same nodeId that has joined since, if any. */
   readonly returnedAs: Uid | undefined
 }
 
-/** A newcomer that asked this node for admission while an older incarnation, or another node, holds its place. */
+/** A node that waits for admission here because existing members (`heldBy`) hold its nodeId or address. */
 export interface AdmissionFacts extends UniqueAddress {
   readonly heldBy: readonly Uid[]
   readonly forMs: number
@@ -109,21 +113,23 @@ export interface AdmissionFacts extends UniqueAddress {
 export interface DowningFacts {
   readonly strategy: string
   readonly stableAfterMs: number
-  /** Unreachable members that nobody has declared down. */
+  /** Unreachable members that have not been downed. */
   readonly undecided: readonly Uid[]
-  /** Until the strategy may decide, if nothing changes; undefined when it has nothing to decide, or never does. */
+  /** Time until the strategy decides, if nothing changes. Undefined if no decision is pending. */
   readonly decidesInMs: number | undefined
-  /** Until everybody goes down, if by then somebody is still away and nobody was downed; undefined when that is not to happen. */
+  /**
+   * Time until all members are downed if reachability stays unstable. Undefined if that timer is not running.
+   */
   readonly downsAllInMs: number | undefined
-  /** This node has decided, and acts as soon as the lease is granted or refused. */
+  /** True if this node's decision is waiting for the lease to be granted or refused. */
   readonly awaitsLease: boolean
-  /** Who asks the strategy on this side. */
+  /** The member that applies the strategy's decision on this side. */
   readonly responsible: Uid | undefined
-  /** Why nobody is removed, where those that can be reached are too few for it; undefined where they are enough, or nobody is missing. */
+  /** Set if the reachable members are not a quorum, so that no member can be removed. */
   readonly notEnough?: { readonly reached: number; readonly counted: number } | undefined
 }
 
-/** Uids refer to `members`. Ages are those of the moment of asking. */
+/** The facts that explain the cluster's state. Uids refer to `members`; durations are as of the call. */
 export interface ClusterFacts {
   readonly cluster: string
   readonly self: Uid
@@ -138,11 +144,11 @@ export interface ClusterFacts {
   readonly quarantined: readonly QuarantineFacts[]
   readonly otherClusters: ClusterState['otherClusters']
   readonly dataCenters?: ClusterState['dataCenters']
-  /** Pairs of zones that do not hear each other. */
+  /** Pairs of zones that cannot reach each other directly. */
   readonly zonesApart?: readonly ZonePair[]
 }
 
-/** What the facts are read from. */
+/** The components that `explain` reads. */
 export interface ExplainedParts {
   readonly env: Env
   readonly view: View
@@ -201,7 +207,9 @@ function notEnough({ agreement, settings, state, verdicts }: Env): DowningFacts[
   return agreement.isEnough(isReached) ? undefined : agreement.tally(isReached)
 }
 
-/** One that is quarantined by this node alone is still a member, and no successor of itself. */
+/**
+ * A node that only this node has quarantined is still a member, and must not be listed as its own successor.
+ */
 function quarantineFacts({ quarantined, members }: ClusterState): QuarantineFacts[] {
   const holders = new Map(members.map((m) => [m.nodeId, m.uid]))
   return quarantined.map((node) => {
@@ -214,7 +222,7 @@ function isUndecided({ status }: Member): boolean {
   return status !== 'down' && status !== 'exiting'
 }
 
-/** Settled members with a lower address than the leader's; all of them where a newcomer has to lead. */
+/** Returns the up or leaving members that were passed over as leader, with the reason. */
 function skippedLeaders(env: Env, { members, leader }: ClusterState): LeaderFacts['skipped'] {
   const { confirmed, status } = env.verdicts
   const before = members.filter(
@@ -256,7 +264,7 @@ function memberFacts(
   })
 }
 
-/** As the leader's own rules have it. */
+/** Mirrors the conditions in `convergence/leader-actions.ts`. */
 function awaited(
   { status, reachability }: Member,
   exitConfirmed: boolean,

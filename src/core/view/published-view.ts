@@ -1,6 +1,7 @@
 /**
- * The cluster as users see it: an immutable snapshot, and the events that lead from one snapshot to the next,
- * in a fixed order: removals, other membership, reachability, leader, links, convergence.
+ * The cluster as users see it: an immutable snapshot, and the events that lead from one snapshot to the next.
+ * Events have a fixed order: removals, other membership changes, reachability, leaders, shutdown, links,
+ * zones, convergence.
  */
 
 import { PlaceMap } from '../collections/slot-map.js'
@@ -24,7 +25,10 @@ import { PACE } from '../model/pacing.js'
 import { BadLinks } from '../reachability/degraded-links.js'
 import { ZoneCuts } from '../reachability/zone-partitions.js'
 
-/** How long convergence is missing before it is worth an event, and how far apart two such events are. */
+/**
+ * How long convergence must be blocked before `convergenceBlocked`, and the minimum interval between two such
+ * events.
+ */
 const CONVERGENCE_BLOCKED_AFTER_MS = 1000
 
 const STATUS_EVENT = {
@@ -35,13 +39,16 @@ const STATUS_EVENT = {
   exiting: 'memberExited',
 } as const satisfies Partial<Record<MemberStatus, ClusterEvent['type']>>
 
-/** What is known of a removed member that nobody remembers any more. */
+/** Assumed for a removed member whose tombstone is already pruned. */
 const FORGOTTEN = { cause: 'downed', downReason: 'none' } as const
 const NO_METADATA: Member['metadata'] = Object.freeze({})
 
 const sharedViews = new WeakMap<MemberEntry, Member>()
 
-/** Of a member that can be reached and says nothing of itself there is one for all who were handed the same entry. */
+/**
+ * Converts an entry to a public `Member`. Nodes in one process share the object if the member is reachable
+ * and has no metadata.
+ */
 export function memberView(entry: MemberEntry, env: Env): Member {
   const { told, state } = env
   const isTold = told.size > 0 && told.has(entry.uid)
@@ -88,13 +95,13 @@ function sameMember(a: Member, b: Member): boolean {
   )
 }
 
-/** A member before and after: undefined where it is none. */
+/** A member before and after a refresh. Undefined means that it is not a member. */
 interface Change {
   readonly before: Member | undefined
   readonly after: Member | undefined
 }
 
-/** All of a snapshot that does not take long to say; the lists of members are made when somebody asks. */
+/** The cheap part of a snapshot. The member lists are built on demand. */
 type Facts = Pick<
   ClusterState,
   'formed' | 'shutdown' | 'fenced' | 'converged' | 'quarantined' | 'otherClusters'
@@ -131,7 +138,7 @@ export class View {
   private builtVersion = -1
   private builtVerdicts: Env['verdicts'] | undefined
   private builtTold: Env['told'] = new Map()
-  /** Position in the learn log up to which `byUid` is told. */
+  /** The position in the change log up to which `byUid` is current. */
   private cursor = 0
   private blockedSinceMs: number | undefined
   private blockedTold = ''
@@ -158,13 +165,13 @@ export class View {
     })
   }
 
-  /** The same object until something changes. */
+  /** Returns the snapshot; the same object until something changes. */
   state(): ClusterState {
     this.snapshot ??= this.build()
     return this.snapshot
   }
 
-  /** That of `state()`, without making the rest: whoever joins a thousand others is asked for it a thousand times. */
+  /** Returns `state().self` without building the snapshot. A joining node reads it once per member event. */
   self(): Member {
     return this.snapshot?.self ?? this.byUid.get(this.env.self) ?? this.outsider()
   }
@@ -173,22 +180,22 @@ export class View {
     return this.byUid.size
   }
 
-  /** A member of the snapshot. */
+  /** Returns a member as last published. */
   member(uid: Uid): Member | undefined {
     return this.byUid.get(uid)
   }
 
-  /** Since when somebody stands in the way of convergence. */
+  /** Returns when convergence became blocked, if it is. */
   blockedSince(): number | undefined {
     return this.blockedSinceMs
   }
 
-  /** Links that are bad now, also those not bad for long enough to be told of. */
+  /** Returns all links that are bad now, including those not yet published. */
   badLinks(): { observer: Uid; subject: Uid; sinceMs: number }[] {
     return this.links.current()
   }
 
-  /** Takes note of what has changed since the last time, and publishes it. */
+  /** Updates the view and publishes an event for each change since the last call. */
   refresh(): void {
     const { state, verdicts, told } = this.env
     const before = this.facts
@@ -221,7 +228,9 @@ export class View {
     )
   }
 
-  /** The more there are, the longer all of them take as a rule; and hundreds on a busy machine longer still. */
+  /**
+   * Returns the delay of `convergenceBlocked`. It grows with cluster size and, in a large cluster, with lag.
+   */
   private blockedAfterMs(): number {
     const { env, byUid } = this
     return (
@@ -244,7 +253,7 @@ export class View {
     this.env.publish({ type: shutdown === 'ready' ? 'shutdownReady' : 'shutdownPreparing' })
   }
 
-  /** Members that look different now, ordered by address. Looks only at those of whom there is news. */
+  /** Updates `byUid` and returns the members that changed, ordered by address. */
   private takeChanges(): Change[] {
     const { env, byUid } = this
     const changes: Change[] = []
@@ -261,7 +270,7 @@ export class View {
     return changes.sort((a, b) => byAddress((a.after ?? a.before) as Member, (b.after ?? b.before) as Member))
   }
 
-  /** By their places; some may be named twice. */
+  /** Returns the slots of the members that may have changed, possibly with duplicates. */
   private newsOf(): readonly number[] {
     const { state, told } = this.env
     const places = state.changedSince(this.cursor)
@@ -283,7 +292,7 @@ export class View {
     const isBlocked = env.isMember && !this.epochs.isClear(epoch)
     const { formed } = env
     const shutdown = shutdownPhase(env)
-    // Newcomers that are not to come up yet keep nobody from agreeing.
+    // Joiners that cannot be promoted yet do not prevent convergence.
     const mayWait = !formed || shutdown !== 'none'
     const settled = mayWait ? env.count('up', 'joining') : env.count('up')
     const agreed = env.isMember && !isBlocked && epoch.leader === leader && this.epochs.areRemovalsKnown()
@@ -336,7 +345,7 @@ export class View {
     return leaders
   }
 
-  /** This node when it is not, or no longer, a member. */
+  /** Describes this node while it is not a member. */
   private outsider(): Member {
     const { self, roles, appVersion, site, metadata } = this.env.settings
     const entry = this.env.selfEntry
@@ -416,7 +425,7 @@ export class View {
     tell('recovered', (was, is) => was === 'stalled' && is === 'reachable')
   }
 
-  /** Who stands in the way is told after a while, and again when it has changed, but not at every change of many. */
+  /** Publishes `convergenceReached`, and `convergenceBlocked` (rate-limited) whenever the blockers change. */
   private publishConvergence(before: Facts): void {
     const { nowMs } = this.env
     const { converged, isBlocked } = this.facts
@@ -433,7 +442,8 @@ export class View {
     const blockers = this.epochs.blockers(this.epochs.highest())
     const told = blockers.map((b: Blocker) => `${b.uid}${b.reason}`).join()
     const isNews = told !== this.blockedTold
-    // To list hundreds costs more than the rest of a step: the next look can wait as well.
+    // Listing hundreds of blockers costs more than the rest of a step, so a large cluster also rate-limits
+    // the check.
     if (isNews || this.env.isLarge) this.blockedToldMs = nowMs
     if (!isNews) return
     this.blockedTold = told

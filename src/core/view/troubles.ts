@@ -1,15 +1,18 @@
-/** For how long things have been amiss: what `explain` says of it as well, without looking at every member's observers. */
+/**
+ * A health summary for `cluster.troubles()`. It is much cheaper than `explain`, which visits every member's
+ * observers.
+ */
 import type { Env } from '../context/context.js'
 import type { Member } from '../model/model.js'
 import type { View } from './published-view.js'
 
-/** Ages in milliseconds of what should pass; 0 where there is nothing amiss. */
+/** How long each kind of problem has lasted, in milliseconds. 0 if there is no such problem. */
 export interface Troubles {
-  /** Somebody stands in the way of convergence. */
+  /** How long convergence has been blocked. */
   readonly blockedForMs: number
-  /** Of the member that has been unreachable for longest. */
+  /** The longest time that a currently unreachable member has been unreachable. */
   readonly unreachableForMs: number
-  /** Of the member that has been stalled for longest. */
+  /** The longest time that a currently stalled member has been stalled. */
   readonly stalledForMs: number
 }
 
