@@ -1,4 +1,4 @@
-/** A downing strategy by its name and its options, as a command line or a file of situations gives them. */
+/** Builds a downing strategy from a name and options, as given on the command line or in a file. */
 import { downAll } from './strategies/down-all.js'
 import { keepMajority } from './strategies/keep-majority.js'
 import { keepOldest } from './strategies/keep-oldest.js'
@@ -22,7 +22,7 @@ export const DOWNING_NAMES = [
 ] as const
 export type DowningName = (typeof DOWNING_NAMES)[number]
 
-/** Options of all strategies; each takes its own. */
+/** The options of all strategies. Each strategy reads only its own. */
 export interface DowningChoice extends DowningOptions {
   readonly name: DowningName
   readonly role?: string | undefined
@@ -33,7 +33,9 @@ export interface DowningChoice extends DowningOptions {
   readonly acquireDelayMs?: number | undefined
 }
 
-/** `leaseMajority` comes without its lease. What is missing or wrong is refused where a node joins. */
+/**
+ * Builds the strategy; `leaseMajority` has no lease attached. The options are validated when a node joins.
+ */
 export function strategyOf(choice: DowningChoice): DowningStrategy {
   switch (choice.name) {
     case 'staticQuorum':

@@ -1,4 +1,4 @@
-/** What if: the decision of every strategy on what is seen now. Nothing is done. */
+/** A dry run of all built-in strategies on one observation, for comparison. No member is downed. */
 import { formatAddress } from '../model/address.js'
 import { counts } from '../state/member-status.js'
 import { type Decided, decide } from './decide.js'
@@ -12,11 +12,14 @@ import type { DowningStrategy, Observation } from './strategy.js'
 
 export interface WhatIf extends Decided {
   readonly strategy: string
-  /** Those of `own`; of the others such as suit the members seen. */
+  /** The configured settings for the active strategy. For the others, settings derived from the members. */
   readonly settings: NonNullable<DowningStrategy['settings']>
 }
 
-/** `own`, the strategy in force, comes first and stands for its name. The others count all members; a quorum is more than half of them. */
+/**
+ * Returns each strategy's decision, starting with the active one (`own`). The others count members of all
+ * roles, and `staticQuorum` uses a majority.
+ */
 export function decideAll(observation: Observation, own: DowningStrategy): readonly WhatIf[] {
   const others = strategiesFor(observation).filter((strategy) => strategy.name !== own.name)
   const isWhole = observation.members.every((m) => m.reachable)

@@ -1,11 +1,11 @@
-/** From a strategy and an observation to the members that go down. */
+/** Runs a strategy on an observation and resolves its decision to the list of members to down. */
 import type { Uid } from '../model/address.js'
 import { DOWNING_DECISIONS, type DowningDecision } from '../model/model.js'
 import { isDownable } from '../state/member-status.js'
 import { indirectlyConnected, isIndirect, withoutIndirect } from './strategies/indirectly-connected.js'
 import type { DowningStrategy, Observation, ObservedMember, Verdict } from './strategy.js'
 
-/** A verdict and whom it hits, ordered by address. */
+/** A verdict with the members that it downs, ordered by address. */
 export interface Decided extends Verdict {
   readonly down: readonly ObservedMember[]
 }
@@ -25,19 +25,19 @@ export function decide(strategy: DowningStrategy, observation: Observation): Dec
   return { ...verdict, down, evidence: { ...verdict.evidence, ...evidence } }
 }
 
-/** What a decision that takes the lease becomes without it. */
+/** Returns the decision that applies if this side lacks the lease or a quorum: it downs itself. */
 export function reverse(decided: Decided, observation: Observation): Decided {
   const decision = REVERSED[decided.decision]
   return { decision, evidence: decided.evidence, down: simpleTargets(decision, observation) }
 }
 
-/** When reachability has gone on changing for too long. */
+/** Returns the decision for reachability that has been unstable for too long. */
 export function decideDownAll(observation: Observation): Decided {
   const why = 'reachability does not come to rest, and views that differ allow no decision'
   return { decision: 'downAll', evidence: { why }, down: simpleTargets('downAll', observation) }
 }
 
-/** The strategy's own warning about these members. */
+/** Returns the strategy's warning about these members, if any. */
 export function cautionOf(
   strategy: DowningStrategy,
   members: () => readonly ObservedMember[],
@@ -50,7 +50,7 @@ export function cautionOf(
   }
 }
 
-/** A strategy of the user's own may have a fault; neither this node nor others must die of it. */
+/** Calls the strategy. If a custom one throws or returns an invalid decision, no member is downed. */
 function ask(strategy: DowningStrategy, observation: Observation): Verdict {
   try {
     const { decision, evidence, lease } = strategy.decide(observation)
@@ -63,6 +63,7 @@ function ask(strategy: DowningStrategy, observation: Observation): Verdict {
   }
 }
 
+/** Resolves a verdict. After `downIndirectlyConnected`, the strategy runs again on the remaining members. */
 function targetsOf(
   verdict: Verdict,
   strategy: DowningStrategy,

@@ -1,8 +1,12 @@
 /**
- * Asks the downing strategy when it is time, and draws the consequences. Where the strategy says who is enough, a side that is enough has its
- * leader mark the others as down; on any other side each node ends itself, and nobody is marked: what a losing side says must not reach the
- * other one. Of a strategy that does not say it, the leader of a side decides for all of it. So does whoever holds the strategy's lease, though
- * another may lead by then: that one would find the lease taken, by its own side, and down it.
+ * The split brain resolver: runs the downing strategy when it is due and applies the decision.
+ *
+ * If the strategy has a quorum rule (`isEnough`) and aggregation is `quorum`, every node evaluates its own
+ * side. The winning side's leader downs the others. On a losing side each node downs only itself, so that no
+ * decision of that side can spread to the winner. Otherwise, each side's leader decides for the whole side.
+ *
+ * A node that holds the lease keeps deciding even if another becomes leader. The new leader would find the
+ * lease taken, and down its own side.
  */
 
 import { type Env, earliest, nextAfter } from '../context/context.js'
@@ -25,7 +29,7 @@ import { DowningTiming, type TimedMember } from './stable-after.js'
 import type { LeaseTerms, Observation } from './strategy.js'
 import { isAllowed, judge } from './verdict-checks.js'
 
-/** Members of one side miss the others, and so lose patience, within this time of each other. */
+/** The down-all deadlines of the members of one side differ by at most this. */
 const PATIENCE_DIFFERS_MS = 2000
 
 export class DowningDriver {
@@ -40,20 +44,20 @@ export class DowningDriver {
   private observedStatus: Verdicts['status'] | undefined
   private observedCount = 0
   private warned: string | undefined
-  /** A decision to do nothing is told once, not after each quiet time. */
+  /** The last published decision. One that downs no member is published only once. */
   private told: string | undefined
-  /** This node, which does not lead its side, has seen that the side goes on, and nothing has changed since. */
+  /** This node found that its side survives, and nothing has changed since. */
   private isOnRightSide = false
-  /** How many members were seen marked by a strategy. */
+  /** The number of members downed by another member's strategy or by an operator, at the last check. */
   private marked = 0
-  /** This process stood still while others were missing. */
+  /** This process was paused while a decision was pending. */
   private stoodStill = false
-  /** A verdict that takes effect once the lease has noted whom it hits. */
+  /** A decision that takes effect once the lease has recorded its targets. */
   private unwritten: Decided | undefined
-  /** Members marked by order for which the lease has been asked. */
+  /** The already downed members for which the lease has been requested. */
   private readonly served = new Set<Uid>()
 
-  /** `isFenced`: this process stood still, and nobody has confirmed its membership since. */
+  /** `isFenced` returns true while this node's membership is unconfirmed after a pause. */
   constructor(
     env: Env,
     epochs: Epochs,
@@ -68,13 +72,13 @@ export class DowningDriver {
     this.attendance = new Attendance(env, epochs, this.timing, this.lease)
   }
 
-  /** A pause of our own is not stability: the time starts over. */
+  /** Restarts `stableAfterMs` after a process pause, during which this node could observe no changes. */
   restart(gapMs: number): void {
     this.timing.restart(this.env.nowMs)
     this.noteGap(gapMs)
   }
 
-  /** Time that was not ours is not quiet time. */
+  /** Excludes event loop lag from the downing timers. */
   excuse(gapMs: number): void {
     this.timing.excuse(gapMs, this.env.nowMs)
     this.noteGap(gapMs)
@@ -89,13 +93,13 @@ export class DowningDriver {
     this.headStart.dialFailed(address, isRefused)
   }
 
-  /** What a strategy would be shown now; `isAbsent` as in `observedMembers`. */
+  /** Returns the strategy's current input. See `observedMembers` for `isAbsent`. */
   observation(isAbsent?: (uid: Uid) => boolean): Observation {
     const { env } = this
     const seen = this.epochs.seenSince(this.timing.quietSinceMs)
     if (!this.saysWhoIsEnough) return observe(env, seen, observedMembers(env, isAbsent))
     const { members, silent } = shownMembers(env, isAbsent)
-    // Where each node judges for itself those are added to whom its leader downs.
+    // If each node decides for itself, `decideForSide` adds the unreachable joiners to the targets instead.
     const others = this.eachForItself ? [] : silent.map((m) => ({ ...m, reachable: false }))
     const all = [...members, ...others].sort((a, b) => compareAddress(a.address, b.address))
     return observe(env, seen, all)
@@ -105,7 +109,7 @@ export class DowningDriver {
     return this.env.settings.downing.isEnough !== undefined
   }
 
-  /** Notes changes of what the strategy depends on. */
+  /** Feeds changes in membership and reachability to the timers. */
   observe(): void {
     const { env } = this
     this.headStart.observe()
@@ -143,10 +147,10 @@ export class DowningDriver {
     this.warn()
   }
 
-  /** Whoever leads this side has decided, or an operator: nobody else need lose patience. */
+  /** Stops the down-all timer when this side's leader or an operator has downed a member. */
   private noteMarks(): void {
     const { env } = this
-    // Who ends by itself decides for nobody else.
+    // A member that downs itself has not decided for the side.
     const isMarked = ({ uid, origin, status, downReason }: MemberEntry) =>
       status === 'down' && (downReason === 'strategy' || downReason === 'operator') && origin !== uid
     const marked = env.count('down') === 0 ? 0 : env.living().filter(isMarked).length
@@ -154,7 +158,7 @@ export class DowningDriver {
     this.marked = marked
   }
 
-  /** Decides, if it is time and this node is responsible. */
+  /** Runs the strategy if a decision is due and this node is responsible for it. */
   decideIfDue(): void {
     const { env, timing, lease } = this
     lease.tick(this.needsLease || this.attendance.isOpen)
@@ -169,14 +173,17 @@ export class DowningDriver {
     this.actOrAsk(isAllowed(env, observation, decided) ? decided : reverse(decided, observation))
   }
 
-  /** Under a lease nobody else is marked: any member may be its holder, which goes on and would take the mark for a noted removal. */
+  /**
+   * Applies the down-all decision. With a lease strategy, this node downs only itself: the lease holder
+   * survives, and would mistake other `down` entries for removals that the lease has recorded.
+   */
   private losePatience(all: Decided): void {
     const mayOneStay = this.env.settings.downing.decidesByLease === true
     if (mayOneStay) this.endOneself(all)
     else this.act(all)
   }
 
-  /** No other side can decide anything meanwhile. */
+  /** While this is true, no other side can decide. */
   private get holdsLease(): boolean {
     return this.lease.token !== undefined && this.env.settings.downing.decidesByLease === true
   }
@@ -185,13 +192,13 @@ export class DowningDriver {
     return this.env.nowMs + PATIENCE_DIFFERS_MS > (this.timing.patienceEndsMs() ?? Number.POSITIVE_INFINITY)
   }
 
-  /** The decision that it is held for has still to come. */
+  /** True if the lease is held for a decision that is still pending. */
   private get needsLease(): boolean {
     if (!this.holdsLease || this.timing.patienceEndsMs() === undefined) return false
     return this.lease.purpose === 'headStart' || this.isPatienceEnding
   }
 
-  /** Before the quiet time is over. */
+  /** Does the work that precedes a decision, while `stableAfterMs` is running. */
   private bideTime(): void {
     this.serveOrders()
     this.leaveLeaseToMost()
@@ -199,17 +206,22 @@ export class DowningDriver {
     this.proveAlive()
   }
 
-  /** Under `any` only the leader of a side knows who is alive through others. */
+  /**
+   * Whether every node evaluates its own side. Under `any`, only the leader knows which members are
+   * indirectly connected.
+   */
   private get eachForItself(): boolean {
     return this.saysWhoIsEnough && this.env.settings.aggregation === 'quorum'
   }
 
-  /** Every node judges the side that it is on, and those of the wrong one end. */
+  /**
+   * Evaluates this node's side. On a losing side the node downs itself; on the winning side the leader acts.
+   */
   private judgeIfDue(): void {
     const { env, timing } = this
     if (!env.formed) return
     const status = this.ownStatus
-    // A newcomer decides for nobody else, and must not be left behind where its side has ended.
+    // A joiner evaluates too, so that it does not outlive its side.
     const due = timing.due(env.nowMs, status === 'joining' ? 'weaklyUp' : status, true, this.holdsLease)
     if (due === undefined) return this.bideTime()
     if (due === 'downAll' && this.attendance.takesBack()) return
@@ -225,11 +237,15 @@ export class DowningDriver {
     else if (this.leads) this.actOrAsk(this.doubted.withLease(verdict))
   }
 
-  /** Whoever still has the lease from the last cut, and is on the smaller side of the next one, leaves it to the other side. */
+  /**
+   * Releases a lease left from an earlier partition if this node is now in the minority, so that the majority
+   * can get it.
+   */
   private leaveLeaseToMost(): void {
     const { env, lease, timing } = this
     if (!lease.isSpare || timing.decideAtMs() === undefined) return
-    // This side shrinks because its members lose patience, and so do those of the other one.
+    // Keep it near the down-all deadline: both sides are then shrinking because their members down
+    // themselves.
     if (this.holdsLease && this.isPatienceEnding && !this.attendance.isOpen) return
     const { lease: terms } = decide(env.settings.downing, this.observation())
     if (terms === undefined || this.headStart.withRestarted(terms).acquireDelayMs === 0) return
@@ -237,6 +253,7 @@ export class DowningDriver {
     else lease.release()
   }
 
+  /** Applies a decision. If it needs the lease, first acquires the lease and records the targets in it. */
   private actOrAsk(decided: Decided): void {
     const { lease } = this
     const uids = decided.down.map((m) => m.uid)
@@ -248,14 +265,21 @@ export class DowningDriver {
     else this.unwritten = verdict
   }
 
-  /** One that is still joining has run nothing, and starts over in a moment (`stranding.ts`). */
+  /**
+   * Gives up on a side that has only joiners. A `joining` node has run nothing, and soon rejoins
+   * (`join/orphaned-joiner.ts`).
+   */
   private forgoLease(): void {
     if (this.ownStatus === 'joining') return this.timing.asked(this.env.nowMs, false)
     const why = 'only newcomers are on this side, and the lease is for members that are up'
     this.endOneself({ decision: 'downReachable', evidence: { why } })
   }
 
-  /** A mark may be older than the quiet time before those are missed who were cut off with it: then this side is not known to be the larger one. */
+  /**
+   * Returns the terms for a lease request. If all targets are already down and not all members have
+   * acknowledged that, more members may be behind the partition. This side may then be the minority, so it
+   * uses the full delay.
+   */
   private termsFor(down: readonly Uid[], terms: LeaseTerms): LeaseTerms {
     const { state, settings } = this.env
     if (down.some((uid) => state.living(uid)?.status !== 'down') || this.isKnownToAll(down))
@@ -271,9 +295,12 @@ export class DowningDriver {
   }
 
   /**
-   * Under a lease a member that was marked by order, and cannot hear of it, is only removed with the lease. That need not wait for the quiet
-   * time. It is asked for once, and only when all others know of the order: else this may be the smaller side of a cut, and take the lease from the
-   * larger one. After the quiet time the strategy decides on them as on everybody who is missing.
+   * With a lease strategy, removes unreachable members that were downed by command. That needs the lease, but
+   * not `stableAfterMs`.
+   *
+   * The lease is requested once, after all other members have acknowledged the `down`. Otherwise a minority
+   * could take it from the majority. If the request fails, the strategy handles these members after
+   * `stableAfterMs`.
    */
   private serveOrders(): void {
     const { env, lease } = this
@@ -282,7 +309,8 @@ export class DowningDriver {
     const isOrdered = (m: MemberEntry) => m.status === 'down' && env.isUnreachable(m.uid)
     const uids = env.living().flatMap((m) => (isOrdered(m) && this.mayHoldUp(m) ? [m.uid] : []))
     if (uids.length === 0) return this.served.clear()
-    // A holder that leads no more gets no reports, and nobody else can have the lease meanwhile.
+    // A holder that is no longer the leader receives no acks. It needs none, since no other node can have the
+    // lease.
     if (this.epochs.isLeader && !this.isKnownToAll(uids)) return
     if (lease.token !== undefined) {
       if (lease.notes(uids)) this.ruleOut(uids)
@@ -293,7 +321,10 @@ export class DowningDriver {
     }
   }
 
-  /** Of a restart only this node knows: to the leader the old process still counts. */
+  /**
+   * Whether the downed member may block the leader. A restart that this node detected is unknown to another
+   * leader.
+   */
   private mayHoldUp(member: MemberEntry): boolean {
     const { agreement } = this.env
     return agreement.counts(member) || (!this.epochs.isLeader && agreement.isRestarted(member.uid))
@@ -307,44 +338,45 @@ export class DowningDriver {
     )
   }
 
-  /** The end of a request to the lease, or of the lease. */
+  /** Handles the result of a lease request, or the loss of the lease. */
   leaseAnswered(answer: LeaseAnswer): void {
     const { env, lease } = this
     lease.answered(answer)
     const { unwritten } = this
     this.unwritten = undefined
     if (answer.outcome === 'noted' && unwritten !== undefined) this.act(unwritten)
-    // With the lease the decision is taken in this same step, from what is seen now.
+    // After a grant, `decideIfDue` runs in this same step, on a fresh observation.
     if (answer.outcome === 'granted' || answer.outcome === 'noted') return this.heedNote(answer.removed ?? [])
     const { name } = env.settings.downing
     if (answer.outcome === 'lost') {
       env.publish({ type: 'downingWarning', strategy: name, warning: `the lease was lost: ${answer.detail}` })
       return
     }
-    // Whoever leads by now will ask for itself.
+    // If leadership has moved, the new leader makes its own request.
     if (!this.leads || !isEntitled(this.ownStatus) || lease.purpose !== 'verdict') return
     const observation = this.observation()
     const holder = observation.members.find((m) => m.uid === answer.holder)
-    // Whoever holds it on this side decides for this side.
+    // A holder on this side decides for this side.
     if (holder?.reachable) return this.timing.asked(env.nowMs, false)
-    // Where only newcomers are missing nobody ends for want of the lease: it is asked for again after a quiet time.
-    // But one of them that may be up, and may hold it, would remove this side.
+    // If only joiners are unreachable, retry after `stableAfterMs`. The exception is a joiner that may be up
+    // and hold the lease, since it would remove this side.
     const areAllHere = observation.members.every((m) => m.reachable)
     if (areAllHere && !this.doubted.mayInclude(answer.holder)) return this.timing.asked(env.nowMs, false)
     const decided = decide(env.settings.downing, observation)
     const evidence = { ...decided.evidence, lease: 'refused', why: `without the lease: ${answer.detail}` }
-    // Nobody else is marked: the holder would take the mark for a noted removal, and whoever has not heard of it could get the lease later.
+    // Down only this node. The holder would mistake other `down` entries for recorded removals, and a member
+    // unaware of its own could acquire the lease later.
     this.endOneself({ ...reverse(decided, observation), evidence })
   }
 
-  /** Whoever finds itself in the note was removed by another side, and whoever else is in it is out here as well. */
+  /** Applies the removals recorded in the lease. If they include this node, it downs itself. */
   private heedNote(removed: readonly Uid[]): void {
     const { env } = this
     if (removed.includes(env.self)) {
       const why = 'others have removed this node, by the note that the lease keeps'
       return this.endOneself({ decision: 'downReachable', evidence: { lease: 'removed', why } })
     }
-    // Whoever wrote the note may have ended before it told anybody of its decision.
+    // An earlier holder may have failed before it gossiped its decision.
     const unmarked = removed.filter((uid) => (env.state.living(uid)?.status ?? 'down') !== 'down')
     this.ruleOut(removed)
     const why = 'an earlier holder has removed them, by the note that the lease keeps'
@@ -352,13 +384,13 @@ export class DowningDriver {
       this.tell({ decision: 'downUnreachable', evidence: { lease: 'removed', why } }, unmarked)
   }
 
-  /** The lease has noted that they are removed. */
+  /** Downs the members, or removes those already downed by command. A lease, if used, has recorded them. */
   private ruleOut(uids: readonly Uid[]): void {
     const { state } = this.env
     for (const uid of uids) {
       const { status, downReason } = state.living(uid) ?? {}
       const isMarked = status === 'down'
-      // The others have to hear of it before its leader removes it.
+      // Leave this removal to the leader, so that all members learn of the `down` first.
       if (isMarked && downReason === 'strategy') continue
       state.changeMember(
         uid,
@@ -378,7 +410,7 @@ export class DowningDriver {
     )
   }
 
-  /** What has to come to pass before anybody goes down; moments that are undefined do not come. */
+  /** Returns what a decision is waiting for. A time is undefined if its timer is not running. */
   waitsFor(): {
     readonly decideAtMs: number | undefined
     readonly downAllAtMs: number | undefined
@@ -391,7 +423,7 @@ export class DowningDriver {
     }
   }
 
-  /** When the time began after which the strategy is asked; undefined while there is nobody to decide on. */
+  /** When `stableAfterMs` began, or undefined if no decision is pending. */
   get quietSinceMs(): number | undefined {
     const decideAtMs = this.timing.decideAtMs()
     return decideAtMs === undefined ? undefined : decideAtMs - this.env.settings.downing.stableAfterMs
@@ -410,7 +442,10 @@ export class DowningDriver {
     return this.epochs.isLeader || this.lease.token !== undefined
   }
 
-  /** Under `any` a strategy must know who is alive through others: everybody is asked while there is time to answer. */
+  /**
+   * Under `any`, starts an epoch halfway through `stableAfterMs`. Its acks reveal the indirectly connected
+   * members.
+   */
   private proveAlive(): void {
     const dueAtMs = this.proofDueAtMs()
     if (dueAtMs !== undefined && this.env.nowMs >= dueAtMs) this.epochs.cutAfter(this.timing.quietSinceMs)
@@ -431,7 +466,7 @@ export class DowningDriver {
     this.warned = warning
   }
 
-  /** This node goes down last. */
+  /** Downs the decision's targets, this node last, and publishes the decision. */
   private act({ decision, evidence, ...decided }: Decided): void {
     const { env } = this
     const { decidesByLease = false } = env.settings.downing
@@ -439,7 +474,7 @@ export class DowningDriver {
     const down = decided.down.filter((m) => decidesByLease || !isMarked(m.uid))
     this.timing.asked(env.nowMs, down.length > 0)
     this.attendance.forget()
-    // Whom the others have to agree on has been marked before.
+    // With a quorum rule, an empty list means that the targets are already down and await convergence.
     const isAwaited = this.saysWhoIsEnough && decision !== 'downNothing'
     if (down.length === 0 && (isAwaited || this.told === decision)) return
     this.told = decision
@@ -449,7 +484,7 @@ export class DowningDriver {
     this.tell({ decision, evidence }, targets)
   }
 
-  /** This side does not go on. Others see it for themselves, at the same time. */
+  /** Downs only this node. The other members of its side reach the same decision by themselves. */
   private endOneself(verdict: Pick<Decided, 'decision' | 'evidence'>): void {
     const { env } = this
     env.state.changeMember(env.self, { status: 'down', downReason: 'strategy' })

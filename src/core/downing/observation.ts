@@ -1,4 +1,4 @@
-/** What the machine shows to a strategy. */
+/** Builds the `Observation` that a downing strategy receives. */
 
 import type { Env } from '../context/context.js'
 import { compareAddress, type Uid } from '../model/address.js'
@@ -6,7 +6,7 @@ import type { AggregationPolicy } from '../model/settings.js'
 import { collectAccusations } from '../reachability/aggregate.js'
 import type { Observation, ObservedAccusation, ObservedMember } from './strategy.js'
 
-/** `seenBy` matters under `any` alone. */
+/** `seenBy` is used only under `any` aggregation. */
 export function observe(env: Env, seenBy: ReadonlySet<Uid>, members: readonly ObservedMember[]): Observation {
   const reachable = new Set(members.filter((m) => m.reachable).map((m) => m.uid))
   const { aggregation } = env.settings
@@ -18,7 +18,10 @@ export function observe(env: Env, seenBy: ReadonlySet<Uid>, members: readonly Ob
   }
 }
 
-/** Ordered by address. `isAbsent` may hold back members that have not been unreachable for long enough. */
+/**
+ * Returns the members, ordered by address. An unreachable member is shown as reachable if `isAbsent` returns
+ * false, which callers use for members that have not been unreachable long enough.
+ */
 export function observedMembers(
   env: Env,
   isAbsent: (uid: Uid) => boolean = () => true,
@@ -40,9 +43,10 @@ function accusationsOf(env: Env): ObservedAccusation[] {
 }
 
 /**
- * Under `quorum` the verdict has settled who is at fault, and nobody is indirectly connected. Under `any` the word of an
- * unreachable observer is dropped where somebody here says the same: it is old, and of two members that crash one after the other
- * the second would look like a loop of suspicion, which takes everybody down.
+ * Selects the suspicions that the strategy sees.
+ * - Under `quorum`, the verdicts have already assigned fault, so only those across the partition remain.
+ * - Under `any`, an unreachable observer's suspicion is dropped if a reachable one shares it. Otherwise, of
+ *   two members that crash in turn, the second would look indirectly connected, which can down all members.
  */
 function heard(
   accusations: readonly ObservedAccusation[],

@@ -1,8 +1,9 @@
 /**
- * What a strategy is shown that says who is enough. All that count are there, whatever has been said against them since: who is marked as
- * down or was replaced is a member that cannot be reached, until it is removed; who is leaving is up until its last word. Newcomers do not
- * count on either side: those that are silent go with whoever is downed. What the other side may not know yet need not be guessed at here:
- * that is asked of those who are settled (`agreement.ts`).
+ * Builds the member list for a strategy that has a quorum rule (`isEnough`).
+ *
+ * Every voter is shown as `up`. A downed or replaced voter is unreachable until it is removed, and a leaving
+ * one counts until it confirms its exit. Joiners count on neither side; unreachable ones are downed with the
+ * losers. Changes that the other side may have missed are handled by `quorum/voting-members.ts`, not here.
  */
 
 import type { Env } from '../context/context.js'
@@ -15,11 +16,11 @@ import type { ObservedMember } from './strategy.js'
 export interface Shown {
   /** Ordered by address. */
   readonly members: readonly ObservedMember[]
-  /** Newcomers that cannot be reached. */
+  /** Joiners are listed here, not in `members`, if they are unreachable. */
   readonly silent: readonly MemberEntry[]
 }
 
-/** `isAbsent` may hold back members that have not been unreachable for long enough. */
+/** See `observedMembers` for `isAbsent`. */
 export function shownMembers(env: Env, isAbsent: (uid: Uid) => boolean = () => true): Shown {
   const { agreement } = env
   const members: ObservedMember[] = []
@@ -30,16 +31,18 @@ export function shownMembers(env: Env, isAbsent: (uid: Uid) => boolean = () => t
     const show = (status: MemberStatus): void =>
       void members.push({ uid, nodeId, address, status, roles, upNumber, reachable })
     if (agreement.counts(member)) show('up')
-    // Ruled out, or at its end.
+    // A non-voter that is down or has finished is irrelevant.
     else if (member.status === 'down' || agreement.isOver(member)) continue
-    // One that leaves before it was up is none of those that count either.
+    // This includes a member that is leaving without ever having been up.
     else if (reachable) show('joining')
     else silent.push(member)
   }
   return { members, silent }
 }
 
-/** The same for the quiet time, ordered by uid; most of them are the entries themselves. */
+/**
+ * Returns the corresponding list for the `stableAfterMs` timer, in uid order. Unchanged entries are reused.
+ */
 export function timedMembers(env: Env): readonly TimedMember[] {
   const living = env.living()
   if (env.count('down', 'exiting', 'leaving') === 0) return living
@@ -48,15 +51,16 @@ export function timedMembers(env: Env): readonly TimedMember[] {
     const { uid, status } = member
     if (status !== standingOf(member)) return { uid, status: standingOf(member) }
     if (status !== 'down' && status !== 'exiting') return member
-    // Under `any` the quiet time has to start over: a proof of life from before its end would still hold.
+    // Under `any` the timer must restart, or a proof of life from before the member's exit would still count.
     const isOver = env.settings.aggregation === 'quorum' && agreement.isOver(member)
     return agreement.counts(member) ? { uid, status: 'up', isOver } : []
   })
 }
 
 /**
- * This side has nobody who counts. The others may never have heard of it, or remove it without the lease: then they do not look at the lease's note, and
- * would go on beside a newcomer that has written them there.
+ * Whether this side has no voter. Such a side must not use the lease. The other side may not know these
+ * joiners, or may remove them without the lease. It would then never read the lease's record, and both sides
+ * would survive.
  */
 export function hasOnlyNewcomers(env: Env): boolean {
   if (env.selfEntry?.upNumber !== 0) return false

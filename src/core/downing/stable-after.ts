@@ -1,6 +1,7 @@
 /**
- * When a strategy is asked: once nothing it depends on has changed for `stableAfterMs`. And when it is too late to ask:
- * once reachability has gone on changing for too long. Every node keeps the time, since any may become the one responsible.
+ * The two downing timers. The strategy runs once its inputs have been unchanged for `stableAfterMs`. If
+ * reachability keeps changing for a further `downAllWhenUnstableMs`, all members go down instead. Every node
+ * runs the timers, because any node may become responsible for the decision.
  */
 
 import { earliest } from '../context/context.js'
@@ -12,7 +13,7 @@ import type { DowningStrategy } from './strategy.js'
 export interface TimedMember {
   readonly uid: Uid
   readonly status: MemberStatus
-  /** It has said its last word, and counts all the same. */
+  /** The member has confirmed its exit, but still counts as a voter. */
   readonly isOver?: boolean
 }
 
@@ -20,7 +21,7 @@ interface Absence extends TimedMember {
   sinceMs: number
 }
 
-/** A member that has moved on to one of these changes what a strategy counts. */
+/** A transition to one of these statuses changes what a strategy counts, and restarts the timer. */
 const BREAKS_QUIET: ReadonlySet<MemberStatus> = new Set(['up', 'exiting', 'down'])
 
 export type Due = 'decide' | 'downAll'
@@ -29,16 +30,18 @@ export class DowningTiming {
   private readonly stableAfterMs: number
   private readonly unstableAfterMs: number
   private readonly perMember: boolean
-  /** As they were seen last, ordered by uid. */
+  /** The members at the last call of `observe`, in uid order. */
   private members: readonly TimedMember[] = []
-  /** Of those that were unreachable: usually nobody. */
+  /** The unreachable members. */
   private absences = new Map<Uid, Absence>()
-  /** Those that could be downed. */
+  /** The unreachable members that can be downed. */
   private absent: readonly Absence[] = []
   private quietMs = 0
-  /** When a newcomer was last heard again, or no more. It puts off nothing but what is decided on newcomers. */
+  /** When a joiner's reachability last changed. It delays only decisions that concern joiners alone. */
   private newcomersMs = 0
-  /** The first change of reachability since everybody who counts was reachable, or since the last decision that downed somebody. */
+  /**
+   * The first reachability change since all voters were reachable, or since a decision last downed a member.
+   */
   private unstableSinceMs: number | undefined
 
   constructor(strategy: Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'perMember'>) {
@@ -48,14 +51,14 @@ export class DowningTiming {
     this.perMember = perMember
   }
 
-  /** When something a strategy depends on last changed, or was last decided. */
+  /** When the strategy's inputs last changed, or it last ran. */
   get quietSinceMs(): number {
     return this.quietMs
   }
 
   /**
-   * Notes what has changed since the last call. `members` are all that are not removed, ordered by uid, each the same object while it is as it
-   * was; `isReachable` as in `ObservedMember`. `suspects`, where given, are all of whom that may be false.
+   * Updates the timers. `members` lists the current members in uid order. `suspects` is an optimisation: if
+   * given, it must include every member for which `isReachable` may be false.
    */
   observe(
     members: readonly TimedMember[],
@@ -74,7 +77,7 @@ export class DowningTiming {
       const reachable = isReachable(member)
       if (!reachable) absent.set(uid, { uid, status, sinceMs: absence?.sinceMs ?? nowMs })
       if ((absence === undefined) === reachable) continue
-      // One in a crash loop would keep the others from ever deciding, or have all of them go down.
+      // A joiner in a crash loop must neither postpone the decision forever nor trigger down-all.
       if (isNewcomer(member)) {
         this.newcomersMs = nowMs
         continue
@@ -83,7 +86,7 @@ export class DowningTiming {
       else this.quietMs = nowMs
       this.unstableSinceMs ??= nowMs
     }
-    // Members of a losing side end a moment apart: each of them would cost the rest another quiet time.
+    // Members of a losing side exit moments apart. Do not restart a running timer for each of them.
     if (haveSomeEnded && !this.absent.some((m) => counts(m) && absent.has(m.uid))) this.quietMs = nowMs
     this.members = members
     this.absences = absent
@@ -98,8 +101,11 @@ export class DowningTiming {
   }
 
   /**
-   * What a node of this status is to do now. Only who `leads` its side decides; when no view can be trusted, everybody acts. But who `holdsLease`
-   * stays: no other side can go on, and without it the others would wait for every silent host, which might have the lease.
+   * Returns what is due for a node in this status. Only a node that `leads` decides, but every node acts on
+   * `downAll`.
+   *
+   * The lease holder is exempt from `downAll`. No other side can survive, and without the holder, restarted
+   * nodes would wait for every silent host in case it had the lease.
    */
   due(nowMs: number, status: MemberStatus | undefined, leads: boolean, holdsLease = false): Due | undefined {
     if (this.stableAfterMs === 0 || !isEntitled(status)) return undefined
@@ -109,7 +115,10 @@ export class DowningTiming {
     return leads && decideAtMs !== undefined && nowMs > decideAtMs ? 'decide' : undefined
   }
 
-  /** A strategy that judges each member for itself is not shown those that have not been away for long; nor is any shown such newcomers. */
+  /**
+   * Whether to show the member to the strategy as unreachable. Joiners, and all members under a `perMember`
+   * strategy, must each have been unreachable for `stableAfterMs`.
+   */
   isOverdue(uid: Uid, nowMs: number): boolean {
     const absence = this.absences.get(uid)
     if (absence === undefined) return false
@@ -121,23 +130,29 @@ export class DowningTiming {
     return nowMs - (this.absences.get(uid)?.sinceMs ?? nowMs)
   }
 
-  /** The strategy has been asked, and `acted` when somebody was downed: the quiet time begins anew. */
+  /**
+   * Restarts `stableAfterMs` after the strategy ran. If it `acted` by downing a member, stops the down-all
+   * timer.
+   */
   asked(nowMs: number, acted: boolean): void {
     this.quietMs = nowMs
     if (acted) this.unstableSinceMs = undefined
   }
 
-  /** Somebody else has decided for this side. */
+  /** Stops the down-all timer, because another member has decided for this side. */
   decided(): void {
     this.unstableSinceMs = undefined
   }
 
-  /** A pause of our own is not quiet time: it starts over. */
+  /** Restarts all running timers. */
   restart(nowMs: number): void {
     this.excuse(Number.POSITIVE_INFINITY, nowMs)
   }
 
-  /** Time that was not ours is neither quiet nor unstable. It does not start over: a loop that is late every few seconds would never decide. */
+  /**
+   * Excludes event loop lag from the timers. They do not restart, or a node that lags every few seconds would
+   * never decide.
+   */
   excuse(gapMs: number, nowMs: number): void {
     const moved = (sinceMs: number) => Math.min(nowMs, sinceMs + gapMs)
     this.quietMs = moved(this.quietMs)
@@ -146,17 +161,23 @@ export class DowningTiming {
     for (const absence of this.absences.values()) absence.sinceMs = moved(absence.sinceMs)
   }
 
-  /** Once past, only a change of leadership can make this node the one to decide, and that is an input. */
+  /**
+   * Ignores expired timers. After those, only a change of leader can make this node decide, and that causes a
+   * step anyway.
+   */
   nextDeadline(nowMs: number): number | undefined {
     if (this.stableAfterMs === 0) return undefined
     const ahead = [this.decideAtMs(), this.patienceEndsMs()].map((at) =>
-      // The time must have passed, so the earliest moment is the next millisecond.
+      // `due` compares strictly, so wake up one millisecond later.
       at === undefined || nowMs > at ? undefined : at + 1,
     )
     return earliest(...ahead)
   }
 
-  /** The moment after which the strategy is asked; undefined when there is nobody to decide on: none may end a cluster that nothing is wrong with. */
+  /**
+   * Returns the time after which the strategy runs, or undefined if no downable member is unreachable. A
+   * strategy never runs on a healthy cluster.
+   */
   decideAtMs(): number | undefined {
     if (this.absent.length === 0 || this.stableAfterMs === 0) return undefined
     const isAboutNewcomers = !this.absent.some(counts)
@@ -166,22 +187,25 @@ export class DowningTiming {
   }
 
   /**
-   * The moment after which the strategy would be asked, had nothing changed since the first who counts was missed. `missedMs` may know an earlier
-   * moment for that than the verdict.
+   * Returns when the strategy would run had nothing changed since the first voter became unreachable.
+   * `missedMs` may backdate a member's verdict.
    */
   firstDueAtMs(missedMs: (uid: Uid, verdictMs: number) => number): number | undefined {
     const sinceMs = earliest(...this.absent.filter(counts).map(({ uid, sinceMs }) => missedMs(uid, sinceMs)))
     return sinceMs === undefined || this.stableAfterMs === 0 ? undefined : sinceMs + this.stableAfterMs
   }
 
-  /** The moment after which all but the holder of a lease go down, unless all who count are reachable by then or a decision has downed somebody. */
+  /**
+   * Returns the time after which all members but a lease holder go down, unless all voters are reachable by
+   * then or a decision has downed a member.
+   */
   patienceEndsMs(): number | undefined {
     if (this.unstableAfterMs === 0 || this.unstableSinceMs === undefined) return undefined
     return this.unstableSinceMs + this.unstableAfterMs
   }
 }
 
-/** Both are ordered by uid. */
+/** Whether a status change restarts the timer. Both lists are in uid order. */
 function breaksQuiet(before: readonly TimedMember[], members: readonly TimedMember[]): boolean {
   let at = 0
   for (const member of members) {

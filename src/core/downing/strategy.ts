@@ -1,84 +1,129 @@
 /**
- * What a downing strategy is: a pure function from an observation to a verdict, the same on every side of a cut. It is asked
- * only after `stableAfterMs` without a change, and only where the leader of a side asks it.
+ * The interface of a downing strategy: a pure function from an observation to a verdict. Every side of a
+ * partition runs the same strategy, after `stableAfterMs` without a change.
  */
 import type { Uid, UniqueAddress } from '../model/address.js'
 import type { DowningDecision, DowningEvidence, MemberStatus } from '../model/model.js'
 
+/** A member as a downing strategy sees it. */
 export interface ObservedMember extends UniqueAddress {
   readonly status: MemberStatus
   readonly roles: readonly string[]
-  /** Order of becoming up, from 1: the oldest has the lowest. 0 before. */
+  /** The order in which members came up, from 1; the oldest has the lowest. 0 if it was never up. */
   readonly upNumber: number
-  /** As this side sees it. Who is down counts as unreachable. */
+  /** Whether this side can reach the member. A downed member counts as unreachable. */
   readonly reachable: boolean
 }
 
-/** One member's word about another: "I cannot reach it". */
+/** A suspicion: `observer` cannot reach `subject`. */
 export interface ObservedAccusation {
   readonly observer: Uid
   readonly subject: Uid
 }
 
-/** What one side of a cut sees. */
+/** The cluster as one side of a partition sees it. */
 export interface Observation {
-  /** The node that is asked. */
+  /** The node that runs the strategy. */
   readonly self: Uid
   /** Every member that is not removed, ordered by address. */
   readonly members: readonly ObservedMember[]
-  /** Under `aggregation: 'quorum'` only those that reachable members hold against unreachable ones. */
+  /**
+   * The current suspicions. Under `aggregation: 'quorum'`, only those of unreachable members by reachable
+   * ones.
+   */
   readonly accusations: readonly ObservedAccusation[]
-  /** Members that have been heard of, directly or through others, since reachability last changed. */
+  /** Members known to have been alive, directly or through others, since reachability last changed. */
   readonly seenBy: ReadonlySet<Uid>
 }
 
+/** The result of a downing strategy. */
 export interface Verdict {
   readonly decision: DowningDecision
-  /** What was seen and counted, for the people who read the event. `why` is a sentence. */
+  /** The facts behind the decision, published with `downingDecision`. `why` should be a readable sentence. */
   readonly evidence: DowningEvidence
-  /** Act only with the lease; without it the decision is reversed. */
+  /**
+   * If set, the decision applies only once the lease is acquired. If the lease is refused, this side goes
+   * down.
+   */
   readonly lease?: LeaseTerms
 }
 
 export interface LeaseTerms {
-  /** Head start for the other side. */
+  /** How long to wait before requesting the lease, to give the other side a head start. */
   readonly acquireDelayMs: number
-  /** How long the lease is kept once everybody downed is removed, so that a slow other side still finds it taken. */
+  /**
+   * How long to keep the lease after all downed members are removed, so that a slow other side still finds it
+   * taken.
+   */
   readonly releaseAfterMs: number
 }
 
-/** Only `name`, `stableAfterMs` and `decide` must be there. Times are in milliseconds. */
+/**
+ * Decides which members survive a partition. Only `name`, `stableAfterMs` and `decide` are required. Times
+ * are in milliseconds.
+ */
 export interface DowningStrategy {
   /** Appears in events, logs and metrics. */
   readonly name: string
-  /** Quiet time before a decision, 1_000 to 600_000; 0 where the strategy never decides. */
+  /**
+   * How long membership and reachability must be unchanged before a decision: 1_000 to 600_000, or 0 if the
+   * strategy never decides.
+   */
   readonly stableAfterMs: number
-  /** What must be equal on all members, or the sides of a cut decide by different rules. No times. */
+  /**
+   * Settings that must be equal on all members, so that all sides decide by the same rule. Do not include
+   * times.
+   */
   readonly settings?: Readonly<Record<string, string | number | boolean>>
   /**
-   * When reachability has gone on changing for `stableAfterMs` plus this, every member goes down but the holder of a lease: views that differ from
-   * node to node allow no decision. Default 0: never.
+   * If reachability keeps changing for `stableAfterMs` plus this time, every member except a lease holder
+   * goes down, because nodes with different views cannot decide safely. Default 0: never.
    */
   readonly downAllWhenUnstableMs?: number
-  /** How long to wait before replacing what ran on a member that was downed, or fell silent while it left; told by `memberRemoved`. Default `stableAfterMs`. */
+  /**
+   * Safety delay before restarting the work of a member that was downed, or became unreachable while leaving.
+   * Reported in `memberRemoved`. Default `stableAfterMs`.
+   */
   readonly downRemovalMarginMs?: number
-  /** Judges each member once it has been unreachable for `stableAfterMs`, however much else changes: unsafe. Default false. */
+  /**
+   * Decide on each member once it has been unreachable for `stableAfterMs`, regardless of other changes.
+   * Unsafe. Default false.
+   */
   readonly perMember?: boolean
-  /** It decides only with a lease that one side at a time can have: whom it has downed counts no more, and nobody else may down anybody. */
+  /**
+   * The strategy needs a lease that only one side can hold. Only the holder downs other members, and those
+   * stop counting at once.
+   */
   readonly decidesByLease?: boolean
-  /** Its lease keeps no note of who was removed under it: a node that stood still while others were missing does not ask for it, and ends. */
+  /**
+   * The lease does not record removed members. A node that was paused while members were unreachable then
+   * downs itself instead of requesting it.
+   */
   readonly forgetsRemoved?: boolean
-  /** One member goes on wherever it is, and nobody does without it: after a restart it need not wait for more than half of the others. */
+  /**
+   * The side with one designated member survives, and no other. After a restart, that member need not wait
+   * for a majority.
+   */
   readonly keepsOne?: boolean
   /**
-   * Whether those that are `reached` may go on without the others. `members` are all that count, ordered by address, and some of them are not
-   * reached. The answer must be such that two sets which have no member in common are never both enough: then no two sides survive, whatever
-   * happens during a cut. A side that is not enough downs nobody: each of its nodes ends itself. Without it nothing is promised: any side may remove others, and the
-   * decision of one node holds for its whole side.
+   * The quorum rule: whether the `reached` members may continue without the rest. `members` lists all voting
+   * members, ordered by address; at least one is not reached.
+   *
+   * Two disjoint sets must never both be a quorum. At most one side then survives, whatever happens during a
+   * partition. On a side without a quorum, each node downs only itself.
+   *
+   * Without this method there is no such guarantee: any side may remove members, and one node decides for its
+   * whole side.
    */
   isEnough?(members: readonly ObservedMember[], reached: ReadonlySet<Uid>): boolean
-  /** What an operator should know of these members under this strategy; published and logged whenever it changes. */
+  /**
+   * Returns a warning for operators about using this strategy with these members. It is published and logged
+   * whenever it changes.
+   */
   caution?(members: readonly ObservedMember[]): string | undefined
-  /** Pure: the same observation gives the same verdict. What it throws counts as `downNothing`. */
+  /**
+   * Returns the decision. Must be pure: the same observation gives the same verdict. An exception counts as
+   * `downNothing`.
+   */
   decide(observation: Observation): Verdict
 }

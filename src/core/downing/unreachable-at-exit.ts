@@ -1,8 +1,14 @@
-/** Whom a node misses when it goes down. Their own quiet time has begun by then, so its next incarnation need not wait for all of it. */
+/**
+ * Reports how long each member had been unreachable when this node went down. Those members' own downing
+ * timers were already running, so this node's next incarnation can wait less for them.
+ */
 import type { Env } from '../context/context.js'
 import type { DowningTiming } from './stable-after.js'
 
-/** For how long, by nodeId; of two incarnations the one that was heard last counts. Empty unless this node is marked as down. */
+/**
+ * Returns the durations by nodeId, using the shorter one for two incarnations. Empty unless this node is
+ * down.
+ */
 export function missedMembers(env: Env, timing: DowningTiming): ReadonlyMap<string, number> {
   const missed = new Map<string, number>()
   if (env.selfEntry?.status !== 'down') return missed

@@ -1,4 +1,7 @@
-/** What a strategy that says who is enough means for the side on which it is asked. */
+/**
+ * Checks a strategy's decision against its quorum rule. For safety, a side with neither a quorum nor a lease
+ * loses, whatever `decide` returned.
+ */
 import type { Env } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import { isDownable } from '../state/member-status.js'
@@ -6,11 +9,14 @@ import { type Decided, decide } from './decide.js'
 import type { Observation, ObservedMember } from './strategy.js'
 
 export interface SideVerdict extends Decided {
-  /** This node does not go on: neither does anybody who sees the same, and nobody is marked. */
+  /** This side loses. Each of its nodes downs itself, and no other member. */
   readonly isOver: boolean
 }
 
-/** Whether whoever can be heard, be it through others, is enough for what the strategy would have. Where it does not say who is, they are. */
+/**
+ * Whether the decision may be applied: a lease guards it, or the members heard directly or indirectly are a
+ * quorum. Always true without a quorum rule.
+ */
 export function isAllowed({ agreement }: Env, observation: Observation, decided: Decided): boolean {
   const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
   return (
@@ -19,7 +25,10 @@ export function isAllowed({ agreement }: Env, observation: Observation, decided:
   )
 }
 
-/** `silent`: newcomers that cannot be reached; they count nowhere, and go with whoever is downed. */
+/**
+ * Runs the strategy for this node's side. Unreachable joiners do not count, and are added to the members to
+ * down.
+ */
 export function judge(
   env: Env,
   observation: Observation,
@@ -39,7 +48,7 @@ export function judge(
     return status !== undefined && (isDownable({ status }) || (downing.decidesByLease ?? false))
   }
   const down = [...decided.down.filter(isMarkable), ...gone]
-  // With a lease it is the lease that says who goes on.
+  // The lease, not the count, determines which side survives.
   if (hasLease || decided.lease !== undefined) return { ...decided, down, isOver: false }
   if (!isAllowed(env, observation, decided)) {
     const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))

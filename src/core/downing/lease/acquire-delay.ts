@@ -1,6 +1,7 @@
 /**
- * The larger side of a cut asks for the lease first, also where the count of a strategy would not give it that. Nothing here is needed for
- * safety: whoever asks, one side gets the lease.
+ * Helps the majority side request the lease first in two cases where `acquireDelayMs` alone would not: its
+ * reachability stabilises late, or some of its members crashed or restarted. This is for availability only.
+ * Safety rests on the lease, which only one side gets.
  */
 
 import type { Env } from '../../context/context.js'
@@ -14,19 +15,19 @@ import type { DowningTiming } from '../stable-after.js'
 import type { LeaseTerms, Observation } from '../strategy.js'
 import type { LeaseHold } from './holder.js'
 
-/** A side that is quiet within this time of missing the first has lost little of its head start. */
+/** The lease is requested ahead of the decision only if that gains more than this time. */
 const LITTLE_MS = 250
 
-/** Observers that have heard a member miss it within this time of each other. */
+/** Observers with a heartbeat history suspect a failed member within this time of each other. */
 const VERDICT_WITHIN_MS = 1000
 
 export class HeadStart {
-  /** Since when somebody has said of each that it is silent, and the `rowsVersion` that this was read from. */
+  /** When each member was first suspected, as of `rowsVersion`. */
   private accusedMs: ReadonlyMap<Uid, number> = new Map()
   private rowsVersion = -1
-  /** The last `dueAtMs` for which the lease was asked. */
+  /** The last `dueAtMs` for which the lease was requested. */
   private askedForMs: number | undefined
-  /** What came of the last dial to each of the accused, where this node dials it. */
+  /** The result of this node's last failed dial to each suspect. */
   private readonly dials = new Map<Uid, 'refused' | 'silent'>()
 
   constructor(
@@ -36,7 +37,10 @@ export class HeadStart {
     private readonly lease: LeaseHold,
   ) {}
 
-  /** Notes who is accused, on every node: any may lead once the verdict is there. */
+  /**
+   * Records when members become suspected. It runs on every node, since any may be the leader after the
+   * verdict.
+   */
   observe(): void {
     const { env, accusedMs } = this
     if (env.settings.downing.decidesByLease !== true || env.state.rowsVersion === this.rowsVersion) return
@@ -54,14 +58,17 @@ export class HeadStart {
     }
   }
 
-  /** Observers that have only just begun to watch a member hold the verdict up for seconds, and the other side need have none such. */
+  /**
+   * Backdates a slow verdict towards the first suspicion. New observers can delay a verdict by seconds on
+   * just one side.
+   */
   private readonly missedMs = (uid: Uid, verdictMs: number): number => {
     const lagMs = verdictMs - (this.accusedMs.get(uid) ?? verdictMs)
     if (lagMs <= VERDICT_WITHIN_MS) return verdictMs
     return verdictMs - Math.min(lagMs, this.env.settings.downing.stableAfterMs / 2)
   }
 
-  /** Undefined where there is nothing to ask for. */
+  /** Returns when to request the lease early, or undefined if there is no need. */
   dueAtMs(): number | undefined {
     const { env, epochs, timing, lease } = this
     if (env.settings.downing.decidesByLease !== true || !epochs.isLeader || lease.token !== undefined) return
@@ -71,14 +78,15 @@ export class HeadStart {
   }
 
   /**
-   * A side that hears of the missing members one by one may be quiet much later than the other. So its leader takes the lease when the first of them
-   * has been missed for the quiet time, and more than half have answered since. Nothing is decided with it before the side is quiet.
+   * On the leader, requests the lease early: once the first voter has been unreachable for `stableAfterMs`
+   * and a majority has acknowledged a recent epoch. A side that detects failures one by one may stabilise
+   * much later than the other. The decision itself still waits for stability.
    */
   takeIfDue(observe: () => Observation): void {
     const { env, epochs } = this
     const atMs = this.dueAtMs()
     if (atMs === undefined || env.nowMs < atMs || hasOnlyNewcomers(env)) return
-    // A recent cut will do: under `any` the answers to it say who is alive, and a new one would begin without them.
+    // Reuse a recent epoch. Under `any` its acks are the proof of life, which a new epoch would discard.
     epochs.cutAfter(atMs - env.settings.downing.stableAfterMs / 2)
     const observation = observe()
     const members = observation.members.map((m) => ({
@@ -93,7 +101,10 @@ export class HeadStart {
     this.lease.request({ ...terms, acquireDelayMs: 0 }, 'headStart')
   }
 
-  /** A member that has died or was restarted on this side is missed on the other one, and not counted for this one: both would let the other go first. */
+  /**
+   * Drops the delay if this side is the majority once its crashed and restarted members are counted. Neither
+   * side counts those, so both would otherwise wait for the other.
+   */
   withRestarted(terms: LeaseTerms): LeaseTerms {
     return terms.acquireDelayMs > 0 && this.isMostWithRestarted() ? { ...terms, acquireDelayMs: 0 } : terms
   }
@@ -112,14 +123,17 @@ export class HeadStart {
     return here.length * 2 > all.length
   }
 
-  /** Those whose hosts answer without a process. Unless the cut is a silent one, a firewall may be refusing for the larger side. */
+  /**
+   * Returns the members whose host refuses connections, and so is on this side. This holds only if dials to
+   * another member time out; otherwise the partition may be a firewall that rejects.
+   */
   private deadAmong(members: readonly MemberEntry[]): ReadonlySet<MemberEntry> {
     const missed = members.filter((member) => !isReached(this.env, member) && !this.isBackHere(member))
     const isSilentCut = missed.some(({ uid }) => this.dials.get(uid) === 'silent')
     return new Set(missed.filter(({ uid }) => isSilentCut && this.dials.get(uid) === 'refused'))
   }
 
-  /** Its next process has asked somebody on this side to be let in. */
+  /** Whether the member's next incarnation has asked to join on this side. */
   private isBackHere({ uid, upNumber, downReason, origin }: MemberEntry): boolean {
     const { env } = this
     const asked = downReason === 'replaced' ? env.state.living(origin) : undefined

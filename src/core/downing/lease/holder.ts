@@ -1,9 +1,11 @@
 /**
- * The lease of a downing strategy as the core sees it: asked for after a head start for the other side, kept while those it
- * downed are members and for a while after, then given back. Who holds it is the only one to decide with it.
+ * This node's state machine for the downing lease: wait for the acquire delay, request, hold, release. The
+ * lease is held until the downed members are removed, plus `releaseAfterMs`. The I/O layer performs the
+ * requests.
  *
- * A lease is free again in the end, and whoever was removed under it may not know that yet. So it keeps a note of them: nobody is removed
- * before that is written, and who finds itself in it ends.
+ * A removed member may acquire the released lease before it learns of its removal. For safety, the lease
+ * therefore stores a record (its *note*) of removed members. The holder writes it before downing them, and a
+ * node that finds itself in it terminates.
  */
 
 import type { Env } from '../../context/context.js'
@@ -17,8 +19,8 @@ type Phase =
   | { readonly name: 'held'; readonly token: number; releaseAtMs: number | undefined }
 
 /**
- * What the lease is asked for: a verdict on a whole side after the quiet time, the same ahead of that time, or members that were marked by somebody's
- * order.
+ * Why the lease is requested: for a decision that is due (`verdict`), ahead of one (`headStart`), or to
+ * remove members downed by command (`order`).
  */
 export type LeasePurpose = 'verdict' | 'headStart' | 'order'
 
@@ -27,7 +29,7 @@ export class LeaseHold {
   private phase: Phase = { name: 'none' }
   private releaseAfterMs = 0
   private readonly downed = new Set<Uid>()
-  /** Whom the lease has noted; undefined where it keeps no note. */
+  /** The removals recorded in the lease, or undefined if it cannot record any. */
   private noted: ReadonlySet<Uid> | undefined
   private isNoting = false
   purpose: LeasePurpose = 'verdict'
@@ -41,7 +43,7 @@ export class LeaseHold {
     return this.phase.name === 'held' ? this.phase.token : undefined
   }
 
-  /** True from a request to its answer: until then nothing is decided. */
+  /** True while a request is scheduled or in flight. No decision is made meanwhile. */
   get isPending(): boolean {
     return this.phase.name === 'waiting' || this.phase.name === 'asked' || this.isNoting
   }
@@ -62,7 +64,9 @@ export class LeaseHold {
     else this.phase = { name: 'none' }
   }
 
-  /** Whether these may be removed; if not yet, the lease is told to note them first, and answers. */
+  /**
+   * Returns true if these members may be removed. Otherwise starts recording them; a `lease` input follows.
+   */
   notes(uids: readonly Uid[]): boolean {
     const { noted } = this
     if (noted === undefined || uids.every((uid) => noted.has(uid))) return true
@@ -71,13 +75,15 @@ export class LeaseHold {
     return false
   }
 
-  /** Whom it was used against: it is kept until they are removed. */
+  /** Keeps the lease until these members are removed. */
   used(downed: readonly Uid[]): void {
     for (const uid of downed) this.downed.add(uid)
     if (this.phase.name === 'held') this.phase.releaseAtMs = undefined
   }
 
-  /** Asks when the delay is over, and gives back when the time has come. If it `isNeeded` then, that time begins anew. */
+  /**
+   * Requests or releases the lease when due. If it `isNeeded` at release time, `releaseAfterMs` starts again.
+   */
   tick(isNeeded = false): void {
     const { env, phase } = this
     if (phase.name === 'waiting' && env.nowMs >= phase.askAtMs) {
@@ -93,7 +99,7 @@ export class LeaseHold {
     else this.release()
   }
 
-  /** Kept only for those who come too late; and its note would tell them the same. */
+  /** True if the lease is held and can safely be released early, because its record stops removed members. */
   get isSpare(): boolean {
     return this.phase.name === 'held' && !this.isNoting && this.noted !== undefined
   }
@@ -106,7 +112,7 @@ export class LeaseHold {
   nextDeadline(): number | undefined {
     const { phase } = this
     if (phase.name === 'waiting') return phase.askAtMs
-    // While it notes somebody its answer is awaited, not the time.
+    // The lease is not released during a write, so wait for the answer instead of a timer.
     return phase.name === 'held' && !this.isNoting ? phase.releaseAtMs : undefined
   }
 }

@@ -1,12 +1,19 @@
-/** A lease without a note may have been used against this node, and be free again. Whoever cannot rule that out ends instead of asking for it. */
+/**
+ * A safety rule for leases that do not record removals. The other side may have acquired the lease, removed
+ * this node and released it again. A node that cannot rule that out downs itself instead of requesting the
+ * lease.
+ */
 import type { Env } from '../../context/context.js'
 import type { Decided } from '../decide.js'
 import type { DowningTiming } from '../stable-after.js'
 
-/** A timer is never exactly on time: a side that has missed all at once has its turn also where the lease is kept only briefly. */
+/**
+ * Allowance for late timers, so that a punctual minority may request the lease even with a short
+ * `releaseAfterMs`.
+ */
 const ON_TIME_MS = 250
 
-/** Undefined where the lease may be asked for. */
+/** Returns why this node must not request the lease, or undefined if it may. */
 export function whyNotToAsk(
   env: Env,
   timing: DowningTiming,
@@ -16,7 +23,8 @@ export function whyNotToAsk(
   if (env.settings.downing.forgetsRemoved !== true || lease === undefined) return undefined
   if (stoodStill) return 'this process stood still, and others may have removed it meanwhile'
   if (evidence['minority'] !== true) return undefined
-  // The leaders of a refused side ask one after the other. Half of the time is left for a slow lease, and for sides that notice a cut apart.
+  // Successive leaders of a refused side each make a request. Allow them half of the time for which the
+  // winner holds the lease. The rest covers a slow lease and skew between the sides.
   const spareMs = Math.max(ON_TIME_MS, (lease.releaseAfterMs - lease.acquireDelayMs) / 2)
   const dueAtMs = timing.firstDueAtMs((_, verdictMs) => verdictMs) ?? env.nowMs
   if (env.nowMs <= dueAtMs + spareMs) return undefined

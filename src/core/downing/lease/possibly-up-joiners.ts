@@ -1,6 +1,7 @@
 /**
- * Newcomers do not count, and a silent one is removed without the lease. But a leader that was downed may have brought it up, unknown to this side.
- * It could then take the lease and remove all others: so the lease has to note it like a member.
+ * Tracks joiners that a downed leader may have promoted without this side's knowledge. An unreachable joiner
+ * is normally removed without the lease. One that is in fact up could then acquire the lease and remove all
+ * others. For safety, its removal is recorded in the lease like that of a voter.
  */
 
 import type { Env } from '../../context/context.js'
@@ -19,7 +20,8 @@ export class DoubtedNewcomers {
     const { env, known } = this
     if (env.settings.downing.decidesByLease !== true || env.living() === known) return
     this.known = env.living()
-    // Until it is up this node hears of the past, and not whether a removal came before a newcomer.
+    // Until this node is up, it cannot tell whether a removal preceded a join, so it considers all
+    // tombstones.
     const wasUp = known.some(({ uid, upNumber }) => uid === env.self && upNumber > 0)
     const before = wasUp ? known : env.state.members.values()
     const isAnyDowned = before.some(({ uid, upNumber }) => {
@@ -30,14 +32,17 @@ export class DoubtedNewcomers {
     this.doubted = new Set(newcomers.filter((uid) => isAnyDowned || this.doubted.has(uid)))
   }
 
-  /** One of them, or somebody unknown here, who may have been let in beside them. A holder that is not named may be either. */
+  /**
+   * Whether the lease holder `uid` may be such a joiner, or an unknown node admitted with one. An undefined
+   * holder may be either.
+   */
   mayInclude(uid: Uid | undefined): boolean {
     const isAnySilent = [...this.doubted].some((doubted) => this.env.isUnreachable(doubted))
     if (uid === undefined) return isAnySilent
     return this.doubted.has(uid) || (isAnySilent && this.env.state.members.get(uid) === undefined)
   }
 
-  /** The same verdict, which takes the lease if it hits one of them. */
+  /** Returns the decision, changed to require the lease if it downs such a joiner. */
   withLease(decided: Decided): Decided {
     if (decided.lease !== undefined || !decided.down.some(({ uid }) => this.doubted.has(uid))) return decided
     const { releaseAfterMs = 0 } = this.env.settings.downing as Partial<LeaseTerms>

@@ -1,7 +1,9 @@
 /**
- * A leader that was cut off a moment ago still sees itself on the larger side. Had it used the lease, those who are most by now would find
- * themselves removed. So it takes the lease, which keeps the smaller side out, and uses it once its side has answered. Where too few
- * do, the lease is given back. Nothing here is needed for safety.
+ * Confirms that the leader's side is still the majority before it uses the lease. A leader that was isolated
+ * a moment ago would otherwise remove the real majority.
+ *
+ * The leader acquires the lease, which keeps the minority out, and starts an epoch. It acts once a majority
+ * has acknowledged, and otherwise releases the lease. This is for availability, not safety.
  */
 import { type Env, nextAfter } from '../../context/context.js'
 import type { Epochs } from '../../convergence/epochs.js'
@@ -10,11 +12,11 @@ import type { DowningTiming } from '../stable-after.js'
 import type { LeaseTerms, Observation } from '../strategy.js'
 import type { LeaseHold } from './holder.js'
 
-/** The leaders of two sides end their quiet times within this time of each other. */
+/** The `stableAfterMs` timers of two sides' leaders expire within this time of each other. */
 const SIDES_DIFFER_MS = 2000
 
 export class Attendance {
-  /** When the side was asked, until something is decided or nobody is missing. */
+  /** When the confirmation started. Cleared after a decision, or when all members are reachable. */
   private askedMs: number | undefined
   private isGivenBack = false
 
@@ -25,25 +27,28 @@ export class Attendance {
     private readonly lease: LeaseHold,
   ) {}
 
-  /** The side has been asked, and has not lost patience yet. */
+  /** True from the start of a confirmation until the down-all deadline. */
   get isOpen(): boolean {
     return this.askedMs !== undefined && this.env.nowMs < this.patienceEndsMs
   }
 
-  /** Asks the side, once after each quiet time. True while too few have answered. */
+  /**
+   * Starts a confirmation, once per stable period. Returns true while the decision must wait for more acks.
+   */
   holdsUp(verdict: Decided, observation: Observation): boolean {
     const { env, epochs } = this
     if (!epochs.isLeader || verdict.evidence['minority'] !== false) return false
     const { downing } = env.settings
     if (this.askedMs === undefined || this.askedMs <= (this.timing.decideAtMs() ?? 0)) {
       if (!this.lease.isSpare) return false
-      // Another side needs a quiet time before it asks. Where patience ends sooner, waiting would only end this one too.
+      // Another side needs `stableAfterMs` before it requests the lease. If down-all comes sooner, waiting
+      // only loses this side too.
       if (env.nowMs + downing.stableAfterMs >= this.patienceEndsMs) return false
       this.askedMs = env.nowMs
     }
     if (!this.isOpen || env.nowMs >= this.waitEndsMs(this.askedMs)) return false
     epochs.cutAfter(this.askedMs)
-    // A member whose loop is blocked cannot answer, and its heartbeats say that it is here.
+    // A stalled member cannot acknowledge, but its heartbeats show that it is on this side.
     const members = observation.members.map((m) => ({
       ...m,
       reachable: m.reachable && (epochs.hasReported(m.uid) || env.verdicts.status.get(m.uid) === 'stalled'),
@@ -53,14 +58,17 @@ export class Attendance {
     return areTooFew
   }
 
-  /** This side has turned out to be the smaller one. */
+  /** Releases the lease when due. Called once this side has turned out to be the minority. */
   giveBackIfDue(): void {
     if (this.askedMs === undefined || this.env.nowMs < this.giveBackAtMs(this.askedMs)) return
     this.isGivenBack = true
     this.lease.release()
   }
 
-  /** When patience ends, a lease that was given back is asked for once more: if nobody has taken it, no other side goes on. True where it asks. */
+  /**
+   * At the down-all deadline, requests a released lease once more: if it is free, no other side survives.
+   * Returns true if it made the request.
+   */
   takesBack(): boolean {
     if (!this.isGivenBack) return false
     this.forget()
@@ -84,13 +92,19 @@ export class Attendance {
     return this.timing.patienceEndsMs() ?? Number.POSITIVE_INFINITY
   }
 
-  /** In a large cluster answers come by a tree, which one member can hold up: there only who is unreachable is taken for missing. */
+  /**
+   * Returns when to stop waiting for acks and rely on the verdicts. That is sooner in a large cluster, where
+   * one member can block the ack tree.
+   */
   private waitEndsMs(askedMs: number): number {
     const { isLarge, settings } = this.env
     return isLarge ? this.giveBackAtMs(askedMs) : askedMs + 2 * settings.downing.stableAfterMs
   }
 
-  /** When a side that was the smaller one all along has been refused; sooner where a new larger one may ask before that. */
+  /**
+   * Returns when to release: after the original minority has been refused, but before a new majority can
+   * request the lease.
+   */
   private giveBackAtMs(askedMs: number): number {
     const { downing } = this.env.settings
     const { acquireDelayMs = 0 } = downing as Partial<LeaseTerms>

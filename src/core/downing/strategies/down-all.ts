@@ -1,7 +1,11 @@
+/** The `downAll` strategy. */
 import type { DowningStrategy } from '../strategy.js'
 import { type DowningOptions, timesOf } from './options.js'
 
-/** Everybody goes down as soon as somebody stays unreachable: for clusters that are quicker to restart than to repair. */
+/**
+ * Downs all members when any member stays unreachable. Suits clusters that are quicker to restart than to
+ * repair.
+ */
 export function downAll(options: DowningOptions = {}): DowningStrategy {
   return {
     name: 'downAll',

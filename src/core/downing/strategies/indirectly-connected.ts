@@ -1,14 +1,15 @@
 /**
- * Members that are accused and alive all the same: some cannot reach them, others can. No side of a cut can count on
- * them, for they are on both. Found as Akka's split brain resolver finds them.
+ * Finds indirectly connected members: those that some members can reach and others cannot. They belong to
+ * both sides of a partition, so neither side may rely on them. The criteria follow Akka's split brain
+ * resolver.
  */
 import type { Uid } from '../../model/address.js'
 import type { Observation, ObservedAccusation, ObservedMember, Verdict } from '../strategy.js'
 
 export interface IndirectlyConnected {
-  /** Accused by somebody, and accusing somebody: a loop of suspicion. */
+  /** Members that are suspected and also suspect another member. */
   readonly accusedObservers: ReadonlySet<Uid>
-  /** Both ends of an accusation whose subject has been heard of since. */
+  /** The observer and subject of each suspicion whose subject is known to be alive. */
   readonly bothEnds: ReadonlySet<Uid>
 }
 
@@ -26,7 +27,10 @@ export function isIndirect({ accusedObservers, bothEnds }: IndirectlyConnected, 
   return accusedObservers.has(uid) || bothEnds.has(uid)
 }
 
-/** The verdict where there are such members; undefined for a clean cut. Strategies that trust their count begin with it. */
+/**
+ * Returns `downIndirectlyConnected` if there are such members, or undefined for a clean partition. Strategies
+ * call it before counting.
+ */
 export function indirectVerdict(observation: Observation): Verdict | undefined {
   const indirect = indirectlyConnected(observation)
   const names = observation.members.filter((m) => isIndirect(indirect, m.uid)).map((m) => m.nodeId)
@@ -35,7 +39,9 @@ export function indirectVerdict(observation: Observation): Verdict | undefined {
   return { decision: 'downIndirectlyConnected', evidence: { indirectlyConnected: names, why } }
 }
 
-/** What is left to be judged once the indirectly connected members are set aside. */
+/**
+ * Returns the observation without the suspicions among indirectly connected members, for a second decision.
+ */
 export function withoutIndirect(
   observation: Observation,
   indirect: IndirectlyConnected,
@@ -53,13 +59,14 @@ export function withoutIndirect(
   )
   const subjects = new Set(accusations.map((a) => a.subject))
   const accused = new Set(heard.map((a) => a.subject))
-  // Whom nobody accuses and who is unreachable all the same was only heard of by the other side.
+  // An unreachable member that is not suspected has all its observers on the other side, and stays
+  // unreachable.
   const isReachable = (m: ObservedMember) => !subjects.has(m.uid) && (m.reachable || accused.has(m.uid))
   const members = observation.members.map((m) => ({ ...m, reachable: isReachable(m) }))
   return { ...observation, members, accusations }
 }
 
-/** The word of a member that is down no longer counts: it must not take a healthy one along. */
+/** Drops the suspicions of downed observers, which must not take a healthy member down with them. */
 function heardAccusations({ members, accusations }: Observation): readonly ObservedAccusation[] {
   const down = new Set(members.filter((m) => m.status === 'down').map((m) => m.uid))
   return accusations.filter((a) => !down.has(a.observer))

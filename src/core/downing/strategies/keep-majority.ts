@@ -1,3 +1,4 @@
+/** The `keepMajority` strategy, and the majority tests that other strategies share. */
 import type { Uid } from '../../model/address.js'
 import { counts, isLeaving, isNewcomer, split, withRole } from '../../state/member-status.js'
 import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
@@ -5,16 +6,17 @@ import { indirectVerdict } from './indirectly-connected.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
 
 export interface KeepMajorityOptions extends DowningOptions {
-  /** Count only members with this role; whole sides are downed all the same. */
+  /** Count only members with this role. The decision still applies to all members of a side. */
   readonly role?: string | undefined
 }
 
 /**
- * The side with more members survives; at a tie the side that holds the member with the lowest address.
+ * Keeps the side with more members. In a tie, keeps the side with the lowest address. Up and leaving members
+ * count.
  *
- * Up and leaving members count. A side that would survive asks again pessimistically, as Akka's split brain resolver does: its own
- * leaving members may be gone already, and the other side's newcomers and leaving members may be up there. If
- * that changes the answer, both sides might believe they won, so everybody goes down.
+ * Like Akka's split brain resolver, a winning side counts again pessimistically: its own leaving members may
+ * be gone, and the other side's joiners may be up. If that changes the result, both sides could believe that
+ * they won, so all members go down.
  */
 export function keepMajority(options: KeepMajorityOptions = {}): DowningStrategy {
   const { role } = options
@@ -66,7 +68,7 @@ function majority(
   }
 }
 
-/** More than half, or half with the lowest address. */
+/** Whether `reached` has more than half of the members, or exactly half including the lowest address. */
 export function isMajority(members: readonly ObservedMember[], reached: ReadonlySet<Uid>): boolean {
   const here = members.filter((m) => reached.has(m.uid)).length
   const [lowest] = members
@@ -74,7 +76,7 @@ export function isMajority(members: readonly ObservedMember[], reached: Readonly
   return here * 2 > members.length || (here * 2 === members.length && reached.has(lowest.uid))
 }
 
-/** Whether this side would lose a count: the other one is larger, or as large and holds the lowest address. */
+/** Whether the other side is larger, or equally large and has the lowest address. */
 export function isMinority(members: readonly ObservedMember[], role: string | undefined): boolean {
   const counted = withRole(members, role).filter(counts)
   const { here, there } = split(counted)

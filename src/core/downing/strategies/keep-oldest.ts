@@ -1,3 +1,4 @@
+/** The `keepOldest` strategy. */
 import type { Uid } from '../../model/address.js'
 import { counts, isLeaving, isNewcomer, split, withRole } from '../../state/member-status.js'
 import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
@@ -5,17 +6,20 @@ import { indirectVerdict } from './indirectly-connected.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
 
 export interface KeepOldestOptions extends DowningOptions {
-  /** An oldest member that is cut off alone goes down itself, so that its crash does not end the cluster. Default true. */
+  /**
+   * Down the oldest member if it alone is separated from two or more others, so that its crash does not stop
+   * the cluster. Default true.
+   */
   readonly downIfAlone?: boolean | undefined
-  /** The oldest of this role, and only members with it count; whole sides are downed all the same. */
+  /** Consider only members with this role. The decision still applies to all members of a side. */
   readonly role?: string | undefined
 }
 
 /**
- * The side that holds the oldest member survives, however small: for clusters whose singletons run there.
+ * Keeps the side with the oldest member, however small. Suits clusters whose singletons run on that member.
  *
- * A side that would survive asks again without leaving members, which may be gone already on their own side. If that
- * changes the answer, everybody goes down.
+ * A winning side decides again without the leaving members, which may already be removed. If that changes the
+ * result, all members go down.
  */
 export function keepOldest(options: KeepOldestOptions = {}): DowningStrategy {
   const { downIfAlone = true, role } = options
@@ -34,7 +38,7 @@ function decideOldest(eligible: readonly ObservedMember[], downIfAlone: boolean)
   const plain = sideOfOldest(counted, counted, downIfAlone)
   if (plain.decision !== 'downUnreachable') return plain
   const staying = counted.filter((m) => !isLeaving(m))
-  // Newcomers only matter to whether somebody is alone.
+  // Joiners affect only whether the oldest member is alone.
   const company = downIfAlone ? [...staying, ...eligible.filter(isNewcomer)] : staying
   const again = sideOfOldest(staying, company, downIfAlone)
   if (again.decision === 'downUnreachable') return plain
@@ -42,7 +46,7 @@ function decideOldest(eligible: readonly ObservedMember[], downIfAlone: boolean)
   return { decision: 'downAll', evidence: { ...plain.evidence, pessimistic: again.decision, why } }
 }
 
-/** `candidates` are those who can be the oldest; `company` decides whether it is alone. */
+/** Decides by the oldest of `candidates`. `company` lists the members that determine whether it is alone. */
 function sideOfOldest(
   candidates: readonly ObservedMember[],
   company: readonly ObservedMember[],
@@ -61,7 +65,10 @@ function sideOfOldest(
   return { decision: survives ? 'downUnreachable' : 'downReachable', evidence: { ...evidence, why } }
 }
 
-/** With the oldest, unless it is alone; or all but it. Any two such sets have a member in common. */
+/**
+ * The quorum rule: a side with the oldest member or, if that one is alone and `downIfAlone` is set, all the
+ * others. Any two such sets intersect.
+ */
 function holdsOldest(
   members: readonly ObservedMember[],
   reached: ReadonlySet<Uid>,
@@ -74,7 +81,7 @@ function holdsOldest(
   return reached.has(oldest.uid) ? !isAlone(here) : isAlone(members.length - here)
 }
 
-/** The lowest upNumber; members come ordered by address, which settles ties. */
+/** Returns the member with the lowest `upNumber`. The order by address breaks ties. */
 function oldestOf(members: readonly ObservedMember[]): ObservedMember | undefined {
   const age = (m: ObservedMember) => (m.upNumber === 0 ? Number.POSITIVE_INFINITY : m.upNumber)
   return members.reduce<ObservedMember | undefined>(

@@ -1,16 +1,17 @@
+/** The `keepReferee` strategy. */
 import { type Address, formatAddress, parseAddress, sameAddress } from '../../model/address.js'
 import { counts, split } from '../../state/member-status.js'
 import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
 import { type DowningOptions, timesOf } from './options.js'
 
 export interface KeepRefereeOptions extends DowningOptions {
-  /** The address that the referee advertises, as `host:port` or the two apart. */
+  /** The referee's advertised address, as `'host:port'` or `{ host, port }`. */
   readonly address: Address | string
-  /** A surviving side with fewer members goes down as well. Default 1. */
+  /** If the referee's side has fewer members than this, it goes down too. Default 1. */
   readonly downAllIfLessThanNodes?: number | undefined
 }
 
-/** The side that holds one named member survives; when that member dies, everybody goes down. */
+/** Keeps the side with one designated member, the referee. If the referee fails, all members go down. */
 export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
   const { address, downAllIfLessThanNodes = 1 } = options
   const parsed = typeof address === 'string' ? parseAddress(address) : address
@@ -21,7 +22,7 @@ export function keepReferee(options: KeepRefereeOptions): DowningStrategy {
     settings: { address: referee, downAllIfLessThanNodes },
     keepsOne: true,
     isEnough: (members, reached) => {
-      // Its present incarnation, where an earlier one still counts.
+      // Use the referee's newest incarnation: an earlier one may still be a voter.
       const held = members.filter((m) => isAt(m, parsed)).map((m) => m.uid)
       const present = held.toSorted().at(-1)
       return present !== undefined && reached.has(present) && reached.size >= downAllIfLessThanNodes

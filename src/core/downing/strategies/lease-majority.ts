@@ -1,26 +1,27 @@
+/** The decision rule of the `leaseMajority` strategy. `../lease/` manages the lease. */
 import type { DowningStrategy, LeaseTerms } from '../strategy.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { isMinority } from './keep-majority.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
 
 export interface LeaseMajorityRule extends DowningOptions {
-  /** Count only members with this role; whole sides are downed all the same. */
+  /** Count only members with this role. The decision still applies to all members of a side. */
   readonly role?: string | undefined
-  /** How long the smaller side waits before it asks for the lease, 0 to 60_000. Default 2_000. */
+  /** How long the minority side waits before it requests the lease, 0 to 60_000. Default 2_000. */
   readonly acquireDelayMs?: number | undefined
-  /** How long the lease is kept once everybody downed is removed, 1_000 to 600_000. Default 40_000. */
+  /** How long the lease is kept after all downed members are removed, 1_000 to 600_000. Default 40_000. */
   readonly releaseAfterMs?: number | undefined
 }
 
-/** A lease that has not answered by then is refused. */
+/** A lease request that is not answered within this time counts as refused. */
 export const LEASE_ANSWER_MS = 5000
 
-/** Nobody's patience may end while a request is under way. */
+/** Added to the default `downAllWhenUnstableMs`, so that it cannot expire during a lease request. */
 const MARGIN_MS = 1000
 
 /**
- * Whoever gets the lease survives, and the other side goes down; the larger side asks first. The rule only: the lease itself
- * is the shell's, or the simulator's.
+ * Keeps the side that acquires the lease; the majority requests it first. This is only the rule: the I/O
+ * layer or the simulator supplies the lease.
  */
 export function leaseMajorityRule(options: LeaseMajorityRule = {}): DowningStrategy & LeaseTerms {
   const { role, acquireDelayMs = 2000, releaseAfterMs = 40_000 } = options

@@ -1,6 +1,7 @@
+/** The `manual` strategy. */
 import type { DowningStrategy } from '../strategy.js'
 
-/** Nothing is ever downed automatically: a person decides, with `cluster.down`. */
+/** Never downs a member automatically. An operator decides, with `cluster.down`. */
 export function manual(): DowningStrategy {
   return {
     name: 'manual',

@@ -1,22 +1,30 @@
-/** What all strategies that decide by themselves have in common: their times. */
+/** The timing options that all automatic strategies share. */
 import type { DowningStrategy } from '../strategy.js'
 
 export interface DowningOptions {
-  /** Quiet time before a decision. Default 20_000; 1_000 to 600_000. Larger clusters need longer: 20 s suits up to 100 members. */
+  /**
+   * How long membership and reachability must be unchanged before a decision, 1_000 to 600_000. Default
+   * 20_000, which suits up to 100 members. Larger clusters need longer.
+   */
   readonly stableAfterMs?: number | undefined
   /**
-   * When reachability has gone on changing for `stableAfterMs` plus this, everybody goes down but the holder of a lease.
-   * Default three quarters of `stableAfterMs`, at least 4_000; 0 or false: never.
+   * If reachability keeps changing for `stableAfterMs` plus this time, all members except a lease holder go
+   * down. Default: three quarters of `stableAfterMs`, at least 4_000. 0 or false disables it.
    */
   readonly downAllWhenUnstableMs?: number | false | undefined
-  /** What `memberRemoved` tells those who start replacements to wait. Default `stableAfterMs`. */
+  /**
+   * Safety delay between removing a downed member that may still be running and restarting its work
+   * elsewhere. Reported in `memberRemoved`. Default `stableAfterMs`.
+   */
   readonly downRemovalMarginMs?: number | undefined
 }
 
+/** The default of `stableAfterMs`. */
 const STABLE_AFTER_MS = 20_000
+/** The lowest default of `downAllWhenUnstableMs`. */
 const UNSTABLE_MIN_MS = 4000
 
-/** Every time with its value. Ranges are checked where a node joins. */
+/** Fills in the defaults. Ranges are validated when a node joins. */
 export function timesOf(
   options: DowningOptions,
   unstableMinMs = UNSTABLE_MIN_MS,
@@ -31,7 +39,7 @@ export function timesOf(
   }
 }
 
-/** A role among the settings, where one was given. */
+/** Returns the `role` entry of a strategy's settings, if a role was given. */
 export function roleSetting(role: string | undefined): { readonly role?: string } {
   return role === undefined ? {} : { role }
 }

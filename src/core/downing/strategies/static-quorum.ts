@@ -1,21 +1,27 @@
+/** The `staticQuorum` strategy. */
 import { counts, split, withRole } from '../../state/member-status.js'
 import type { DowningStrategy, ObservedMember, Verdict } from '../strategy.js'
 import { indirectVerdict } from './indirectly-connected.js'
 import { type DowningOptions, roleSetting, timesOf } from './options.js'
 
 export interface StaticQuorumOptions extends DowningOptions {
-  /** Members that a side needs to survive, at least 1. The cluster may never count more than twice this less one. */
+  /**
+   * The number of members that a side needs to survive, at least 1. The cluster must not exceed `2 *
+   * quorumSize - 1` counted members.
+   */
   readonly quorumSize: number
-  /** Count only members with this role; whole sides are downed all the same. */
+  /** Count only members with this role. The decision still applies to all members of a side. */
   readonly role?: string | undefined
 }
 
 /**
- * A side with `quorumSize` members survives: for clusters of a fixed size. Beyond `2 * quorumSize - 1` members two sides
- * could have a quorum each, so that any cut takes everybody down; a warning says so as soon as the cluster has grown too large.
+ * Keeps a side that has at least `quorumSize` members. Suits clusters of a fixed size.
  *
- * Indirectly connected members go down and are still counted, as in Akka. That can leave fewer than a quorum, and never two
- * sides: no other one has as many.
+ * With more than `2 * quorumSize - 1` members, two sides could each have a quorum, so any partition downs all
+ * members. A warning is published as soon as the cluster grows that large.
+ *
+ * As in Akka, indirectly connected members are downed but still counted. That can leave fewer survivors than
+ * a quorum, but never two surviving sides.
  */
 export function staticQuorum(options: StaticQuorumOptions): DowningStrategy {
   const { quorumSize, role } = options

@@ -1,3 +1,4 @@
+/** The `unsafeAutoDown` strategy. */
 import type { DowningStrategy } from '../strategy.js'
 
 export interface UnsafeAutoDownOptions {
@@ -6,8 +7,8 @@ export interface UnsafeAutoDownOptions {
 }
 
 /**
- * A bare timeout, to be compared with and not to be used: whoever has been unreachable for `afterMs` is downed. Each side of a
- * cut downs the other, and two clusters go on, each sure to be the only one.
+ * Downs any member that has been unreachable for `afterMs`. For comparison only: in a partition each side
+ * downs the other, which causes split brain.
  */
 export function unsafeAutoDown({ afterMs }: UnsafeAutoDownOptions): DowningStrategy & UnsafeAutoDownOptions {
   return {
