@@ -1,9 +1,10 @@
 /**
- * Several data centres. Each has a membership of its own, with its own leader, quorum and lineage, so that all that is proved of one cluster holds of each
- * and no other can block it or down anybody in it. This part stands between them: it takes whatever comes from a node of another centre before the rest
- * of the machine sees it, and tells users who is there.
+ * Connects data centres. Each centre is a separate membership with its own leader, quorum and lineage. All
+ * guarantees of a cluster hold per centre, and no centre can block another or down its members.
  *
- * The first word on every link says which centre the sender is in. It comes before any question for admission, which could else be answered from abroad.
+ * This component intercepts inputs from nodes of other centres before the rest of the machine sees them,
+ * exchanges member lists with them, and publishes the result. The first message on every link names the
+ * sender's centre. It precedes any join request, which a remote centre could otherwise accept.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -15,27 +16,27 @@ import { OwnMembers } from './local-members.js'
 import { type DataCenter, type DataCenterMessage, NO_NEWS } from './model.js'
 import { OtherCenter } from './remote-center.js'
 
-/** After a message that the transport did not take. */
+/** Delay before resending after the transport rejected a message. */
 const REPEAT_MS = 1000
 
-/** A link on which nothing is said may lead to a process that is long gone, and only a word shows it. */
+/** Interval between `hello` messages on idle remote links. Only traffic reveals that the peer is gone. */
 const GREET_AGAIN_MS = 10_000
 
 interface CenterLink {
   readonly peer: UniqueAddress
   readonly session: number
-  /** Undefined until it has said so. */
+  /** The peer's centre. Undefined until its first message. */
   center?: string
-  /** It has been asked to tell of its members. */
+  /** This node has sent `follow` to the peer. */
   isAsked: boolean
-  /** Of one that has asked for ours: what it has been told. */
+  /** What the peer has been sent of the local members. Undefined unless it follows this node. */
   told: 'nothing' | 'all' | undefined
-  /** When it is to be told once more what it may lack. */
+  /** When to resend after a failed send. */
   repeatMs: number | undefined
 }
 
 export interface DataCenterPorts {
-  /** The rest of the machine is to go on as if this link had closed. */
+  /** Makes the rest of the machine treat this link as closed. */
   forget(uid: Uid, session: number): void
   isLeader(): boolean
 }
@@ -44,10 +45,10 @@ export class DataCenters {
   private readonly links = new Map<Uid, CenterLink>()
   private readonly others = new Map<string, OtherCenter>()
   private readonly watched = new Map<Uid, OtherCenter>()
-  /** Those of them that are not heard. */
+  /** The watched remote nodes that are currently suspected. */
   private readonly silent = new Set<Uid>()
   private readonly own: OwnMembers
-  /** The centres that all links have been told of. */
+  /** The centres already announced on all links. */
   private greeted: readonly string[] = []
   private greetAgainMs: number | undefined
   private isTouched = false
@@ -63,13 +64,13 @@ export class DataCenters {
     this.own = new OwnMembers(env, name)
   }
 
-  /** That state with the other centres; the same object until something changes. */
+  /** Returns the state with `dataCenters` added; the same object until something changes. */
   addTo(of: ClusterState): ClusterState {
     if (this.shown?.of !== of) this.shown = { of, state: { ...of, dataCenters: this.list } }
     return this.shown.state
   }
 
-  /** True where the input concerns nobody else. */
+  /** Inspects an input. Returns true if it is consumed, and the rest of the machine must not see it. */
   takes(input: Input): boolean {
     switch (input.type) {
       case 'linkUp':
@@ -95,7 +96,7 @@ export class DataCenters {
     }
   }
 
-  /** At the end of each step. */
+  /** Runs timers, updates watches and sends pending messages. Called at the end of each step. */
   flush(): void {
     const { env, others } = this
     for (const center of others.values()) {
@@ -138,7 +139,7 @@ export class DataCenters {
     return center !== undefined && center !== this.name && !this.env.state.members.has(uid)
   }
 
-  /** Of a node that is watched for the sake of another centre. */
+  /** If `uid` is a watched remote node, calls `take` with its centre and returns true. */
   private about(uid: Uid, take: (center: OtherCenter) => unknown): boolean {
     const center = this.watched.get(uid)
     if (center === undefined || this.env.state.members.has(uid)) return false
@@ -188,7 +189,7 @@ export class DataCenters {
       for (const entry of delta.members) this.centerOf(entry.site?.dataCenter)?.hint(entry)
     if (!this.isAbroad(from)) return
     if (word === 'follow' || word === 'unfollow') link.told = word === 'follow' ? 'nothing' : undefined
-    // What a suspect says may be its last word, and no second suspicion would tell so.
+    // Ignore a suspected node. This may be its last message, and no second suspicion would report that.
     const center = link.isAsked && !this.silent.has(from) ? this.others.get(name) : undefined
     if (word === 'members') center?.tookMembers(link.peer, delta)
     else if (word === 'changes') center?.tookChanges(from, delta)
@@ -226,7 +227,9 @@ export class DataCenters {
     this.send(uid, 'hello', { ...NO_NEWS, members })
   }
 
-  /** An answer that came at the wrong moment was not taken; nor was a stranger noted that came while the centre still had a source. */
+  /**
+   * Asks the centre's linked nodes again. Answers and unknown nodes were ignored while it still had a source.
+   */
   private askAgain(center: OtherCenter): void {
     this.isTouched = true
     for (const [uid, link] of this.links) {
@@ -245,7 +248,9 @@ export class DataCenters {
     }
   }
 
-  /** Whoever turns out to be a member here is for the rest of the machine to watch. */
+  /**
+   * Watches and follows the nodes that each remote centre needs. Local members are left to `LocalSuspicions`.
+   */
   private reconcileWatches(): void {
     const { env, watched } = this
     const wanted = new Map<Uid, readonly [UniqueAddress, OtherCenter]>()
@@ -274,7 +279,9 @@ export class DataCenters {
     if (!this.env.state.members.has(uid)) this.env.emit({ type: 'unwatch', uid })
   }
 
-  /** Only a member that has come up knows all that have. */
+  /**
+   * Sends the local members to followers. This node must have come up first, or its list may be incomplete.
+   */
   private serveFollowers(): void {
     const followers = [...this.links.values()].filter(({ told }) => told !== undefined)
     if (followers.length === 0 || (this.env.selfEntry?.upNumber ?? 0) === 0) return
@@ -286,7 +293,7 @@ export class DataCenters {
     }
   }
 
-  /** Whoever has found a centre tells its links, and they do the same: one contact on one side is enough for all. */
+  /** Announces a newly found centre on all links. Peers do the same, so one contact on one side is enough. */
   private spread(): void {
     const heard = [...this.others.values()].flatMap(({ name, heard }) => (heard === undefined ? [] : name))
     const isNews = heard.some((name) => !this.greeted.includes(name))
@@ -294,7 +301,10 @@ export class DataCenters {
     if (isNews) for (const [uid, { center }] of this.links) if (center !== undefined) this.greet(uid)
   }
 
-  /** All call while they lack a centre. The leader always does: there may be one that nobody has heard of. */
+  /**
+   * Dials `dataCenterContacts`. Every member does so while a centre is missing. The leader always does, to
+   * discover new centres.
+   */
   private callContacts(): void {
     const { env } = this
     const centers = [...this.others.values()]

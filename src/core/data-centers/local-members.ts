@@ -1,4 +1,7 @@
-/** What a node tells other centres of its own: the members that have come up, as its users see them. */
+/**
+ * Builds the deltas that describe this data centre to others: the members that have come up, with their
+ * metadata and published reachability.
+ */
 
 import type { Env } from '../context/context.js'
 import type { Uid } from '../model/address.js'
@@ -15,7 +18,7 @@ export class OwnMembers {
     private readonly name: string,
   ) {}
 
-  /** What has changed since the last call; undefined where nothing has. */
+  /** Returns the changes since the last call, or undefined if there are none. */
   changes(): Delta | undefined {
     const { state, told } = this.env
     const basis = [state.membersVersion, state.metadataVersion, told]
@@ -39,12 +42,12 @@ export class OwnMembers {
     return isSameTold && changes.members.length + changes.metadata.length === 0 ? undefined : changes
   }
 
-  /** As of the last `changes`. */
+  /** Returns the full list as of the last call of `changes`. */
   whole(): Delta {
     return this.delta([...this.entries.values()], [...this.metadata.values()])
   }
 
-  /** A removal may be forgotten in the step in which it is heard of. */
+  /** Returns the member's tombstone, or makes one up if it was pruned in the step in which it arrived. */
   private tombstoneOf(entry: MemberEntry): MemberEntry {
     const known = this.env.state.members.get(entry.uid)
     return known?.status === 'removed' ? known : { ...entry, status: 'removed', cause: 'downed' }

@@ -1,25 +1,31 @@
-/** What nodes of different data centres say to each other, and what users are told of it. Values only. */
+/** Types of the messages between data centres, and of the state and events that users see. */
 import type { Delta, Member } from '../model/model.js'
 
-/** Another data centre, as this node hears of it. */
+/** A remote data centre, as this node sees it. */
 export interface DataCenter {
   readonly name: string
-  /** Whether this node hears any of its members. */
+  /** Whether this node can reach any of its members. */
   readonly reachability: 'reachable' | 'unreachable'
-  /** Those that have come up, ordered by address, as one of them tells it. While it is unreachable: the last that were known, all unreachable. */
+  /**
+   * Its members that have come up, ordered by address, as one of them reports. While the centre is
+   * unreachable, these are the last known members, all marked unreachable.
+   */
   readonly members: readonly Member[]
 }
 
 export interface RemovedMember {
   readonly member: Member
-  /** `unknown`: it went while this node heard nothing of its centre. */
+  /** `unknown` means that the member was removed while this node had no contact with its centre. */
   readonly cause: 'left' | 'downed' | 'unknown'
 }
 
 export type DataCenterEvent =
-  /** Reachable: for the first time, or again. */
+  /** `dataCenterReachable` is published on first contact and after each recovery. */
   | { readonly type: 'dataCenterReachable' | 'dataCenterUnreachable'; readonly dataCenter: string }
-  /** `changed`: members that are new, or whose status, reachability within their centre or metadata is. */
+  /**
+   * `changed` lists the members that are new, or whose status, metadata or reachability within their centre
+   * changed.
+   */
   | {
       readonly type: 'dataCenterChanged'
       readonly dataCenter: string
@@ -27,14 +33,19 @@ export type DataCenterEvent =
       readonly removed: readonly RemovedMember[]
     }
 
-/** In the order of their numbers on the wire. */
+/** The kinds of message. The index of each is its code on the wire. */
 export const CENTER_WORDS = [
-  /** The first word on each link, and later news of further centres: `delta.members` are some by whom a centre may be found. */
+  /**
+   * The first message on each link, repeated to announce new centres. `delta.members` holds a contact for
+   * each.
+   */
   'hello',
-  /** The sender wants to be told of the members of the receiver's centre, all of them first; or no longer. */
+  /** Subscribes to the members of the receiver's centre, starting with the full list, or unsubscribes. */
   'follow',
   'unfollow',
-  /** The sender's members, their metadata, and in one entry of rows who of them is not reachable there: all, or what has changed. */
+  /**
+   * The sender's members and metadata, in full or as changes. One rows entry lists those not reachable there.
+   */
   'members',
   'changes',
 ] as const

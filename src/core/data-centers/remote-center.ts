@@ -1,7 +1,7 @@
 /**
- * One other centre, as this node keeps in touch with it. It follows one member there, its *source*, and watches that one like a member of its own. Each node
- * chooses by a hash, so that all members there have about as many followers. The loss of the source says nothing of the centre: others are tried, a few at
- * a time, and only when none of them answers is the centre unreachable.
+ * Keeps contact with one remote data centre. This node follows and monitors one member there, its *source*,
+ * chosen by rendezvous hashing to spread the load. If the source is lost, it tries other members a few at a
+ * time. The centre becomes unreachable only if none answers in time.
  */
 
 import { type Env, earliest } from '../context/context.js'
@@ -13,13 +13,15 @@ import { TheirMembers } from './remote-members.js'
 
 const TRIED_AT_ONCE = 4
 
-/** For a dial, a handshake and an answer across an ocean. Longer in a centre that is lost: a link that is silent takes seconds to be dialled anew. */
+/** One round of the search for a source: a dial, a handshake and an answer between continents. */
 const ROUND_MS = 1500
+/** One round while the centre is not reachable. A silent link takes seconds to be redialled. */
 const LOST_ROUND_MS = 10_000
 
+/** A centre becomes unreachable after two rounds without a source. */
 const UNREACHABLE_AFTER_MS = 2 * ROUND_MS
 
-/** A centre that others have told of, and that has never answered. */
+/** How long to search for a centre that peers announced but that has never answered. */
 const RUMOUR_MS = 60_000
 
 const HINTS_MAX = 16
@@ -27,21 +29,24 @@ const HINTS_MAX = 16
 interface Search {
   sinceMs: number
   roundEndsMs: number
-  /** How many have been tried. */
+  /** The number of candidates tried so far. */
   count: number
   tried: readonly UniqueAddress[]
-  /** It is called throughout: most often a cut is over, and the same one is there. */
+  /**
+   * The previous source. It is dialled in every round, since it is usually still there when a partition
+   * heals.
+   */
   readonly last: UniqueAddress | undefined
 }
 
 export class OtherCenter {
-  /** Nobody is left there, or has ever been. */
+  /** The centre can be dropped: all its members left, or it never answered. */
   isOver = false
   private readonly members: TheirMembers
-  /** Nodes that may be there, the latest last. */
+  /** Possible contacts in the centre, oldest first. */
   private readonly hints = new Map<Uid, UniqueAddress>()
   private source: UniqueAddress | undefined
-  /** Who is to be the source instead. */
+  /** The member that replaces the source as soon as it answers. */
   private better: UniqueAddress | undefined
   /** Undefined while there is a source. */
   private search: Search | undefined
@@ -56,7 +61,7 @@ export class OtherCenter {
     this.lose()
   }
 
-  /** Undefined until it has answered; the same object until it changes. */
+  /** The centre as users see it; the same object until it changes. Undefined until it has answered. */
   get view(): DataCenter | undefined {
     if (this.told === undefined) return undefined
     const { all } = this.members
@@ -69,23 +74,23 @@ export class OtherCenter {
     return this.shown
   }
 
-  /** The member there that this node hears; by it others can find the centre. */
+  /** The source's entry, which peers can use as a contact. */
   get heard(): MemberEntry | undefined {
     return this.source && this.members.entryOf(this.source.uid)
   }
 
-  /** Whom this node is to watch and to follow. */
+  /** Returns the nodes to watch and follow. */
   wanted(): readonly UniqueAddress[] {
     const { source, better, search } = this
     return [source, better, search?.last, ...(search?.tried ?? [])].filter((one) => one !== undefined)
   }
 
-  /** It was a member there when this node last heard. */
+  /** Whether `uid` is in the last known member list. */
   knows(uid: Uid): boolean {
     return this.members.get(uid) !== undefined
   }
 
-  /** False: it is known already, or not needed. */
+  /** Adds a possible contact to the search. Returns false if it is already known or not needed. */
   hint({ uid, nodeId, address }: UniqueAddress): boolean {
     const { search, hints } = this
     if (search === undefined || hints.has(uid) || this.members.isGone(uid)) return false
@@ -96,7 +101,10 @@ export class OtherCenter {
     return true
   }
 
-  /** The first one that answers a search is the source from then on; else the better one. */
+  /**
+   * Handles a full member list. Its sender becomes the source if it is the first to answer a search, or is
+   * the preferred member.
+   */
   tookMembers(from: UniqueAddress, delta: Delta): void {
     const isWelcome = this.search !== undefined || [this.source?.uid, this.better?.uid].includes(from.uid)
     if (!isWelcome || this.members.isGone(from.uid)) return
@@ -111,17 +119,17 @@ export class OtherCenter {
     if (from === this.source?.uid) this.take(delta, false)
   }
 
-  /** It is silent, or its link has closed. */
+  /** Handles a node that is suspected or whose link has closed. */
   missed(uid: Uid): void {
     if (uid === this.source?.uid) this.lose()
   }
 
-  /** A source whose loop stands still tells no news, and its centre is there all the same. */
+  /** Looks for a replacement for a stalled source, which sends no updates. The centre stays reachable. */
   stalled(uid: Uid): void {
     if (uid === this.source?.uid) this.better = this.ranked().find((one) => one.uid !== uid)
   }
 
-  /** False: nothing was due. */
+  /** Advances the search. Returns false if nothing was due. */
   tick(): boolean {
     const { search, env } = this
     if (search === undefined || env.nowMs < (this.dueMs() as number)) return false
@@ -141,13 +149,13 @@ export class OtherCenter {
     )
   }
 
-  /** Time that was not ours is not time in which nobody answered. */
+  /** Excludes a local pause from the search's timeout. */
   excuse(gapMs: number): void {
     const { search } = this
     if (search !== undefined) search.sinceMs = Math.min(this.env.nowMs, search.sinceMs + gapMs)
   }
 
-  /** Where all were on their way out, the silence is their end. */
+  /** Marks the centre unreachable or, if all its members were leaving, as shut down. */
   private giveUp(): void {
     const goes = ({ status }: Member) => status === 'leaving' || status === 'exiting'
     this.isOver = this.members.all.every(goes)
@@ -175,7 +183,7 @@ export class OtherCenter {
     search.roundEndsMs = this.env.nowMs + (this.told === 'reachable' ? ROUND_MS : LOST_ROUND_MS)
   }
 
-  /** Those that are well first, in an order of this node's own. */
+  /** Returns the candidates for the source: healthy members first, in an order specific to this node. */
   private ranked(): readonly Member[] {
     const own = ringPosition(this.env.self, 1)
     return this.members.all

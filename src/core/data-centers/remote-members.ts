@@ -1,4 +1,6 @@
-/** The members of another centre, as one of them has told it. Nothing here is ever decided on. */
+/**
+ * A copy of a remote data centre's member list. It is informational: no membership decision depends on it.
+ */
 import { compareAddress, type Uid } from '../model/address.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Delta, Member, MemberEntry, MetadataEntry, RowStatus } from '../model/model.js'
@@ -9,7 +11,7 @@ export class TheirMembers {
   private readonly metadata = new Map<Uid, MetadataEntry>()
   private views = new Map<Uid, Member>()
   private ordered: readonly Member[] = []
-  /** The next one that tells may not have heard of these removals yet. */
+  /** Removed members, remembered because the next source may not know of their removal yet. */
   private readonly gone = new Set<Uid>()
 
   constructor(private readonly name: string) {}
@@ -31,7 +33,7 @@ export class TheirMembers {
     return this.gone.has(uid)
   }
 
-  /** `isWhole`: whoever is not named is no member. */
+  /** Applies a delta and returns the differences. With `isFullList`, members that it omits are removed. */
   take(delta: Delta, isWhole: boolean): { changed: readonly Member[]; removed: readonly RemovedMember[] } {
     const causes = this.takeEntries(delta, isWhole)
     const bad = new Map(delta.rows[0]?.rows.map(({ subject, status }) => [subject, status]))
@@ -56,7 +58,7 @@ export class TheirMembers {
     return { changed: changed.sort(byAddress), removed }
   }
 
-  /** Returns why those were removed of whom that is told. */
+  /** Stores the entries, and returns the removal cause of each tombstone among them. */
   private takeEntries(
     { members, metadata }: Delta,
     isWhole: boolean,
@@ -83,7 +85,7 @@ export class TheirMembers {
     return causes
   }
 
-  /** `before` where nothing has changed. */
+  /** Converts an entry to a public `Member`, reusing `before` if nothing changed. */
   private viewOf(entry: MemberEntry, reachability: RowStatus, before: Member | undefined): Member {
     const { uid, nodeId, address, roles, appVersion, status, upNumber, site } = entry
     const words = this.metadata.get(uid)
