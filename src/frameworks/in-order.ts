@@ -43,7 +43,7 @@ export function sendInOrder(cluster: Cluster, to: Uid, topic: string, bytes: Uin
  */
 export function receiveInOrder(cluster: Cluster, topic: string, receiver: Receiver): () => void {
   /** A sender has an entry only while messages from it are held back. */
-  const lines = new Map<Uid, WaitingLine>()
+  const lines = new Map<Uid, ReorderBuffer>()
   const deliver = (bytes: Uint8Array, from: Sender) => {
     try {
       receiver.deliver(bytes, from)
@@ -61,7 +61,7 @@ export function receiveInOrder(cluster: Cluster, topic: string, receiver: Receiv
     const number = view.readUInt32LE(1)
     const line =
       lines.get(from.uid) ??
-      new WaitingLine(
+      new ReorderBuffer(
         (message) => deliver(message, from),
         () => lines.delete(from.uid),
       )
@@ -87,7 +87,7 @@ function headOf(kind: number, number: number): Buffer {
 }
 
 /** Holds one sender's messages while a marker waits for its body, or a body for its marker. */
-class WaitingLine {
+class ReorderBuffer {
   /** Messages and marker numbers in send order. Entries before `#next` have been delivered. */
   #places: (Uint8Array | number)[] = []
   #next = 0

@@ -2,7 +2,7 @@
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { type Spelling, spellingOf } from '../options/spelling.js'
 import { about } from './failures.js'
-import type { RequestOptions, SendOptions, StreamOptions } from './messaging.js'
+import type { RequestOptions, SendOptions, StreamOptions } from './types.js'
 
 export const SEND_NAMES = { lane: true, headers: true } as const
 export const REQUEST_NAMES = { ...SEND_NAMES, timeoutMs: true, signal: true } as const

@@ -3,8 +3,8 @@ import { flag, integer } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { namesOf, type Reader } from '../options/reader.js'
 import { MESSAGING_LIMITS as LIMITS } from './limits.js'
-import type { Handler } from './messaging.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
+import type { Handler } from './types.js'
 
 const KNOWN = namesOf<MessagingOptions>({
   largeMessageBytes: true,

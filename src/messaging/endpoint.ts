@@ -2,6 +2,7 @@
  * The local end of all messaging. It owns the state that peers share (data plane, topics, counters, options)
  * and implements the operations that span all peers, such as draining before a leave.
  */
+
 import { SkeinError } from '../errors.js'
 import type { EventLoop } from '../time/clock.js'
 import type { Association } from '../transport/data/association.js'
@@ -17,16 +18,18 @@ import { FailureCode } from '../wire/data-frame.js'
 import { bytesFor, type Payload } from './bytes.js'
 import { timeoutCheck } from './check-options.js'
 import { refusedIssues } from './codecs/invalid-message.js'
+import { createCounters } from './counters.js'
 import type { InboundContext } from './dispatch/message-context.js'
 import { checkTopic, type Topic, TopicTable } from './dispatch/topics.js'
 import { GivenUp, NotTaken } from './failures.js'
 import { MESSAGING_LIMITS } from './limits.js'
-import type { DeadLetter, MessageContext, Sender } from './messaging.js'
 import type { ResolvedMessagingOptions } from './options.js'
 import { PeerLink } from './peers/peer-link.js'
+import type { Link, LinkEndpoint } from './ports.js'
 import { Backlog } from './requests/backlog.js'
 import { ExpiredRequests } from './requests/expired-requests.js'
 import { Slab } from './requests/slab.js'
+import type { DeadLetter, MessageContext, Sender } from './types.js'
 import { ViewMaker } from './view-maker.js'
 
 /** Events that the messaging layer emits. */
@@ -53,37 +56,18 @@ export interface EndpointPorts extends DataPlanePorts {
   readonly loop?: EventLoop | undefined
 }
 
-export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
+export class MessagingEndpoint implements LinkEndpoint<PeerLink>, DataPlaneUser<Topic, PeerLink> {
   readonly plane: DataPlane<Topic, PeerLink>
   readonly slab = new Slab()
   readonly views = new ViewMaker()
-  readonly counters = {
-    messagesOut: 0,
-    messagesIn: 0,
-    requestsOut: 0,
-    requestsIn: 0,
-    requestsTimedOut: 0,
-    requestsFailedIn: 0,
-    requestsRepeated: 0,
-    requestsExpired: 0,
-    answersLate: 0,
-    outboxFull: 0,
-    deadLetters: 0,
-    handlersFailed: 0,
-    headersRefused: 0,
-    transfersRefused: 0,
-    streamsOpened: 0,
-    streamsReset: 0,
-    lanesRelayed: 0,
-    lanesCarried: 0,
-  }
+  readonly counters = createCounters()
   /** The identity of this node. It is set once the transport listens, before anything is sent. */
   self: PeerHello | undefined
   /** True while this node leaves the cluster and refuses new requests and streams. */
   isParting = false
   readonly backlog: Backlog
   private readonly expired: ExpiredRequests
-  private lookedAtMs = Number.NEGATIVE_INFINITY
+  private sampledAtMs = Number.NEGATIVE_INFINITY
   private lastStreamId = 0
   private lastRequestOrigin = 0
 
@@ -156,11 +140,11 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
    */
   isPast(deadlineMs: number): boolean {
     const { requestsIn } = this.counters
-    if ((requestsIn & (MESSAGING_LIMITS.requestsPerLook - 1)) === 0) {
-      this.lookedAtMs = this.ports.nowMs()
-      this.backlog.look(this.lookedAtMs, requestsIn)
+    if ((requestsIn & (MESSAGING_LIMITS.requestsPerClockRead - 1)) === 0) {
+      this.sampledAtMs = this.ports.nowMs()
+      this.backlog.sample(this.sampledAtMs, requestsIn)
     }
-    return this.lookedAtMs >= deadlineMs
+    return this.sampledAtMs >= deadlineMs
   }
 
   /** Checks, with a fresh clock reading, whether the caller has canceled the request or timed out. */
@@ -234,7 +218,7 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
    * Whether new requests from this peer are refused because this node is leaving. Requests from the node to
    * itself are accepted while handlers still work for other peers, because those handlers may depend on them.
    */
-  isPartingFrom(link: PeerLink): boolean {
+  refusesWhileLeaving(link: Link): boolean {
     if (!this.isParting) return false
     if (link.sender.uid !== this.self?.uid) return true
     return [...this.plane.associations()].every(({ client }) => client === link || client.owed().next().done)
@@ -283,7 +267,7 @@ export class MessagingEndpoint implements DataPlaneUser<Topic, PeerLink> {
     schedule: (delayMs: number, task: () => void) => { cancel(): void },
     timeoutMs: number,
   ): Promise<void> {
-    this.expired.tell()
+    this.expired.flush()
     return new Promise((resolve) => {
       const timer = schedule(timeoutMs, () => this.plane.stop())
       this.plane.close(() => {

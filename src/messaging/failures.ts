@@ -7,7 +7,7 @@ import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'
 import { decodeIssues, encodeIssues, InvalidMessageError, refusedIssues } from './codecs/invalid-message.js'
 import { InboundContext } from './dispatch/message-context.js'
 import { MESSAGING_LIMITS } from './limits.js'
-import type { MessageContext, Sender } from './messaging.js'
+import type { MessageContext, Sender } from './types.js'
 
 /** Thrown by an internal handler to decline a request. The caller sees `ERR_SKEIN_NO_HANDLER`. */
 export class NotTaken extends Error {}

@@ -39,9 +39,9 @@ export const MESSAGING_LIMITS = {
   earlyMessagesMax: 1024,
   earlyBytesMax: 4 * 1024 * 1024,
   /** Interval at which expired requests are reported. */
-  expiredToldMs: 1000,
+  expiredReportMs: 1000,
   /** Incoming requests between two clock readings. Must be a power of two. */
-  requestsPerLook: 8,
+  requestsPerClockRead: 8,
   /** Capacity of the backlog, over all peers. When it is full, the oldest requests run immediately. */
   backlogRequestsMax: 16_384,
   backlogBytesMax: 32 * 1024 * 1024,
@@ -52,7 +52,7 @@ export const MESSAGING_LIMITS = {
    * The backlog opens if, over one sampling interval, the idle share and the request rate are both below
    * these.
    */
-  backlogLookMs: 20,
+  backlogSampleMs: 20,
   backlogIdleShare: 0.1,
   backlogRequestsPerMs: 20,
   /** Interval at which a leaving node checks whether it has answered all requests. */

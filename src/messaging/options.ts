@@ -1,6 +1,6 @@
 /** The `messaging` options. `check-options.ts` validates them. */
 import type { Resolved } from '../options/types.js'
-import type { Handler } from './messaging.js'
+import type { Handler } from './types.js'
 
 /** Messaging options of a cluster or standalone transport. Sizes are in bytes, times in milliseconds. */
 export interface MessagingOptions {

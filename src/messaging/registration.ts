@@ -19,13 +19,13 @@ export function signalOf(options: ListenOptions | undefined): AbortSignal | unde
 
 /** Calls `begin`, unless `signal` is aborted, and wraps the cleanup function that it returns. */
 export function registered(begin: () => () => void, signal?: AbortSignal): Registration {
-  let takeBack = signal?.aborted === true ? undefined : begin()
+  let unregister = signal?.aborted === true ? undefined : begin()
   const end = (): void => {
-    const last = takeBack
-    takeBack = undefined
+    const last = unregister
+    unregister = undefined
     forgetAbort(signal, end)
     last?.()
   }
-  if (takeBack !== undefined) whenAborted(signal, end)
+  if (unregister !== undefined) whenAborted(signal, end)
   return Object.assign(end, { [Symbol.dispose]: end })
 }

@@ -140,7 +140,7 @@ export async function createTransport(options: MessageTransportOptions): Promise
         messaging,
         { clock: systemClock, defer: (run) => process.nextTick(run), random: Math.random },
         transport,
-        (event) => self.tell(event),
+        (event) => self.emit(event),
       ),
   )
   await node.start()
@@ -233,7 +233,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   #closing: Promise<void> | undefined
   readonly #live: LiveEndpoint
   readonly #endpoint: MessagingEndpoint
-  readonly #callees: Callees
+  readonly #dialer: Callees
   #lacksDescriptors = false
 
   constructor(
@@ -250,7 +250,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     const live = make(this)
     this.#live = live
     this.#endpoint = live.endpoint
-    this.#callees = new Callees(live.endpoint, transport, dial)
+    this.#dialer = new Callees(live.endpoint, transport, dial)
     this.serve(this.#endpoint.topics, (to) => this.#linkTo(to))
   }
 
@@ -331,7 +331,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   /** Calls each listener. A listener's error is rethrown asynchronously, so the other listeners still run. */
-  tell(event: MessageTransportEvent): void {
+  emit(event: MessageTransportEvent): void {
     this.#log.debug({ nodeId: this.nodeId, event }, event.type)
     for (const listener of this.#emitter.rawListeners(event.type)) {
       try {
@@ -353,10 +353,10 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   #receive(event: TransportEvent): void {
-    this.#callees.onTransportEvent(event)
+    this.#dialer.onTransportEvent(event)
     this.#noteDescriptors(event)
     if (event.type !== 'message' && event.type !== 'laneOpened' && event.type !== 'laneFailed')
-      this.tell(event)
+      this.emit(event)
   }
 
   /** Logs descriptor exhaustion once, and again only after a connection has succeeded. */
@@ -377,8 +377,8 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   #linkTo(to: PeerAddress): PeerLink {
     const known = typeof to === 'string' ? this.#endpoint.plane.getAt(to) : undefined
     if (known?.hasSocket === true) return known.client
-    if (typeof to !== 'string' && 'uid' in to) return this.#callees.of(to)
-    return this.#callees.at(addressOf(to))
+    if (typeof to !== 'string' && 'uid' in to) return this.#dialer.of(to)
+    return this.#dialer.at(addressOf(to))
   }
 }
 

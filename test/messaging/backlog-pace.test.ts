@@ -37,11 +37,11 @@ describe('the backlog', () => {
     [20, 0, 400, false],
   ])('after %i ms, %i of them idle, with %i requests is open: %s', (passedMs, idleMs, requests, isOpen) => {
     const { backlog, time } = paced()
-    backlog.look(0, 0)
+    backlog.sample(0, 0)
     time.idleMs += 900
-    backlog.look(1000, 5000)
+    backlog.sample(1000, 5000)
     time.idleMs += idleMs
-    backlog.look(1000 + passedMs, 5000 + requests)
+    backlog.sample(1000 + passedMs, 5000 + requests)
     expect(backlog.isOpen).toBe(isOpen)
   })
 

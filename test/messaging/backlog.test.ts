@@ -5,7 +5,7 @@ import { Backlog, type WaitingRequest } from '../../src/messaging/requests/backl
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, bytesOf, eventsOf, textOf } from './endpoint-world.js'
 
-const { backlogRequestsMax, backlogBytesMax, backlogTurnMs, backlogLookMs } = MESSAGING_LIMITS
+const { backlogRequestsMax, backlogBytesMax, backlogTurnMs, backlogSampleMs } = MESSAGING_LIMITS
 
 /** Each of its reads has a dozen requests: less than can be given up meanwhile. */
 function pair(handledInMs: number) {
@@ -114,8 +114,8 @@ describe('a backlog', () => {
       idleMs: () => 0,
       nextTurn: (task) => void turns.push(task),
     })
-    backlog.look(0, 0)
-    backlog.look(backlogLookMs, 1)
+    backlog.sample(0, 0)
+    backlog.sample(backlogSampleMs, 1)
     const ran: number[] = []
     const add = (id: number, length = 1) => {
       const request: WaitingRequest = { bytes: new Uint8Array(length), run: () => ran.push(id) > 0 }
@@ -138,7 +138,7 @@ describe('a backlog', () => {
       expect(ran).toHaveLength(backlogRequestsMax + 1)
       expect(ran.at(-1)).toBe(backlogRequestsMax)
 
-      backlog.look(2 * round * backlogLookMs, 1)
+      backlog.sample(2 * round * backlogSampleMs, 1)
       ran.length = 0
       add(1, backlogBytesMax - 1)
       add(2, 1)
@@ -146,7 +146,7 @@ describe('a backlog', () => {
       add(3, 1)
       expect(ran).toEqual([1])
       while (backlog.isOpen) turn()
-      backlog.look((2 * round + 1) * backlogLookMs, 1)
+      backlog.sample((2 * round + 1) * backlogSampleMs, 1)
     }
   })
 

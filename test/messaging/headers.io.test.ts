@@ -68,7 +68,12 @@ function simulated() {
 }
 
 /** A frame of headers alone, as no node writes it. */
-function announce(from: EndpointNode, to: EndpointNode, body: Uint8Array, name: 'ordinary' | 'large'): void {
+function writeHeaders(
+  from: EndpointNode,
+  to: EndpointNode,
+  body: Uint8Array,
+  name: 'ordinary' | 'large',
+): void {
   const link = from.to(to)
   link.lane(name).outbox.append(DataKind.headers, 0, 0, 0, body, 0, body.length)
   link.queued(link.lane(name))
@@ -98,8 +103,8 @@ describe.each(LANES)('headers on the %s lane', (lane) => {
 
   it('wait for their frame across sockets, and are not for one of the other lane', async () => {
     const { world, a, b, heard } = simulated()
-    announce(a, b, bytesOf('{"n":"replaced"}'), lane)
-    announce(a, b, bytesOf('{"n":"mine"}'), lane)
+    writeHeaders(a, b, bytesOf('{"n":"replaced"}'), lane)
+    writeHeaders(a, b, bytesOf('{"n":"mine"}'), lane)
     await world.pass(200)
     world.killLanes()
     a.to(b).send('t', 'other', { lane: lane === 'large' ? 'ordinary' : 'large' })
@@ -111,7 +116,7 @@ describe.each(LANES)('headers on the %s lane', (lane) => {
 
   it('are void when their sender starts over', async () => {
     const { world, a, b, heard } = simulated()
-    announce(a, b, bytesOf('{"n":"stale"}'), lane)
+    writeHeaders(a, b, bytesOf('{"n":"stale"}'), lane)
     await world.pass(200)
     a.endpoint.plane.end(a.to(b).association, 'unreachable')
     a.to(b).send('t', 'new', { lane })
@@ -123,8 +128,8 @@ describe.each(LANES)('headers on the %s lane', (lane) => {
     const { world, a, b, heard } = simulated()
     const bodies = ['', '{', 'null', '["n"]', '{"n":1}', JSON.stringify({ n: `${LONGEST.k}x` })].map(bytesOf)
     for (const body of bodies) {
-      announce(a, b, bytesOf('{"n":"before"}'), lane)
-      announce(a, b, body, lane)
+      writeHeaders(a, b, bytesOf('{"n":"before"}'), lane)
+      writeHeaders(a, b, body, lane)
       a.to(b).send('t', 'x', { lane })
     }
     await world.pass(200)

@@ -30,11 +30,11 @@ export class KnownBrokers {
   /** The last registered instance id seen for each member. */
   #offered = new Map<Uid, string | undefined>()
   #answering: ReadonlyMap<Uid, boolean> = new Map()
-  #judgedFor: ClusterState | undefined
+  #availabilityState: ClusterState | undefined
 
   /** Applies a change of the membership or the registry. */
   update(state: ClusterState, offers: readonly Offer[]): void {
-    this.#judge(state)
+    this.#refreshAvailability(state)
     const before = this.#offered
     this.#offered = new Map(offers.map(({ member, metadata }) => [member.uid, metadata['instanceID']]))
     for (const [nodeID, broker] of [...this.all]) {
@@ -56,7 +56,7 @@ export class KnownBrokers {
   note(nodeID: string, uid: Uid, state: ClusterState): KnownBroker {
     const known = this.all.get(nodeID)
     if (known?.uid === uid) return known
-    this.#judge(state)
+    this.#refreshAvailability(state)
     const broker = { uid, isAlive: false, isDoubted: false, isBehind: false, isHeard: false }
     const isAlive = this.#answering.get(uid) === true
     if (known !== undefined) {
@@ -94,9 +94,9 @@ export class KnownBrokers {
     this.#offered = new Map()
   }
 
-  #judge(state: ClusterState): void {
-    if (state === this.#judgedFor) return
-    this.#judgedFor = state
+  #refreshAvailability(state: ClusterState): void {
+    if (state === this.#availabilityState) return
+    this.#availabilityState = state
     this.#answering = new Map(state.members.map((member) => [member.uid, canAnswer(member)]))
   }
 

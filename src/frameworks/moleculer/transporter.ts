@@ -49,7 +49,7 @@ export class SkeinTransporter extends Transporters.Base {
   #nodeID = Buffer.alloc(0)
   #cluster: Cluster | undefined
   #joining: { readonly stop: AbortController; readonly node: PromiseLike<Cluster> } | undefined
-  #ends: (() => void)[] = []
+  #cleanups: (() => void)[] = []
 
   constructor(cluster: JoinOptions | ClusterSource) {
     super({})
@@ -153,7 +153,7 @@ export class SkeinTransporter extends Transporters.Base {
         'one that no other broker of this node has',
       )
     const update = () => this.#brokers.update(cluster.state, registry.find(topic))
-    this.#ends = [
+    this.#cleanups = [
       registry.register(topic, { metadata: { nodeID: this.nodeID, instanceID: this.broker.instanceID } }),
       receiveInOrder(cluster, topic, {
         deliver: (bytes, from) => this.#take(cluster, bytes, from.uid),
@@ -171,7 +171,7 @@ export class SkeinTransporter extends Transporters.Base {
   #detach(): void {
     this.connected = false
     this.#cluster = undefined
-    for (const end of this.#ends.splice(0)) end()
+    for (const end of this.#cleanups.splice(0)) end()
     this.#brokers.reset()
   }
 

@@ -21,7 +21,7 @@ export class NodeBinding {
   #cluster: Cluster | undefined
   #opening: Promise<Cluster> | undefined
   /** The cleanup functions, or undefined while closed. */
-  #ends: (() => void)[] | undefined
+  #cleanups: (() => void)[] | undefined
 
   constructor(source: ClusterSource, onStatus: (status: TransportStatus) => void) {
     this.#source = source
@@ -51,7 +51,7 @@ export class NodeBinding {
       if (this.#opening !== opening)
         throw new SkeinError('ERR_SKEIN_CLOSED', 'the transport was closed before its node had joined')
       this.#cluster = cluster
-      this.#ends = [...register(cluster), ...this.#listeners.map((listening) => this.#listen(listening))]
+      this.#cleanups = [...register(cluster), ...this.#listeners.map((listening) => this.#listen(listening))]
       this.#onStatus('connected')
       return cluster
     })
@@ -64,15 +64,15 @@ export class NodeBinding {
 
   on(...listening: Listening): void {
     this.#listeners.push(listening)
-    this.#ends?.push(this.#listen(listening))
+    this.#cleanups?.push(this.#listen(listening))
   }
 
   close(): void {
-    const ends = this.#ends
+    const cleanups = this.#cleanups
     this.#opening = undefined
-    this.#ends = undefined
-    if (ends === undefined) return
-    for (const end of ends) end()
+    this.#cleanups = undefined
+    if (cleanups === undefined) return
+    for (const end of cleanups) end()
     this.#onStatus('disconnected')
   }
 

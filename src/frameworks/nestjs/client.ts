@@ -70,17 +70,17 @@ export class SkeinClient extends ClientProxy<ClusterEvents> {
 
   protected publish(packet: ReadPacket, callback: (packet: WritePacket) => void): () => void {
     // Chain the packets, so that an async deserializer cannot reorder them.
-    let told: Promise<unknown> = Promise.resolve()
-    const tell = (read: () => WritePacket | Promise<WritePacket>) => {
-      told = told.then(read).then(callback, (err) => callback({ err }))
+    let delivered: Promise<unknown> = Promise.resolve()
+    const deliver = (read: () => WritePacket | Promise<WritePacket>) => {
+      delivered = delivered.then(read).then(callback, (err) => callback({ err }))
     }
     const call = new OpenCall({
       onPacket: (given, isLast) =>
-        tell(async () => {
+        deliver(async () => {
           const { err, response } = await this.deserializer.deserialize(given)
           return { err, response, isDisposed: isLast }
         }),
-      onError: (err) => tell(() => ({ err })),
+      onError: (err) => deliver(() => ({ err })),
     })
     this.#calls.add(call)
     try {

@@ -22,7 +22,7 @@ type Settings = ReturnType<typeof readClientOptions>
 /**
  * NestJS calls have no timeout, and streams can be long-lived. Calls still fail if their instance is gone.
  */
-const WITHOUT_END = { timeoutMs: LIMITS.timeoutMsMax }
+const NO_TIMEOUT = { timeoutMs: LIMITS.timeoutMsMax }
 
 export class ServiceConnection {
   readonly #cluster: Cluster
@@ -36,7 +36,7 @@ export class ServiceConnection {
   // Separate queues, so that unconfirmed events to a blocked instance do not delay calls.
   readonly #calls: SendQueue
   readonly #events: SendQueue
-  readonly #ends: readonly (() => void)[]
+  readonly #cleanups: readonly (() => void)[]
   #eventsInFlight = 0
   #bytesInFlight = 0
 
@@ -55,13 +55,13 @@ export class ServiceConnection {
     const hasInstance = () => this.#router.members().length > 0
     this.#calls = new SendQueue(hasInstance, waitMs)
     this.#events = new SendQueue(hasInstance, waitMs, () => this.#hasRoomForEvent())
-    this.#ends = [
+    this.#cleanups = [
       receiveValues(cluster, onError),
       registry.subscribe(this.#callsTopic, () => {
         this.#events.advance()
         this.#calls.advance()
       }),
-      cluster.on('closed', () => this.#waitNoMore(), {}),
+      cluster.on('closed', () => this.#stopWaiting(), {}),
     ]
   }
 
@@ -70,10 +70,10 @@ export class ServiceConnection {
     const go = () => {
       if (!call.isOpen) return
       this.#router
-        .request(this.#callsTopic, bytes, { timeoutMs: WITHOUT_END.timeoutMs, signal: call.signal })
+        .request(this.#callsTopic, bytes, { timeoutMs: NO_TIMEOUT.timeoutMs, signal: call.signal })
         .then((answer) => call.takeEnd(decodeFrame<EndFrame>(answer)))
         .catch((error) => {
-          if (call.isOpen) this.#tellFailure(call, error)
+          if (call.isOpen) this.#reportFailure(call, error)
           call.fail(error)
         })
     }
@@ -87,11 +87,11 @@ export class ServiceConnection {
 
   close(): void {
     this.#router.close()
-    this.#waitNoMore()
-    for (const end of this.#ends) end()
+    this.#stopWaiting()
+    for (const end of this.#cleanups) end()
   }
 
-  #waitNoMore(): void {
+  #stopWaiting(): void {
     this.#events.end()
     this.#calls.end()
   }
@@ -106,7 +106,7 @@ export class ServiceConnection {
    * Reports failed calls to their server in one batch. After a brief outage, it would otherwise keep
    * streaming.
    */
-  #tellFailure({ number }: OpenCall, error: unknown): void {
+  #reportFailure({ number }: OpenCall, error: unknown): void {
     if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_UNREACHABLE' || !error.maybeHandled) return
     if (error.peer === undefined) return
     const { uid } = error.peer
@@ -131,7 +131,7 @@ export class ServiceConnection {
     try {
       await (this.#toAll
         ? this.#emitToAll(bytes)
-        : this.#router.request(this.#eventsTopic, bytes, WITHOUT_END))
+        : this.#router.request(this.#eventsTopic, bytes, NO_TIMEOUT))
     } finally {
       this.#eventsInFlight -= 1
       this.#bytesInFlight -= bytes.length
@@ -146,7 +146,7 @@ export class ServiceConnection {
     const offers = this.#cluster.registry.find(this.#callsTopic).filter(({ member }) => canAnswer(member))
     let refusals = 0
     const asked = offers.map(({ member }) =>
-      this.#cluster.request(member, this.#eventsTopic, bytes, WITHOUT_END).catch((error) => {
+      this.#cluster.request(member, this.#eventsTopic, bytes, NO_TIMEOUT).catch((error) => {
         if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') throw error
         // Ignore an instance that has just closed, unless all of them have.
         refusals += 1

@@ -91,10 +91,10 @@ export class CallReply {
   fail(error: unknown): void {
     if (this.#isOver) return
     this.#ports.onError(error)
-    const told = isSkeinError(error)
+    const reported = isSkeinError(error)
       ? { status: 'error', code: error.code, message: error.message }
       : undefined
-    this.#finish({ err: told ?? INTERNAL_ERROR })
+    this.#finish({ err: reported ?? INTERNAL_ERROR })
   }
 
   #add(packet: WritePacket): void {

@@ -19,7 +19,7 @@ type Answer = NonNullable<AdapterMessage['data']>
 type AckFlags = { readonly timeout?: number; readonly expectSingleResponse?: true }
 
 /** Collects the responses to a request that was sent to all other servers. */
-interface Gathering {
+interface Collector {
   /** Handles one response. Returns true if it was that server's last. */
   take(type: MessageType, answer: Answer, from: Uid): boolean
   /** The server has finished responding or is gone. */
@@ -28,8 +28,8 @@ interface Gathering {
   onEnd(error?: unknown): void
 }
 
-interface OpenGathering {
-  readonly gathering: Gathering
+interface PendingRequest {
+  readonly collector: Collector
   readonly missing: Set<Uid>
   readonly timer: NodeJS.Timeout
 }
@@ -47,7 +47,7 @@ let lastRequestId = 0
 export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   readonly #group: ServerGroup
   readonly #timeoutMs: number
-  readonly #open = new Map<string, OpenGathering>()
+  readonly #open = new Map<string, PendingRequest>()
 
   constructor(namespace: unknown, group: ServerGroup, timeoutMs: number) {
     super(namespace)
@@ -140,7 +140,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
       for (const id of requestId === undefined ? [...this.#open.keys()] : [requestId]) this.#settle(id, from)
     } else if (ANSWERS.includes(type)) {
       const open = this.#open.get(requestId!)
-      if (open?.missing.has(from) && open.gathering.take(type, data!, from)) this.#settle(requestId!, from)
+      if (open?.missing.has(from) && open.collector.take(type, data!, from)) this.#settle(requestId!, from)
     } else if (type === MessageType.BROADCAST && requestId === undefined) {
       // Bypass `onMessage`, which would add an offset to the event under `connectionStateRecovery`.
       const { rooms, except, flags } = data!['opts'] as Required<ReturnType<typeof plain>>
@@ -203,13 +203,13 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     })
   }
 
-  #gather(type: MessageType, data: object, timeoutMs: number | undefined, gathering: Gathering): void {
+  #gather(type: MessageType, data: object, timeoutMs: number | undefined, collector: Collector): void {
     const requestId = String(++lastRequestId)
     const missing = new Set(this.#group.answering)
     const onTimeout = () =>
       this.#end(requestId, new Error(`timeout reached: missing ${missing.size} responses`))
     const timer = setTimeout(onTimeout, timeoutMs || this.#timeoutMs)
-    this.#open.set(requestId, { gathering, missing, timer })
+    this.#open.set(requestId, { collector, missing, timer })
     this.#group.publish(this.nsp.name, { type, data: { ...data, requestId } }, (error) => {
       // Ignore a failure for a server that is not awaited. Socket.IO cannot fail a broadcast early.
       const { peer } = error as { peer?: { uid: Uid } }
@@ -223,7 +223,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
   #settle(requestId: string, server: Uid): void {
     const open = this.#open.get(requestId)
     if (open === undefined || !open.missing.delete(server)) return
-    open.gathering.onSettled?.(server)
+    open.collector.onSettled?.(server)
     if (open.missing.size === 0) this.#end(requestId)
   }
 
@@ -232,7 +232,7 @@ export class SkeinAdapter extends ClusterAdapter implements GroupAdapter {
     if (open === undefined) return
     this.#open.delete(requestId)
     clearTimeout(open.timer)
-    open.gathering.onEnd(error)
+    open.collector.onEnd(error)
   }
 }
 

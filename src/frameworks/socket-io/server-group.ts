@@ -44,7 +44,7 @@ export class ServerGroup {
   /** The message topic, which is also the registry key. */
   readonly #topic: string
   readonly #adapters = new Map<string, GroupAdapter>()
-  #ends: (() => void)[] = []
+  #cleanups: (() => void)[] = []
   #others: Others | undefined
   #warnedAtMs = Number.NEGATIVE_INFINITY
 
@@ -74,7 +74,7 @@ export class ServerGroup {
     this.publish(name, { type: MessageType.ADAPTER_CLOSE }, (error) => {
       if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_CLOSED') this.report(error, name)
     })
-    if (this.#adapters.size === 0) for (const end of this.#ends.splice(0)) end()
+    if (this.#adapters.size === 0) for (const end of this.#cleanups.splice(0)) end()
   }
 
   /** Sends a message to all other servers. A failure for one server does not affect the others. */
@@ -127,7 +127,7 @@ export class ServerGroup {
   #open(): void {
     const { registry, self } = this.#cluster
     if (registry.find(this.#topic).some(({ member }) => member.uid === self.uid)) throw this.#keyTaken()
-    this.#ends = [
+    this.#cleanups = [
       registry.register(this.#topic),
       receiveInOrder(this.#cluster, this.#topic, {
         deliver: (bytes, from) => this.#receive(bytes, from.uid),

@@ -11,17 +11,17 @@ import { readAnswer, typeOf } from '../codecs/message-type.js'
 import { callOf } from '../dispatch/interceptors.js'
 import { ASK_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
-import type { Handler } from '../messaging.js'
 import type { AnyTopic } from '../messenger.js'
 import { type RequestTrace, requestChannel } from '../requests/request-tracing.js'
+import type { Handler } from '../types.js'
 import type { Answers, RequestAllOptions } from './answers.js'
-import { Gathering } from './collector.js'
+import { Collector } from './collector.js'
 import { Delegate } from './delegate.js'
 import { type Asked, Delegation, Numbering } from './delegation.js'
-import { ASKING_LIMITS } from './limits.js'
-import { type AskingPorts, linkTo, memberOf } from './ports.js'
+import { REQUEST_ALL_LIMITS } from './limits.js'
+import { linkTo, memberOf, type RequestAllPorts } from './ports.js'
 import { unpack } from './protocol.js'
-import { Respondent } from './responder.js'
+import { Responder } from './responder.js'
 
 const checkNames = spellingOf<RequestAllOptions>({
   role: true,
@@ -35,40 +35,40 @@ const checkNames = spellingOf<RequestAllOptions>({
 })
 
 export class AllMembers {
-  private readonly gatherings = new Set<Gathering<unknown>>()
+  private readonly collectors = new Set<Collector<unknown>>()
   private readonly numbering = new Numbering()
-  private readonly respondent: Respondent
+  private readonly responder: Responder
   private readonly delegate: Delegate
-  private readonly takeBack: (() => void) | undefined
+  private readonly unregister: (() => void) | undefined
 
   /** A node that is not a member sends every request directly, because delegates act only for members. */
   constructor(
-    private readonly ports: AskingPorts,
+    private readonly ports: RequestAllPorts,
     private readonly isMember: boolean,
   ) {
-    this.respondent = new Respondent(ports)
+    this.responder = new Responder(ports)
     this.delegate = new Delegate(ports)
-    this.takeBack = isMember ? ports.endpoint.topics.handle(ASK_TOPIC, this.hear) : undefined
+    this.unregister = isMember ? ports.endpoint.topics.handle(ASK_TOPIC, this.onMessage) : undefined
   }
 
   /** Removes the handler, because the topic table outlives this incarnation. */
   close(): void {
-    this.takeBack?.()
+    this.unregister?.()
   }
 
   /** Aborts the running handlers when this node's membership ends. */
   stop(): void {
-    this.respondent.close()
+    this.responder.close()
   }
 
   onUnreachable(members: readonly Member[]): void {
-    for (const gathering of [...this.gatherings]) for (const { uid } of members) gathering.giveUp(uid)
+    for (const collector of [...this.collectors]) for (const { uid } of members) collector.giveUp(uid)
   }
 
   /** Clears the state of a removed member. */
   forget(uid: Uid): void {
-    this.numbering.earlier.delete(uid)
-    this.respondent.forget(uid)
+    this.numbering.withoutDelegation.delete(uid)
+    this.responder.forget(uid)
     this.delegate.forget(uid)
   }
 
@@ -79,18 +79,18 @@ export class AllMembers {
     const topic = type?.topic ?? (given as string)
     const bytes = endpoint.checkMessage(topic, type?.input.encode(value) ?? (value as Payload))
     checkNames(options)
-    const { headers, signal, directMax = ASKING_LIMITS.directMax } = options
+    const { headers, signal, directMax = REQUEST_ALL_LIMITS.directMax } = options
     encodeHeaders(headers)
     integer(0, CORE_LIMITS.membersMax)(directMax, 'directMax')
     const timeoutMs = endpoint.timeoutOf(options.timeoutMs)
-    const members = this.meant(options)
+    const members = this.selectMembers(options)
     const controller = new AbortController()
-    const gathering = new Gathering<unknown>(members, {
+    const collector = new Collector<unknown>(members, {
       topic,
       signal: signal === undefined ? undefined : abortSignal(signal, 'signal'),
       isStalled: (uid) => memberOf(this.ports, uid)?.reachability === 'stalled',
       ended: () => {
-        this.gatherings.delete(gathering)
+        this.collectors.delete(collector)
         controller.abort(null)
       },
     })
@@ -98,17 +98,17 @@ export class AllMembers {
     const asked = { topic, bytes, untilMs, signal: controller.signal }
     const delegation = members.length > directMax ? this.delegationOf(asked, members.length) : undefined
     const direct = { timeoutMs, headers, signal: controller.signal }
-    this.gatherings.add(gathering)
-    gathering.begin(async (member) => {
+    this.collectors.add(collector)
+    collector.begin(async (member) => {
       const answer = await (delegation !== undefined && this.mayDelegate(member.uid)
         ? this.askByDelegate(delegation, member, asked, headers)
         : linkTo(this.ports, member).request(topic, bytes, direct))
       return type === undefined ? answer : readAnswer(type, answer)
     })
-    return gathering
+    return collector
   }
 
-  private meant({ role, zone, where, includeSelf = true }: RequestAllOptions): readonly Member[] {
+  private selectMembers({ role, zone, where, includeSelf = true }: RequestAllOptions): readonly Member[] {
     if (role !== undefined) text(CORE_LIMITS.roleBytesMax)(role, 'role')
     if (zone !== undefined) text(CORE_LIMITS.siteNameBytesMax)(zone, 'zone')
     if (where !== undefined) callable()(where, 'where')
@@ -129,7 +129,7 @@ export class AllMembers {
   }
 
   private mayDelegate(uid: Uid): boolean {
-    if (uid === this.ports.endpoint.self?.uid || this.numbering.earlier.has(uid)) return false
+    if (uid === this.ports.endpoint.self?.uid || this.numbering.withoutDelegation.has(uid)) return false
     return this.ports.state().quarantined.every((node) => node.uid !== uid)
   }
 
@@ -155,14 +155,14 @@ export class AllMembers {
     return bytesFor(topic, await topics.interceptors.request(call, bytes, () => ask(call.headers)))
   }
 
-  private readonly hear: Handler = (whole, context) => {
+  private readonly onMessage: Handler = (whole, context) => {
     const { head, bytes } = unpack(whole)
     const { from } = context
     switch (head.kind) {
       case 'question':
-        return this.respondent.answer(head, bytes, context)
+        return this.responder.answer(head, bytes, context)
       case 'cancel':
-        return this.respondent.cancel(head.asker, head.number, from)
+        return this.responder.cancel(head.asker, head.number, from)
       case 'pass':
         return this.delegate.pass(from.uid, head, bytes)
       case 'more':

@@ -17,7 +17,7 @@ const REASONS: Partial<Record<SkeinErrorCode, SilenceReason>> = {
   ERR_SKEIN_TIMEOUT: 'timedOut',
 }
 
-export interface GatheringPorts {
+export interface CollectorPorts {
   readonly topic: string
   readonly signal: AbortSignal | undefined
   isStalled(uid: Uid): boolean
@@ -25,10 +25,10 @@ export interface GatheringPorts {
   ended(): void
 }
 
-export class Gathering<T> implements Answers<T> {
+export class Collector<T> implements Answers<T> {
   readonly members: readonly Member[]
   readonly silent: Silence[] = []
-  readonly #ports: GatheringPorts
+  readonly #ports: CollectorPorts
   readonly #awaited = new Map<Uid, Member>()
   #unread: Answer<T>[] = []
   #end: { readonly error?: unknown } | undefined
@@ -36,7 +36,7 @@ export class Gathering<T> implements Answers<T> {
   #loop: AsyncGenerator<Answer<T>, readonly Silence[]> | undefined
   readonly #onAbort = () => this.#finish({ error: abortedError(this.#ports.topic) })
 
-  constructor(members: readonly Member[], ports: GatheringPorts) {
+  constructor(members: readonly Member[], ports: CollectorPorts) {
     this.members = members
     this.#ports = ports
   }
@@ -102,20 +102,20 @@ export class Gathering<T> implements Answers<T> {
   #answered(member: Member, value: T): void {
     if (!this.#awaited.delete(member.uid)) return
     this.#unread.push({ member, value })
-    this.#goOn()
+    this.#advance()
   }
 
   #failed(member: Member, error: unknown): void {
     if (!this.#awaited.delete(member.uid)) return
     const known = isSkeinError(error) ? error : undefined
     if (known?.code === 'ERR_SKEIN_CLOSED') return this.#finish({ error })
-    const told = (known && REASONS[known.code]) ?? 'failed'
-    const reason = told === 'timedOut' && this.#ports.isStalled(member.uid) ? 'busy' : told
+    const reported = (known && REASONS[known.code]) ?? 'failed'
+    const reason = reported === 'timedOut' && this.#ports.isStalled(member.uid) ? 'busy' : reported
     this.silent.push({ member, reason, maybeHandled: known?.maybeHandled ?? true, error })
-    this.#goOn()
+    this.#advance()
   }
 
-  #goOn(): void {
+  #advance(): void {
     if (this.#awaited.size === 0) this.#finish({})
     else this.#wake?.()
   }

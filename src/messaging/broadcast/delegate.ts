@@ -7,22 +7,22 @@ import { Deadline } from '../../time/deadlines.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
 import { NotTaken } from '../failures.js'
 import type { PeerLink } from '../peers/peer-link.js'
-import { ASKING_LIMITS as LIMITS } from './limits.js'
-import { type AskingPorts, memberOf } from './ports.js'
-import { type Head, type Pass, type PlacedReply, pack, packReplies, REPLY, reply } from './protocol.js'
+import { REQUEST_ALL_LIMITS as LIMITS } from './limits.js'
+import { memberOf, type RequestAllPorts } from './ports.js'
+import { type Head, type IndexedReply, type Pass, pack, packReplies, REPLY, reply } from './protocol.js'
 
 /**
  * Sends a best-effort cancellation. It is sent as a request, because a lost message would produce a dead
  * letter.
  */
-export function tell(link: PeerLink, head: Head): void {
+export function sendCancel(link: PeerLink, head: Head): void {
   link.request(ASK_TOPIC, pack(head)).catch(() => {})
 }
 
 export class Delegate {
   private readonly groups = new Map<string, Group>()
 
-  constructor(private readonly ports: AskingPorts) {}
+  constructor(private readonly ports: RequestAllPorts) {}
 
   /** Forwards the borrowed `bytes` to a group and returns the first replies. Throws `NotTaken` to decline. */
   pass(asker: Uid, pass: Pass, bytes: Uint8Array): Promise<Uint8Array> {
@@ -55,7 +55,7 @@ export class Delegate {
 }
 
 class Group {
-  private readonly replies: PlacedReply[] = []
+  private readonly replies: IndexedReply[] = []
   /** The members that have not replied, by their index in `pass.to`. */
   private readonly awaited = new Map<number, PeerLink>()
   private readonly controller = new AbortController()
@@ -64,7 +64,7 @@ class Group {
   private fetching: ((replies: Uint8Array) => void) | undefined
 
   constructor(
-    private readonly ports: AskingPorts,
+    private readonly ports: RequestAllPorts,
     readonly asker: Uid,
     private readonly pass: Pass,
     private readonly ended: () => void,
@@ -76,14 +76,14 @@ class Group {
     const { plane } = ports.endpoint
     const options = { timeoutMs, signal: this.controller.signal }
     plane.set(this.expiry, plane.nowMs() + timeoutMs)
-    for (const [place, [uid, number, at]] of to.entries()) {
+    for (const [index, [uid, number, at]] of to.entries()) {
       const member = memberOf(ports, uid)
       const link = member && plane.ensureIfRoom(uid, member.address, member.nodeId)?.client
       if (link === undefined) {
-        this.replies.push([place, reply(REPLY.askYourself)])
+        this.replies.push([index, reply(REPLY.askYourself)])
         continue
       }
-      this.awaited.set(place, link)
+      this.awaited.set(index, link)
       const question = {
         kind: 'question',
         asker,
@@ -94,8 +94,8 @@ class Group {
         headers: headers[at]!,
       } as const
       link.request(ASK_TOPIC, pack(question, bytes), options).then(
-        (bytes) => this.take(place, bytes),
-        () => this.take(place, reply(REPLY.askYourself)),
+        (bytes) => this.take(index, bytes),
+        () => this.take(index, reply(REPLY.askYourself)),
       )
     }
   }
@@ -111,14 +111,14 @@ class Group {
 
   cancel(): void {
     const { asker, pass } = this
-    for (const [place, link] of this.awaited)
-      tell(link, { kind: 'cancel', asker, number: pass.to[place]![1] })
+    for (const [index, link] of this.awaited)
+      sendCancel(link, { kind: 'cancel', asker, number: pass.to[index]![1] })
     this.end()
   }
 
-  private take(place: number, bytes: Uint8Array): void {
-    if (!this.awaited.delete(place)) return
-    this.replies.push([place, bytes])
+  private take(index: number, bytes: Uint8Array): void {
+    if (!this.awaited.delete(index)) return
+    this.replies.push([index, bytes])
     if (this.fetching === undefined) return
     if (this.awaited.size === 0) this.deliver()
     else this.deliverWithin(LIMITS.gatherMs)

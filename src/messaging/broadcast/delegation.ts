@@ -13,18 +13,18 @@ import { Deadline } from '../../time/deadlines.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
 import { abortedError, about, isRefusal, readFailure, remoteFailure, timeoutError } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
-import type { Sender } from '../messaging.js'
 import type { PeerLink } from '../peers/peer-link.js'
 import { hashText } from '../routing/hash.js'
-import { tell } from './delegate.js'
-import { ASKING_LIMITS as LIMITS } from './limits.js'
-import { type AskingPorts, linkTo, memberOf } from './ports.js'
+import type { Sender } from '../types.js'
+import { sendCancel } from './delegate.js'
+import { REQUEST_ALL_LIMITS as LIMITS } from './limits.js'
+import { linkTo, memberOf, type RequestAllPorts } from './ports.js'
 import { type Pass, pack, REPLY, unpackReplies } from './protocol.js'
 
 /** State shared by all delegated requests of one node: sequence numbers and peer capabilities. */
 export class Numbering {
   /** Members whose release does not support delegation. */
-  readonly earlier = new Set<Uid>()
+  readonly withoutDelegation = new Set<Uid>()
   /** A lower bound on the sequence numbers of each delegation in progress, in ascending order. */
   readonly open = new Set<number>()
   private last = 0
@@ -48,7 +48,7 @@ export interface Asked {
   readonly signal: AbortSignal
 }
 
-interface Errand {
+interface MemberRequest {
   readonly member: Member
   readonly number: number
   readonly headers: MessageHeaders | undefined
@@ -59,44 +59,44 @@ interface Errand {
 }
 
 /** The requests assigned to one delegate. */
-interface Mandate {
+interface Assignment {
   readonly id: number
   readonly link: PeerLink
-  readonly errands: readonly Errand[]
+  readonly requests: readonly MemberRequest[]
   /** This delegate and those tried before it. */
   readonly tried: readonly Uid[]
   /** The number of outstanding replies. */
   owed: number
-  quietLooks: number
+  quietTicks: number
   isHeard: boolean
   isReplaced: boolean
 }
 
 const senderOf = ({ uid, nodeId, address }: Member): Sender => ({ uid, nodeId, address })
 const isUnknownThere = (error: unknown) => isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER'
-const jsonOf = ({ headers }: Errand) => JSON.stringify({ ...headers })
+const jsonOf = ({ headers }: MemberRequest) => JSON.stringify({ ...headers })
 
 export class Delegation {
-  private readonly open = new Set<Errand>()
-  private readonly mandates: Mandate[] = []
-  private unsent: Errand[] = []
+  private readonly open = new Set<MemberRequest>()
+  private readonly assignments: Assignment[] = []
+  private unsent: MemberRequest[] = []
   private readonly groups: number
   /** The longest silence tolerated from a delegate: a third of the timeout, but more than `holdMs`. */
-  private readonly thirdLooks: number
+  private readonly silentTicksMax: number
   /** The longest that a delegate has taken to reply. */
-  private slowestLooks = 0
-  private readonly looking = new Deadline(() => this.look())
+  private slowestTicks = 0
+  private readonly ticker = new Deadline(() => this.tick())
 
   /** `count` is the number of recipients. */
   constructor(
-    private readonly ports: AskingPorts,
+    private readonly ports: RequestAllPorts,
     private readonly numbering: Numbering,
     private readonly asked: Asked,
     count: number,
   ) {
     // Use a power of two, so that the groups stay stable under small membership changes.
     this.groups = 2 ** Math.round(Math.log2(count) / 2)
-    this.thirdLooks = Math.max(this.leftMs / 3, LIMITS.holdMs + LIMITS.lookMs) / LIMITS.lookMs
+    this.silentTicksMax = Math.max(this.leftMs / 3, LIMITS.holdMs + LIMITS.tickMs) / LIMITS.tickMs
     const first = numbering.next()
     numbering.open.add(first)
     asked.signal.addEventListener('abort', () => {
@@ -110,9 +110,9 @@ export class Delegation {
     return new Promise((resolve, reject) => {
       encodeHeaders(headers)
       if (this.asked.signal.aborted) throw abortedError(this.asked.topic)
-      const errand = { member, number: this.numbering.next(), headers: { ...headers }, resolve, reject }
-      this.open.add(errand)
-      if (this.unsent.push(errand) === 1) queueMicrotask(() => this.flush())
+      const request = { member, number: this.numbering.next(), headers: { ...headers }, resolve, reject }
+      this.open.add(request)
+      if (this.unsent.push(request) === 1) queueMicrotask(() => this.flush())
     })
   }
 
@@ -125,46 +125,46 @@ export class Delegation {
   }
 
   private flush(): void {
-    const groups = new Map<number, Errand[]>()
-    for (const errand of this.unsent) {
-      const key = hashText(errand.member.nodeId, 3) & (this.groups - 1)
+    const groups = new Map<number, MemberRequest[]>()
+    for (const request of this.unsent) {
+      const key = hashText(request.member.nodeId, 3) & (this.groups - 1)
       const group = groups.get(key) ?? []
       groups.set(key, group)
-      group.push(errand)
+      group.push(request)
     }
     this.unsent = []
     for (const group of groups.values()) this.assign(group, [])
-    this.lookLater()
+    this.scheduleTick()
   }
 
-  private isDelegated(errand: Errand): boolean {
-    return this.open.has(errand) && errand.link === undefined
+  private isDelegated(request: MemberRequest): boolean {
+    return this.open.has(request) && request.link === undefined
   }
 
-  private assign(group: readonly Errand[], tried: readonly Uid[]): void {
-    const errands = group.filter((errand) => this.isDelegated(errand))
+  private assign(group: readonly MemberRequest[], tried: readonly Uid[]): void {
+    const requests = group.filter((request) => this.isDelegated(request))
     const via = this.choose(group, tried)
     const link = via && this.ports.endpoint.plane.ensureIfRoom(via.uid, via.address, via.nodeId)?.client
-    if (link === undefined || errands.length < 2) {
-      for (const errand of errands) void this.askDirectly(errand)
+    if (link === undefined || requests.length < 2) {
+      for (const request of requests) void this.askDirectly(request)
       return
     }
-    const mandate = {
+    const assignment = {
       id: this.numbering.next(),
       link,
-      errands,
+      requests,
       tried: [...tried, link.sender.uid],
-      owed: errands.length,
-      quietLooks: 0,
+      owed: requests.length,
+      quietTicks: 0,
       isHeard: false,
       isReplaced: false,
     }
-    this.mandates.push(mandate)
-    this.follow(mandate).catch(() => this.replace(mandate))
+    this.assignments.push(assignment)
+    this.follow(assignment).catch(() => this.replace(assignment))
   }
 
   /** Chooses a group's delegate. The ranking differs per caller, to spread the load. */
-  private choose(group: readonly Errand[], tried: readonly Uid[]): Member | undefined {
+  private choose(group: readonly MemberRequest[], tried: readonly Uid[]): Member | undefined {
     if (tried.length >= LIMITS.delegatesMax) return undefined
     const seed = hashText(this.ports.endpoint.self!.nodeId, 4)
     const ranked = group
@@ -185,26 +185,26 @@ export class Delegation {
     return (memberOf(this.ports, uid)?.reachability ?? 'unreachable') === 'unreachable'
   }
 
-  private async follow(mandate: Mandate): Promise<void> {
-    const { id, link, errands } = mandate
-    let word = pack(this.passOf(mandate), this.asked.bytes)
-    while (errands.some((errand) => this.isDelegated(errand))) {
-      const replies = await link.request(ASK_TOPIC, word, this.requestOptions)
-      this.slowestLooks = Math.max(this.slowestLooks, mandate.quietLooks)
-      mandate.quietLooks = 0
-      mandate.isHeard = true
-      for (const [place, bytes] of unpackReplies(replies)) {
-        mandate.owed -= 1
-        this.take(errands[place]!, bytes)
+  private async follow(assignment: Assignment): Promise<void> {
+    const { id, link, requests } = assignment
+    let frame = pack(this.passOf(assignment), this.asked.bytes)
+    while (requests.some((request) => this.isDelegated(request))) {
+      const replies = await link.request(ASK_TOPIC, frame, this.requestOptions)
+      this.slowestTicks = Math.max(this.slowestTicks, assignment.quietTicks)
+      assignment.quietTicks = 0
+      assignment.isHeard = true
+      for (const [index, bytes] of unpackReplies(replies)) {
+        assignment.owed -= 1
+        this.take(requests[index]!, bytes)
       }
-      word = pack({ kind: 'more', id })
+      frame = pack({ kind: 'more', id })
     }
   }
 
-  private passOf({ id, errands }: Mandate): Pass {
-    const texts = errands.map(jsonOf)
+  private passOf({ id, requests }: Assignment): Pass {
+    const texts = requests.map(jsonOf)
     const headers = [...new Set(texts)]
-    const to = errands.map(
+    const to = requests.map(
       ({ member, number }, at) => [member.uid, number, headers.indexOf(texts[at]!)] as const,
     )
     return { kind: 'pass', id, to, headers, ...this.terms() }
@@ -214,115 +214,115 @@ export class Delegation {
     return { topic: this.asked.topic, timeoutMs: this.leftMs, floor: this.numbering.floor }
   }
 
-  private replace(mandate: Mandate): void {
-    if (mandate.isReplaced) return
-    mandate.isReplaced = true
-    if (!this.expire()) this.assign(mandate.errands, mandate.tried)
+  private replace(assignment: Assignment): void {
+    if (assignment.isReplaced) return
+    assignment.isReplaced = true
+    if (!this.expire()) this.assign(assignment.requests, assignment.tried)
   }
 
-  private take(errand: Errand, reply: Uint8Array): void {
-    if (!this.open.has(errand)) return
+  private take(request: MemberRequest, reply: Uint8Array): void {
+    if (!this.open.has(request)) return
     if (reply[0] === REPLY.answered) {
-      this.open.delete(errand)
-      errand.resolve(reply.subarray(1))
+      this.open.delete(request)
+      request.resolve(reply.subarray(1))
     } else if (reply[0] === REPLY.failed) {
       const { code, text } = readFailure(reply, 1, reply.length)
       this.fail(
-        errand,
-        remoteFailure(senderOf(errand.member), this.asked.topic, code, text),
+        request,
+        remoteFailure(senderOf(request.member), this.asked.topic, code, text),
         !isRefusal(code),
       )
-    } else if (errand.link === undefined && !this.expire()) void this.askDirectly(errand)
+    } else if (request.link === undefined && !this.expire()) void this.askDirectly(request)
   }
 
-  private async askDirectly(errand: Errand): Promise<void> {
-    const { member, number, headers } = errand
+  private async askDirectly(request: MemberRequest): Promise<void> {
+    const { member, number, headers } = request
     const { topic, bytes } = this.asked
     try {
       const link = linkTo(this.ports, member)
-      errand.link = link
+      request.link = link
       const asker = this.ports.endpoint.self!.uid
       const question = pack(
-        { kind: 'question', asker, number, headers: jsonOf(errand), ...this.terms() },
+        { kind: 'question', asker, number, headers: jsonOf(request), ...this.terms() },
         bytes,
       )
       const reply = await link.request(ASK_TOPIC, question, this.requestOptions).catch((error) => {
         if (!isUnknownThere(error)) throw error
       })
-      if (reply !== undefined) return this.take(errand, reply)
+      if (reply !== undefined) return this.take(request, reply)
     } catch (error) {
-      if (isSkeinError(error) && error.code === 'ERR_SKEIN_TIMEOUT') return this.timeOut(errand)
+      if (isSkeinError(error) && error.code === 'ERR_SKEIN_TIMEOUT') return this.timeOut(request)
       // A delegate may have delivered the request already.
       return this.fail(
-        errand,
+        request,
         isSkeinError(error) ? Object.assign(error, { topic, maybeHandled: true }) : error,
         true,
       )
     }
     // The member does not support delegation, so it cannot have handled the request. Send a plain one.
-    this.numbering.earlier.add(member.uid)
-    if (!this.open.delete(errand)) return
-    errand.link.requests
+    this.numbering.withoutDelegation.add(member.uid)
+    if (!this.open.delete(request)) return
+    request.link.requests
       .ask(topic, bytes, { ...this.requestOptions, headers })
-      .then(errand.resolve, errand.reject)
+      .then(request.resolve, request.reject)
   }
 
-  private fail(errand: Errand, error: unknown, maybeHandled: boolean): void {
-    if (this.open.delete(errand))
-      errand.reject(about(error, senderOf(errand.member), this.asked.topic, maybeHandled))
+  private fail(request: MemberRequest, error: unknown, maybeHandled: boolean): void {
+    if (this.open.delete(request))
+      request.reject(about(error, senderOf(request.member), this.asked.topic, maybeHandled))
   }
 
-  private timeOut(errand: Errand): void {
-    this.fail(errand, timeoutError(senderOf(errand.member), this.asked.topic), true)
+  private timeOut(request: MemberRequest): void {
+    this.fail(request, timeoutError(senderOf(request.member), this.asked.topic), true)
   }
 
   /** If the deadline has passed, times out all pending requests and returns true. */
   private expire(): boolean {
     if (this.ports.endpoint.plane.nowMs() < this.asked.untilMs) return false
-    for (const errand of [...this.open]) this.timeOut(errand)
+    for (const request of [...this.open]) this.timeOut(request)
     return true
   }
 
-  private lookLater(): void {
+  private scheduleTick(): void {
     const { plane } = this.ports.endpoint
     if (this.open.size === 0 || plane.isClosing) return
-    plane.set(this.looking, Math.min(this.asked.untilMs, plane.nowMs() + LIMITS.lookMs))
+    plane.set(this.ticker, Math.min(this.asked.untilMs, plane.nowMs() + LIMITS.tickMs))
   }
 
-  private look(): void {
+  private tick(): void {
     if (this.expire()) return
-    const patience = this.patience()
-    for (const mandate of [...this.mandates]) {
-      if (mandate.isReplaced || mandate.owed === 0) continue
-      mandate.quietLooks += 1
-      if (this.isGone(mandate.link.sender.uid)) this.replace(mandate)
+    const silenceThreshold = this.silenceThreshold()
+    for (const assignment of [...this.assignments]) {
+      if (assignment.isReplaced || assignment.owed === 0) continue
+      assignment.quietTicks += 1
+      if (this.isGone(assignment.link.sender.uid)) this.replace(assignment)
       else if (
-        mandate.quietLooks > patience * mandate.tried.length &&
-        this.choose(mandate.errands, mandate.tried)
+        assignment.quietTicks > silenceThreshold * assignment.tried.length &&
+        this.choose(assignment.requests, assignment.tried)
       )
-        this.replace(mandate)
+        this.replace(assignment)
     }
-    this.lookLater()
+    this.scheduleTick()
   }
 
   /**
    * Returns the silent ticks after which a delegate is replaced. It scales with the other delegates' latency,
    * because extra requests would only add load to a cluster that is slow everywhere.
    */
-  private patience(): number {
-    const heard = this.mandates.filter(({ isHeard }) => isHeard).length
-    if (2 * heard < this.mandates.length) return this.thirdLooks
-    return Math.min(this.thirdLooks, Math.max(LIMITS.silentLooks, 2 * this.slowestLooks))
+  private silenceThreshold(): number {
+    const heard = this.assignments.filter(({ isHeard }) => isHeard).length
+    if (2 * heard < this.assignments.length) return this.silentTicksMax
+    return Math.min(this.silentTicksMax, Math.max(LIMITS.silentTicks, 2 * this.slowestTicks))
   }
 
   private end(): void {
     const { plane, self } = this.ports.endpoint
-    plane.clear(this.looking)
-    for (const { link, id, owed } of this.mandates) if (owed > 0) tell(link, { kind: 'end', id })
-    for (const errand of [...this.open]) {
-      const { link, number } = errand
-      if (link !== undefined) tell(link, { kind: 'cancel', asker: self!.uid, number })
-      this.fail(errand, abortedError(this.asked.topic), true)
+    plane.clear(this.ticker)
+    for (const { link, id, owed } of this.assignments) if (owed > 0) sendCancel(link, { kind: 'end', id })
+    for (const request of [...this.open]) {
+      const { link, number } = request
+      if (link !== undefined) sendCancel(link, { kind: 'cancel', asker: self!.uid, number })
+      this.fail(request, abortedError(this.asked.topic), true)
     }
   }
 }

@@ -1,13 +1,13 @@
 /** Limits of `requestAll`. Times are in milliseconds. */
-export const ASKING_LIMITS = {
+export const REQUEST_ALL_LIMITS = {
   /** Default number of recipients up to which no delegates are used. */
   directMax: 64,
   /**
    * Interval between checks of the delegates. Counting ticks avoids blaming them for a local process pause.
    */
-  lookMs: 50,
+  tickMs: 50,
   /** Silence before a second delegate is tried. It grows if all are slow, up to a third of the timeout. */
-  silentLooks: 16,
+  silentTicks: 16,
   /** Delegates tried per group before its members get direct requests. */
   delegatesMax: 3,
   /** A delegate batches replies for `gatherMs`. After `holdMs` without any, it returns an empty batch. */
@@ -19,6 +19,6 @@ export const ASKING_LIMITS = {
   groupMax: 1024,
   groupsMax: 4096,
   /** Capacity of a member's deduplication cache over all callers, in requests and in response bytes. */
-  rememberedMax: 16_384,
-  rememberedBytesMax: 16 * 1024 * 1024,
+  cachedMax: 16_384,
+  cachedBytesMax: 16 * 1024 * 1024,
 } as const

@@ -4,7 +4,7 @@ import type { ClusterState, Member } from '../../core/model/model.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peers/peer-link.js'
 
-export interface AskingPorts {
+export interface RequestAllPorts {
   readonly endpoint: MessagingEndpoint
   state(): Pick<ClusterState, 'members' | 'quarantined'>
   /** Overrides the default lookup of a member's link. */
@@ -12,14 +12,14 @@ export interface AskingPorts {
 }
 
 /** Returns the link to a member. Throws if nothing can be sent to it. */
-export function linkTo(ports: AskingPorts, member: Member): PeerLink {
+export function linkTo(ports: RequestAllPorts, member: Member): PeerLink {
   return (
     ports.linkTo?.(member) ?? ports.endpoint.plane.ensure(member.uid, member.address, member.nodeId).client
   )
 }
 
 /** Returns undefined for an unknown, downed or quarantined node. */
-export function memberOf(ports: AskingPorts, uid: Uid): Member | undefined {
+export function memberOf(ports: RequestAllPorts, uid: Uid): Member | undefined {
   const { members, quarantined } = ports.state()
   if (quarantined.some((node) => node.uid === uid)) return undefined
   return members.find((member) => member.uid === uid && member.status !== 'down')

@@ -5,7 +5,7 @@
 import { isUid, type Uid } from '../../core/model/address.js'
 import { jsonKeys } from '../../wire/json-keys.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import { ASKING_LIMITS } from './limits.js'
+import { REQUEST_ALL_LIMITS } from './limits.js'
 
 /**
  * Fields shared by all requests of one call. The caller no longer waits for sequence numbers below `floor`.
@@ -86,7 +86,7 @@ export function unpack(whole: Uint8Array): { readonly head: Head; readonly bytes
   const end = 4 + buffer.readUInt32LE()
   const head =
     end <= whole.length ? (HEAD_KEYS.read(JSON.parse(buffer.toString('utf8', 4, end))) as Head | null) : null
-  if (head === null || !isSound(head)) throw new Error('a question to many members is malformed')
+  if (head === null || !isValid(head)) throw new Error('a question to many members is malformed')
   return { head, bytes: whole.subarray(end) }
 }
 
@@ -100,14 +100,14 @@ function hasTerms({ topic, timeoutMs, floor }: Terms): boolean {
   )
 }
 
-function isSound(head: Head): boolean {
+function isValid(head: Head): boolean {
   switch (head.kind) {
     case 'pass': {
       const { to, headers } = head
       if (!hasTerms(head) || !isNumber(head.id) || !Array.isArray(to) || !Array.isArray(headers)) return false
       const isEntry = ([uid, number, at]: Pass['to'][number]) =>
         isNode(uid) && isNumber(number) && isText(headers[at])
-      return to.length <= ASKING_LIMITS.groupMax && to.every(isEntry)
+      return to.length <= REQUEST_ALL_LIMITS.groupMax && to.every(isEntry)
     }
     case 'question':
       return hasTerms(head) && isNode(head.asker) && isNumber(head.number) && isText(head.headers)
@@ -119,14 +119,14 @@ function isSound(head: Head): boolean {
 }
 
 /** A member's reply, with the member's index in `Pass.to`. */
-export type PlacedReply = readonly [place: number, reply: Uint8Array]
+export type IndexedReply = readonly [index: number, reply: Uint8Array]
 
 /** Encodes each reply as a u16 index, a u32 length and its bytes. */
-export function packReplies(replies: readonly PlacedReply[]): Uint8Array {
+export function packReplies(replies: readonly IndexedReply[]): Uint8Array {
   const whole = Buffer.allocUnsafe(replies.reduce((sum, [, { length }]) => sum + 6 + length, 0))
   let at = 0
-  for (const [place, bytes] of replies) {
-    at = whole.writeUInt32LE(bytes.length, whole.writeUInt16LE(place, at))
+  for (const [index, bytes] of replies) {
+    at = whole.writeUInt32LE(bytes.length, whole.writeUInt16LE(index, at))
     whole.set(bytes, at)
     at += bytes.length
   }
@@ -134,7 +134,7 @@ export function packReplies(replies: readonly PlacedReply[]): Uint8Array {
 }
 
 /** Decodes a batch of replies. Throws if it is truncated. */
-export function* unpackReplies(whole: Uint8Array): Generator<PlacedReply> {
+export function* unpackReplies(whole: Uint8Array): Generator<IndexedReply> {
   const view = new DataView(whole.buffer, whole.byteOffset, whole.length)
   for (let at = 0; at < whole.length; ) {
     const end = at + 6 + view.getUint32(at + 2, true)

@@ -11,18 +11,18 @@ import { RESERVED_TOPICS } from '../dispatch/topics.js'
 import { failureBody, failureText } from '../failures.js'
 import { decodeHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { BorrowedBytes, MessageContext, Sender } from '../messaging.js'
-import { ASKING_LIMITS as LIMITS } from './limits.js'
-import { type AskingPorts, memberOf } from './ports.js'
+import type { BorrowedBytes, MessageContext, Sender } from '../types.js'
+import { REQUEST_ALL_LIMITS as LIMITS } from './limits.js'
+import { memberOf, type RequestAllPorts } from './ports.js'
 import { NO_BYTES, type Question, REPLY, reply } from './protocol.js'
 
 interface Asker {
   /** Requests with a lower sequence number are stale and are not handled. */
   floor: number
-  readonly questions: Map<number, Remembered>
+  readonly questions: Map<number, CachedRequest>
 }
 
-interface Remembered {
+interface CachedRequest {
   readonly asker: Asker
   readonly number: number
   readonly context: InboundContext
@@ -33,14 +33,14 @@ interface Remembered {
 
 const failed = (code: FailureCode, why: string) => reply(REPLY.failed, failureBody(code, why))
 
-export class Respondent {
+export class Responder {
   private readonly askers = new Map<Uid, Asker>()
   /** All cached requests, oldest first. */
-  private readonly remembered = new Set<Remembered>()
-  private rememberedBytes = 0
+  private readonly cache = new Set<CachedRequest>()
+  private cachedBytes = 0
   private handling = 0
 
-  constructor(private readonly ports: AskingPorts) {}
+  constructor(private readonly ports: RequestAllPorts) {}
 
   /** Runs the handler with the borrowed `bytes`, or returns the cached reply to a duplicate. */
   answer(question: Question, bytes: Uint8Array, carrier: MessageContext): Uint8Array | Promise<Uint8Array> {
@@ -57,8 +57,8 @@ export class Respondent {
     const headers = decodeHeaders(Buffer.from(question.headers))
     const context = new InboundContext(from, question.topic, carrier.lane, true, headers, untilMs)
     const deadline = new Deadline(() => this.giveUp(one))
-    const one: Remembered = { asker, number: question.number, context, deadline, reply: undefined }
-    this.remember(one)
+    const one: CachedRequest = { asker, number: question.number, context, deadline, reply: undefined }
+    this.addToCache(one)
     plane.set(deadline, untilMs)
     return this.keep(one, this.handle(bytes, context))
   }
@@ -95,7 +95,7 @@ export class Respondent {
     this.askers.delete(uid)
     this.askers.set(uid, asker)
     // Evict the least recent caller, because non-members never produce a removal event.
-    if (this.askers.size > LIMITS.rememberedMax) this.forget(this.askers.keys().next().value!)
+    if (this.askers.size > LIMITS.cachedMax) this.forget(this.askers.keys().next().value!)
     return asker
   }
 
@@ -107,12 +107,12 @@ export class Respondent {
     }
   }
 
-  private remember(one: Remembered): void {
+  private addToCache(one: CachedRequest): void {
     one.asker.questions.set(one.number, one)
-    this.remembered.add(one)
-    if (this.remembered.size <= LIMITS.rememberedMax) return
+    this.cache.add(one)
+    if (this.cache.size <= LIMITS.cachedMax) return
     // Evict the oldest entry. Its handler still runs and replies; only a duplicate is now refused.
-    const oldest = this.remembered.values().next().value!
+    const oldest = this.cache.values().next().value!
     oldest.asker.floor = Math.max(oldest.asker.floor, oldest.number + 1)
     if (oldest.reply instanceof Promise) oldest.reply = undefined
     this.drop(oldest)
@@ -147,28 +147,31 @@ export class Respondent {
     }
   }
 
-  private keep(one: Remembered, outcome: Uint8Array | Promise<Uint8Array>): Uint8Array | Promise<Uint8Array> {
+  private keep(
+    one: CachedRequest,
+    outcome: Uint8Array | Promise<Uint8Array>,
+  ): Uint8Array | Promise<Uint8Array> {
     one.reply = outcome
     if (outcome instanceof Promise) void outcome.then((late) => one.reply === outcome && this.keep(one, late))
-    else if (this.rememberedBytes + outcome.length > LIMITS.rememberedBytesMax) one.reply = undefined
-    else this.rememberedBytes += outcome.length
+    else if (this.cachedBytes + outcome.length > LIMITS.cachedBytesMax) one.reply = undefined
+    else this.cachedBytes += outcome.length
     return outcome
   }
 
   /**
    * Discards the reply but keeps the sequence number, so that a late delegate cannot run the handler again.
    */
-  private giveUp(one: Remembered): void {
+  private giveUp(one: CachedRequest): void {
     const { reply: kept } = one
     one.reply = undefined
     this.ports.endpoint.plane.clear(one.deadline)
     if (kept instanceof Promise) one.context.abort()
-    else this.rememberedBytes -= kept?.length ?? 0
+    else this.cachedBytes -= kept?.length ?? 0
   }
 
-  private drop(one: Remembered): void {
+  private drop(one: CachedRequest): void {
     this.giveUp(one)
     one.asker.questions.delete(one.number)
-    this.remembered.delete(one)
+    this.cache.delete(one)
   }
 }

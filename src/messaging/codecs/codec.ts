@@ -1,6 +1,6 @@
 /** The `Codec` interface, which converts between values and bytes, and its errors. */
 import { SkeinError } from '../../errors.js'
-import type { BorrowedBytes } from '../messaging.js'
+import type { BorrowedBytes } from '../types.js'
 
 export interface Codec<T> {
   /** The name shown in error messages, for example `json`. */

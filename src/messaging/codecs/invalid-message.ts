@@ -45,20 +45,21 @@ export function refusedIssues(error: unknown): readonly MessageIssue[] | undefin
 }
 
 /** Maximum length of an issue's message or key, since a schema may quote a long value. */
-const WORDS_MAX = 120
+const TEXT_LENGTH_MAX = 120
 const KEYS_MAX = 16
 
 /** Encodes issues as JSON, truncated to fit a failure frame. */
 export function encodeIssues(issues: readonly MessageIssue[]): string {
-  const short = (words: string) => (words.length > WORDS_MAX ? `${words.slice(0, WORDS_MAX)}…` : words)
-  const told = issues.map(({ message, path }) => ({
+  const short = (text: string) =>
+    text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX)}…` : text
+  const truncated = issues.map(({ message, path }) => ({
     message: short(message),
     path: path.slice(0, KEYS_MAX).map((key) => (typeof key === 'string' ? short(key) : key)),
   }))
-  const fits = () => Buffer.byteLength(JSON.stringify(told)) <= MESSAGING_LIMITS.errorTextBytesMax
-  while (told.length > 1 && !fits()) told.pop()
-  while (!fits()) told[0]?.path.pop()
-  return JSON.stringify(told)
+  const fits = () => Buffer.byteLength(JSON.stringify(truncated)) <= MESSAGING_LIMITS.errorTextBytesMax
+  while (truncated.length > 1 && !fits()) truncated.pop()
+  while (!fits()) truncated[0]?.path.pop()
+  return JSON.stringify(truncated)
 }
 
 /** Decodes issues. Malformed text becomes the message of a single issue. */

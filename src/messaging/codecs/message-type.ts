@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { Reader } from '../../options/reader.js'
 import { isAsked } from '../dispatch/message-context.js'
 import { checkTopic } from '../dispatch/topics.js'
-import type { Handler, MessageContext } from '../messaging.js'
+import type { Handler, MessageContext } from '../types.js'
 import { InvalidMessageError, refusedInput } from './invalid-message.js'
 import { type Coding, codingOf, type Shape } from './shape.js'
 

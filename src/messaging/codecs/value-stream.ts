@@ -35,24 +35,24 @@ export async function* decodeStream<T>(
   topic: string,
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<T, void, undefined> {
-  const gathered = new Gathered()
+  const reassembler = new Reassembler()
   let length: number | undefined
   for await (const chunk of chunks) {
-    gathered.add(chunk)
+    reassembler.add(chunk)
     for (;;) {
       if (length === undefined) {
-        const head = gathered.take(LENGTH_BYTES)
+        const head = reassembler.take(LENGTH_BYTES)
         if (head === undefined) break
         length = new DataView(head.buffer, head.byteOffset).getUint32(0, true)
         if (length > VALUE_BYTES_MAX) throw tooLong('ERR_SKEIN_REMOTE_ERROR', codec, topic, length)
       }
-      const bytes = gathered.take(length)
+      const bytes = reassembler.take(length)
       if (bytes === undefined) break
       length = undefined
       yield decodeValue(codec, topic, bytes)
     }
   }
-  if (length === undefined && gathered.isEmpty) return
+  if (length === undefined && reassembler.isEmpty) return
   throw new CodecError(
     'ERR_SKEIN_REMOTE_ERROR',
     codec.name,
@@ -75,7 +75,7 @@ function tooLong<T>(
  * Reassembles byte ranges from chunks. A range within one chunk is not copied. Other ranges go into a buffer
  * that grows with the data received, so a false length or many small chunks cost at most twice their bytes.
  */
-class Gathered {
+class Reassembler {
   #chunk: Uint8Array = NOTHING
   #at = 0
   #held: Uint8Array = NOTHING

@@ -4,9 +4,8 @@
  */
 import { GivenUp, NotTaken } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { BorrowedBytes, Handler, StreamHandler } from '../messaging.js'
+import type { BorrowedBytes, Handler, StreamHandler, Topic } from '../types.js'
 import { isAsked } from './message-context.js'
-import type { Topic } from './topics.js'
 
 export class EarlyArrivals {
   private count = 0

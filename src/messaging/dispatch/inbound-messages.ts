@@ -2,9 +2,9 @@
 import type { DataLane } from '../../transport/transport.js'
 import { isThenable } from '../bytes.js'
 import type { MessageHeaders } from '../headers.js'
-import type { BorrowedBytes } from '../messaging.js'
-import type { PeerLink } from '../peers/peer-link.js'
+import type { Link } from '../ports.js'
 import { POISON } from '../requests/inbound-requests.js'
+import type { BorrowedBytes } from '../types.js'
 import { InboundContext } from './message-context.js'
 import { RESERVED_TOPICS, type Topic } from './topics.js'
 
@@ -12,7 +12,7 @@ export class InboundMessages {
   private lastContext: InboundContext | undefined
   private lastContextOf: Topic | undefined
 
-  constructor(private readonly link: PeerLink) {}
+  constructor(private readonly link: Link) {}
 
   /** `lent` is true if the bytes are in a receive buffer, which is reused after the handler returns. */
   onMessage(
@@ -31,7 +31,7 @@ export class InboundMessages {
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.messageHandlerOf(named, to - from))
     if (handler === undefined)
       return endpoint.notTaken('noHandler', link.sender, named?.name ?? '', to - from)
-    if (endpoint.backlog.isOpen && !named!.name.startsWith(RESERVED_TOPICS)) link.beginWaiting()
+    if (endpoint.backlog.isOpen && !named!.name.startsWith(RESERVED_TOPICS)) link.startWaiting()
     const view = endpoint.views.view(bytes, from, to) as BorrowedBytes
     const context =
       headers === undefined
@@ -39,7 +39,7 @@ export class InboundMessages {
         : new InboundContext(link.sender, named!.name, lane, false, headers)
     try {
       const result = handler(view, context)
-      if (result !== undefined && isThenable(result)) this.hearOut(result, context, to - from)
+      if (result !== undefined && isThenable(result)) this.reportRejection(result, context, to - from)
     } catch (error) {
       endpoint.handlerFailed(error, context)
     }
@@ -47,7 +47,7 @@ export class InboundMessages {
   }
 
   /** A separate method, because a closure in `onMessage` would cost an allocation for every message. */
-  private hearOut(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
+  private reportRejection(result: PromiseLike<unknown>, context: InboundContext, bytes: number): void {
     Promise.resolve(result).catch((error) => this.link.endpoint.messageFailed(error, context, bytes))
   }
 

@@ -1,11 +1,20 @@
 /** Passes outgoing messages, requests and streams through the interceptors. */
+
 import { bytesFor, bytesOfText, isBytes, type Payload } from '../bytes.js'
-import type { MessageStream, RequestOptions, SendOptions, StreamOptions } from '../messaging.js'
-import type { PeerLink } from '../peers/peer-link.js'
+import type { Link } from '../ports.js'
+import type { OutboundRequests } from '../requests/outbound-requests.js'
+import type { MessageStream, RequestOptions, SendOptions, StreamOptions } from '../types.js'
 import { callOf } from './interceptors.js'
 
+/** A link with the operations at the inner end of the interceptor chain. */
+interface InterceptedLink extends Link {
+  readonly requests: OutboundRequests
+  sendNow(topic: string, payload: Payload, options: SendOptions): boolean
+  streamNow(topic: string, source: AsyncIterable<Payload> | undefined, options: StreamOptions): MessageStream
+}
+
 export function interceptSend(
-  link: PeerLink,
+  link: InterceptedLink,
   topic: string,
   payload: Payload,
   options: SendOptions | undefined,
@@ -21,7 +30,7 @@ export function interceptSend(
 }
 
 export async function interceptRequest(
-  link: PeerLink,
+  link: InterceptedLink,
   topic: string,
   payload: Payload,
   options: RequestOptions | undefined,
@@ -38,7 +47,7 @@ export async function interceptRequest(
 }
 
 export function interceptStream(
-  link: PeerLink,
+  link: InterceptedLink,
   topic: string,
   source: AsyncIterable<Payload> | undefined,
   options: StreamOptions | undefined,

@@ -8,7 +8,7 @@ import { InvalidOptionError } from '../../options/invalid-option.js'
 import { isBytes, isThenable } from '../bytes.js'
 import { checkHeaders, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../messaging.js'
+import type { BorrowedBytes, Handler, Sender, StreamHandler } from '../types.js'
 import { InterceptedContext, isAsked } from './message-context.js'
 
 /** Describes the message, request or stream being intercepted. */

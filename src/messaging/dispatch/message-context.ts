@@ -4,7 +4,7 @@
 import { sharedController } from '../../options/signals.js'
 import type { DataLane } from '../../transport/transport.js'
 import { type MessageHeaders, NO_HEADERS } from '../headers.js'
-import type { MessageContext, Sender, SessionPlace } from '../messaging.js'
+import type { MessageContext, Sender, SessionPlace } from '../types.js'
 
 const NEVER = sharedController().signal
 

@@ -3,7 +3,7 @@
 import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
-import type { BorrowedBytes, Handler, StreamHandler } from '../messaging.js'
+import type { BorrowedBytes, Handler, StreamHandler, Topic } from '../types.js'
 import { EarlyArrivals } from './early-arrivals.js'
 import { Interceptors } from './interceptors.js'
 
@@ -25,12 +25,7 @@ export function isOfUsers(topic: string): boolean {
   return !topic.startsWith(RESERVED_TOPICS) || topic === PUBLISHED_TOPIC || topic === UNIT_TOPIC
 }
 
-/** A topic's current handlers, already wrapped in any interceptors. */
-export interface Topic {
-  readonly name: string
-  handler: Handler | undefined
-  streamHandler: StreamHandler | undefined
-}
+export type { Topic }
 
 export class TopicTable {
   readonly interceptors = new Interceptors(() => this.wrapAll())

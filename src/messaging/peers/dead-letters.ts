@@ -2,10 +2,10 @@
 
 import { PUBLISHED_TOPIC, RESERVED_TOPICS } from '../dispatch/topics.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { DeadLetter, DeadLetterReason, Sender } from '../messaging.js'
+import type { DeadLetter, DeadLetterReason, Sender } from '../types.js'
 
 export class DeadLetterBox {
-  private told = 0
+  private emitted = 0
   private rest = 0
   private restBytes = 0
   private restMaybe = false
@@ -18,8 +18,8 @@ export class DeadLetterBox {
 
   add(topic: string, bytes: number, maybeDelivered: boolean): void {
     if (topic.startsWith(RESERVED_TOPICS) && topic !== PUBLISHED_TOPIC) return
-    if (this.told < MESSAGING_LIMITS.deadLettersEventsMax) {
-      this.told += 1
+    if (this.emitted < MESSAGING_LIMITS.deadLettersEventsMax) {
+      this.emitted += 1
       this.endpoint.deadLetter({ ...this.base, topic, bytes, count: 1, maybeDelivered })
       return
     }

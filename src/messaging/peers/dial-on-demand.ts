@@ -11,7 +11,7 @@ import { Deadline } from '../../time/deadlines.js'
 import type { DialOptions, PeerHello, Transport, TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { Sender } from '../messaging.js'
+import type { Sender } from '../types.js'
 import type { PeerLink } from './peer-link.js'
 import { isAhead, type Mark, markOf, passOn, takeUnsent, type Unsent } from './unsent.js'
 
@@ -20,7 +20,7 @@ interface Outage {
   /** The outbox position of the first message queued during the outage. */
   mark: Mark | undefined
   /** True if a queued message names this incarnation, so the queue must not move to a successor. */
-  isPersonal: boolean
+  isPinned: boolean
   failedAtMs: number
   /**
    * True if the peer refuses the handshake. The backoff then applies, because redials would only fill its
@@ -37,7 +37,7 @@ export class Callees {
   /** Addresses that turned out to be aliases of this node. */
   private readonly ownNames = new Set<string>()
   /** Unsent messages in transit between an ended association and its successor. */
-  private estate: { readonly unsent: readonly Unsent[]; readonly heir: () => PeerLink } | undefined
+  private handover: { readonly unsent: readonly Unsent[]; readonly successor: () => PeerLink } | undefined
 
   constructor(
     private readonly endpoint: MessagingEndpoint,
@@ -48,7 +48,7 @@ export class Callees {
   /** Returns the link to whichever incarnation is at this address, and prepares it for a send. */
   at(address: Address): PeerLink {
     // Finish first, so that a send from a dead-letter listener cannot overtake the messages being moved.
-    this.settleEstate()
+    this.finishHandover()
     const { plane, self } = this.endpoint
     const isOwn = this.ownNames.size > 0 && this.ownNames.has(addressKey(address))
     const link = plane.ensureAt(isOwn ? self!.address : address).client
@@ -58,9 +58,9 @@ export class Callees {
 
   /** Returns the link to one specific incarnation, and prepares it for a send. */
   of({ uid, address, nodeId }: Sender): PeerLink {
-    this.settleEstate()
+    this.finishHandover()
     const link = this.endpoint.plane.ensure(uid, address, nodeId).client
-    if (!link.association.hasSocket) this.onWanted(link).isPersonal = true
+    if (!link.association.hasSocket) this.onWanted(link).isPinned = true
     return link
   }
 
@@ -79,13 +79,13 @@ export class Callees {
         break
       case 'refused':
         if (event.reason === 'sameUid' && event.isUnproven !== true) this.onSelfFound(event.address)
-        else if (!PASSING_REFUSALS.has(event.reason)) this.noteAnswer(event.address, 'refusal')
+        else if (!TRANSIENT_REFUSALS.has(event.reason)) this.noteAnswer(event.address, 'refusal')
         break
       case 'badInput':
         this.noteAnswer(parseAddress(event.remote), 'refusal')
         break
       case 'laneFailed':
-        if (event.reason === 'handshake') this.askWhoIsThere(event.uid)
+        if (event.reason === 'handshake') this.probeIdentity(event.uid)
     }
     this.endpoint.plane.onTransportEvent(event)
   }
@@ -97,7 +97,7 @@ export class Callees {
   private outageOf(link: PeerLink): Outage {
     const outage = this.outages.get(link) ?? {
       mark: undefined,
-      isPersonal: false,
+      isPinned: false,
       failedAtMs: Number.NEGATIVE_INFINITY,
       isRefusing: false,
       answer: undefined,
@@ -115,9 +115,9 @@ export class Callees {
       outage.mark = markOf(link)
       // Messages before the mark are never moved, so they no longer pin the queue. The large lane has no
       // mark.
-      if (association.large?.isNeeded !== true) outage.isPersonal = false
+      if (association.large?.isNeeded !== true) outage.isPinned = false
     }
-    if (!association.hasUnacked && link.waitingBytes === 0) outage.isPersonal = false
+    if (!association.hasUnacked && link.waitingBytes === 0) outage.isPinned = false
     const { gatedUntilMs } = association
     if (gatedUntilMs === undefined || (outage.isRefusing && plane.nowMs() < gatedUntilMs)) return outage
     // Let the request wait for a new dial instead of failing because of the previous one.
@@ -164,7 +164,7 @@ export class Callees {
   /**
    * Probes a peer's identity after a lane handshake fails. After a host reboot the old link still looks open.
    */
-  private askWhoIsThere(uid: Uid): void {
+  private probeIdentity(uid: Uid): void {
     const association = this.endpoint.plane.get(uid)
     if (association !== undefined) this.transport.probe(uid, association.address)
   }
@@ -184,23 +184,23 @@ export class Callees {
     if (link?.association.uid === '') this.handOver(link, () => this.at(address))
   }
 
-  private handOver(link: PeerLink, heir: () => PeerLink): void {
+  private handOver(link: PeerLink, successor: () => PeerLink): void {
     const outage = this.outages.get(link)
-    const unsent = outage === undefined || outage.isPersonal ? [] : takeUnsent(link, outage.mark)
-    if (unsent.length > 0) this.estate = { unsent, heir }
-    this.endpoint.plane.end(link.association, 'peerReset', () => this.settleEstate())
+    const unsent = outage === undefined || outage.isPinned ? [] : takeUnsent(link, outage.mark)
+    if (unsent.length > 0) this.handover = { unsent, successor }
+    this.endpoint.plane.end(link.association, 'peerReset', () => this.finishHandover())
   }
 
-  private settleEstate(): void {
-    const { estate } = this
-    if (estate === undefined) return
-    this.estate = undefined
-    const heir = estate.heir()
+  private finishHandover(): void {
+    const { handover } = this
+    if (handover === undefined) return
+    this.handover = undefined
+    const successor = handover.successor()
     // Start a new outage record: the successor may also be replaced before anything is sent.
-    if (!heir.association.hasSocket) this.onWanted(heir)
-    passOn(estate.unsent, heir)
+    if (!successor.association.hasSocket) this.onWanted(successor)
+    passOn(handover.unsent, successor)
   }
 }
 
 /** Transient refusals, which do not slow down redialing. */
-const PASSING_REFUSALS: ReadonlySet<string> = new Set(['shuttingDown', 'busy'])
+const TRANSIENT_REFUSALS: ReadonlySet<string> = new Set(['shuttingDown', 'busy'])

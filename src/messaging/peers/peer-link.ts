@@ -4,7 +4,6 @@
  */
 import { SkeinError } from '../../errors.js'
 import type { Association, AssociationEnd } from '../../transport/data/association.js'
-import type { AssociationClient } from '../../transport/data/data-plane.js'
 import type { UnackedFrame } from '../../transport/data/kept-frames.js'
 import type { Lane, LaneFault } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
@@ -13,7 +12,6 @@ import { bytesFor, type Payload } from '../bytes.js'
 import { InboundMessages } from '../dispatch/inbound-messages.js'
 import { interceptRequest, interceptSend, interceptStream } from '../dispatch/intercepted.js'
 import { checkTopic, isOfUsers, type Topic } from '../dispatch/topics.js'
-import type { MessagingEndpoint } from '../endpoint.js'
 import {
   about,
   CutOffError,
@@ -26,12 +24,13 @@ import {
   unsentAtEnd,
 } from '../failures.js'
 import { decodeHeaders, encodeHeaders, type MessageHeaders } from '../headers.js'
-import type { MessageStream, RequestOptions, Sender, SendOptions, StreamOptions } from '../messaging.js'
+import type { Link, LinkEndpoint, Refusal } from '../ports.js'
 import { InboundRequests } from '../requests/inbound-requests.js'
 import { OutboundRequests } from '../requests/outbound-requests.js'
 import { StreamTable } from '../streams/streams.js'
+import type { MessageStream, RequestOptions, Sender, SendOptions, StreamOptions } from '../types.js'
 import { DeadLetterBox } from './dead-letters.js'
-import { type Refusal, Transfers } from './transfers.js'
+import { Transfers } from './transfers.js'
 
 const {
   message: MESSAGE,
@@ -43,23 +42,23 @@ const {
 } = DataKind
 const NO_BYTES = new Uint8Array(0)
 
-export class PeerLink implements AssociationClient<Topic> {
+export class PeerLink implements Link {
   readonly requests: OutboundRequests
   /** True if the peer responds to other members but not to this node, and no relay is available. */
   isCutOff = false
   private readonly messages = new InboundMessages(this)
-  private inboundMade: InboundRequests | undefined
-  private transfersMade: Transfers | undefined
-  private streamsMade: StreamTable | undefined
+  private lazyInbound: InboundRequests | undefined
+  private lazyTransfers: Transfers | undefined
+  private lazyStreams: StreamTable | undefined
   private drainWaiters: (() => void)[] = []
   private letters: DeadLetterBox | undefined
   /** The cached value of `sender`. */
   private known: Sender | undefined
   /** The headers for the next frame on each lane. Undefined until the peer first sends headers. */
-  private announced: Partial<Record<DataLane, MessageHeaders | undefined>> | undefined
+  private nextHeaders: Partial<Record<DataLane, MessageHeaders | undefined>> | undefined
 
   constructor(
-    readonly endpoint: MessagingEndpoint,
+    readonly endpoint: LinkEndpoint<PeerLink>,
     readonly association: Association<Topic, PeerLink>,
   ) {
     this.requests = new OutboundRequests(this, endpoint.takeRequestOrigin())
@@ -67,8 +66,8 @@ export class PeerLink implements AssociationClient<Topic> {
 
   /** Created lazily, like `transfers` and `streams`, because most peers never need it. */
   private get inbound(): InboundRequests {
-    this.inboundMade ??= new InboundRequests(this)
-    return this.inboundMade
+    this.lazyInbound ??= new InboundRequests(this)
+    return this.lazyInbound
   }
 
   get sender(): Sender {
@@ -78,13 +77,13 @@ export class PeerLink implements AssociationClient<Topic> {
   }
 
   get transfers(): Transfers {
-    this.transfersMade ??= new Transfers(this)
-    return this.transfersMade
+    this.lazyTransfers ??= new Transfers(this)
+    return this.lazyTransfers
   }
 
   get streams(): StreamTable {
-    this.streamsMade ??= new StreamTable(this)
-    return this.streamsMade
+    this.lazyStreams ??= new StreamTable(this)
+    return this.lazyStreams
   }
 
   lane(name: DataLane): Lane<Topic> {
@@ -101,7 +100,7 @@ export class PeerLink implements AssociationClient<Topic> {
   send(topic: string, bytes: Payload, options?: SendOptions): boolean {
     const { endpoint } = this
     const isPlain = options === undefined && !endpoint.topics.interceptors.isOn && !endpoint.plane.isClosing
-    if (!isPlain || !this.postAgain(MESSAGE, topic, 0, bytes, 0)) return this.sendAny(topic, bytes, options)
+    if (!isPlain || !this.postFast(MESSAGE, topic, 0, bytes, 0)) return this.sendAny(topic, bytes, options)
     endpoint.counters.messagesOut += 1
     return !this.writableNeedDrain
   }
@@ -162,13 +161,13 @@ export class PeerLink implements AssociationClient<Topic> {
 
   /** Yields the topic of each unfinished request or stream from the peer. */
   *owed(): Generator<string> {
-    if (this.inboundMade !== undefined) yield* this.inboundMade.owed()
-    if (this.streamsMade !== undefined) yield* this.streamsMade.owed()
+    if (this.lazyInbound !== undefined) yield* this.lazyInbound.owed()
+    if (this.lazyStreams !== undefined) yield* this.lazyStreams.owed()
   }
 
   /** Bytes of large messages that have not been chunked into the outbox yet. */
   get waitingBytes(): number {
-    return this.transfersMade?.waitingBytes ?? 0
+    return this.lazyTransfers?.waitingBytes ?? 0
   }
 
   drain(): Promise<void> {
@@ -185,7 +184,7 @@ export class PeerLink implements AssociationClient<Topic> {
     given: SendOptions | undefined,
     patience = 0,
   ): DataLane {
-    if (given === undefined && this.postAgain(kind, topic, correlation, payload, patience)) return 'ordinary'
+    if (given === undefined && this.postFast(kind, topic, correlation, payload, patience)) return 'ordinary'
     return this.postAny(kind, topic, correlation, payload, given, patience)
   }
 
@@ -193,7 +192,7 @@ export class PeerLink implements AssociationClient<Topic> {
    * The fast path, kept short so that V8 inlines it: a small payload for a topic that the ordinary lane
    * already knows. Returns false, without queueing, if the general path is needed.
    */
-  private postAgain(
+  private postFast(
     kind: number,
     topic: string,
     correlation: number,
@@ -236,14 +235,14 @@ export class PeerLink implements AssociationClient<Topic> {
     const lane = this.association.ordinary ?? this.lane('ordinary')
     if (this.isFull(lane, bytes.length)) throw this.outboxFull(lane)
     const number = this.numberOf(lane, topic)
-    if (headers !== undefined) this.announce(lane, headers)
+    if (headers !== undefined) this.writeHeaders(lane, headers)
     lane.outbox.appendWhole(kind, patience, number, correlation, bytes, bytes.length)
     this.endpoint.plane.queued(this.association, lane)
     return 'ordinary'
   }
 
   /** Queues a headers frame. The caller must append the frame that they belong to immediately afterwards. */
-  announce(lane: Lane<Topic>, headers: Uint8Array): void {
+  writeHeaders(lane: Lane<Topic>, headers: Uint8Array): void {
     lane.outbox.append(HEADERS, 0, 0, 0, headers, 0, headers.length)
   }
 
@@ -306,7 +305,7 @@ export class PeerLink implements AssociationClient<Topic> {
     from: number,
     to: number,
   ): void {
-    const headers = this.announced === undefined ? undefined : this.takeAnnounced(lane.name)
+    const headers = this.nextHeaders === undefined ? undefined : this.takeHeaders(lane.name)
     switch (kind) {
       case MESSAGE:
         return this.messages.onMessage(lane.name, topic, bytes, from, to, true, headers)
@@ -317,7 +316,7 @@ export class PeerLink implements AssociationClient<Topic> {
       case FAILURE:
         return this.requests.onFailure(correlation, bytes, from, to)
       case CANCEL:
-        return this.inboundMade?.onCancel(correlation)
+        return this.lazyInbound?.onCancel(correlation)
       case DataKind.chunk:
         return this.onChunk(lane, flags, topic, correlation, bytes, from, to, headers)
       case HEADERS:
@@ -339,32 +338,32 @@ export class PeerLink implements AssociationClient<Topic> {
     from: number,
     to: number,
   ): void {
-    if (this.streamsMade?.isOfTunnel(kind, flags, correlation) !== true) return
+    if (this.lazyStreams?.isOfTunnel(kind, flags, correlation) !== true) return
     const { uid } = this.association
     const lanes = [...this.endpoint.plane.associations()].flatMap((other) => other.lanes())
     if (lanes.some(({ socket }) => socket?.via === uid))
-      this.streamsMade.onFrame(kind, flags, undefined, correlation, bytes, from, to)
+      this.lazyStreams.onFrame(kind, flags, undefined, correlation, bytes, from, to)
   }
 
   private onHeaders(lane: DataLane, bytes: Uint8Array): void {
     const headers = decodeHeaders(bytes)
     if (headers === undefined) this.endpoint.counters.headersRefused += 1
-    this.announced = { ...this.announced, [lane]: headers }
+    this.nextHeaders = { ...this.nextHeaders, [lane]: headers }
   }
 
   /**
    * The next frame consumes the headers whatever its kind, because a withdrawn request is rewritten as a
    * `cancel`.
    */
-  private takeAnnounced(lane: DataLane): MessageHeaders | undefined {
-    const headers = this.announced?.[lane]
-    if (headers !== undefined) this.announced![lane] = undefined
+  private takeHeaders(lane: DataLane): MessageHeaders | undefined {
+    const headers = this.nextHeaders?.[lane]
+    if (headers !== undefined) this.nextHeaders![lane] = undefined
     return headers
   }
 
   /** Runs the peer's backlogged requests now, so that a later message does not overtake them. */
-  beginWaiting(): void {
-    this.inboundMade?.beginWaiting()
+  startWaiting(): void {
+    this.lazyInbound?.startWaiting()
   }
 
   answer(correlation: number, topic: string, bytes: Payload): void {
@@ -440,8 +439,8 @@ export class PeerLink implements AssociationClient<Topic> {
 
   onRoom(lane: Lane<Topic>): void {
     if (lane.name === 'large') {
-      this.transfersMade?.pump()
-      this.streamsMade?.pump()
+      this.lazyTransfers?.pump()
+      this.lazyStreams?.pump()
     }
     this.releaseIfLow()
   }
@@ -456,13 +455,13 @@ export class PeerLink implements AssociationClient<Topic> {
   }
 
   onPeerReset(lane: Lane<Topic>): void {
-    this.takeAnnounced(lane.name)
+    this.takeHeaders(lane.name)
     if (lane.name === 'large') {
-      this.transfersMade?.onPeerReset()
-      this.streamsMade?.onPeerReset()
+      this.lazyTransfers?.onPeerReset()
+      this.lazyStreams?.onPeerReset()
     }
     // The peer has lost its state and no longer waits for these responses.
-    this.inboundMade?.abortAll()
+    this.lazyInbound?.abortAll()
     this.requests.rejectAll((what) => endError(this.sender, 'peerReset', what))
   }
 
@@ -510,20 +509,20 @@ export class PeerLink implements AssociationClient<Topic> {
   /** The lane's outbox was discarded and restarts empty. */
   onAbandoned(lane: Lane<Topic>, reason: AssociationEnd): void {
     if (lane.name === 'large') {
-      this.transfersMade?.onAbandoned(reason)
-      this.streamsMade?.end(() => endError(this.sender, reason, 'stream'))
+      this.lazyTransfers?.onAbandoned(reason)
+      this.lazyStreams?.end(() => endError(this.sender, reason, 'stream'))
     }
     this.requests.rejectAll((what) => endError(this.sender, reason, what))
     this.closeLetters()
     // Large messages that had not started continue in the new outbox.
-    if (this.association.ended === undefined && lane.name === 'large') this.transfersMade?.pump()
+    if (this.association.ended === undefined && lane.name === 'large') this.lazyTransfers?.pump()
     this.releaseIfLow()
   }
 
   onEnded(reason: AssociationEnd): void {
-    this.transfersMade?.end(reason)
-    this.streamsMade?.end(() => endError(this.sender, reason, 'stream'))
-    this.inboundMade?.abortAll()
+    this.lazyTransfers?.end(reason)
+    this.lazyStreams?.end(() => endError(this.sender, reason, 'stream'))
+    this.lazyInbound?.abortAll()
     this.requests.end((what) => endError(this.sender, reason, what))
     this.releaseDrain()
     this.closeLetters()

@@ -17,7 +17,7 @@ import {
 import type { Topic } from '../dispatch/topics.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { PeerLink } from './peer-link.js'
+import type { Link, Refusal } from '../ports.js'
 
 const CHUNK_BYTES = DATA_LIMITS.frameBodyBytesMax - CHUNK_HEAD_BYTES
 /**
@@ -66,12 +66,6 @@ interface Incoming {
   taken: number
 }
 
-/** The reason why an incoming transfer was refused. */
-export interface Refusal {
-  readonly code: FailureCode
-  readonly text: string
-}
-
 /** A fully reassembled message. */
 export interface WholeMessage {
   readonly kind: number
@@ -98,7 +92,7 @@ export class Transfers {
   private readonly incoming = new Map<number, Incoming>()
   private assemblyBytes = 0
 
-  constructor(private readonly link: PeerLink) {}
+  constructor(private readonly link: Link) {}
 
   /** Copies and queues a message. If it throws, nothing was queued. */
   send(
@@ -142,7 +136,7 @@ export class Transfers {
     if (this.handed.length > 0) this.forgetAcknowledged(lane.outbox.ackedPosition)
     if (this.begun.length === 0 && this.waiting.length === 0) return
     while (lane.outbox.unsentBytes < LANE_BYTES) {
-      this.beginWaiting()
+      this.startWaiting()
       if (this.begun.length === 0) break
       if (this.turn >= this.begun.length) this.turn = 0
       const message = this.begun[this.turn]!
@@ -261,7 +255,7 @@ export class Transfers {
     this.begunBytes = this.begun.reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
 
-  private beginWaiting(): void {
+  private startWaiting(): void {
     while (this.waiting.length > 0) {
       const { length } = this.waiting[0]!.bytes
       const hasRoom =
@@ -297,7 +291,7 @@ export class Transfers {
     const topic = first ? this.link.numberOf(lane, message.topic) : 0
     const head = first ? CHUNK_HEAD_BYTES : 0
     if (first && message.headers !== undefined) {
-      this.link.announce(lane, message.headers)
+      this.link.writeHeaders(lane, message.headers)
       this.waitingBytes -= message.headers.length
     }
     let at = lane.outbox.reserve(DataKind.chunk, flags, topic, message.id, head + size)

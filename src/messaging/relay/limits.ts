@@ -1,53 +1,53 @@
 /** Timing and limits of relaying around a failed link. Times are in milliseconds, or in ticks of `tickMs`. */
-export const DETOUR_LIMITS = {
+export const RELAY_LIMITS = {
   /**
    * Interval between route checks. Silence is counted in ticks, so a local process pause is not blamed on a
    * peer.
    */
-  lookMs: 100,
+  tickMs: 100,
   /** Silence after which routers prefer other members. It is several times `ackDelayMs`. */
-  silentLooks: 4,
+  silentTicks: 4,
   /**
    * Silence before a relay search starts. It doubles, up to the maximum, each time the peer was only slow.
    */
-  searchLooks: 5,
-  searchLooksMax: 20,
+  searchTicks: 5,
+  searchTicksMax: 20,
   /** How long that longer threshold applies. */
   slowKeptMs: 30_000,
   /** For `busyTicks` after local event loop lag, the search threshold is `searchTicksBusy`. */
-  busyLooks: 10,
-  searchLooksBusy: 50,
+  busyTicks: 10,
+  searchTicksBusy: 50,
   /**
    * The threshold also doubles, up to this, for each route switch without progress, since the new route may
    * be slow.
    */
-  switchLooksMax: 160,
+  switchTicksMax: 160,
   /**
    * Wait for a direct acknowledgement after a relay is found. A peer that was only busy responds on both
    * paths.
    */
-  graceLooks: 2,
+  graceTicks: 2,
   /** Pause after a failed search. */
-  againLooks: 10,
+  againTicks: 10,
   /** Failed searches for a replacement relay before pending requests are rejected. */
   missesMax: 3,
   /** Silence after which requests are refused, if the peer responds to other members and none can relay. */
-  cutOffLooks: 20,
+  cutOffTicks: 20,
   /** Silence after which routers move the peer's keys, whatever other members report. */
-  lostLooks: 50,
+  lostTicks: 50,
   /**
    * Search threshold and its backoff limit if only probes are pending. It leaves the failure detector time to
    * act.
    */
-  probeLooks: 50,
-  probeLooksMax: 300,
+  probeTicks: 50,
+  probeTicksMax: 300,
   /** Interval between probes of a lost peer. */
   lostProbeMs: 30_000,
   /** Initial and maximum backoff between attempts to restore the direct connection. */
-  directLooks: 10,
-  directLooksMax: 80,
+  directTicks: 10,
+  directTicksMax: 80,
   /** Delay before relaying is logged. A peer that was only busy is back on a direct connection by then. */
-  toldLooks: 20,
+  logTicks: 20,
   /**
    * Concurrent searches. Many silent peers suggest a partition, and each search would make others dial across
    * it.

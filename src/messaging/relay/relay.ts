@@ -10,9 +10,9 @@ import type { DataLane } from '../../transport/transport.js'
 import { RELAY_TOPIC } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { MessageContext } from '../messaging.js'
 import type { PeerLink } from '../peers/peer-link.js'
-import { DETOUR_LIMITS } from './limits.js'
+import type { MessageContext } from '../types.js'
+import { RELAY_LIMITS } from './limits.js'
 import { TunnelSocket } from './tunnel-socket.js'
 
 /** A request carries the uid of the target. A stream names both ends of the tunnel in its headers. */
@@ -22,13 +22,13 @@ const TOPIC = RELAY_TOPIC
  * Queries end only with their association. A timeout would queue a `cancel`, which counts as application
  * traffic.
  */
-const UNTIL_ITS_END = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
+const NO_TIMEOUT = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax }
 
 /**
  * Query results. `reaches` means that the target responds, but a node on the path does not support relaying.
  */
-export const WORD = { no: 0, reaches: 1, carries: 2 } as const
-export type Word = (typeof WORD)[keyof typeof WORD]
+export const REACH = { no: 0, reaches: 1, carries: 2 } as const
+export type ReachResult = (typeof REACH)[keyof typeof REACH]
 
 export interface RelayPorts {
   member(uid: Uid): Member | undefined
@@ -40,14 +40,14 @@ export interface RelayPorts {
 
 export class Relay {
   /** The pending probe of each target, shared by all queries about it. */
-  private readonly calls = new Map<PeerLink, Promise<Word>>()
-  private readonly takeBack: readonly (() => void)[]
+  private readonly calls = new Map<PeerLink, Promise<ReachResult>>()
+  private readonly unregister: readonly (() => void)[]
 
   constructor(
     private readonly endpoint: MessagingEndpoint,
     private readonly ports: RelayPorts,
   ) {
-    this.takeBack = [
+    this.unregister = [
       endpoint.topics.handle(TOPIC, async (bytes) =>
         Uint8Array.of(await this.answer(Buffer.from(bytes).toString())),
       ),
@@ -60,31 +60,31 @@ export class Relay {
 
   /** Removes the handlers, because the topic table outlives this incarnation. */
   close(): void {
-    for (const takeBack of this.takeBack) takeBack()
+    for (const unregister of this.unregister) unregister()
   }
 
   /** Counts this relay's own probes among the pending requests to a peer. */
-  callsTo(link: PeerLink): number {
+  probesTo(link: PeerLink): number {
     return this.calls.has(link) ? 1 : 0
   }
 
   /** Asks `via` whether it reaches `to`. A release without relay support counts as `no`. */
-  async ask(via: Member, to: Uid): Promise<Word> {
+  async ask(via: Member, to: Uid): Promise<ReachResult> {
     const { plane } = this.endpoint
     try {
       const link = this.linkTo(via)
       // Send it as a probe. Otherwise, in a slow cluster, each query would trigger a search with more
       // queries.
-      const asked = link.lane('ordinary').asProbe(() => link.request(TOPIC, to, UNTIL_ITS_END))
-      const [word] = await new Promise<Uint8Array>((resolve, reject) => {
+      const asked = link.lane('ordinary').asProbe(() => link.request(TOPIC, to, NO_TIMEOUT))
+      const [result] = await new Promise<Uint8Array>((resolve, reject) => {
         const late = new Deadline(reject as () => void)
-        plane.set(late, plane.nowMs() + DETOUR_LIMITS.askTimeoutMs)
+        plane.set(late, plane.nowMs() + RELAY_LIMITS.askTimeoutMs)
         void asked.then(resolve, reject).finally(() => plane.clear(late))
       })
-      if (word === WORD.carries && this.endpoint.options.relay) return word
-      return word === WORD.carries || word === WORD.reaches ? WORD.reaches : WORD.no
+      if (result === REACH.carries && this.endpoint.options.relay) return result
+      return result === REACH.carries || result === REACH.reaches ? REACH.reaches : REACH.no
     } catch {
-      return WORD.no
+      return REACH.no
     }
   }
 
@@ -108,26 +108,26 @@ export class Relay {
     return this.endpoint.plane.ensure(uid, address, nodeId).client
   }
 
-  private async answer(uid: Uid): Promise<Word> {
+  private async answer(uid: Uid): Promise<ReachResult> {
     const { self, options, isParting } = this.endpoint
-    if (uid === self?.uid) return options.relay ? WORD.carries : WORD.reaches
+    if (uid === self?.uid) return options.relay ? REACH.carries : REACH.reaches
     const member = this.ports.member(uid)
-    if (member?.reachability !== 'reachable' || !this.ports.isDirect(uid)) return WORD.no
-    const word = await this.call(member).catch(() => WORD.no)
-    if (isParting) return WORD.no
-    return word === WORD.carries && !options.relay ? WORD.reaches : word
+    if (member?.reachability !== 'reachable' || !this.ports.isDirect(uid)) return REACH.no
+    const result = await this.call(member).catch(() => REACH.no)
+    if (isParting) return REACH.no
+    return result === REACH.carries && !options.relay ? REACH.reaches : result
   }
 
-  private async call(member: Member): Promise<Word> {
+  private async call(member: Member): Promise<ReachResult> {
     const link = this.linkTo(member)
     const known = this.calls.get(link)
     if (known !== undefined) return known
     const call = link
       .lane('ordinary')
-      .asProbe(() => link.request(TOPIC, member.uid, UNTIL_ITS_END))
+      .asProbe(() => link.request(TOPIC, member.uid, NO_TIMEOUT))
       .then(
-        ([word]) => (word === WORD.carries ? word : WORD.reaches),
-        (error) => (error?.code === 'ERR_SKEIN_NO_HANDLER' ? WORD.reaches : WORD.no),
+        ([result]) => (result === REACH.carries ? result : REACH.reaches),
+        (error) => (error?.code === 'ERR_SKEIN_NO_HANDLER' ? REACH.reaches : REACH.no),
       )
       .finally(() => this.calls.delete(link))
     this.calls.set(link, call)

@@ -14,12 +14,12 @@ import type { MessagingEndpoint } from '../endpoint.js'
 import { peerText } from '../failures.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import type { PeerLink } from '../peers/peer-link.js'
-import { DETOUR_LIMITS as LIMITS } from './limits.js'
-import { Relay, WORD, type Word } from './relay.js'
-import { type Finding, Way } from './route.js'
+import { RELAY_LIMITS as LIMITS } from './limits.js'
+import { REACH, type ReachResult, Relay } from './relay.js'
+import { Route, type SearchOutcome } from './route.js'
 import { TunnelSocket } from './tunnel-socket.js'
 
-export interface DetourPorts {
+export interface RelayedPeersPorts {
   members(): readonly Member[]
   random(): number
   readonly logger: Logger
@@ -30,17 +30,17 @@ export interface DetourPorts {
 const ADVICE = 'Check the network between the two: routes, firewalls, network policies'
 
 export class Detours implements WayKeeper<PeerLink> {
-  private readonly ways = new Map<PeerLink, Way>()
+  private readonly routes = new Map<PeerLink, Route>()
   /** Distances other than `direct`. A `lost` entry outlives its association, until the peer responds. */
   private readonly distances = new Map<Uid, Distance>()
   /**
    * Search thresholds raised after a needless search. They outlive the `Route`, which ends when all is
    * acknowledged.
    */
-  private readonly patience = new WeakMap<PeerLink, { readonly looks: number; readonly untilMs: number }>()
+  private readonly threshold = new WeakMap<PeerLink, { readonly ticks: number; readonly untilMs: number }>()
   /** Lost peers that have been logged. Each probe can create a new `Route`, which must not log them again. */
-  private readonly toldLost = new Set<Uid>()
-  private readonly deadline = new Deadline(() => this.lookAtAll())
+  private readonly loggedLost = new Set<Uid>()
+  private readonly deadline = new Deadline(() => this.tickAll())
   private readonly lostDeadline = new Deadline(() => this.probeLost())
   private readonly relay: Relay
   /**
@@ -48,13 +48,13 @@ export class Detours implements WayKeeper<PeerLink> {
    * busy.
    */
   private lateMs = 0
-  private busyLooks = 0
+  private busyTicks = 0
   /** Searches in progress that query at least one member. */
   private searches = 0
 
   constructor(
     private readonly endpoint: MessagingEndpoint,
-    private readonly ports: DetourPorts,
+    private readonly ports: RelayedPeersPorts,
   ) {
     this.relay = new Relay(endpoint, {
       member: (uid) => this.member(uid),
@@ -85,7 +85,7 @@ export class Detours implements WayKeeper<PeerLink> {
   }
 
   watch(link: PeerLink): void {
-    if (link.association.uid !== this.endpoint.self?.uid) this.wayOf(link)
+    if (link.association.uid !== this.endpoint.self?.uid) this.routeOf(link)
   }
 
   mayFindWay(link: PeerLink): boolean {
@@ -95,11 +95,11 @@ export class Detours implements WayKeeper<PeerLink> {
   }
 
   isHopeless(link: PeerLink): boolean {
-    return this.ways.get(link)?.isHopeless === true
+    return this.routes.get(link)?.isHopeless === true
   }
 
   takesOver(link: PeerLink): boolean {
-    if (link.requests.size <= this.relay.callsTo(link) || !this.mayFindWay(link)) return false
+    if (link.requests.size <= this.relay.probesTo(link) || !this.mayFindWay(link)) return false
     // Acknowledged requests still need a route for their responses, so trigger a search with a probe.
     const lane = link.lane('ordinary')
     if (!lane.isWanted) lane.probe()
@@ -111,60 +111,60 @@ export class Detours implements WayKeeper<PeerLink> {
     return this.ports.members().find((member) => member.uid === uid && member.status !== 'down')
   }
 
-  private wayOf(link: PeerLink): Way {
-    const known = this.ways.get(link)
+  private routeOf(link: PeerLink): Route {
+    const known = this.routes.get(link)
     if (known !== undefined) return known
-    const way = new Way(link)
-    if (this.toldLost.has(link.association.uid)) way.told = 'cutOff'
+    const route = new Route(link)
+    if (this.loggedLost.has(link.association.uid)) route.logged = 'cutOff'
     link.association.isWatched = true
-    this.ways.set(link, way)
-    this.lookLater()
-    return way
+    this.routes.set(link, route)
+    this.scheduleTick()
+    return route
   }
 
-  private patienceWith(link: PeerLink): number {
+  private searchThreshold(link: PeerLink): number {
     // Local overload may explain the silence, and a search would add load by opening lanes.
-    if (this.busyLooks > 0) return LIMITS.searchLooksBusy
-    const grown = this.patience.get(link)
+    if (this.busyTicks > 0) return LIMITS.searchTicksBusy
+    const grown = this.threshold.get(link)
     return grown !== undefined && grown.untilMs > this.endpoint.plane.nowMs()
-      ? grown.looks
-      : LIMITS.searchLooks
+      ? grown.ticks
+      : LIMITS.searchTicks
   }
 
-  private lookLater(): void {
+  private scheduleTick(): void {
     const { plane } = this.endpoint
-    if (this.deadline.index < 0 && !plane.isClosing) plane.set(this.deadline, plane.nowMs() + LIMITS.lookMs)
+    if (this.deadline.index < 0 && !plane.isClosing) plane.set(this.deadline, plane.nowMs() + LIMITS.tickMs)
   }
 
-  private lookAtAll(): void {
+  private tickAll(): void {
     const { plane } = this.endpoint
-    this.busyLooks = plane.lateMs > this.lateMs ? LIMITS.busyLooks : Math.max(0, this.busyLooks - 1)
+    this.busyTicks = plane.lateMs > this.lateMs ? LIMITS.busyTicks : Math.max(0, this.busyTicks - 1)
     this.lateMs = plane.lateMs
     // While this node does not read its sockets, silence says nothing about the peers.
-    if (!plane.isClosing && !plane.isHeld) for (const way of [...this.ways.values()]) this.look(way)
-    if (this.ways.size > 0) this.lookLater()
+    if (!plane.isClosing && !plane.isHeld) for (const route of [...this.routes.values()]) this.tick(route)
+    if (this.routes.size > 0) this.scheduleTick()
   }
 
-  private look(way: Way): void {
-    const { link } = way
+  private tick(route: Route): void {
+    const { link } = route
     const { association } = link
-    if (association.ended !== undefined) return this.end(way)
-    if (way.isAround) this.tendTunnels(way)
-    way.look()
-    const isHeard = way.quiet === 0 && association.hasSocket
-    if (isHeard) this.onHeard(way)
-    if (way.finding !== undefined) this.conclude(way, way.finding)
-    const maySearch = way.quiet > 0 && this.searches < LIMITS.searchesMax
-    if (maySearch && way.isDue(this.patienceWith(link))) void this.search(way)
+    if (association.ended !== undefined) return this.end(route)
+    if (route.isRelayed) this.maintainTunnels(route)
+    route.tick()
+    const isHeard = route.quiet === 0 && association.hasSocket
+    if (isHeard) this.onHeard(route)
+    if (route.outcome !== undefined) this.conclude(route, route.outcome)
+    const maySearch = route.quiet > 0 && this.searches < LIMITS.searchesMax
+    if (maySearch && route.isDue(this.searchThreshold(link))) void this.search(route)
     if (isHeard || this.distances.get(association.uid) !== DISTANCE.lost)
-      this.note(association.uid, way.measure())
-    if (way.isSettled) this.end(way)
+      this.note(association.uid, route.measure())
+    if (route.isSettled) this.end(route)
   }
 
-  private end({ link, waited }: Way): void {
+  private end({ link, waited }: Route): void {
     const { association } = link
     const { uid, ended } = association
-    this.ways.delete(link)
+    this.routes.delete(link)
     association.isWatched = false
     association.isBetweenWays = false
     link.isCutOff = false
@@ -182,7 +182,7 @@ export class Detours implements WayKeeper<PeerLink> {
     if (distance === DISTANCE.direct) this.distances.delete(uid)
     else this.distances.set(uid, distance)
     if (distance === DISTANCE.lost) this.probeLostLater()
-    else this.toldLost.delete(uid)
+    else this.loggedLost.delete(uid)
     this.ports.changed()
   }
 
@@ -218,34 +218,34 @@ export class Detours implements WayKeeper<PeerLink> {
     link.queued(lane)
   }
 
-  private onHeard(way: Way): void {
-    const { link } = way
-    way.isHopeless = false
-    way.misses = 0
+  private onHeard(route: Route): void {
+    const { link } = route
+    route.isHopeless = false
+    route.misses = 0
     link.isCutOff = false
     link.association.isBetweenWays = false
-    if (way.vias.length > 0) return
-    way.isAround = false
-    way.aroundLooks = 0
-    if (way.told !== undefined)
+    if (route.vias.length > 0) return
+    route.isRelayed = false
+    route.relayedTicks = 0
+    if (route.logged !== undefined)
       this.ports.logger.info({ peer: link.sender }, `${peerText(link.sender)} is reached directly again`)
-    way.told = undefined
+    route.logged = undefined
   }
 
   /**
    * Closes tunnels whose relay is leaving or whose target is gone, and periodically retries the direct route.
    */
-  private tendTunnels(way: Way): void {
-    const { association } = way.link
+  private maintainTunnels(route: Route): void {
+    const { association } = route.link
     const isGone = (this.member(association.uid)?.reachability ?? 'unreachable') === 'unreachable'
-    for (const { socket } of way.lanes) {
+    for (const { socket } of route.lanes) {
       if (!(socket instanceof TunnelSocket)) continue
-      if (isGone || !canCarry(this.member(socket.via))) socket.breakOff()
+      if (isGone || !canCarry(this.member(socket.via))) socket.abort()
     }
-    association.isBetweenWays = !isGone && !way.isHopeless
-    way.aroundLooks += 1
-    if (way.aroundLooks >= LIMITS.toldLooks && way.told !== 'relayed') this.tellRelayed(way)
-    if (way.isTimeForDirect()) this.endpoint.plane.dialBeside(association)
+    association.isBetweenWays = !isGone && !route.isHopeless
+    route.relayedTicks += 1
+    if (route.relayedTicks >= LIMITS.logTicks && route.logged !== 'relayed') this.logRelayed(route)
+    if (route.isTimeForDirect()) this.endpoint.plane.dialBeside(association)
   }
 
   private candidates(to: Uid): Member[] {
@@ -261,69 +261,70 @@ export class Detours implements WayKeeper<PeerLink> {
   /**
    * Picks random relay candidates, to spread the load. The current relays have just failed and are excluded.
    */
-  private draw(way: Way): Member[] {
-    const { vias } = way
-    const all = this.candidates(way.link.association.uid).filter(({ uid }) => !vias.includes(uid))
+  private draw(route: Route): Member[] {
+    const { vias } = route
+    const all = this.candidates(route.link.association.uid).filter(({ uid }) => !vias.includes(uid))
     // Prefer members that are already connected, if there are enough of them.
     const open = all.filter(({ uid }) => this.endpoint.plane.get(uid)?.hasSocket === true)
-    const rest = way.misses === 0 && open.length >= 2 * LIMITS.askedMax ? open : all
+    const rest = route.misses === 0 && open.length >= 2 * LIMITS.askedMax ? open : all
     const drawn: Member[] = []
     while (drawn.length < LIMITS.askedMax && rest.length > 0)
       drawn.push(...rest.splice(Math.floor(this.ports.random() * rest.length), 1))
     return drawn
   }
 
-  private async search(way: Way): Promise<void> {
-    const { uid } = way.link.association
-    const asked = this.member(uid)?.reachability === 'reachable' ? this.draw(way) : []
-    let best: Word = WORD.no
-    way.onSearch()
+  private async search(route: Route): Promise<void> {
+    const { uid } = route.link.association
+    const asked = this.member(uid)?.reachability === 'reachable' ? this.draw(route) : []
+    let best: ReachResult = REACH.no
+    route.onSearch()
     const cost = Math.min(1, asked.length)
     this.searches += cost
     const answers = asked.map(async (via) => {
-      const word = await this.relay.ask(via, uid)
-      if (word === WORD.carries) return via
-      if (word === WORD.reaches) best = word
-      throw word
+      const result = await this.relay.ask(via, uid)
+      if (result === REACH.carries) return via
+      if (result === REACH.reaches) best = result
+      throw result
     })
     const via = await Promise.any(answers).catch(() => undefined)
-    way.isSearching = false
+    route.isSearching = false
     this.searches -= cost
-    if (this.ways.get(way.link) !== way || this.endpoint.plane.isClosing) return
-    way.finding = { word: via === undefined ? best : WORD.carries, via, looks: 0 }
-    this.conclude(way, way.finding)
+    if (this.routes.get(route.link) !== route || this.endpoint.plane.isClosing) return
+    route.outcome = { result: via === undefined ? best : REACH.carries, via, ticks: 0 }
+    this.conclude(route, route.outcome)
   }
 
-  private conclude(way: Way, finding: Finding): void {
-    const { link } = way
-    if (way.quiet === 0) {
-      way.finding = undefined
-      const looks = Math.min(LIMITS.searchLooksMax, 2 * this.patienceWith(link))
-      if (!way.isAround)
-        this.patience.set(link, { looks, untilMs: this.endpoint.plane.nowMs() + LIMITS.slowKeptMs })
+  private conclude(route: Route, outcome: SearchOutcome): void {
+    const { link } = route
+    if (route.quiet === 0) {
+      route.outcome = undefined
+      const ticks = Math.min(LIMITS.searchTicksMax, 2 * this.searchThreshold(link))
+      if (!route.isRelayed)
+        this.threshold.set(link, { ticks, untilMs: this.endpoint.plane.nowMs() + LIMITS.slowKeptMs })
       return
     }
-    const mayYetSpeak = !way.isKnownCut
-    if (finding.word !== WORD.no && mayYetSpeak && finding.looks++ < LIMITS.graceLooks) return
-    way.finding = undefined
-    const { via } = finding
+    const mayStillRespond = !route.isKnownCut
+    if (outcome.result !== REACH.no && mayStillRespond && outcome.ticks++ < LIMITS.graceTicks) return
+    route.outcome = undefined
+    const { via } = outcome
     const peer = this.member(link.association.uid)
-    if (peer && via && way.silentLanes.every(({ name }) => this.relay.open(peer, name, via))) return
-    way.misses += 1
-    way.rest = LIMITS.graceLooks
-    if (way.isAround && peer?.reachability === 'reachable' && way.misses < LIMITS.missesMax) return
-    way.isHopeless = true
-    way.rest = LIMITS.againLooks
-    if (finding.word === WORD.reaches && (way.isGated || way.quiet >= LIMITS.cutOffLooks)) this.cutOff(way)
-    if (way.isGated) link.onUnreachable()
+    if (peer && via && route.silentLanes.every(({ name }) => this.relay.open(peer, name, via))) return
+    route.misses += 1
+    route.rest = LIMITS.graceTicks
+    if (route.isRelayed && peer?.reachability === 'reachable' && route.misses < LIMITS.missesMax) return
+    route.isHopeless = true
+    route.rest = LIMITS.againTicks
+    if (outcome.result === REACH.reaches && (route.isGated || route.quiet >= LIMITS.cutOffTicks))
+      this.cutOff(route)
+    if (route.isGated) link.onUnreachable()
   }
 
-  private cutOff(way: Way): void {
-    const { link } = way
+  private cutOff(route: Route): void {
+    const { link } = route
     link.onCutOff()
-    if (way.told === 'cutOff') return
-    way.told = 'cutOff'
-    this.toldLost.add(link.association.uid)
+    if (route.logged === 'cutOff') return
+    route.logged = 'cutOff'
+    this.loggedLost.add(link.association.uid)
     this.ports.logger.warn(
       { peer: link.sender },
       `${peerText(link.sender)} answers other members, but not this node, and none can pass messages on (an earlier release, or messaging.relay is off). Requests to it are refused, and routers pass it over. ${ADVICE}`,
@@ -331,18 +332,18 @@ export class Detours implements WayKeeper<PeerLink> {
   }
 
   private onTunnel(link: PeerLink): void {
-    this.wayOf(link).onTunnel()
+    this.routeOf(link).onTunnel()
     link.isCutOff = false
   }
 
-  private tellRelayed(way: Way): void {
-    const via = way.vias.map((uid) => this.member(uid)?.nodeId)[0]
+  private logRelayed(route: Route): void {
+    const via = route.vias.map((uid) => this.member(uid)?.nodeId)[0]
     if (via === undefined) return
-    way.told = 'relayed'
-    const peer = way.link.sender
+    route.logged = 'relayed'
+    const peer = route.link.sender
     this.ports.logger.warn(
       { peer, via },
-      `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages go by way of another member until they do, and routers prefer others. ${ADVICE}`,
+      `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages go through another member until they do, and routers prefer others. ${ADVICE}`,
     )
   }
 }

@@ -7,23 +7,23 @@ import type { Lane } from '../../transport/data/lane.js'
 import type { Topic } from '../dispatch/topics.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import type { PeerLink } from '../peers/peer-link.js'
-import { DETOUR_LIMITS as LIMITS } from './limits.js'
-import type { Word } from './relay.js'
+import { RELAY_LIMITS as LIMITS } from './limits.js'
+import type { ReachResult } from './relay.js'
 
 /** The result of a relay search, and the ticks for which it has been held back. */
-export interface Finding {
-  readonly word: Word
+export interface SearchOutcome {
+  readonly result: ReachResult
   readonly via: Member | undefined
-  looks: number
+  ticks: number
 }
 
-export class Way {
+export class Route {
   /** Ticks of silence on the lane that has been silent longest. */
   quiet = 0
   /** The part of `quiet` during which application traffic, not only probes, was waiting. */
   waited = 0
   isSearching = false
-  finding: Finding | undefined
+  outcome: SearchOutcome | undefined
   /** True if a search has failed and the peer has been silent since. */
   isHopeless = false
   /** Failed searches since the peer last responded. */
@@ -31,18 +31,18 @@ export class Way {
   /** Ticks until the next search may start. */
   rest = 0
   /** True from the first tunnel until all lanes are direct again. */
-  isAround = false
-  aroundLooks = 0
+  isRelayed = false
+  relayedTicks = 0
   /** The last state that was logged. */
-  told: 'relayed' | 'cutOff' | undefined
+  logged: 'relayed' | 'cutOff' | undefined
   private readonly arrivals = [0, 0]
   private readonly quiets = [0, 0]
   private switches = 0
   /** The value of `quiet` when the last search started. */
   private searchedAt = 0
   private ackedAtSwitch = 0
-  private directIn: number = LIMITS.directLooks
-  private directEvery: number = LIMITS.directLooks
+  private directIn: number = LIMITS.directTicks
+  private directEvery: number = LIMITS.directTicks
   private readonly wasLinked: boolean
 
   constructor(readonly link: PeerLink) {
@@ -79,15 +79,15 @@ export class Way {
 
   /** True if a silent lane has no socket and no dial is likely to succeed, so waiting is pointless. */
   get isKnownCut(): boolean {
-    return (this.isAround || this.isGated) && this.silentLanes.some(({ socket }) => socket === undefined)
+    return (this.isRelayed || this.isGated) && this.silentLanes.some(({ socket }) => socket === undefined)
   }
 
   /** Whether a search should start. `threshold` is the base number of silent ticks. */
-  isDue(patience: number): boolean {
-    if (this.isSearching || this.finding !== undefined || this.rest > 0) return false
-    if (!this.isWanted || this.isOpening) return this.quiet - this.searchedAt >= this.probePatience
+  isDue(threshold: number): boolean {
+    if (this.isSearching || this.outcome !== undefined || this.rest > 0) return false
+    if (!this.isWanted || this.isOpening) return this.quiet - this.searchedAt >= this.probeThreshold
     if (this.isKnownCut) return true
-    return this.quiet >= Math.min(LIMITS.switchLooksMax, patience * 2 ** this.switches)
+    return this.quiet >= Math.min(LIMITS.switchTicksMax, threshold * 2 ** this.switches)
   }
 
   /**
@@ -96,17 +96,17 @@ export class Way {
    */
   private get isOpening(): boolean {
     const { linked, hasSocket, failures } = this.link.association
-    return !this.wasLinked && linked && !hasSocket && failures === 0 && !this.isAround
+    return !this.wasLinked && linked && !hasSocket && failures === 0 && !this.isRelayed
   }
 
   /**
    * The search threshold for probes. The first search must start before `unreachableTimeoutMs` ends the
    * association.
    */
-  private get probePatience(): number {
-    const halfLooks = this.link.endpoint.options.unreachableTimeoutMs / LIMITS.lookMs / 2
-    const first = Math.max(LIMITS.searchLooks, Math.min(LIMITS.probeLooks, halfLooks))
-    return Math.min(LIMITS.probeLooksMax, Math.max(first, this.searchedAt))
+  private get probeThreshold(): number {
+    const halfTicks = this.link.endpoint.options.unreachableTimeoutMs / LIMITS.tickMs / 2
+    const first = Math.max(LIMITS.searchTicks, Math.min(LIMITS.probeTicks, halfTicks))
+    return Math.min(LIMITS.probeTicksMax, Math.max(first, this.searchedAt))
   }
 
   onSearch(): void {
@@ -116,17 +116,17 @@ export class Way {
 
   /** True if the route needs no more tracking: all is acknowledged, with no search or tunnel. */
   get isSettled(): boolean {
-    const isOwed = this.lanes.some((lane) => owesWord(lane))
+    const isOwed = this.lanes.some((lane) => awaitsAck(lane))
     return !isOwed && !this.isSearching && this.vias.length === 0
   }
 
-  look(): void {
+  tick(): void {
     let acked = 0
     for (const lane of this.lanes) {
       const index = indexOf(lane)
       const isHeard = lane.arrivals !== this.arrivals[index]
       this.arrivals[index] = lane.arrivals
-      this.quiets[index] = isHeard || !owesWord(lane) ? 0 : this.quiets[index]! + 1
+      this.quiets[index] = isHeard || !awaitsAck(lane) ? 0 : this.quiets[index]! + 1
       acked += lane.outbox.ackedPosition
     }
     this.quiet = Math.max(this.quiets[0]!, this.quiets[1]!)
@@ -139,26 +139,26 @@ export class Way {
 
   /** Restarts the silence counters for the new socket. */
   onTunnel(): void {
-    this.isAround = true
+    this.isRelayed = true
     this.switches += 1
     this.quiets.fill(0)
-    this.rest = LIMITS.graceLooks
+    this.rest = LIMITS.graceTicks
   }
 
   /** Counts down to the next direct dial. Call it once per tick while the peer is relayed. */
   isTimeForDirect(): boolean {
     this.directIn -= 1
     if (this.directIn > 0) return false
-    this.directEvery = Math.min(LIMITS.directLooksMax, 2 * this.directEvery)
+    this.directEvery = Math.min(LIMITS.directTicksMax, 2 * this.directEvery)
     this.directIn = this.directEvery
     return true
   }
 
   measure(): Distance {
-    const isLost = this.link.isCutOff || this.waited >= LIMITS.lostLooks || (this.isHopeless && this.isGated)
+    const isLost = this.link.isCutOff || this.waited >= LIMITS.lostTicks || (this.isHopeless && this.isGated)
     if (isLost) return DISTANCE.lost
-    if (this.quiet >= LIMITS.silentLooks) return DISTANCE.silent
-    return this.isAround ? DISTANCE.relayed : DISTANCE.direct
+    if (this.quiet >= LIMITS.silentTicks) return DISTANCE.silent
+    return this.isRelayed ? DISTANCE.relayed : DISTANCE.direct
   }
 }
 
@@ -166,6 +166,6 @@ function indexOf({ name }: Lane<Topic>): number {
   return name === 'ordinary' ? 0 : 1
 }
 
-function owesWord(lane: Lane<Topic>): boolean {
+function awaitsAck(lane: Lane<Topic>): boolean {
   return lane.outbox.unackedBytes > 0 || (lane.held > 0 && !lane.isOpen)
 }

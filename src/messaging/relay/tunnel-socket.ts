@@ -4,7 +4,7 @@
  */
 import type { Uid } from '../../core/model/address.js'
 import type { LaneSocket, LaneSocketHandler } from '../../transport/lane-socket.js'
-import { DETOUR_LIMITS } from './limits.js'
+import { RELAY_LIMITS } from './limits.js'
 
 export class TunnelSocket implements LaneSocket {
   /** `write` copies its input, so the socket never refers to outbox memory. */
@@ -52,7 +52,7 @@ export class TunnelSocket implements LaneSocket {
 
   write(bytes: Uint8Array, from: number, to: number): number {
     if (this.isOver) return 0
-    this.isFull ||= this.bytes >= DETOUR_LIMITS.tunnelBytesMax
+    this.isFull ||= this.bytes >= RELAY_LIMITS.tunnelBytesMax
     if (this.isFull) return 0
     this.pieces.push(new Uint8Array(bytes.subarray(from, to)))
     this.bytes += to - from
@@ -66,11 +66,11 @@ export class TunnelSocket implements LaneSocket {
   }
 
   shutdown(): void {
-    this.breakOff()
+    this.abort()
   }
 
   /** Destroys the socket and reports a reset to the lane. */
-  breakOff(): void {
+  abort(): void {
     const { handler } = this
     this.destroy()
     handler?.onEnd('reset')
@@ -97,7 +97,7 @@ export class TunnelSocket implements LaneSocket {
           this.wakeReader = resolve
         })
       }
-      if (this.handler === undefined || next === undefined || next.done === true) return this.breakOff()
+      if (this.handler === undefined || next === undefined || next.done === true) return this.abort()
       // Use a plain Uint8Array: handlers get views of it and expect `slice` to copy.
       const whole = new Uint8Array((rest?.length ?? 0) + next.value.length)
       if (rest !== undefined) whole.set(rest)

@@ -25,7 +25,7 @@ export class Backlog {
   private perTurn: number = MESSAGING_LIMITS.backlogPerTurn
   private turnAtMs: number | undefined
   /** The previous load sample: its time, the cumulative idle time and the cumulative request count. */
-  private lookedAtMs: number | undefined
+  private sampledAtMs: number | undefined
   private idleMs = 0
   private requests = 0
 
@@ -36,16 +36,16 @@ export class Backlog {
   ) {}
 
   /** Samples the event loop's load and opens the backlog if needed. `requests` is the cumulative count. */
-  look(nowMs: number, requests: number): void {
+  sample(nowMs: number, requests: number): void {
     if (this.loop === undefined) return
-    const passedMs = nowMs - (this.lookedAtMs ?? nowMs)
-    if (this.lookedAtMs !== undefined && passedMs < MESSAGING_LIMITS.backlogLookMs) return
+    const passedMs = nowMs - (this.sampledAtMs ?? nowMs)
+    if (this.sampledAtMs !== undefined && passedMs < MESSAGING_LIMITS.backlogSampleMs) return
     const idleMs = this.loop.idleMs()
     const isBusy = idleMs - this.idleMs < passedMs * MESSAGING_LIMITS.backlogIdleShare
     // Fast handlers can also saturate the loop, but they empty the socket buffer quickly and need no queue.
     const isSlow = requests - this.requests < passedMs * MESSAGING_LIMITS.backlogRequestsPerMs
     if (isBusy && isSlow) this.isOpen = true
-    this.lookedAtMs = nowMs
+    this.sampledAtMs = nowMs
     this.idleMs = idleMs
     this.requests = requests
   }

@@ -1,7 +1,7 @@
 /** Reports requests that expired before their handler ran, as one dead letter per second, peer and topic. */
 import { Deadline } from '../../time/deadlines.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { DeadLetter, Sender } from '../messaging.js'
+import type { DeadLetter, Sender } from '../types.js'
 
 interface Sum {
   readonly peer: Sender
@@ -18,7 +18,7 @@ export interface ExpiredRequestsPorts {
 
 export class ExpiredRequests {
   private readonly sums = new Map<string, Sum>()
-  private readonly next = new Deadline(() => this.tell())
+  private readonly next = new Deadline(() => this.flush())
 
   constructor(private readonly ports: ExpiredRequestsPorts) {}
 
@@ -28,12 +28,12 @@ export class ExpiredRequests {
     sum.bytes += bytes
     sum.count += 1
     this.sums.set(key, sum)
-    if (this.sums.size >= MESSAGING_LIMITS.deadLettersEventsMax) return this.tell()
-    if (this.next.index < 0) this.ports.set(this.next, this.ports.nowMs() + MESSAGING_LIMITS.expiredToldMs)
+    if (this.sums.size >= MESSAGING_LIMITS.deadLettersEventsMax) return this.flush()
+    if (this.next.index < 0) this.ports.set(this.next, this.ports.nowMs() + MESSAGING_LIMITS.expiredReportMs)
   }
 
   /** Emits the accumulated dead letters. The endpoint also calls it on close. */
-  tell(): void {
+  flush(): void {
     const sums = [...this.sums.values()]
     this.sums.clear()
     for (const sum of sums)

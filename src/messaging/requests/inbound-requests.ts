@@ -7,8 +7,8 @@ import { ASK_TOPIC, RELAY_TOPIC, RESERVED_TOPICS, type Topic, UNIT_TOPIC } from 
 import { failureText } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { BorrowedBytes, Handler } from '../messaging.js'
-import type { PeerLink } from '../peers/peer-link.js'
+import type { Link } from '../ports.js'
+import type { BorrowedBytes, Handler } from '../types.js'
 import type { WaitingRequest } from './backlog.js'
 
 export const POISON = 0xdb
@@ -22,7 +22,7 @@ export class InboundRequests {
   /** Requests in the backlog, by correlation id. */
   private readonly waiting = new Map<number, Waiting>()
 
-  constructor(private readonly link: PeerLink) {}
+  constructor(private readonly link: Link) {}
 
   /** `patience` is the caller's encoded timeout. `lent` is true if the bytes are in a receive buffer. */
   onRequest(
@@ -45,7 +45,7 @@ export class InboundRequests {
       named?.handler ?? (named === undefined ? undefined : endpoint.topics.handlerOf(named, to - from))
     if (handler === undefined) return link.fail(correlation, FailureCode.noHandler, '')
     const topic = named!.name
-    if (endpoint.isPartingFrom(link) && !topic.startsWith(RESERVED_TOPICS))
+    if (endpoint.refusesWhileLeaving(link) && !topic.startsWith(RESERVED_TOPICS))
       return link.fail(correlation, FailureCode.noHandler, 'it leaves the cluster')
     const deadlineMs =
       patience === 0 ? Number.POSITIVE_INFINITY : endpoint.plane.nowMs() + decodePatience(patience)
@@ -72,7 +72,7 @@ export class InboundRequests {
   }
 
   /** Runs this peer's backlogged requests now, so that a later message does not overtake them. */
-  beginWaiting(): void {
+  startWaiting(): void {
     for (const request of [...this.waiting.values()]) {
       const bytes = this.link.endpoint.backlog.take(request)
       if (bytes !== undefined) request.run(bytes)

@@ -20,18 +20,18 @@ import {
   UnsentError,
 } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { RequestOptions } from '../messaging.js'
-import type { PeerLink } from '../peers/peer-link.js'
+import type { Link } from '../ports.js'
+import type { RequestOptions } from '../types.js'
 import { type PendingRequest, RequestTable } from './request-table.js'
 import { type RequestTrace, requestChannel } from './request-tracing.js'
 
 export class OutboundRequests {
   private readonly table: RequestTable
-  private sweepMade: Deadline | undefined
+  private lazySweep: Deadline | undefined
 
   /** `origin`: see `RequestTable`. */
   constructor(
-    private readonly link: PeerLink,
+    private readonly link: Link,
     origin: number,
   ) {
     this.table = new RequestTable(origin)
@@ -44,8 +44,8 @@ export class OutboundRequests {
 
   /** The timer that scans for timeouts. It is created lazily, because most peers never get a request. */
   private get sweep(): Deadline {
-    this.sweepMade ??= new Deadline(() => this.giveUpDue())
-    return this.sweepMade
+    this.lazySweep ??= new Deadline(() => this.expireDue())
+    return this.lazySweep
   }
 
   ask(topic: string, bytes: Payload, options: RequestOptions | undefined): Promise<Uint8Array> {
@@ -134,7 +134,7 @@ export class OutboundRequests {
   private giveUp(correlation: number, error: SkeinError): void {
     const pending = this.table.take(correlation)
     if (pending === undefined) return
-    this.sayCancel(correlation, pending)
+    this.sendCancel(correlation, pending)
     this.fail(pending, error)
   }
 
@@ -144,11 +144,13 @@ export class OutboundRequests {
     maybeHandled = !(error instanceof UnsentError),
   ): void {
     const { association, sender } = this.link
-    const told = association.lacksDescriptors ? forLackOfDescriptors(error, sender, whatOf({ topic })) : error
-    reject(about(told, sender, topic, maybeHandled))
+    const reported = association.lacksDescriptors
+      ? forLackOfDescriptors(error, sender, whatOf({ topic }))
+      : error
+    reject(about(reported, sender, topic, maybeHandled))
   }
 
-  private sayCancel(correlation: number, { isLarge }: PendingRequest): void {
+  private sendCancel(correlation: number, { isLarge }: PendingRequest): void {
     if (isLarge === true) {
       this.link.transfers.cancel(correlation)
       return this.link.releaseIfLow()
@@ -157,11 +159,11 @@ export class OutboundRequests {
     if (lane !== undefined) this.link.writeCancel(lane, correlation)
   }
 
-  private giveUpDue(): void {
+  private expireDue(): void {
     const nowMs = this.link.endpoint.plane.nowMs()
     const earliest = this.table.takeDue(nowMs, (correlation, pending) => {
       if (pending.topic !== RELAY_TOPIC) this.link.endpoint.counters.requestsTimedOut += 1
-      this.sayCancel(correlation, pending)
+      this.sendCancel(correlation, pending)
       this.fail(pending, timeoutError(this.link.sender, pending.topic))
     })
     if (earliest === Number.POSITIVE_INFINITY) return
@@ -230,7 +232,7 @@ export class OutboundRequests {
 
   /** Stops the timer and rejects all requests, because the association has ended. */
   end(error: (what: string) => SkeinError): void {
-    if (this.sweepMade !== undefined) this.link.endpoint.plane.clear(this.sweepMade)
+    if (this.lazySweep !== undefined) this.link.endpoint.plane.clear(this.lazySweep)
     this.rejectAll(error)
   }
 }

@@ -1,7 +1,7 @@
 /** The `node:diagnostics_channel` tracing channel for requests (`tracing:skein:request:start` and so on). */
 import { tracingChannel } from 'node:diagnostics_channel'
 import type { MessageHeaders } from '../headers.js'
-import type { Sender } from '../messaging.js'
+import type { Sender } from '../types.js'
 
 export interface RequestTrace {
   readonly from: Sender

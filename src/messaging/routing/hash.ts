@@ -20,6 +20,6 @@ export function hashText(text: string, seed: number): number {
  * Returns a member's 32-bit weight for a key. Member hashes have 64 bits, because a collision would starve
  * one member.
  */
-export function weightOf(key: number, placeHigh: number, placeLow: number): number {
-  return mix(mix(key ^ placeLow) ^ placeHigh)
+export function weightOf(key: number, hashHigh: number, hashLow: number): number {
+  return mix(mix(key ^ hashLow) ^ hashHigh)
 }

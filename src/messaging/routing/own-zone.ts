@@ -7,8 +7,8 @@ import type { Routee, RoutingStrategy } from './routee.js'
 export class OwnZoneFirst implements RoutingStrategy {
   readonly keyed = false
   /** Separate instances, so that spillover does not disturb the rotation within the local zone. */
-  readonly #home: RoutingStrategy
-  readonly #abroad: RoutingStrategy
+  readonly #local: RoutingStrategy
+  readonly #remote: RoutingStrategy
   readonly #zone: string
   readonly #hasRoom: (routee: Routee) => boolean
   #all: readonly Routee[] | undefined
@@ -16,8 +16,8 @@ export class OwnZoneFirst implements RoutingStrategy {
 
   /** A member has spare capacity while it has fewer than `inFlightMax` pending requests from this router. */
   constructor(make: () => RoutingStrategy, zone: string, inFlightMax: number) {
-    this.#home = make()
-    this.#abroad = make()
+    this.#local = make()
+    this.#remote = make()
     this.#zone = zone
     this.#hasRoom = ({ inFlight }) => inFlight < inFlightMax
   }
@@ -27,12 +27,12 @@ export class OwnZoneFirst implements RoutingStrategy {
       this.#all = routees
       this.#near = routees.filter(({ member }) => member.zone === this.#zone)
     }
-    if (this.#near.length === 0) return this.#abroad.choose(routees, key)
-    const first = this.#home.choose(this.#near, key)
+    if (this.#near.length === 0) return this.#remote.choose(routees, key)
+    const first = this.#local.choose(this.#near, key)
     if (this.#hasRoom(first)) return first
     const near = this.#near.filter(this.#hasRoom)
-    if (near.length > 0) return this.#home.choose(near, key)
+    if (near.length > 0) return this.#local.choose(near, key)
     const free = routees.filter(this.#hasRoom)
-    return this.#abroad.choose(free.length > 0 ? free : routees, key)
+    return this.#remote.choose(free.length > 0 ? free : routees, key)
   }
 }

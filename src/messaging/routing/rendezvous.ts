@@ -13,10 +13,10 @@ export class Rendezvous implements RoutingStrategy {
   choose(routees: readonly Routee[], key: string): Routee {
     const hash = hashText(key, KEY_SEED)
     let best = routees[0]!
-    let bestWeight = weightOf(hash, best.placeHigh, best.placeLow)
+    let bestWeight = weightOf(hash, best.hashHigh, best.hashLow)
     for (let i = 1; i < routees.length; i++) {
       const routee = routees[i]!
-      const weight = weightOf(hash, routee.placeHigh, routee.placeLow)
+      const weight = weightOf(hash, routee.hashHigh, routee.hashLow)
       if (weight < bestWeight || (weight === bestWeight && routee.member.uid > best.member.uid)) continue
       best = routee
       bestWeight = weight

@@ -18,13 +18,13 @@ export class Routee {
    * The two halves of the member's 64-bit rendezvous hash. It derives from `nodeId`, so keys return after a
    * restart.
    */
-  readonly placeHigh: number
-  readonly placeLow: number
+  readonly hashHigh: number
+  readonly hashLow: number
 
   constructor(member: Member) {
     this.member = member
-    this.placeHigh = hashText(member.nodeId, 1)
-    this.placeLow = hashText(member.nodeId, 2)
+    this.hashHigh = hashText(member.nodeId, 1)
+    this.hashLow = hashText(member.nodeId, 2)
   }
 }
 

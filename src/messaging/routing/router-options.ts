@@ -8,7 +8,7 @@ import { spellingOf } from '../../options/spelling.js'
 import type { Resolved } from '../../options/types.js'
 import { callCheck, REQUEST_NAMES, SEND_NAMES } from '../call-options.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { RequestOptions, SendOptions } from '../messaging.js'
+import type { RequestOptions, SendOptions } from '../types.js'
 import { ROUTING_LIMITS as LIMITS } from './limits.js'
 import { ROUTING_STRATEGIES, type RoutingStrategyName } from './strategy.js'
 

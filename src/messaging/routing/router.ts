@@ -152,7 +152,7 @@ class RoleRouter implements Router {
       } catch (error) {
         const attempt = { routee, member, error }
         failed.push(attempt)
-        this.#note(attempt)
+        this.#recordFailure(attempt)
         const next = this.#afterSend(failed)
         if (next === undefined) throw error
         routee = next
@@ -182,7 +182,7 @@ class RoleRouter implements Router {
       } catch (error) {
         const attempt = { routee, member, error }
         failed.push(attempt)
-        this.#note(attempt)
+        this.#recordFailure(attempt)
       } finally {
         routee.inFlight -= 1
       }
@@ -236,7 +236,7 @@ class RoleRouter implements Router {
    * Records a failed attempt, so that the next calls avoid the member. A failure is stale, and ignored, if
    * the member's state has changed since the attempt began.
    */
-  #note({ routee, member, error }: Attempt): void {
+  #recordFailure({ routee, member, error }: Attempt): void {
     const code = isSkeinError(error) ? error.code : undefined
     if (code === 'ERR_SKEIN_QUARANTINED') {
       this.#routees.lose(routee)

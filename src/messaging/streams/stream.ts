@@ -9,10 +9,24 @@ import type { Payload } from '../bytes.js'
 import { InboundContext } from '../dispatch/message-context.js'
 import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
-import type { MessageStream, Sender, StreamHandler } from '../messaging.js'
+import type { MessageStream, Sender, StreamHandler } from '../types.js'
 import { IncomingHalf, type IncomingOwner } from './incoming.js'
 import { OutgoingHalf, type OutgoingOwner } from './outgoing.js'
-import type { StreamTable } from './streams.js'
+
+/** The operations that a stream needs from its `StreamTable`. */
+export interface StreamHost {
+  readonly peer: Sender
+  readonly isFree: boolean
+  schedule(stream: Stream): void
+  accept(stream: Stream): void
+  forget(stream: Stream): void
+  noteReset(): void
+  handlerFailed(error: unknown, context: InboundContext): void
+  writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void
+  writeCredit(stream: Stream, kind: DataKind, bytes: number): void
+  writeEnd(stream: Stream): void
+  writeReset(stream: Stream, code: FailureCode, text: string): void
+}
 
 /** A stream failure: the error for local readers, and the reset frame for the peer. */
 interface Break {
@@ -30,7 +44,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   isOver = false
 
   constructor(
-    protected readonly table: StreamTable,
+    protected readonly table: StreamHost,
     readonly id: number,
     readonly topic: string,
     readonly isOpener: boolean,
@@ -64,7 +78,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   /** Resets this stream after a protocol violation by the peer. Other streams are unaffected. */
   breach(what: string): void {
     const text = `stream ${JSON.stringify(this.topic)}: ${peerText(this.table.peer)} sent ${what}`
-    this.breakOff({
+    this.abort({
       error: new SkeinError('ERR_SKEIN_STREAM_RESET', `${text}; the stream is reset`),
       code: FailureCode.remoteError,
       text: 'a frame that does not fit the stream',
@@ -101,7 +115,7 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   abstract onSourceFailed(error: unknown): void
 
   /** Fails both directions. */
-  breakOff(how: Break): void {
+  abort(how: Break): void {
     if (this.isOver) return
     this.isOver = true
     this.table.forget(this)
@@ -132,13 +146,13 @@ export class OpenedStream extends Stream implements MessageStream {
   private isAccepted = false
   private signal: AbortSignal | undefined
   private readonly onAbort = () =>
-    this.breakOff({
+    this.abort({
       error: abortedError(this.topic, 'by its signal'),
       discard: true,
       code: FailureCode.canceled,
     })
 
-  constructor(table: StreamTable, id: number, topic: string) {
+  constructor(table: StreamHost, id: number, topic: string) {
     super(table, id, topic, true)
     this.sent = new Promise((resolve, reject) => {
       this.resolveSent = resolve
@@ -159,7 +173,7 @@ export class OpenedStream extends Stream implements MessageStream {
   }
 
   cancel(reason = ''): void {
-    this.breakOff({
+    this.abort({
       error: abortedError(this.topic, reason === '' ? 'here' : `here: ${reason}`),
       discard: true,
       code: FailureCode.canceled,
@@ -175,11 +189,11 @@ export class OpenedStream extends Stream implements MessageStream {
   }
 
   onLeft(): void {
-    this.breakOff({ error: abortedError(this.topic, 'by its reader'), code: FailureCode.canceled })
+    this.abort({ error: abortedError(this.topic, 'by its reader'), code: FailureCode.canceled })
   }
 
   onSourceFailed(error: unknown): void {
-    this.breakOff({ error, code: FailureCode.remoteError, text: textOf(error) })
+    this.abort({ error, code: FailureCode.remoteError, text: textOf(error) })
   }
 
   protected override onProgress(): void {
@@ -193,7 +207,7 @@ export class OpenedStream extends Stream implements MessageStream {
     if (code === FailureCode.closed && this.incoming.isEnded) this.finish()
     else {
       const maybeHandled = this.isAccepted || !isRefusal(code)
-      this.breakOff({ error: about(refusalOf(peer, this.topic, code, text), peer, this.topic, maybeHandled) })
+      this.abort({ error: about(refusalOf(peer, this.topic, code, text), peer, this.topic, maybeHandled) })
     }
   }
 
@@ -210,7 +224,7 @@ export class AcceptedStream extends Stream {
   private readonly context: InboundContext
   private failure: unknown
 
-  constructor(table: StreamTable, id: number, topic: string, headers?: MessageHeaders) {
+  constructor(table: StreamHost, id: number, topic: string, headers?: MessageHeaders) {
     super(table, id, topic, false)
     this.context = new InboundContext(table.peer, topic, 'large', true, headers)
   }
@@ -235,11 +249,11 @@ export class AcceptedStream extends Stream {
     if (this.isOver) return
     if (handler !== undefined) return this.start(handler)
     const error = resetError(this.table.peer, this.topic, 'not taken here: it has no handler')
-    this.breakOff({ error, code: FailureCode.noHandler })
+    this.abort({ error, code: FailureCode.noHandler })
   }
 
   onLeft(): void {
-    this.breakOff({
+    this.abort({
       error: resetError(this.table.peer, this.topic, 'left by its reader here'),
       code: FailureCode.canceled,
       text: 'its reader has left',
@@ -263,7 +277,7 @@ export class AcceptedStream extends Stream {
     // A handler that rethrows the stream's own error has not failed.
     if (this.isOver && error === this.failure) return
     this.table.handlerFailed(error, this.context)
-    this.breakOff({ error, code: FailureCode.remoteError, text: textOf(error) })
+    this.abort({ error, code: FailureCode.remoteError, text: textOf(error) })
   }
 
   private startSource(source: AsyncIterable<Uint8Array>): void {
@@ -274,7 +288,7 @@ export class AcceptedStream extends Stream {
 
   protected onResetBy(peer: Sender, code: FailureCode, text: string): void {
     const why = text === '' ? FailureCode[code] : text
-    this.breakOff({ error: resetError(peer, this.topic, `reset by its opener (${why})`) })
+    this.abort({ error: resetError(peer, this.topic, `reset by its opener (${why})`) })
   }
 
   protected onOver(broken: Break | undefined): void {

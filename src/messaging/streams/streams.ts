@@ -11,10 +11,17 @@ import { RELAY_TOPIC, RESERVED_TOPICS, type Topic } from '../dispatch/topics.js'
 import { endError, failureBody, peerText, readFailure } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import type { MessageContext, MessageStream, Sender, StreamOptions } from '../messaging.js'
-import type { PeerLink } from '../peers/peer-link.js'
+import type { Link } from '../ports.js'
+import type { MessageContext, MessageStream, Sender, StreamOptions } from '../types.js'
 import { JOINED_BYTES } from './chunk-queue.js'
-import { AcceptedStream, abortedError, isAsyncIterable, OpenedStream, type Stream } from './stream.js'
+import {
+  AcceptedStream,
+  abortedError,
+  isAsyncIterable,
+  OpenedStream,
+  type Stream,
+  type StreamHost,
+} from './stream.js'
 
 const NO_BYTES = new Uint8Array(0)
 /**
@@ -26,7 +33,7 @@ const LANE_BYTES = 4 * DATA_LIMITS.frameBodyBytesMax
 /** The fields that identify a stream in a frame. */
 type StreamName = Pick<Stream, 'id' | 'isOpener'>
 
-export class StreamTable {
+export class StreamTable implements StreamHost {
   private readonly opened = new Map<number, OpenedStream>()
   private readonly accepted = new Map<number, AcceptedStream>()
   /** Streams with credit, served round-robin with one frame each. */
@@ -37,7 +44,7 @@ export class StreamTable {
   private roundEnd = 0
   private roundBytes = 0
 
-  constructor(private readonly link: PeerLink) {}
+  constructor(private readonly link: Link) {}
 
   get peer(): Sender {
     return this.link.sender
@@ -60,7 +67,7 @@ export class StreamTable {
     const stream = new OpenedStream(this, this.link.endpoint.takeStreamId(), topic)
     this.opened.set(stream.id, stream)
     this.noteOpened()
-    if (headers !== undefined) this.link.announce(lane, headers)
+    if (headers !== undefined) this.link.writeHeaders(lane, headers)
     this.writeCredit(stream, DataKind.streamOpen, MESSAGING_LIMITS.streamWindowBytes, number)
     stream.start(source, signal)
     return stream
@@ -123,13 +130,13 @@ export class StreamTable {
    */
   onPeerReset(): void {
     const error = () => endError(this.peer, 'peerReset', 'stream')
-    for (const stream of this.all()) stream.breakOff({ error: error(), code: FailureCode.closed })
+    for (const stream of this.all()) stream.abort({ error: error(), code: FailureCode.closed })
   }
 
   end(error: () => Error): void {
     this.roundEnd = 0
     this.roundBytes = 0
-    for (const stream of this.all()) stream.breakOff({ error: error() })
+    for (const stream of this.all()) stream.abort({ error: error() })
   }
 
   /** Yields the topic of each application stream that the peer has open. */
@@ -231,7 +238,7 @@ export class StreamTable {
     const handler = topic && this.link.endpoint.topics.streamHandlerOf(topic)
     if (handler === undefined) return this.refuse(id, FailureCode.noHandler, '')
     if (windowBytes === undefined) return this.refuse(id, FailureCode.remoteError, 'the opening is too short')
-    if (this.link.endpoint.isPartingFrom(this.link) && !topic!.name.startsWith(RESERVED_TOPICS))
+    if (this.link.endpoint.refusesWhileLeaving(this.link) && !topic!.name.startsWith(RESERVED_TOPICS))
       return this.refuse(id, FailureCode.noHandler, 'it leaves the cluster')
     // With a full outbox the peer is not reading, so even an accept frame would grow memory without bound.
     if (this.isFull(this.lane)) return this.noteReset()

@@ -1,0 +1,98 @@
+/**
+ * The interfaces through which the parts of messaging call their owners. `MessagingEndpoint` owns one
+ * `PeerLink` per peer, and each link owns its request, stream and transfer tables. The members are
+ * documented on those two classes.
+ */
+import type { SkeinError } from '../errors.js'
+import type { Association, AssociationEnd } from '../transport/data/association.js'
+import type { AssociationClient, DataPlane } from '../transport/data/data-plane.js'
+import type { Lane, LaneFault } from '../transport/data/lane.js'
+import type { DataLane, PeerHello } from '../transport/transport.js'
+import type { FailureCode } from '../wire/data-frame.js'
+import type { Payload } from './bytes.js'
+import type { MessagingCounters } from './counters.js'
+import type { InboundContext } from './dispatch/message-context.js'
+import type { Topic, TopicTable } from './dispatch/topics.js'
+import type { ResolvedMessagingOptions } from './options.js'
+import type { DeadLetterBox } from './peers/dead-letters.js'
+import type { Backlog } from './requests/backlog.js'
+import type { Slab } from './requests/slab.js'
+import type { DeadLetter, MessageContext, Sender, SendOptions } from './types.js'
+import type { ViewMaker } from './view-maker.js'
+
+/** The node-wide state that all links share. `L` is the class that implements the links. */
+export interface LinkEndpoint<L extends Link> extends Endpoint {
+  readonly plane: DataPlane<Topic, L>
+  takeRequestOrigin(): number
+  queuedBytes(): Record<DataLane, number>
+  laneRejected(peer: Sender, lane: DataLane, reason: LaneFault): void
+}
+
+/** The node-wide state that the tables of a link use. */
+export interface Endpoint {
+  readonly plane: Pick<DataPlane<Topic, Link>, 'nowMs' | 'set' | 'clear' | 'keeper'>
+  readonly options: ResolvedMessagingOptions
+  readonly counters: MessagingCounters
+  readonly topics: TopicTable
+  readonly backlog: Backlog
+  readonly slab: Slab
+  readonly views: ViewMaker
+  readonly self: PeerHello | undefined
+  checkLength(bytes: number): void
+  timeoutOf(timeoutMs: number | undefined): number
+  takeStreamId(): number
+  refusesWhileLeaving(link: Link): boolean
+  isPast(deadlineMs: number): boolean
+  isGivenUp(context: InboundContext): boolean
+  deadLetter(letter: DeadLetter): void
+  notTaken(reason: 'noHandler' | 'refused', peer: Sender, topic: string, bytes: number): void
+  requestExpired(peer: Sender, topic: string, bytes: number): void
+  handlerFailed(error: unknown, context: MessageContext): FailureCode
+  messageFailed(error: unknown, context: MessageContext, bytes: number): void
+  interceptorFailed(error: unknown, topic: string): void
+}
+
+/** The reason why an incoming transfer was refused. */
+export interface Refusal {
+  readonly code: FailureCode
+  readonly text: string
+}
+
+/** The link to one peer, as its tables use it. */
+export interface Link extends AssociationClient<Topic> {
+  readonly endpoint: Endpoint
+  readonly association: Pick<
+    Association<Topic, Link>,
+    'ordinary' | 'linked' | 'hasSocket' | 'gatedUntilMs' | 'lacksDescriptors'
+  >
+  readonly sender: Sender
+  readonly isCutOff: boolean
+  readonly transfers: { cancel(correlation: number): void }
+  lane(name: DataLane): Lane<Topic>
+  numberOf(lane: Lane<Topic>, topic: string): number
+  writeHeaders(lane: Lane<Topic>, headers: Uint8Array): void
+  queued(lane: Lane<Topic>): void
+  post(
+    kind: number,
+    topic: string,
+    correlation: number,
+    payload: Payload,
+    options: SendOptions | undefined,
+    patience?: number,
+  ): DataLane
+  answer(correlation: number, topic: string, payload: Payload): void
+  fail(correlation: number, code: FailureCode, why: string): void
+  writeCancel(lane: Lane<Topic>, correlation: number): void
+  outboxFull(lane: Lane<Topic>): SkeinError
+  refuseIfClosing(what: string): void
+  releaseIfLow(): void
+  startWaiting(): void
+  deadLetters(reason: AssociationEnd): DeadLetterBox
+  onRefusedTransfer(
+    kind: number,
+    topic: Topic | undefined,
+    correlation: number,
+    bytes: number,
+    refusal: Refusal,
+  ): void
+}

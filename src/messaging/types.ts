@@ -1,0 +1,135 @@
+/** The handler, context and call option types that all parts of messaging share. */
+import type { Address, Uid } from '../core/model/address.js'
+import type { DataLane } from '../transport/transport.js'
+import type { Payload } from './bytes.js'
+import type { MessageHeaders } from './headers.js'
+
+declare const borrowed: unique symbol
+
+/**
+ * A view into a receive buffer, valid until the handler returns or reaches its first `await`. To keep the
+ * bytes, call `copyBytes` or set `lendBytes: false`. `debugPoison` overwrites them with 0xDB once they become
+ * invalid.
+ */
+export type BorrowedBytes = Uint8Array & { readonly [borrowed]: true }
+
+/** Identifies one incarnation of a peer. */
+export interface Sender {
+  readonly uid: Uid
+  readonly nodeId: string
+  readonly address: Address
+}
+
+/** The metadata of an incoming message. */
+export interface MessageContext {
+  readonly from: Sender
+  readonly topic: string
+  readonly lane: DataLane
+  /** The sender's headers, with any changes made by interceptors. Empty if there are none. */
+  readonly headers: MessageHeaders
+  /** Aborts when the sender cancels the request or stream, or is gone. Never aborts for a one-way message. */
+  readonly signal: AbortSignal
+  /** For a message sent through a session: the session's id and the sequence number, starting at 1. */
+  readonly session?: SessionPlace | undefined
+}
+
+export interface SessionPlace {
+  readonly id: string
+  readonly sequence: number
+}
+
+/**
+ * Handles the messages and requests of a topic. The return value is the response to a request, and is ignored
+ * for a one-way message. If the handler throws, the caller gets `ERR_SKEIN_REMOTE_ERROR`.
+ */
+export type Handler = (
+  bytes: BorrowedBytes,
+  context: MessageContext,
+) => Payload | undefined | void | Promise<Payload | undefined | void>
+
+/**
+ * Handles a stream by reading `incoming` and yielding its own chunks. Received chunks may be retained. Byte
+ * order is preserved but chunk boundaries are not: chunks can be split or merged.
+ *
+ * Either direction can end first. Breaking out of the read loop cancels the stream, and returning without
+ * reading ends it. If the handler throws, the opener gets `ERR_SKEIN_REMOTE_ERROR`.
+ */
+export type StreamHandler = (
+  incoming: AsyncIterable<Uint8Array>,
+  context: MessageContext,
+) => AsyncIterable<Payload> | Promise<void>
+
+export interface SendOptions {
+  /**
+   * Use `large` to keep this message from delaying small ones. Messages above `largeMessageBytes` always use
+   * the large lane. Default: chosen by size.
+   */
+  readonly lane?: DataLane | undefined
+  /** String metadata for `context.headers` and interceptors. At most 8 KiB as JSON. */
+  readonly headers?: MessageHeaders | undefined
+}
+
+export interface RequestOptions extends SendOptions {
+  /** How long to wait for the response. Default: `messaging.requestTimeoutMs`, 10 s unless configured. */
+  readonly timeoutMs?: number | undefined
+  /** Cancels the request: the promise rejects with `ERR_SKEIN_ABORTED` and the handler's signal aborts. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface StreamOptions {
+  /** String metadata for the handler's `context.headers` and for interceptors. At most 8 KiB as JSON. */
+  readonly headers?: MessageHeaders | undefined
+  /** Cancels the stream, with `ERR_SKEIN_ABORTED`. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * The opener's end of a stream. Iterate it to read the handler's chunks; unread chunks apply back-pressure to
+ * the handler. Breaking out of the loop cancels both directions.
+ */
+export interface MessageStream extends AsyncIterable<Uint8Array> {
+  /**
+   * Resolves when the peer has read all of `source` or its handler has finished. Rejects if the stream fails.
+   */
+  readonly sent: Promise<void>
+  /** Cancels both directions and aborts the handler's signal. */
+  cancel(reason?: string): void
+}
+
+export type DeadLetterReason =
+  | 'unreachable'
+  | 'quarantined'
+  | 'left'
+  | 'peerReset'
+  | 'closed'
+  | 'noHandler'
+  | 'outboxFull'
+  | 'refused'
+  | 'unhandled'
+  | 'expired'
+  | 'replaced'
+
+/** Reports a message that was not delivered, or whose delivery was not confirmed. */
+export interface DeadLetter {
+  readonly type: 'deadLetter'
+  readonly reason: DeadLetterReason
+  /** The intended recipient. For `noHandler` and `refused`, which the receiver reports, it is the sender. */
+  readonly peer: Sender
+  /** Empty in an event that sums up messages of several topics. */
+  readonly topic: string
+  readonly bytes: number
+  /**
+   * The number of messages that this event covers. After 256 events of one incident, one event sums up the
+   * rest.
+   */
+  readonly count: number
+  /** True if the message had left this node, so the peer may have received it. */
+  readonly maybeDelivered: boolean
+}
+
+/** A topic's current handlers, already wrapped in any interceptors. */
+export interface Topic {
+  readonly name: string
+  handler: Handler | undefined
+  streamHandler: StreamHandler | undefined
+}
