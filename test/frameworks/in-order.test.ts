@@ -22,12 +22,12 @@ async function pair(options?: TestClusterOptions) {
   return { nodes, a, b, heard, errors, send, end }
 }
 
-test('the adapters know the bounds of messaging', () => {
+test('the limits of the adapters match those of messaging', () => {
   const { largeMessageBytes, timeoutMsMax } = MESSAGING_LIMITS
   expect(FRAMEWORK_LIMITS).toMatchObject({ largeMessageBytes, timeoutMsMax })
 })
 
-test('messages of all sizes keep their order, and one whose handler throws holds nobody up', async () => {
+test('messages of all sizes keep their order, even if a handler throws', async () => {
   const { nodes, heard, errors, send } = await pair()
   const lengths = [1, 3_000_000, 5, 65_536, 65_537, 200_000, 70_000, 9]
   for (const round of [1, 2]) {
@@ -51,7 +51,7 @@ test('a message that is too large is refused, and the next does not wait for it'
 })
 
 test.each(['its time is over', 'the receiver ends'])(
-  'what waits behind a lost one goes on when %s',
+  'messages behind a lost one are delivered when %s',
   async (when) => {
     const each = (index: number) => (index === 1 ? { messaging: { messageBytesMax: 100_000 } } : undefined)
     const { nodes, b, heard, send, end } = await pair({ each })

@@ -33,7 +33,7 @@ function brokerOf(node: Cluster | JoinOptions, nodeID: string, options: BrokerOp
     changes.push(`${unexpected ? '!' : '-'}${node.id}`),
   )
   onTestFinished(() => broker.stop())
-  /** The nodes that it would call. */
+  /** The nodes to which the broker can route. */
   const shops = () =>
     broker.registry
       .getActionEndpoints('shop.who')
@@ -57,7 +57,7 @@ async function three(options?: TestClusterOptions, ofBrokers: () => BrokerOption
 }
 
 type Transmit = Record<'Compression' | 'Encryption', (...options: unknown[]) => Middleware>
-// Its declarations lack them.
+// These middlewares are missing from moleculer's type declarations.
 const { Compression, Encryption } = (moleculer as unknown as { Middlewares: { Transmit: Transmit } })
   .Middlewares.Transmit
 const KINDS: Record<string, () => BrokerOptions> = {
@@ -95,7 +95,7 @@ test.each(Object.keys(KINDS))('calls, events, streams and pings work: %s', async
   await expect.poll(() => a.broker.registry.hasService('late', 'c'), SOON).toBe(false)
 })
 
-test('no heartbeats are sent, and a busy node stays, however long it is silent', async () => {
+test('no heartbeats are sent, and a stalled node stays available', async () => {
   const { nodes, a, b, c } = await three()
   const sent = () => [a, b, c].map(({ node }) => node.counters()['messagesOut'])
   await nodes.advance(5000)
@@ -134,7 +134,7 @@ test('a killed node is gone within a second, its calls are rejected, and its nod
 test.each([
   ['stays a member', { downing: manual() }],
   ['is downed and joins again', { rejoin: true }],
-])('a node that is cut off and %s is gone meanwhile, and back afterwards', async (_, options) => {
+])('a node that is partitioned and %s is unavailable until it returns', async (_, options) => {
   const { nodes, a, c } = await three(options)
   nodes.cut(c.node)
   await nodes.advance(40_000)
@@ -144,7 +144,7 @@ test.each([
   expect(await nodes.advanceUntil(c.broker.call('shop.who', {}, { nodeID: 'a' }))).toBe('a')
 })
 
-test('a broker that stops is missed at once, and another follows it on the same node', async () => {
+test('a stopped broker is removed immediately, and another can start on its node', async () => {
   const { a, b, c } = await three()
   await c.broker.stop()
   await b.broker.stop()
@@ -154,7 +154,7 @@ test('a broker that stops is missed at once, and another follows it on the same 
   await expect.poll(() => [a.shops(), next.shops()], SOON).toEqual(['ac', 'ac'])
 })
 
-test('news of services that could not be sent are made up for', async () => {
+test('a lost service announcement is sent again', async () => {
   const { a, c } = await three()
   const end = c.node.use((call, next) => {
     if (call.direction === 'out') throw new Error('no room')
@@ -170,7 +170,7 @@ test('news of services that could not be sent are made up for', async () => {
   await expect.poll(() => a.broker.registry.hasService('late', 'c'), SOON).toBe(true)
 })
 
-test('packets say how busy their sender is, for the strategy CpuUsage', async () => {
+test('packets carry the CPU load of their sender for the CpuUsage strategy', async () => {
   const { a, b } = await three()
   const beat = () => a.broker.registry.discoverer.sendHeartbeat()
   const cpu = () => a.broker.registry.nodes.get('b').cpu
@@ -184,7 +184,7 @@ test('packets say how busy their sender is, for the strategy CpuUsage', async ()
   expect(cpu()).toBe(0)
 })
 
-test("with options it has a node of its own, which leaves; moleculer's own discoverer works too", async () => {
+test('given options, the transporter owns its node, and works with the default discoverer', async () => {
   const options = { name: 'own', listen: '127.0.0.1:0', secret: 'a secret of thirty-two bytes, or so' }
   const a = brokerOf(options, 'a')
   await a.broker.start()
@@ -200,7 +200,7 @@ test("with options it has a node of its own, which leaves; moleculer's own disco
   expect(a.changes).toEqual(['+b', '-b'])
 })
 
-test('what is wrong is told when the broker is made', () => {
+test('invalid configuration is reported when the broker is created', () => {
   const node = { name: 'own', listen: '127.0.0.1:0' }
   expect(() => new SkeinTransporter({ ...node, sedes: [] } as never)).toThrow('seeds')
   // moleculer logs it, and ends the process.

@@ -182,7 +182,7 @@ test('a stream lasts, and ends at its handler when its client unsubscribes or cl
   }
 })
 
-test('a stream ends at its handler when its client was killed, though nobody downs that', async () => {
+test('a stream ends at its handler when its client is killed, even without downing', async () => {
   const { nodes, front, client, a } = await service(1, { downing: manual() })
   watch(client.send('feed', 0))
   await expect.poll(() => a.feed.observed, SOON).toBe(true)
@@ -191,7 +191,7 @@ test('a stream ends at its handler when its client was killed, though nobody dow
   await nodes.advanceUntil(() => a.seen.unsubscribed === 1)
 })
 
-test('a stream that a cut has failed at its client ends at its handler too', async () => {
+test('a stream that fails at its client in a partition also ends at its handler', async () => {
   const { nodes, client, a } = await service(1, { downing: manual() })
   const { heard } = watch(client.send('feed', 0))
   await expect.poll(() => a.feed.observed, SOON).toBe(true)
@@ -217,7 +217,7 @@ test('instances share calls and events; with emitTo all, each has every event', 
   expect([a.seen.events, b.seen.events]).toEqual([['all'], ['all']])
 })
 
-test('an event for all fails where the last instance has closed a moment before', async () => {
+test('an event for all instances fails if the last one has just closed', async () => {
   const { front, a } = await service(1)
   const { client } = clientOf(front, { emitTo: 'all', waitMs: 0 })
   await client.connect()
@@ -227,7 +227,7 @@ test('an event for all fails where the last instance has closed a moment before'
   expect(a.seen.events).toEqual([])
 })
 
-test('a blocked instance gets nothing new, keeps what it has, and takes its share again', async () => {
+test('a stalled instance keeps its calls and gets new ones only after recovering', async () => {
   const { nodes, front, client, a, b, askMany } = await service(2)
   const streams = Array.from({ length: 20 }, () => watch(client.send('feed', 0)))
   await expect.poll(() => a.feed.observed && b.feed.observed, SOON).toBe(true)
@@ -242,7 +242,7 @@ test('a blocked instance gets nothing new, keeps what it has, and takes its shar
   expect(await askMany(100)).toEqual(new Set(['node-1', 'node-2']))
 })
 
-test('calls wait for a first instance, and say so where none comes', async () => {
+test('calls wait for the first instance and fail if none starts', async () => {
   const nodes = await nodesOf(2)
   const [front, back] = nodes.nodes
   const hasty = clientOf(front, { waitMs: 10 })
@@ -253,7 +253,7 @@ test('calls wait for a first instance, and say so where none comes', async () =>
   expect(await answer).toEqual(['node-1'])
 })
 
-test('a killed instance fails what it had, and the other takes the rest', async () => {
+test('calls to a killed instance fail, and later calls go to the other one', async () => {
   const { nodes, client, a, b, askMany } = await service(2)
   const streams = Array.from({ length: 20 }, () => watch(client.send('feed', 0)))
   await expect.poll(() => a.feed.observed && b.feed.observed, SOON).toBe(true)
@@ -319,7 +319,7 @@ test('a hook that fails ends its call, and not the process', async () => {
   await expect(ask('who')).rejects.toEqual({ status: 'error', message: 'Internal server error' })
 })
 
-test('ClientsModule makes a client of the promise of a node; serializers, hooks and status work', async () => {
+test('ClientsModule accepts a promise for the node; serializers, hooks and status work', async () => {
   const nodes = await nodesOf(1)
   const [node] = nodes.nodes
   const coding = {

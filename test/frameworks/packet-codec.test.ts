@@ -4,7 +4,7 @@ import { decodePacket, encodePacket } from '../../src/frameworks/socket-io/packe
 
 const through = (value: unknown) => (decodePacket(encodePacket([value])) as unknown[])[0]
 
-test('JSON arrives as JSON does, beside binary data or not', () => {
+test('JSON values round-trip with and without binary data', () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.uint8Array(), (value, bytes) => {
       const expected = JSON.stringify(value)
@@ -15,7 +15,7 @@ test('JSON arrives as JSON does, beside binary data or not', () => {
   )
 })
 
-test('all kinds of binary data arrive as Buffers, also from toJSON, and the value stays as it was', () => {
+test('binary data arrives as Buffers, including from toJSON, and the input is not modified', () => {
   const view = new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2)
   const value = {
     view,
@@ -29,7 +29,7 @@ test('all kinds of binary data arrive as Buffers, also from toJSON, and the valu
   expect(value).toEqual(before)
 })
 
-test('a part that is cut short, or has no place of its own, is refused', () => {
+test('a truncated part or an invalid path is rejected', () => {
   const bytes = encodePacket([{ abcdefghi: { x: Buffer.of(1, 2) } }])
   expect(() => decodePacket(bytes.subarray(0, -1))).toThrow('cut short')
   bytes.write('__proto__', bytes.lastIndexOf('abcdefghi'))

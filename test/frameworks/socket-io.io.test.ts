@@ -10,7 +10,7 @@ import { type Cluster, manual } from '../../src/index.js'
 import type { TestClusterOptions } from '../../src/subpaths/testing.js'
 import { nodesOf, SOON } from './support.js'
 
-/** Longer than a test: what ends by itself has not ended by this. */
+/** Longer than any test, so that no result comes from this timeout. */
 const NEVER_MS = 600_000
 
 async function serve(node: Cluster, options: SocketIoAdapterOptions = { requestTimeoutMs: NEVER_MS }) {
@@ -34,7 +34,7 @@ async function three(options?: TestClusterOptions) {
   const nodes = await nodesOf(3, options)
   const [a, b, c] = [await serve(nodes.nodes[0]), await serve(nodes.nodes[1]), await serve(nodes.nodes[2])]
   await nodes.advance(1000)
-  /** What each client has heard since the last time. */
+  /** Returns the events that each client has received since the previous call. */
   const heard = async () => {
     a.io.emit('end')
     await expect.poll(() => [a, b, c].every((s) => s.heard.at(-1)?.[0] === 'end'), SOON).toBe(true)
@@ -72,7 +72,7 @@ describe('broadcasts', () => {
       expect(events.map(([, text]) => (text as string).length)).toEqual(lengths)
   })
 
-  test('gather acknowledgements, and tell of those that do not come', async () => {
+  test('collect acknowledgements and report missing ones', async () => {
     const { a, b, c } = await three()
     for (const [index, { client }] of [a, b, c].entries()) client.on('ask', (ack) => ack(Buffer.of(index)))
     const all: Buffer[] = await a.io.timeout(NEVER_MS).emitWithAck('ask')
@@ -85,7 +85,7 @@ describe('broadcasts', () => {
     await expect(a.io.timeout(50).emitWithAck('ask')).rejects.toThrow('timed out')
   })
 
-  test('wait for a server that is cut off for a moment', async () => {
+  test('reach a server after a short partition', async () => {
     const { nodes, a, c, heard } = await three({ downing: manual() })
     nodes.cut(c.node)
     await nodes.advanceUntil(a.node.once('unreachable'))
@@ -125,7 +125,7 @@ test('sockets of other servers are fetched, moved between rooms and disconnected
   expect([a, b, c].map((server) => server.heard)).toEqual([[['bye']], [['bye']], [['bye']]])
 })
 
-test('servers hear each other, and answer', async () => {
+test('servers exchange events and acknowledgements', async () => {
   const { a, b, c } = await three()
   const heard: unknown[] = []
   for (const [index, { io }] of [a, b, c].entries()) {
@@ -140,7 +140,7 @@ test('servers hear each other, and answer', async () => {
   ])
 })
 
-test('a server that lives and does not answer is an error in time', async () => {
+test('a live server that does not respond causes a timeout', async () => {
   const { nodes, a, b } = await three()
   await serve(b.node, { key: 'hasty' })
   const { io } = await serve(a.node, { key: 'hasty', requestTimeoutMs: 20 })
@@ -167,7 +167,7 @@ test('namespaces come and go, and a server without one is not waited for', async
   }
 })
 
-test('when a server is killed the others answer with what there is, and have it again when it is back', async () => {
+test('requests skip a killed server and include it again after its restart', async () => {
   const { nodes, a, b, c } = await three()
   for (const { client, io } of [a, b]) {
     client.on('ask', (ack) => ack('client'))
@@ -188,7 +188,7 @@ test('when a server is killed the others answer with what there is, and have it 
   expect(await a.io.fetchSockets()).toHaveLength(3)
 })
 
-test('a fetched socket whose server is gone has not acknowledged, also where no other server is left', async () => {
+test('an acknowledgement from a socket on a dead server times out, even with no other server', async () => {
   const nodes = await nodesOf(2, { downing: manual() })
   const [a, b] = [await serve(nodes.nodes[0]), await serve(nodes.nodes[1])]
   await nodes.advance(1000)
@@ -198,7 +198,7 @@ test('a fetched socket whose server is gone has not acknowledged, also where no 
   await expect(remote!.timeout(1).emitWithAck('ask')).rejects.toThrow('timed out')
 })
 
-test('a server that closes leaves nothing at its node, and another takes its key', async () => {
+test('a closed server unregisters from its node, and another can reuse its key', async () => {
   const { nodes, a, c } = await three()
   expect(() => new Server({ adapter: createAdapter(c.node) })).toThrow(
     'no other Socket.IO server of this node',

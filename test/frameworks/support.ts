@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest'
 import { type TestCluster, type TestClusterOptions, testCluster } from '../../src/subpaths/testing.js'
 
-/** For what comes about by itself, a moment later. */
+/** Polling options for conditions that become true asynchronously. */
 export const SOON = { timeout: 30_000, interval: 5 }
 
-/** Lent bytes are overwritten, so that an adapter that keeps them fails. It closes after what a test registers later. */
+/** Starts a test cluster with `debugPoison`. It closes after the resources that the test registers later. */
 export async function nodesOf<Count extends number>(
   count: Count,
   options: TestClusterOptions = {},

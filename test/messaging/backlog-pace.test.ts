@@ -1,4 +1,4 @@
-/** When requests begin to wait, and how many of them a turn takes. */
+/** When the backlog opens, and how it adapts its batch size. */
 
 import { describe, expect, it } from 'vitest'
 import { Backlog } from '../../src/messaging/requests/backlog.js'
@@ -19,7 +19,7 @@ function paced() {
     }
     for (let added = 0; added < count; added += 1) backlog.add({ bytes: new Uint8Array(1), run })
   }
-  /** How many the next turn takes, so long after the last. */
+  /** Runs the next batch after `ms` and returns its size. */
   const turnAfter = (ms: number) => {
     ran = 0
     time.nowMs += ms
@@ -45,13 +45,13 @@ describe('the backlog', () => {
     expect(backlog.isOpen).toBe(isOpen)
   })
 
-  it('keeps its pace for turns of 4 to 8 ms, and never takes less than one', () => {
+  it('keeps its batch size for iterations of 4 to 8 ms, and runs at least one request', () => {
     const { add, turnAfter } = paced()
     add(100)
     expect([0, 4, 8, 9, 9, 9, 9, 3].map(turnAfter)).toEqual([8, 8, 8, 4, 2, 1, 1, 2])
   })
 
-  it('closes when it is empty, and begins at its first pace again', () => {
+  it('closes when empty and resets its batch size', () => {
     const { backlog, add, turnAfter } = paced()
     for (let round = 0; round < 2; round += 1) {
       backlog.isOpen = true
@@ -60,7 +60,7 @@ describe('the backlog', () => {
     }
   })
 
-  it('ends a turn when its time is over, and does not count those that came too late', () => {
+  it('ends a batch at its time limit and does not count expired requests', () => {
     const { add, turnAfter } = paced()
     add(20, 0, false)
     add(8, 2)

@@ -1,4 +1,4 @@
-/** Requests for handlers that are slower than they come: what waits is read, so that what is given up is known. */
+/** An overloaded node keeps reading, so that it sees cancellations and skips expired requests. */
 import { describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { Backlog, type WaitingRequest } from '../../src/messaging/requests/backlog.js'
@@ -7,7 +7,7 @@ import { addEndpoint, bytesOf, eventsOf, textOf } from './endpoint-world.js'
 
 const { backlogRequestsMax, backlogBytesMax, backlogTurnMs, backlogSampleMs } = MESSAGING_LIMITS
 
-/** Each of its reads has a dozen requests: less than can be given up meanwhile. */
+/** Each socket read holds a dozen requests, fewer than can expire while they are handled. */
 function pair(handledInMs: number) {
   const world = new LaneWorld()
   world.prepare = (socket) => {
@@ -38,7 +38,7 @@ async function untilBehind({ world, b, ask }: ReturnType<typeof pair>): Promise<
 }
 
 describe('requests for a slow handler', () => {
-  it('are not handled when their time is over, however little is read at once; the second time too', async () => {
+  it('are skipped once expired, even with small reads and in a second burst', async () => {
     const { world, b, handled, ask } = pair(20)
     for (const _ of [1, 2]) {
       handled.length = 0
@@ -60,7 +60,7 @@ describe('requests for a slow handler', () => {
     expect(handled).toEqual(texts)
   })
 
-  it('are forgotten when they are given up, or their sender is gone', async () => {
+  it('are dropped when canceled or when their sender is gone', async () => {
     const made = pair(20)
     const { world, a, b, handled, ask } = made
     await untilBehind(made)
@@ -80,7 +80,7 @@ describe('requests for a slow handler', () => {
     expect(b.endpoint.backlog.isOpen).toBe(false)
   })
 
-  it('come before a message that was sent after them, and are owed until then', async () => {
+  it('run before a later message, and count as unanswered until then', async () => {
     const made = pair(20)
     const { world, a, b, handled } = made
     b.endpoint.topics.handle('note', () => void handled.push('note'))
@@ -92,7 +92,7 @@ describe('requests for a slow handler', () => {
     expect(b.endpoint.owed()).toEqual([])
   })
 
-  it('do not wait for quick ones', async () => {
+  it('are not queued if handlers are fast', async () => {
     const made = pair(0.01)
     const { world, b, ask } = made
     let wasOpen = false
@@ -126,7 +126,7 @@ describe('a backlog', () => {
     return { backlog, ran, add, turn, turns, world }
   }
 
-  it('has room for so many and so much; for more it handles the first', () => {
+  it('runs its oldest requests when it reaches its count or byte limit', () => {
     const { backlog, ran, add, turn } = make()
     for (const round of [1, 2]) {
       ran.length = 0
@@ -150,7 +150,7 @@ describe('a backlog', () => {
     }
   })
 
-  it('takes what is longer than all its room, alone', () => {
+  it('accepts a single request above its byte limit', () => {
     const { ran, add, turn } = make()
     add(1, 2 * backlogBytesMax)
     add(2)
@@ -159,7 +159,7 @@ describe('a backlog', () => {
     expect(ran).toEqual([1, 2])
   })
 
-  it('gives back the room of those that are taken, and passes them over', () => {
+  it('frees the space of canceled requests and skips them', () => {
     const { backlog, ran, add, turn } = make()
     const first = add(1, backlogBytesMax)
     expect(backlog.take(first)).toHaveLength(backlogBytesMax)
@@ -170,7 +170,7 @@ describe('a backlog', () => {
     expect(ran).toEqual([2])
   })
 
-  it('has one turn at a time, in which it handles more when turns are short, and fewer when they are long', () => {
+  it('grows its batch after short iterations and shrinks it after long ones', () => {
     const { ran, add, turn, turns, world } = make()
     for (const round of [1, 2]) {
       ran.length = 0

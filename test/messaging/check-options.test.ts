@@ -1,4 +1,4 @@
-/** Ranges of the messaging options, and what follows from one for another. */
+/** The ranges and derived defaults of the messaging options. */
 
 import { describe, expect, it } from 'vitest'
 import { readMessaging } from '../../src/messaging/check-options.js'
@@ -26,12 +26,12 @@ describe('messaging options', () => {
     ['unreachableTimeoutMs', 100, 3_600_000],
     ['laneIdleMs', 100, 86_400_000],
     ['lanesMax', 1, 65_536],
-  ] as const)('take %s from %i to %i', (name, min, max) => {
+  ] as const)('accept %s from %i to %i', (name, min, max) => {
     for (const value of [min, max]) expect(read({ [name]: value })[name]).toBe(value)
     for (const value of [min - 1, max + 1]) expect(() => read({ [name]: value })).toThrow(`messaging.${name}`)
   })
 
-  it('follow each other where they are not given', () => {
+  it('derive defaults from related options', () => {
     expect(read({ messageBytesMax: GIB, highWaterBytes: 4096 })).toMatchObject({
       largeOutboxBytesMax: GIB,
       lowWaterBytes: 1024,
@@ -39,7 +39,7 @@ describe('messaging options', () => {
     expect(read({ highWaterBytes: GIB }).lowWaterBytes).toBe(262_144)
   })
 
-  it.each([[null], [[]], [7], [{ t: 'text' }]])('do not take %j for handlers', (handlers) => {
+  it.each([[null], [[]], [7], [{ t: 'text' }]])('reject %j as handlers', (handlers) => {
     expect(() => read({ handlers })).toThrow('messaging.handlers')
   })
 })

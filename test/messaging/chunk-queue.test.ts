@@ -6,7 +6,7 @@ import { pattern } from './endpoint-world.js'
 const size = fc.oneof(fc.integer({ min: 1, max: 20 }), fc.constantFrom(4095, 4096, 4097), fc.nat(9000))
 
 describe('a queue of chunks', () => {
-  it('gives back all bytes, once and in order, as chunks that stay', () => {
+  it('returns all bytes once and in order, in chunks that can be retained', () => {
     const acts = fc.array(fc.oneof({ weight: 3, arbitrary: size }, fc.constant('shift' as const)), {
       maxLength: 200,
     })
@@ -50,7 +50,7 @@ describe('a queue of chunks', () => {
     }
   })
 
-  it('takes memory by the bytes, and none that is not needed for a chunk that is kept', () => {
+  it('uses memory in proportion to its bytes, including for retained chunks', () => {
     const queue = new ChunkQueue()
     for (let index = 0; index < 10_000; index += 1) queue.push(pattern(1, index), 0, 1)
     const buffers = new Set<ArrayBufferLike>()

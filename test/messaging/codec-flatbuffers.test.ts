@@ -25,7 +25,7 @@ const kinds = flatbuffersCodec<MessageKind>({
 })
 
 describe('flatbuffersCodec', () => {
-  it('gives back what was written, from any place in memory', () => {
+  it('round-trips a value at any buffer offset', () => {
     for (const kind of [MessageKind.none, MessageKind.join, MessageKind.digest]) {
       const bytes = kinds.encode(kind)
       const elsewhere = new Uint8Array(bytes.length + 3)
@@ -34,14 +34,14 @@ describe('flatbuffersCodec', () => {
     }
   })
 
-  it('gives bytes that a later call leaves alone', () => {
+  it('returns bytes that later calls do not overwrite', () => {
     const first = kinds.encode(MessageKind.join)
     const copy = first.slice()
     kinds.encode(MessageKind.digest)
     expect(first).toEqual(copy)
   })
 
-  it('is usable again after what it writes with has thrown half-way', () => {
+  it('remains usable after the encoder throws midway', () => {
     let broken = true
     const codec = flatbuffersCodec<MessageKind>({
       ...shared,
@@ -59,7 +59,7 @@ describe('flatbuffersCodec', () => {
     expect(codec.decode(codec.encode(MessageKind.join))).toBe(MessageKind.join)
   })
 
-  it('asks the verifier before it reads, and reads nothing that it refuses', () => {
+  it('runs the verifier first and does not decode rejected bytes', () => {
     const asked: string[] = []
     const codec = flatbuffersCodec<number>({
       encode: () => 0,
@@ -77,7 +77,7 @@ describe('flatbuffersCodec', () => {
     expect(asked).toEqual(['verify', 'decode', 'verify'])
   })
 
-  it('reads no part of a buffer as a whole one', () => {
+  it('rejects a truncated buffer', () => {
     const bytes = kinds.encode(MessageKind.join)
     for (let length = 0; length < bytes.length; length++) {
       expect(() => kinds.decode(bytes.subarray(0, length))).toThrow()
@@ -103,7 +103,7 @@ describe('flatbuffersCodec', () => {
     expect(codec.decode(new Uint8Array(8))).toBeNull()
   })
 
-  it('refuses an identifier that is none', () => {
+  it('rejects an invalid identifier', () => {
     for (const identifier of ['', 'ABC', 'ABCDE', 'ABC\u00e9']) {
       expect(() => flatbuffersCodec({ ...shared, identifier, decode: () => 0 })).toThrow(
         expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION', path: 'identifier' }),

@@ -1,4 +1,4 @@
-/** Codecs over two real ends, with lent memory overwritten as soon as its loan ends. */
+/** Codecs between two real nodes, with `debugPoison` enabled. */
 import { afterEach, expect, test } from 'vitest'
 import { CodecError } from '../../src/messaging/codecs/codec.js'
 import { withCodec } from '../../src/messaging/codecs/codec-messaging.js'
@@ -29,7 +29,7 @@ const codec = jsonCodec<{ text: string }>({
   },
 })
 
-test('values arrive whole, and what cannot be decoded is an event there and an error here', async () => {
+test('values arrive intact; undecodable ones raise an event at the receiver and an error at the caller', async () => {
   const [here, there] = await Promise.all([end(), end()])
   const [asker, answerer] = [withCodec(here, codec), withCodec(there, codec)]
   const kept: string[] = []
@@ -69,7 +69,7 @@ test('streams carry values both ways, whatever their size', async () => {
   await opened.sent
 })
 
-test('what cannot be encoded breaks the stream on both ends', async () => {
+test('an unencodable value fails the stream at both ends', async () => {
   const [here, there] = await Promise.all([end(), end()])
   const got: string[] = []
   const broken = new Promise<unknown>((resolve) => {

@@ -22,7 +22,7 @@ async function encoded(values: readonly Uint8Array[]): Promise<Uint8Array> {
 }
 
 describe('values over chunks', () => {
-  it('are the same values wherever the chunks are cut', async () => {
+  it('survive any chunk boundaries', async () => {
     const values = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 12 })
     const cuts = fc.array(fc.nat(30), { minLength: 1, maxLength: 12 })
     await fc.assert(
@@ -52,7 +52,7 @@ describe('values over chunks', () => {
     await iterator.return()
   })
 
-  it('that are long are put together once, in memory that grows with what has come', async () => {
+  it('are reassembled in memory that grows with the received bytes', async () => {
     const long = new Uint8Array(1_000_003).map((_, i) => i)
     const whole = await encoded([long, Uint8Array.of(1)])
     for (const size of [1024, 65_536, whole.length]) {
@@ -65,7 +65,7 @@ describe('values over chunks', () => {
     }
   })
 
-  it('do not get memory for what a length only claims', async () => {
+  it('allocate nothing for a length prefix alone', async () => {
     const grownBytes: number[] = []
     async function* claim(): AsyncGenerator<Uint8Array> {
       const before = process.memoryUsage().arrayBuffers
@@ -77,7 +77,7 @@ describe('values over chunks', () => {
     expect(grownBytes[0]).toBeLessThan(1024 * 1024)
   })
 
-  it('may have the longest length there is, and not one byte more', async () => {
+  it('can have exactly the maximum length', async () => {
     const max = MESSAGING_LIMITS.messageBytesMax
     const ended = await errorOf(() => all(decodeStream(raw, 't', stream([lengthOf(max)]))))
     expect(ended.message).toContain('ended within a value')
@@ -92,7 +92,7 @@ describe('values over chunks', () => {
     ['a length', Uint8Array.of(1, 0, 0)],
     ['a value', Uint8Array.of(2, 0, 0, 0, 1)],
     ['nothing but a length', Uint8Array.of(1, 0, 0, 0)],
-  ])('that end within %s are told, after those that were whole', async (_, tail) => {
+  ])('report truncation within %s after the complete values', async (_, tail) => {
     const values: Uint8Array[] = []
     const error = await errorOf(async () => {
       const chunks = stream([Uint8Array.of(1, 0, 0, 0, 9), tail])
@@ -102,14 +102,14 @@ describe('values over chunks', () => {
     expect(error).toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR', codec: 'raw' })
   })
 
-  it('that cannot be decoded end the stream, and its source is told', async () => {
+  it('fail the stream and close its source if undecodable', async () => {
     const source = watched(endless(Uint8Array.of(1, 0, 0, 0, 0x7b)))
     const error = await errorOf(() => all(decodeStream(json, 't', source.iterable)))
     expect(error).toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR', codec: 'json' })
     expect(source.ended).toBe(true)
   })
 
-  it('that cannot be encoded end the stream, and their source is told', async () => {
+  it('fail the stream and close their source if unencodable', async () => {
     const source = watched(endless<unknown>(1n))
     const error = await errorOf(() => all(encodeStream(json, 't', source.iterable)))
     expect(error).toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION', codec: 'json' })
@@ -139,7 +139,7 @@ describe('withCodec, streams', () => {
     expect(await all(typed.stream('n2', 'count'))).toEqual([1, 2])
   })
 
-  it('leave a handler that only takes as it is', async () => {
+  it('support a handler that only reads', async () => {
     const loop = new Loopback()
     const got: unknown[] = []
     withCodec(loop, json).handleStream('sink', async (incoming) => {
@@ -152,7 +152,7 @@ describe('withCodec, streams', () => {
     expect(got).toEqual(['a', 'b'])
   })
 
-  it('cancel the stream of bytes: by word, and by leaving the loop', async () => {
+  it('cancel the byte stream on cancel() and on break', async () => {
     const loop = new Loopback()
     const typed = withCodec(loop, json)
     const source = watched(endless<unknown>(1))
@@ -173,7 +173,7 @@ async function* endless<T>(value: T): AsyncGenerator<T> {
   for (;;) yield value
 }
 
-/** Whether a source that never ends by itself was ended by its reader. */
+/** Records whether the reader closed an endless source. */
 function watched<T>(source: AsyncIterable<T>): {
   readonly iterable: AsyncIterable<T>
   readonly ended: boolean

@@ -1,4 +1,4 @@
-/** One end that talks to itself: what is sent comes in through lent memory, which is overwritten when the handler has returned. */
+/** A loopback `ByteMessaging` that lends its bytes and overwrites them when the handler returns. */
 import type { SkeinError } from '../../src/errors.js'
 import type {
   BorrowedBytes,
@@ -17,13 +17,13 @@ const NO_BYTES = new Uint8Array(0)
 export class Loopback implements Messaging<string> {
   readonly handlers = new Map<string, Handler>()
   readonly streams = new Map<string, StreamHandler>()
-  /** What went through, as bytes of one's own. */
+  /** Copies of the bytes that were sent. */
   readonly sent: Uint8Array[] = []
   readonly options: unknown[] = []
   /** What handlers threw. */
   readonly failures: unknown[] = []
   readonly canceled: (string | undefined)[] = []
-  /** Bytes of the pieces that streams are cut into, whatever chunks they were given in; 0: as given. */
+  /** The size to which streams are rechunked, or 0 to keep their chunks. */
   cutBytes = 0
 
   send(_to: string, topic: string, bytes: Uint8Array, options?: SendOptions): boolean {

@@ -20,7 +20,7 @@ const isOrder = (value: unknown): Order => {
 const orders = jsonCodec<Order>({ validate: isOrder })
 const text = (bytes: string): Uint8Array => new TextEncoder().encode(bytes)
 
-/** The value is the bytes themselves, where they lie. */
+/** A codec whose value is a view of the input bytes. */
 const raw: Codec<Uint8Array> = {
   name: 'raw',
   borrows: true,
@@ -29,7 +29,7 @@ const raw: Codec<Uint8Array> = {
 }
 
 describe('jsonCodec', () => {
-  it('gives back what JSON can carry', () => {
+  it('round-trips JSON values', () => {
     const codec = jsonCodec<unknown>()
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
@@ -53,7 +53,7 @@ describe('jsonCodec', () => {
     expect(() => jsonCodec<unknown>().encode(value)).toThrow(TypeError)
   })
 
-  it('does not encode what refers to itself', () => {
+  it('rejects circular values', () => {
     const loop: Record<string, unknown> = {}
     loop['loop'] = loop
     expect(() => jsonCodec<unknown>().encode(loop)).toThrow(TypeError)
@@ -69,7 +69,7 @@ describe('jsonCodec', () => {
     expect(() => jsonCodec<unknown>().decode(bytes)).toThrow()
   })
 
-  it('takes what validate makes of it, and nothing that it refuses', () => {
+  it('returns the result of validate and propagates its errors', () => {
     const codec = jsonCodec<Date>({ validate: (value) => new Date(String(value)) })
     expect(codec.decode(codec.encode(new Date(5)))).toEqual(new Date(5))
     expect(() => orders.decode(text('{"id":"7"}'))).toThrow('not an order')
@@ -77,7 +77,7 @@ describe('jsonCodec', () => {
 })
 
 describe('withCodec', () => {
-  it('sends, asks and answers with values', async () => {
+  it('uses values for messages, requests and responses', async () => {
     const loop = new Loopback()
     const typed = withCodec(loop, orders, jsonCodec<string>())
     const seen: unknown[] = []
@@ -103,7 +103,7 @@ describe('withCodec', () => {
     expect(id).toBe(2)
   })
 
-  it('answers nothing with no bytes', async () => {
+  it('sends an undefined response as zero bytes', async () => {
     const loop = new Loopback()
     const typed = withCodec(loop, orders, jsonCodec<undefined>())
     typed.handle('order', () => {})
@@ -113,7 +113,7 @@ describe('withCodec', () => {
     expect(await loop.request('n2', 'order', text('{"id":1}'))).toHaveLength(0)
   })
 
-  it('takes a handler away again', () => {
+  it('unregisters a handler', () => {
     const loop = new Loopback()
     const remove = withCodec(loop, orders).handle('order', () => {})
     expect(loop.handlers.has('order')).toBe(true)
@@ -121,7 +121,7 @@ describe('withCodec', () => {
     expect(loop.handlers.has('order')).toBe(false)
   })
 
-  it('keeps no lent memory in a value, unless the codec says that it borrows', async () => {
+  it('copies borrowed memory unless the codec sets borrows', async () => {
     const loop = new Loopback()
     const kept: Order[] = []
     withCodec(loop, orders).handle('order', async (order) => {
@@ -139,10 +139,10 @@ describe('withCodec', () => {
   })
 })
 
-describe('what does not fit a codec', () => {
+describe('a codec failure', () => {
   const unencodable = { id: 1n } as unknown as Order
 
-  it('is told to the caller who sends it, by the codec and the topic, and is not sent', async () => {
+  it('names the codec and topic, and nothing is sent', async () => {
     const loop = new Loopback()
     const typed = withCodec(loop, orders)
     for (const run of [
@@ -160,14 +160,14 @@ describe('what does not fit a codec', () => {
     expect(loop.sent).toEqual([])
   })
 
-  it('is told where a codec gives no bytes', async () => {
+  it('is reported if encode returns no bytes', async () => {
     const broken = { ...raw, name: 'broken', encode: () => 'text' } as unknown as Codec<string>
     const error = await errorOf(() => withCodec(new Loopback(), broken).send('n2', 't', 'x'))
     expect(error).toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION', codec: 'broken' })
     expect(error.message).toContain('encode() gave string')
   })
 
-  it('does not reach the handler, and counts as one that failed', async () => {
+  it('skips the handler and counts as a handler failure', async () => {
     const loop = new Loopback()
     const handled: Order[] = []
     withCodec(loop, orders).handle('order', (order) => void handled.push(order))
@@ -189,7 +189,7 @@ describe('what does not fit a codec', () => {
     expect(error.message).toContain('11 bytes of the peer cannot be decoded (not an order)')
   })
 
-  it('as an answer is the failure of its handler, at once or later', async () => {
+  it('in a sync or async response counts as a handler failure', async () => {
     const loop = new Loopback()
     const typed = withCodec(loop, orders)
     typed.handle('now', () => unencodable)
@@ -200,7 +200,7 @@ describe('what does not fit a codec', () => {
     }
   })
 
-  it('is told also where a codec throws what is no error', async () => {
+  it('is reported if the codec throws a non-error', async () => {
     const rude: Codec<string> = {
       name: 'rude',
       encode: () => {

@@ -1,4 +1,4 @@
-/** Texts, bytes of one's own, the fields of errors, how registrations end, and what a log shows of a transport. */
+/** String payloads, copied bytes, error fields, registrations, and how a transport appears in logs. */
 import { getEventListeners } from 'node:events'
 import { inspect } from 'node:util'
 import { describe, expect, it, vi } from 'vitest'
@@ -12,7 +12,7 @@ import { ends, gate, nextEvent, WAYS } from './live-ends.js'
 const NO_HANDLER = { code: 'ERR_SKEIN_NO_HANDLER' }
 
 describe.each(WAYS)('between two ends, %s', (way) => {
-  it('texts go wherever bytes do', async () => {
+  it('strings are accepted wherever bytes are', async () => {
     const { a, b, to } = await ends(way)
     const heard: string[] = []
     b.handle('note', (bytes) => void heard.push(text(bytes)))
@@ -23,7 +23,7 @@ describe.each(WAYS)('between two ends, %s', (way) => {
     })
     a.send(to, 'note', 'Gänse 🪿')
     a.peer(to).send('note', '')
-    // Fewer letters than the ordinary lane takes, and more bytes.
+    // Below the ordinary lane's limit in characters, but above it in bytes.
     for (const word of ['', 'ä', '日'.repeat(30_000)])
       for (const topic of ['now', 'later']) expect(text(await a.request(to, topic, word))).toBe(`<${word}>`)
     expect(heard).toEqual(['Gänse 🪿', ''])
@@ -44,7 +44,7 @@ describe.each(WAYS)('between two ends, %s', (way) => {
     expect(kept.map(text)).toEqual(expected)
   })
 
-  it('errors say whom and what they are about, and whether it may have been handled', async () => {
+  it('errors carry peer, topic and maybeHandled', async () => {
     const { a, b, to } = await ends(way, { messageBytesMax: 2 ** 20 })
     b.handle('fail', () => Promise.reject(new Error('no luck')))
     b.handle('never', () => new Promise<void>(() => {}))
@@ -69,7 +69,7 @@ describe.each(WAYS)('between two ends, %s', (way) => {
     await expect(a.request(to, 't', '')).rejects.toMatchObject({ ...nowhere, code: 'ERR_SKEIN_CLOSED' })
   })
 
-  it('so do those of streams, each of its own', async () => {
+  it('each stream error carries its own peer and topic', async () => {
     const { a, b, to } = await ends(way)
     const about = (topic: string, maybeHandled: boolean) => ({ topic, maybeHandled, peer: { nodeId: 'b' } })
     await expect(all(a.stream(to, 'nobody'))).rejects.toMatchObject(about('nobody', false))
@@ -85,7 +85,7 @@ describe.each(WAYS)('between two ends, %s', (way) => {
     expect(await Promise.all(endings)).toMatchObject([about('one', true), about('two', true)])
   })
 
-  it('handlers end with their signal, or their block', async () => {
+  it('handlers are removed by their signal or by using', async () => {
     const { a, b, to } = await ends(way)
     const ending = new AbortController()
     const { signal } = ending
@@ -111,7 +111,7 @@ describe.each(WAYS)('between two ends, %s', (way) => {
 })
 
 describe('a registration', () => {
-  it('leaves nothing on its signal, and does not end its successor', async () => {
+  it('removes its abort listener and does not affect a later registration', async () => {
     const { a, b, to } = await ends('net')
     const { signal } = new AbortController()
     const handler = () => 'here'
@@ -126,7 +126,7 @@ describe('a registration', () => {
     expect(() => b.handle('u', handler, { signal: true as never })).toThrow(/signal/)
   })
 
-  it("of a transport's listener ends with its signal, or its block", async () => {
+  it('of a transport listener ends by its signal or by using', async () => {
     const { a, b, to } = await ends('net')
     const [heard, ending] = [vi.fn(), new AbortController()]
     const lose = () => Promise.all([nextEvent(b, 'deadLetter'), a.send(to, 'nobody', '')])
@@ -142,20 +142,20 @@ describe('a registration', () => {
 })
 
 describe('bytes', () => {
-  it('are read as text and as JSON, also from the midst of a buffer', () => {
+  it('decode as text and JSON at any buffer offset', () => {
     const bytes = Buffer.from('..\uFEFF{"a":"ä"}..').subarray(2, -2)
     expect([text(bytes), json(bytes)]).toEqual(['\uFEFF{"a":"ä"}', { a: 'ä' }])
     expect(() => json(new Uint8Array(0))).toThrow(SyntaxError)
   })
 
-  it('are copied, though they are a Buffer', () => {
+  it('are copied even from a Buffer', () => {
     const bytes = Buffer.from([1, 2, 3])
     const copy = copyBytes(bytes.subarray(1))
     bytes.fill(0)
     expect(copy).toEqual(Uint8Array.of(2, 3))
   })
 
-  it('are sent with null for options, as JavaScript may give it', async () => {
+  it('can be sent with null options', async () => {
     const { a, b, to } = await ends('net')
     const heard = gate<string>()
     b.handle('t', (bytes) => heard.open(text(bytes)))
@@ -165,7 +165,7 @@ describe('bytes', () => {
 })
 
 it.each(WAYS.filter((way) => way !== 'cluster'))(
-  'a log shows who a transport is, and no secret: %s',
+  'logging a transport shows its identity and no secret: %s',
   async (kind) => {
     const secret = 'geese fly south in the winter time'
     await using node = await createTransport({ listen: '127.0.0.1:0', nodeId: 'a', transport: kind, secret })

@@ -1,4 +1,4 @@
-/** What comes before the program of a new member has said what it handles. */
+/** Messages that reach a new member before it has registered its handlers. */
 import { describe, expect, it } from 'vitest'
 import { TopicTable } from '../../src/messaging/dispatch/topics.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
@@ -30,8 +30,8 @@ async function readAll(node: EndpointNode, to: EndpointNode, topic: string, text
   return all
 }
 
-describe('what comes before there is a handler', () => {
-  it('waits for the program, and is handled in order before what comes after', async () => {
+describe('a message that arrives before its handler', () => {
+  it('is buffered and handled in order, before later messages', async () => {
     const { world, topics, a, b, ask } = pair()
     const heard: string[] = []
     for (const text of ['1', '2', '3']) a.to(b).send('note', bytesOf(text))
@@ -51,7 +51,7 @@ describe('what comes before there is a handler', () => {
     expect(b.events).toEqual([])
   })
 
-  it('is refused once the program has had its turn, as is all that comes later', async () => {
+  it('is refused if no handler was registered during startup', async () => {
     const { world, topics, a, b, ask } = pair()
     const all = () => {
       a.to(b).send('note', bytesOf('four'))
@@ -69,7 +69,7 @@ describe('what comes before there is a handler', () => {
     expect(eventsOf(b, 'handlerFailed')).toEqual([])
   })
 
-  it('is not handled when its sender has given up meanwhile', async () => {
+  it('is skipped if its sender has canceled it', async () => {
     const { world, topics, a, b, ask } = pair()
     const giveUp = new AbortController()
     const asked = ask('echo', 'hello', giveUp.signal)
@@ -88,7 +88,7 @@ describe('what comes before there is a handler', () => {
     expect(b.endpoint.counters.requestsExpired).toBe(1)
   })
 
-  it('waits up to a number and up to a size; what is more is refused at once', async () => {
+  it('is refused immediately above the count or byte limit', async () => {
     const { earlyMessagesMax, earlyBytesMax } = MESSAGING_LIMITS
     const { world, topics, a, b } = pair()
     const heard: number[] = []

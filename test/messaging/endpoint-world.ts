@@ -8,7 +8,7 @@ import type { PeerLink } from '../../src/messaging/peers/peer-link.js'
 import type { EventLoop } from '../../src/time/clock.js'
 import type { FakeNode, LaneWorld } from '../transport/data/lane-world.js'
 
-/** As long as it takes what is on its way to arrive. */
+/** Long enough for data in transit to arrive. */
 const TURN_MS = 0.2
 
 export const OPTIONS: ResolvedMessagingOptions = {
@@ -33,9 +33,9 @@ export interface EndpointNode {
   readonly node: FakeNode
   readonly endpoint: MessagingEndpoint
   readonly events: MessagingEvent[]
-  /** What a user's listener does; told of every event. */
+  /** Called for every event, like an application listener. */
   onTold: (event: MessagingEvent) => void
-  /** The peer that a node stands for, by its incarnation. */
+  /** Returns the link to another node's incarnation. */
   to(other: EndpointNode): PeerLink
 }
 
@@ -53,7 +53,7 @@ export function addEndpoint(
     made.onTold(event)
   }
   const { clock } = world
-  // Its own clock runs on while handlers are busy, that of the world does not.
+  // The node's clock advances while handlers are busy; the world's clock does not.
   const loop: EventLoop = { idleMs: () => clock.nowMs(), nextTurn: (task) => clock.schedule(TURN_MS, task) }
   const ports = { ...node.ports, loop }
   const endpoint = new MessagingEndpoint({ ...OPTIONS, ...options }, ports, node, tell, topics)
@@ -79,7 +79,7 @@ export function eventsOf<T extends MessagingEvent['type']>(
 export const bytesOf = (value: string): Uint8Array => new TextEncoder().encode(value)
 export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 
-/** Bytes that no shift, doubling or loss leaves equal. */
+/** A byte pattern that reveals any shift, duplication or loss. */
 export function pattern(length: number, seed = 0): Uint8Array {
   const bytes = new Uint8Array(length)
   for (let index = 0; index < length; index += 1) bytes[index] = (index * 31 + (index >> 8) + seed) & 0xff

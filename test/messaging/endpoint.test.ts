@@ -1,4 +1,4 @@
-/** What is asked of all peers together, and of a node that leaves. */
+/** Operations that span all peers, and the behavior of a leaving node. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest'
 import { TopicTable, UNIT_TOPIC } from '../../src/messaging/dispatch/topics.js'
@@ -26,7 +26,7 @@ beforeEach(() => setUp())
 const never = () => new Promise<void>(() => {})
 
 describe('a node that leaves', () => {
-  it('owes what users answer, not its own traffic or what it has asked itself', async () => {
+  it('waits for application handlers, but not for internal or outgoing requests', async () => {
     const controller = new AbortController()
     for (const topic of ['t', UNIT_TOPIC, 'skein:own']) {
       b.endpoint.topics.handle(topic, never)
@@ -43,7 +43,7 @@ describe('a node that leaves', () => {
     expect(b.endpoint.owed()).toEqual([])
   })
 
-  it.each(['request', 'stream'])('begins no %s but those of its own traffic', async (kind) => {
+  it.each(['request', 'stream'])('refuses a new %s unless it is internal', async (kind) => {
     const begin = (topic: string): Promise<unknown> => {
       b.endpoint.topics.handle(topic, () => {})
       handle(b, topic, async () => {})
@@ -85,7 +85,7 @@ describe('a node that leaves', () => {
     expect(hasArrived()).toBe(true)
   })
 
-  it('begins nothing while it closes, and takes back the timer of that', async () => {
+  it('refuses new calls while closing, and cancels its close timer', async () => {
     const timer = { cancel: vi.fn() }
     a.to(b).send('t', BODY)
     const closed = a.endpoint.close(() => timer, 1000)
@@ -95,7 +95,7 @@ describe('a node that leaves', () => {
     expect(timer.cancel).toHaveBeenCalledOnce()
   })
 
-  it('still gets what it has sent to itself, and asks the transport for nothing', async () => {
+  it('still delivers messages to itself without using the transport', async () => {
     const node = world.addNode(2)
     const heard = vi.fn()
     const live = new LiveEndpoint(
@@ -113,7 +113,7 @@ describe('a node that leaves', () => {
 })
 
 describe('an endpoint', () => {
-  it('adds up what waits for all peers, cut into chunks or not', async () => {
+  it('sums the queued bytes of all peers, chunked or not', async () => {
     const queue = (to: EndpointNode) => {
       a.to(to).send('t', BODY)
       a.to(to).send('t', new Uint8Array(1_000_000))
@@ -126,7 +126,7 @@ describe('an endpoint', () => {
     expect(a.endpoint.queuedBytes()).toEqual({ ordinary: 0, large: 0 })
   })
 
-  it('tells of a lane that it has closed for what came on it', async () => {
+  it('reports a lane that it closed because of invalid input', async () => {
     a.to(b).send('t', BODY, { lane: 'large' })
     await world.pass(100)
     world.lanes[0]!.sockets[1].inject(new Uint8Array(4))
@@ -146,8 +146,8 @@ describe('an endpoint', () => {
   })
 })
 
-describe('requests that came too late', () => {
-  it('are summed by peer and topic, a second after the first, again and again', async () => {
+describe('expired requests', () => {
+  it('are reported every second, summed by peer and topic', async () => {
     for (let round = 0; round < 2; round += 1) {
       a.endpoint.requestExpired(b.node.hello, 't', 1)
       await world.pass(999)
@@ -164,20 +164,20 @@ describe('requests that came too late', () => {
     }
   })
 
-  it('are told at once when the sums are many', () => {
+  it('are reported immediately if there are many sums', () => {
     for (let count = 0; count < MESSAGING_LIMITS.deadLettersEventsMax; count += 1)
       a.endpoint.requestExpired(b.node.hello, String(count), 1)
     expect(a.events).toHaveLength(MESSAGING_LIMITS.deadLettersEventsMax)
   })
 })
 
-describe('requests that come in', () => {
+describe('incoming requests', () => {
   const take = (kind: DataKind, topic: string, id: number, patience = 0) => {
     const link = a.to(b)
     link.onFrame(link.lane('ordinary'), kind, patience, a.endpoint.topicOf(topic), id, BODY.slice(), 0, 3)
   }
 
-  it('give back their place when their handler settles, though it fails or was given up', async () => {
+  it('free their slot when the handler settles, even after a failure or cancellation', async () => {
     a.endpoint.topics.handle('slow', never)
     a.endpoint.topics.handle('good', async () => {})
     a.endpoint.topics.handle('bad', () => Promise.reject(new Error('no')))
@@ -189,7 +189,7 @@ describe('requests that come in', () => {
     expect(a.endpoint.owed().length).toBe(MESSAGING_LIMITS.inboundRequestsMax)
   })
 
-  it('are not answered by the handler of an earlier one of their number', async () => {
+  it('are not answered by the handler of an earlier request with the same correlation id', async () => {
     a.endpoint.topics.handle('slow', never)
     a.endpoint.topics.handle('good', async () => {})
     take(DataKind.request, 'good', 1)
@@ -208,7 +208,7 @@ describe('requests that come in', () => {
       take(DataKind.request, 't', 1, encodePatience(16))
     })
 
-    it('wait once, and are overtaken by the traffic of the node itself', async () => {
+    it('are queued once, and internal traffic overtakes them', async () => {
       take(DataKind.request, 't', 1)
       take(DataKind.message, 'skein:own', 0)
       take(DataKind.request, 'skein:own', 2)
@@ -229,7 +229,7 @@ describe('requests that come in', () => {
         1,
       ],
       ['are forgotten by their sender', () => a.to(b).onPeerReset(a.to(b).lane('ordinary')), 0],
-    ])('and %s are neither handled nor owed', async (_, happen, letters) => {
+    ])('and %s are neither handled nor awaited', async (_, happen, letters) => {
       happen()
       await world.pass(1100)
       expect([...heard, ...a.endpoint.owed()]).toEqual([])
@@ -239,7 +239,7 @@ describe('requests that come in', () => {
 })
 
 describe('topics', () => {
-  it.each([0, 1])('keep one kind of handler when the other is taken away (%i)', (first) => {
+  it.each([0, 1])('keep one kind of handler when the other is removed (%i)', (first) => {
     const topics = new TopicTable()
     const releases = [topics.handle('t', never), topics.handleStream('t', never)]
     const topic = topics.named('t')
@@ -250,7 +250,7 @@ describe('topics', () => {
   })
 })
 
-describe('what a node that is held sends to itself', () => {
+describe('a message to itself from a node with reading paused', () => {
   async function held() {
     const { clock } = world
     const [handler, told] = [vi.fn(), vi.fn()]
@@ -274,7 +274,7 @@ describe('what a node that is held sends to itself', () => {
     expect([handler.mock.calls.length, told.mock.calls, plane.counters.lanesStuck]).toEqual([1, [], 0])
   })
 
-  it('does not delay its closing, and is told as lost then', async () => {
+  it('does not delay closing, and becomes a dead letter', async () => {
     const { plane, told } = await held()
     const drained = vi.fn()
     plane.close(drained)

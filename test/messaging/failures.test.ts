@@ -1,4 +1,4 @@
-/** Which error stands for what, and whether it is worth another try. */
+/** The mapping from failures to error codes, and which errors are retryable. */
 
 import { expect, it } from 'vitest'
 import {
@@ -38,7 +38,7 @@ it.each([[[FailureCode.busy]], [[0, 0]], [[99, 0]], [[FailureCode.busy, 1]]])(
   },
 )
 
-it('the text of a failure is read up to its bound', () => {
+it('failure text is truncated to its limit', () => {
   expect(readFailure(new Uint8Array(2000).fill(65), 5, 2000).text).toHaveLength(
     MESSAGING_LIMITS.errorTextBytesMax,
   )

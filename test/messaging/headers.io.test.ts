@@ -12,7 +12,7 @@ import { ends, WAYS } from './live-ends.js'
 const INVALID_OPTION = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
 const LANES = ['ordinary', 'large'] as const
 
-/** As long as they may be. */
+/** Headers of the maximum size. */
 const LONGEST = { k: 'x'.repeat(MESSAGING_LIMITS.headersBytesMax - '{"k":""}'.length) }
 
 describe.each(WAYS)('headers, %s', (way) => {
@@ -39,7 +39,7 @@ describe.each(WAYS)('headers, %s', (way) => {
 })
 
 describe('headers', () => {
-  it('that are none, or too long, are refused without their values, and nothing is sent', async () => {
+  it('are refused if invalid or too long, without exposing their values', async () => {
     const { a, b, to } = await ends('net')
     b.handle('tell', (_, { headers }) => JSON.stringify([headers, 'constructor' in headers]))
     const wrong = [{ k: `${LONGEST.k}x` }, { k: 1 }, 'k', null, [], new Map([['k', 'v']]), new Headers()]
@@ -67,7 +67,7 @@ function simulated() {
   return { world, a, b, heard }
 }
 
-/** A frame of headers alone, as no node writes it. */
+/** Writes a headers frame without a following message. */
 function writeHeaders(
   from: EndpointNode,
   to: EndpointNode,
@@ -101,7 +101,7 @@ describe.each(LANES)('headers on the %s lane', (lane) => {
     expect(sockets).toBeGreaterThan(20)
   })
 
-  it('wait for their frame across sockets, and are not for one of the other lane', async () => {
+  it('wait for their frame across reconnects, and do not apply to the other lane', async () => {
     const { world, a, b, heard } = simulated()
     writeHeaders(a, b, bytesOf('{"n":"replaced"}'), lane)
     writeHeaders(a, b, bytesOf('{"n":"mine"}'), lane)
@@ -114,7 +114,7 @@ describe.each(LANES)('headers on the %s lane', (lane) => {
     expect(heard).toEqual(['other:-', 'first:mine', 'second:-'])
   })
 
-  it('are void when their sender starts over', async () => {
+  it('are discarded when the sender resets its lane', async () => {
     const { world, a, b, heard } = simulated()
     writeHeaders(a, b, bytesOf('{"n":"stale"}'), lane)
     await world.pass(200)
@@ -124,7 +124,7 @@ describe.each(LANES)('headers on the %s lane', (lane) => {
     expect(heard).toEqual(['new:-'])
   })
 
-  it('that cannot be read are counted, and their message comes without any', async () => {
+  it('are counted if malformed, and the message arrives without them', async () => {
     const { world, a, b, heard } = simulated()
     const bodies = ['', '{', 'null', '["n"]', '{"n":1}', JSON.stringify({ n: `${LONGEST.k}x` })].map(bytesOf)
     for (const body of bodies) {
@@ -138,8 +138,8 @@ describe.each(LANES)('headers on the %s lane', (lane) => {
   })
 })
 
-describe('headers that wait', () => {
-  it('stay apart where the chunks of large messages take turns', async () => {
+describe('queued headers', () => {
+  it('stay with their message when large messages interleave', async () => {
     const { world, a, b, heard } = simulated()
     for (const n of [1, 2, 3, 4])
       a.to(b).send('t', `${n}`.padEnd(300_000), { headers: n === 3 ? undefined : { n: `${n}` } })
@@ -147,7 +147,7 @@ describe('headers that wait', () => {
     expect(heard.sort()).toEqual(['1:1', '2:2', '3:-', '4:4'])
   })
 
-  it('end with a request that never left', async () => {
+  it('are discarded with an unsent request', async () => {
     const { world, a, b, heard } = simulated()
     const asked = a.to(b).request('t', 'asked', { headers: { n: 'of the request' } })
     a.to(b).onUnreachable()
@@ -157,7 +157,7 @@ describe('headers that wait', () => {
     expect(heard).toEqual(['sent:-'])
   })
 
-  it('count as bytes of the large outbox until they have left, or are given up', async () => {
+  it('count toward the large outbox until sent or canceled', async () => {
     const { world, a, b } = simulated()
     const link = a.to(b)
     const giveUp = new AbortController()

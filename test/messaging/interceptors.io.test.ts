@@ -1,4 +1,4 @@
-/** What stands around messages, requests and streams, between real ends. */
+/** Interceptors for messages, requests and streams, between real nodes. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, vi } from 'vitest'
@@ -11,7 +11,7 @@ import { type End, ends, gate, nextEvent, WAYS } from './live-ends.js'
 
 const INVALID_OPTION = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
 
-/** The ways in which one is written that changes nothing. */
+/** Different ways to write a pass-through interceptor. */
 const PASSING: Record<string, Interceptor> = {
   'returns next()': (_, next) => next(),
   'returns nothing': (_, next) => void next(),
@@ -38,7 +38,7 @@ const echoed = async (end: End, to: string) =>
   text(Buffer.concat(await all(end.stream(to, 'echo', stream(['s'])))))
 
 describe.each(WAYS)('interceptors, %s', (way) => {
-  it('stand around each call of users, the first one outermost, and add headers', async () => {
+  it('wrap each application call, the first outermost, and can add headers', async () => {
     const { a, b, to } = await ends(way)
     const seen: string[] = []
     const noting =
@@ -59,7 +59,7 @@ describe.each(WAYS)('interceptors, %s', (way) => {
     const calls = {
       request: () => a.request(to, message('t'), 1, { headers }),
       stream: () => all(a.stream(to, 't', undefined, { headers })),
-      // The refusal behind it tells that it has arrived.
+      // The refusal of the following request proves that the message has arrived.
       message: () => a.send(to, 't', '', { headers }) && errorOf(() => a.request(to, 'skein:none', '')),
     }
     for (const [kind, call] of Object.entries(calls)) {
@@ -69,7 +69,7 @@ describe.each(WAYS)('interceptors, %s', (way) => {
     }
   })
 
-  it.each(Object.keys(PASSING))('change nothing where one %s', async (how) => {
+  it.each(Object.keys(PASSING))('have no effect if one %s', async (how) => {
     const { a, b, to } = await ends(way)
     serve(b)
     for (const end of [a, b]) end.use(PASSING[how]!)
@@ -83,7 +83,7 @@ describe.each(WAYS)('interceptors, %s', (way) => {
     expect(a.send(to, 'echo', new Uint8Array(4 * 2 ** 20))).toBe(false)
   })
 
-  it('may go on later, though the bytes were lent, or are written into', async () => {
+  it('can call next() late, even if the bytes were borrowed or overwritten', async () => {
     const { a, b, to } = await ends(way)
     serve(b)
     b.use(late)
@@ -101,7 +101,7 @@ describe.each(WAYS)('interceptors, %s', (way) => {
 })
 
 describe('an interceptor', () => {
-  it('may go on from a callback', async () => {
+  it('can call next() from a callback', async () => {
     const { a, b, to } = await ends('net')
     for (const end of [a, b]) end.use((_, next) => void setImmediate(next))
     const heard = gate<string>()
@@ -113,7 +113,7 @@ describe('an interceptor', () => {
   })
 
   it.each([refuse, async () => refuse()])(
-    'that throws on the way in keeps the handler out: %#',
+    'that throws on an incoming call skips the handler: %#',
     async (guard) => {
       const { a, b, to } = await ends('net')
       const handler = vi.fn()
@@ -130,7 +130,7 @@ describe('an interceptor', () => {
     },
   )
 
-  it('that throws on the way out fails the call, or is told of where that has returned', async () => {
+  it('that throws on an outgoing call fails it, or emits an event if the call has returned', async () => {
     const { a, to } = await ends('net')
     const end = a.use(refuse)
     expect(() => a.send(to, 't', '')).toThrow('not allowed')
@@ -147,7 +147,7 @@ describe('an interceptor', () => {
     })
   })
 
-  it('may answer in place of the handler, or ask again', async () => {
+  it('can replace the response or retry the request', async () => {
     const { a, b, to } = await ends('net')
     let tries = 0
     b.handle('flaky', (bytes) => (++tries === 1 ? refuse() : bytes))
@@ -163,7 +163,7 @@ describe('an interceptor', () => {
     await expect(a.request(to, 'flaky', '')).rejects.toThrow('in place of next()')
   })
 
-  it('carries a context into the handler, whose signal still tells that it was given up', async () => {
+  it('passes its async context to the handler, whose signal still aborts', async () => {
     const { a, b, to } = await ends('net')
     const user = new AsyncLocalStorage<string | undefined>()
     b.use(({ headers }, next) => user.run(headers['user'], next))
@@ -180,7 +180,7 @@ describe('an interceptor', () => {
     await Promise.all([asked, aborted.opened])
   })
 
-  it('ends by a call, a signal or its block, each time that it was added', async () => {
+  it('is removed per registration by a call, a signal or using', async () => {
     const { a, b, to } = await ends('net')
     serve(b)
     const [counted, ending] = [vi.fn(PASSING['returns next()']!), new AbortController()]
@@ -202,7 +202,7 @@ describe('an interceptor', () => {
     expect(await calls()).toBe(0)
   })
 
-  it('is a function, and one of a bounded number', async () => {
+  it('must be a function, and the count is limited', async () => {
     const { a } = await ends('net')
     expect(() => a.use({} as never)).toThrow(INVALID_OPTION)
     for (let count = 0; count < MESSAGING_LIMITS.interceptorsMax; count += 1) a.use(late)

@@ -1,4 +1,4 @@
-/** Large requests that are given up before, while and after they are sent. */
+/** Large requests that are canceled before, during and after their transfer. */
 import { describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
@@ -32,12 +32,12 @@ function pair(takes?: (count: number) => number) {
 
 const ABORTED = { code: 'ERR_SKEIN_ABORTED' }
 
-describe('a large request that is given up', () => {
-  it('before anything of it was sent is not sent, and those behind it go on', async () => {
+describe('a large request that is canceled', () => {
+  it('before its first chunk is never sent, and later ones proceed', async () => {
     const { world, a, b, signals, kept, ask } = pair()
     const transfers = a.to(b).transfers
     const { transfersBegunMax } = MESSAGING_LIMITS
-    // All turns are taken: this one waits, and so does what follows.
+    // Fill all transfer slots, so that the request and later messages wait.
     for (let index = 0; index < transfersBegunMax; index += 1) a.to(b).send('m', new Uint8Array(MIB))
     const { controller, asked } = ask(20 * MIB)
     a.to(b).send('m', new Uint8Array(MIB))
@@ -52,9 +52,9 @@ describe('a large request that is given up', () => {
     expect(transfers.waitingBytes).toBe(0)
   })
 
-  it('before its turn leaves the room of one that has begun', async () => {
+  it('before its first chunk frees its transfer slot', async () => {
     const { world, a, b, kept, ask } = pair(() => 0)
-    // They fill what the lane takes: of this one, which has begun, nothing is sent yet.
+    // These fill the lane, so the request gets a slot but sends nothing yet.
     for (let index = 0; index < 8; index += 1) a.to(b).send('m', new Uint8Array(MIB))
     const { controller } = ask(20 * MIB)
     await world.pass(10)
@@ -67,10 +67,10 @@ describe('a large request that is given up', () => {
     expect(b.endpoint.counters.requestsIn).toBe(0)
   })
 
-  it('lets those go on that wait for room, though there is no lane', async () => {
+  it('resolves drain() even without an open lane', async () => {
     const { world, a, b, ask } = pair()
     world.refuseLanes = true
-    // It fills what the lane is given at a time.
+    // This fills the lane's outbox.
     a.to(b).send('m', new Uint8Array(600_000))
     const { controller } = ask(5 * MIB)
     const drained = a.to(b).drain()
@@ -80,7 +80,7 @@ describe('a large request that is given up', () => {
     await world.settle(drained, 1)
   })
 
-  it('in the midst of its chunks is handled, and its handler told at once', async () => {
+  it('midway is handled, and its signal aborts immediately', async () => {
     const { world, a, b, signals, ask } = pair((count) => Math.min(count, 10_000))
     const { controller, asked } = ask(5 * MIB)
     await world.pass(5)
@@ -92,9 +92,9 @@ describe('a large request that is given up', () => {
     await world.until(() => signals[0]!.aborted, 'the abort')
   })
 
-  it.each([100, 3 * MIB])('when all of its %i bytes are on their way is told behind them', async (size) => {
+  it.each([100, 3 * MIB])('after all %i bytes were queued is aborted after they arrive', async (size) => {
     const { world, a, b, signals, ask } = pair()
-    // The ordinary lane is open and idle: what went there would come first.
+    // The ordinary lane is open and idle, so a cancel sent there would overtake the request.
     a.to(b).send('m', new Uint8Array(1))
     a.to(b).send('m', new Uint8Array(1), { lane: 'large' })
     await world.pass(200)
@@ -107,7 +107,7 @@ describe('a large request that is given up', () => {
     await world.until(() => signals.length === 1 && signals[0]!.aborted, 'the abort')
   })
 
-  it('while its lane has no socket is told of on the next one', async () => {
+  it('while disconnected is aborted after the reconnect', async () => {
     const { world, a, b, signals, ask } = pair((count) => Math.min(count, 10_000))
     const { controller } = ask(300_000)
     await world.pass(5)
@@ -119,7 +119,7 @@ describe('a large request that is given up', () => {
     await world.until(() => signals.length === 1 && signals[0]!.aborted, 'the abort')
   })
 
-  it('for want of an answer in time is told of too', async () => {
+  it('by its timeout is also aborted', async () => {
     const { world, a, b, signals } = pair()
     const asked = a.to(b).request('t', new Uint8Array(MIB), { timeoutMs: 500 })
     await expect(world.settle(asked)).rejects.toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
@@ -129,7 +129,7 @@ describe('a large request that is given up', () => {
 })
 
 describe('large messages', () => {
-  /** A short one is not held up by the long one before it. */
+  /** Checks that a short message is not blocked by a long one. */
   async function takeTurns({ world, a, b, kept }: ReturnType<typeof pair>): Promise<void> {
     kept.length = 0
     a.to(b).send('m', new Uint8Array(12 * MIB))
@@ -137,10 +137,10 @@ describe('large messages', () => {
     await world.until(() => kept.length === 2, 'both')
     expect(kept).toEqual([100_000, 12 * MIB])
   }
-  // Together more than may have begun at once.
+  // Together these exceed the limit for transfers in progress.
   const LONG = Array.from({ length: 5 }, () => 8 * MIB)
 
-  it('take turns after many have arrived', async () => {
+  it('still interleave after many have arrived', async () => {
     const made = pair()
     const { world, a, b, kept } = made
     for (const length of LONG) a.to(b).send('m', new Uint8Array(length))
@@ -148,7 +148,7 @@ describe('large messages', () => {
     await takeTurns(made)
   })
 
-  it('take turns after many were given up before they left', async () => {
+  it('still interleave after many were canceled unsent', async () => {
     let room = 0
     const made = pair((count) => {
       const taken = Math.min(room, count)
@@ -156,7 +156,7 @@ describe('large messages', () => {
       return taken
     })
     const { world, a, b, kept } = made
-    // It fills what the lane is given at a time. With a little room all may begin, and one of them does.
+    // This fills the lane's outbox. A little room then gives all a slot, and one sends a chunk.
     a.to(b).send('m', new Uint8Array(600_000))
     await world.pass(10)
     const asked = Array.from({ length: 4 }, () => made.ask(7.5 * MIB))
@@ -170,7 +170,7 @@ describe('large messages', () => {
     await takeTurns(made)
   })
 
-  it('take turns after many were lost with a peer that forgot them', async () => {
+  it('still interleave after many were lost in a peer reset', async () => {
     const made = pair()
     const { world, a, b } = made
     a.to(b).send('m', new Uint8Array(1), { lane: 'large' })

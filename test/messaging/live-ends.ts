@@ -1,4 +1,4 @@
-/** Two real ends of each kind, with lent memory overwritten as soon as its loan ends. */
+/** Pairs of real members or transports, with `debugPoison` enabled. */
 import { onTestFinished } from 'vitest'
 import type { MessagingEvent } from '../../src/messaging/endpoint.js'
 import type { MessagingOptions } from '../../src/messaging/options.js'

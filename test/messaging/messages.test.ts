@@ -1,4 +1,4 @@
-/** Messages: handlers, loans, dead letters, and what an outbox holds. */
+/** One-way messages: handlers, borrowed bytes, dead letters and outbox limits. */
 import { describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { copyBytes } from '../../src/messaging/messaging.js'
@@ -15,7 +15,7 @@ function pair(options = {}) {
   return { world, a: addEndpoint(world, 0, options), b: addEndpoint(world, 1, options) }
 }
 
-/** Lets nothing out of what a node sends. */
+/** Blocks all socket writes. */
 function holdBack(world: LaneWorld): void {
   world.prepare = (socket) => {
     socket.takes = () => 0
@@ -67,7 +67,7 @@ describe('a message', () => {
   })
 
   it.each(['at once', 'later'])(
-    'whose handler fails %s is told of, and the next one comes all the same',
+    'whose handler fails %s is reported, and the next one is delivered',
     async (how) => {
       const { world, a, b } = pair()
       let calls = 0
@@ -87,7 +87,7 @@ describe('a message', () => {
     },
   )
 
-  it.each([undefined, null, 7, {}, { length: 3 }, [1]])('that is %j is none', async (value) => {
+  it.each([undefined, null, 7, {}, { length: 3 }, [1]])('that is %j is rejected', async (value) => {
     const { world, a, b } = pair()
     const heard = texts(b)
     const invalid = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
@@ -102,7 +102,7 @@ describe('a message', () => {
 describe('topics', () => {
   const invalid = expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' })
 
-  it('are names of 1 to 255 bytes, in any letters', async () => {
+  it('have names of 1 to 255 bytes of UTF-8', async () => {
     const { world, a, b } = pair()
     const heard: string[] = []
     const names = ['x', 'x'.repeat(255), '日'.repeat(85), 'a b\n\0', 'constructor', '__proto__']
@@ -115,14 +115,14 @@ describe('topics', () => {
     expect(heard).toEqual(names)
   })
 
-  it.each([undefined, null, {}, 'text'])('are not handled by %j', (handler) => {
+  it.each([undefined, null, {}, 'text'])('reject %j as a handler', (handler) => {
     const { topics } = pair().a.endpoint
     expect(() => topics.handle('t', handler as never)).toThrow(invalid)
     expect(() => topics.handleStream('t', handler as never)).toThrow(invalid)
     expect(() => topics.handle('t', () => {})).not.toThrow()
   })
 
-  it.each(['', 'x'.repeat(256), '日'.repeat(86), undefined, 7])('%j is none', (name) => {
+  it.each(['', 'x'.repeat(256), '日'.repeat(86), undefined, 7])('reject the name %j', (name) => {
     const { a, b } = pair()
     const topic = name as string
     expect(() => a.to(b).send(topic, NO_BYTES)).toThrow(invalid)
@@ -147,7 +147,7 @@ describe('topics', () => {
     expect(heard).toBe(2)
   })
 
-  it('have one handler each, which can be taken away and given again', async () => {
+  it('have one handler each, which can be removed and replaced', async () => {
     const { world, a, b } = pair()
     const { topics } = b.endpoint
     const heard: string[] = []
@@ -160,7 +160,7 @@ describe('topics', () => {
     a.to(b).send('t', NO_BYTES)
     await world.pass(100)
     const removeSecond = hear('second')
-    // What was taken away before takes nothing away now.
+    // A stale registration does not remove the new handler.
     remove()
     a.to(b).send('t', NO_BYTES)
     await world.pass(100)
@@ -171,7 +171,7 @@ describe('topics', () => {
     expect(eventsOf(b, 'deadLetter').length).toBe(2)
   })
 
-  it('that nobody handles are not remembered, however many a peer names', async () => {
+  it('without a handler are not stored', async () => {
     const { world, a, b } = pair()
     for (let index = 0; index < 100; index += 1) a.to(b).send(`t${index}`, NO_BYTES)
     await world.pass(100)
@@ -193,10 +193,10 @@ describe('topics', () => {
   })
 })
 
-describe('bytes on loan', () => {
+describe('borrowed bytes', () => {
   const POISONED = new Uint8Array(8).fill(0xdb)
 
-  it('are spoilt when the handler returns, so that who kept them finds out', async () => {
+  it('are poisoned when the handler returns', async () => {
     const { world, a, b } = pair()
     const kept: Uint8Array[] = []
     b.endpoint.topics.handle('t', (bytes) => {
@@ -211,7 +211,7 @@ describe('bytes on loan', () => {
     expect(kept).toEqual([POISONED, pattern(8), POISONED, pattern(8)])
   })
 
-  it('are spoilt at the first `await` of an asynchronous one', async () => {
+  it('are poisoned at the first await of an async handler', async () => {
     const { world, a, b } = pair()
     const seen: Uint8Array[] = []
     b.endpoint.topics.handle('t', async (bytes) => {
@@ -224,7 +224,7 @@ describe('bytes on loan', () => {
     expect(seen).toEqual([pattern(8), POISONED])
   })
 
-  it('of a handler that throws are spoilt too', async () => {
+  it('are poisoned when the handler throws', async () => {
     const { world, a, b } = pair()
     const kept: Uint8Array[] = []
     b.endpoint.topics.handle('t', (bytes) => {
@@ -238,7 +238,7 @@ describe('bytes on loan', () => {
 })
 
 describe('dead letters', () => {
-  it('tell of a message that nobody handles', async () => {
+  it('report a message without a handler', async () => {
     const { world, a, b } = pair()
     b.endpoint.topics.handleStream('stream only', async () => {})
     a.to(b).send('nobody', pattern(12))
@@ -253,7 +253,7 @@ describe('dead letters', () => {
     expect(b.endpoint.counters.deadLetters).toBe(2)
   })
 
-  it('tell of each message to a peer that could not be reached', async () => {
+  it('report each message to an unreachable peer', async () => {
     const { world, a, b } = pair()
     world.cut(a.node, b.node)
     a.to(b).send('t', pattern(5))
@@ -269,7 +269,7 @@ describe('dead letters', () => {
     expect(a.endpoint.counters.deadLetters).toBe(2)
   })
 
-  it('tell of what was published, and not of what is sent again or told by whoever sent it', async () => {
+  it('cover published messages but no other internal topic', async () => {
     const { world, a, b } = pair()
     world.cut(a.node, b.node)
     for (const topic of ['skein:session', 'skein:topic', 'skein:directory']) a.to(b).send(topic, pattern(5))
@@ -279,7 +279,7 @@ describe('dead letters', () => {
     ])
   })
 
-  it('say what may have arrived: what a socket was given and nobody acknowledged', async () => {
+  it('set maybeDelivered for written but unacknowledged messages', async () => {
     const { world, a, b } = pair()
     const heard = texts(b)
     a.to(b).send('t', bytesOf('first'))
@@ -297,7 +297,7 @@ describe('dead letters', () => {
   })
 
   it.each([MESSAGING_LIMITS.deadLettersEventsMax, MESSAGING_LIMITS.deadLettersEventsMax + 1, 2000])(
-    'are told one by one up to a number, then as one sum: %i',
+    'are emitted individually up to a limit, then summed: %i',
     async (count) => {
       const { world, a, b } = pair()
       holdBack(world)
@@ -318,7 +318,7 @@ describe('dead letters', () => {
     },
   )
 
-  it('come to a listener who may send again, and whose sending is not refused for it', async () => {
+  it('allow their listener to send again', async () => {
     const { world, a, b } = pair()
     const heard = texts(b)
     world.cut(a.node, b.node)
@@ -339,7 +339,7 @@ describe('an outbox', () => {
   /** The topic’s own frame. */
   const topic = 1 + DATA_OVERHEAD_BYTES
 
-  it('takes as many bytes as its bound, and frees them when they are acknowledged', async () => {
+  it('holds bytes up to its limit and frees them on acknowledgement', async () => {
     const outboxBytesMax = 10 * frame + topic
     const { world, a, b } = pair({ outboxBytesMax })
     const heard = texts(b)
@@ -353,24 +353,24 @@ describe('an outbox', () => {
     expect(() => a.to(b).send('t', new Uint8Array(size))).not.toThrow()
   })
 
-  it('takes as many messages as its bound', () => {
+  it('holds messages up to its limit', () => {
     const { a, b } = pair({ outboxMessagesMax: 20 })
     for (let index = 0; index < 19; index += 1) a.to(b).send('t', NO_BYTES)
     expect(a.to(b).association.ordinary!.outbox.unackedFrames).toBe(20)
     expect(() => a.to(b).send('t', NO_BYTES)).toThrow(FULL)
   })
 
-  it('is one per lane: a full one does not fill the other', () => {
+  it('is separate for each lane', () => {
     const { a, b } = pair({ outboxMessagesMax: 20 })
     for (let index = 0; index < 19; index += 1) a.to(b).send('t', NO_BYTES)
     expect(() => a.to(b).send('t', NO_BYTES, { lane: 'large' })).not.toThrow()
   })
 })
 
-describe('high and low water', () => {
+describe('the high-water and low-water marks', () => {
   const marks = { highWaterBytes: 10_000, lowWaterBytes: 2000 }
 
-  it('say when to wait, and when to go on', async () => {
+  it('pause and resume the sender', async () => {
     const { world, a, b } = pair(marks)
     holdBack(world)
     const link = a.to(b)
@@ -400,7 +400,7 @@ describe('high and low water', () => {
     expect([isDrained, link.writableNeedDrain]).toEqual([true, false])
   })
 
-  it('count what waits on the large lane too', async () => {
+  it('include the large lane', async () => {
     const { world, a, b } = pair(marks)
     const link = a.to(b)
     let heard = 0
@@ -415,13 +415,13 @@ describe('high and low water', () => {
     expect(heard).toBe(20)
   })
 
-  it('need no waiting below', async () => {
+  it('do not block drain() below the high-water mark', async () => {
     const { a, b } = pair(marks)
     expect(a.to(b).writableNeedDrain).toBe(false)
     await a.to(b).drain()
   })
 
-  it('let go of whoever waits when the peer is given up', async () => {
+  it('resolve drain() when the association ends', async () => {
     const { world, a, b } = pair(marks)
     holdBack(world)
     const link = a.to(b)
@@ -432,7 +432,7 @@ describe('high and low water', () => {
     await world.settle(drained)
   })
 
-  it('let go of whoever waits when the peer forgets what was queued', async () => {
+  it('resolve drain() after a peer reset', async () => {
     const { world, a, b } = pair(marks)
     const link = a.to(b)
     link.send('t', NO_BYTES)
@@ -461,7 +461,7 @@ describe('an endpoint that closes', () => {
     expect(eventsOf(a, 'deadLetter')).toEqual([])
   })
 
-  it('waits for its time and no longer, and tells of the rest', async () => {
+  it('waits until its timeout and reports the rest as dead letters', async () => {
     const { world, a, b } = pair()
     a.to(b).send('t', bytesOf('before'))
     await world.pass(200)

@@ -1,4 +1,4 @@
-/** Nodes of one host as users meet them: on Unix sockets without a word, on TCP where they say so or must, and what they are told of it. */
+/** Nodes on one host use Unix sockets by default, fall back to TCP, and report which they use. */
 import { execFile } from 'node:child_process'
 import { Server } from 'node:net'
 import { fileURLToPath } from 'node:url'
@@ -39,7 +39,7 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
   it.each([
     [undefined, 'unix', '1 over Unix sockets'],
     [false, 'tcp', '1 over TCP'],
-  ])('members with unixSockets %s say that their lane is on %s', async (unixSockets, over, why) => {
+  ])('members with unixSockets %s report a lane on %s', async (unixSockets, over, why) => {
     await using a = await joinCluster({ name: 'host', listen, nodeId: 'a' })
     const seeds = [a.self.address]
     await using b = await joinCluster({ name: 'host', listen, nodeId: 'b', seeds, unixSockets })
@@ -54,7 +54,7 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
     }
   })
 
-  it.each(KINDS)('%s loses nothing where the Unix socket breaks, and no other can be had', async (kind) => {
+  it.each(KINDS)('%s loses nothing if the Unix socket breaks and cannot be reopened', async (kind) => {
     const sockets: LaneSocket[] = []
     await using a = await createTransport({ listen, transport: watched(kind, sockets) })
     await using b = await createTransport({ listen, transport: kind })
@@ -66,7 +66,7 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
     })
     b.handle('ping', () => 'pong')
     await a.request(b.address, 'ping', '')
-    // As Node's permission model answers.
+    // Fail like Node's permission model does.
     const forbidden = vi.spyOn(Server.prototype, 'listen').mockImplementation(() => {
       throw new Error('access denied')
     })
@@ -81,7 +81,7 @@ describe.runIf(process.platform === 'linux')('on one host', () => {
     )
   })
 
-  it('workers of node:cluster meet without their primary', async () => {
+  it('node:cluster workers connect without their primary', async () => {
     const { stdout } = await run(process.execPath, [path('./fixtures/one-host-workers.mjs')], {
       timeout: 50_000,
     })

@@ -1,4 +1,4 @@
-/** What a peer can make this side hold by not keeping to the protocol. */
+/** Memory stays bounded if a peer violates the protocol. */
 import { describe, expect, it } from 'vitest'
 import { CREDIT_BYTES, DataFlag, DataKind } from '../../src/wire/data-frame.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
@@ -12,15 +12,15 @@ function raw(options = {}) {
   const a = addPlane(world, 0)
   const b = addEndpoint(world, 1, options)
   const outbox = (lane: 'ordinary' | 'large') => b.endpoint.plane.get(a.node.uid)!.laneOf(lane)!.outbox
-  /** From now on the peer is sent nothing, and so takes nothing. */
+  /** Blocks all further writes to the peer. */
   const mute = () => {
     for (const { sockets } of world.lanes) sockets[1].takes = () => 0
   }
   return { world, a, b, outbox, mute }
 }
 
-describe('a peer that takes no answers', () => {
-  it('and opens streams and ends them is answered up to a number, and opens no more', async () => {
+describe('a peer that never reads', () => {
+  it('can open only a bounded number of streams', async () => {
     const { world, a, b, outbox, mute } = raw({ outboxMessagesMax: 16 })
     let opened = 0
     b.endpoint.topics.handleStream('s', async (incoming) => {
@@ -42,7 +42,7 @@ describe('a peer that takes no answers', () => {
     expect(b.endpoint.counters.streamsReset).toBeGreaterThanOrEqual(198 - 16)
   })
 
-  it('and asks for what fails at length is answered up to a number of bytes', async () => {
+  it('gets a bounded number of bytes of failure frames', async () => {
     const { world, a, b, outbox, mute } = raw({ outboxBytesMax: 10_000 })
     b.endpoint.topics.handle('t', () => {
       throw new Error('x'.repeat(1000))
@@ -58,7 +58,7 @@ describe('a peer that takes no answers', () => {
   })
 })
 
-describe('a request whose number is that of one still being handled', () => {
+describe('a request that repeats an active correlation id', () => {
   it('is not handled and not answered; it is counted', async () => {
     const { world, a, b } = raw()
     const answers: (() => void)[] = []

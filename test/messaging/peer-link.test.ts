@@ -1,4 +1,4 @@
-/** What waits for one peer, and how it is let go of. */
+/** How the state queued for one peer is released. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest'
 import { peerText } from '../../src/messaging/failures.js'
@@ -35,31 +35,28 @@ function drained() {
   return done
 }
 
-describe('whoever waits for room', () => {
-  it('is asked to above the high-water mark, not at it', () => {
+describe('a sender under back-pressure', () => {
+  it('is paused above the high-water mark, not at it', () => {
     a.to(b).send('t', BODY)
     const highWaterBytes = a.endpoint.queuedBytes().ordinary
     setUp({ highWaterBytes, lowWaterBytes: 0 })
     expect([a.to(b).send('t', BODY), a.to(b).send('t', BODY)]).toEqual([true, false])
   })
 
-  it.each(['ordinary', 'large'] as const)(
-    'on the %s lane goes on at the low-water mark, each time',
-    async (lane) => {
-      setUp({ lowWaterBytes: 0 })
-      world.prepare = (socket) => {
-        socket.capacityBytes = 100_000
-      }
-      const link = a.to(b)
-      for (let round = 0; round < 2; round += 1) {
-        while (link.send('t', new Uint8Array(60_000), { lane }));
-        await world.settle(Promise.all([link.drain(), link.drain()]))
-        expect(link.waitingBytes + link.lane('ordinary').outbox.unsentBytes).toBe(0)
-      }
-    },
-  )
+  it.each(['ordinary', 'large'] as const)('on the %s lane resumes at each low-water mark', async (lane) => {
+    setUp({ lowWaterBytes: 0 })
+    world.prepare = (socket) => {
+      socket.capacityBytes = 100_000
+    }
+    const link = a.to(b)
+    for (let round = 0; round < 2; round += 1) {
+      while (link.send('t', new Uint8Array(60_000), { lane }));
+      await world.settle(Promise.all([link.drain(), link.drain()]))
+      expect(link.waitingBytes + link.lane('ordinary').outbox.unsentBytes).toBe(0)
+    }
+  })
 
-  it('behind large messages that have not begun goes on when the peer leaves, and all of them are told of', async () => {
+  it('resumes when the peer leaves, and its unstarted large messages are reported', async () => {
     const link = a.to(b)
     link.send('t', new Uint8Array(MIB))
     for (let count = 0; count < 300; count += 1) link.send('t', new Uint8Array(5000), LARGE)
@@ -73,7 +70,7 @@ describe('whoever waits for room', () => {
 })
 
 describe('dead letters', () => {
-  it('of a second incident have its reason, and leave out what arrived, what was told, and requests', async () => {
+  it('of a second incident have its reason, and omit requests and delivered or reported messages', async () => {
     a.to(b).send('arrived', BODY, LARGE)
     await world.pass(100)
     b.endpoint.plane.end(b.to(a).association, 'closed')
@@ -89,7 +86,7 @@ describe('dead letters', () => {
     ])
   })
 
-  it('beyond the bound are one sum, which may have arrived if any of them may', () => {
+  it('above the limit are summed, with maybeDelivered if any has it', () => {
     const box = new DeadLetterBox(a.endpoint, b.node.hello, 'left')
     for (let count = 0; count < MESSAGING_LIMITS.deadLettersEventsMax; count += 1) box.add('t', 1, false)
     box.add('t', 2, true)
@@ -103,7 +100,7 @@ describe('dead letters', () => {
 })
 
 describe('a peer', () => {
-  it('that has left is sent nothing, neither answers nor failures, and its handlers are told', async () => {
+  it('that has left gets no responses or failures, and its requests are aborted', async () => {
     const signals: AbortSignal[] = []
     a.endpoint.topics.handle('t', (_, { signal }) => {
       signals.push(signal)
@@ -120,7 +117,7 @@ describe('a peer', () => {
     expect([link.association.hasUnacked, signals[0]!.aborted, ...link.owed()]).toEqual([false, true])
   })
 
-  it('that has forgotten this node waits for no answer, and gives none', async () => {
+  it('that resets ends the pending requests in both directions', async () => {
     for (const node of [a, b]) node.endpoint.topics.handle('t', never)
     const asked = failure(a.to(b).request('t', BODY, LARGE))
     void failure(b.to(a).request('t', BODY))
@@ -132,7 +129,7 @@ describe('a peer', () => {
     expect(await world.settle(asked)).toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE', retryable: true })
   })
 
-  it('is called what is known of it by now', () => {
+  it('is identified by its latest known uid and nodeId', () => {
     const link = a.endpoint.plane.ensureAt(b.node.address).client
     expect(peerText(link.sender)).toBe('10.0.0.2:7000')
     a.endpoint.plane.ensure(b.node.uid, b.node.address, '')
@@ -141,7 +138,7 @@ describe('a peer', () => {
     expect(peerText(link.sender)).toBe('node-1 at 10.0.0.2:7000')
   })
 
-  it('tells handlers the topic and the lane of each message', async () => {
+  it('passes the topic and lane of each message to the handler', async () => {
     const sent = [
       ['t', 'ordinary'],
       ['t', 'large'],
@@ -170,12 +167,12 @@ describe('a peer', () => {
 })
 
 describe('a request', () => {
-  it('that could not be queued holds no place, and is not counted', async () => {
+  it('that could not be queued holds no slot and is not counted', async () => {
     await failure(a.to(b).request('', BODY))
     expect([a.to(b).isWaiting, a.endpoint.counters.requestsOut]).toEqual([false, 0])
   })
 
-  it('goes by a lane that stands, though dials fail', async () => {
+  it('uses an open lane even if dials fail', async () => {
     b.endpoint.topics.handle('t', () => BODY)
     a.to(b).send('t', BODY)
     await world.pass(100)
@@ -184,7 +181,7 @@ describe('a request', () => {
     expect(await world.settle(a.to(b).request('t', BODY))).toEqual(BODY)
   })
 
-  it('that is refused for failing dials hears when the next one is', async () => {
+  it('refused because dials fail reports the time of the next dial', async () => {
     const link = a.to(b)
     a.node.onEvent({ type: 'gated', address: b.node.address, reason: 'timeout', attempts: 1, retryInMs: 70 })
     for (const leftMs of [30, 0]) {
@@ -196,7 +193,7 @@ describe('a request', () => {
     }
   })
 
-  it('is timed out together with those that are due soon after each other', async () => {
+  it('times out in one sweep with others that have close deadlines', async () => {
     b.endpoint.topics.handle('t', never)
     for (const timeoutMs of [102, 100, 104]) void failure(a.to(b).request('t', BODY, { timeoutMs }))
     await world.pass(109)
@@ -205,14 +202,14 @@ describe('a request', () => {
     expect(a.endpoint.counters.requestsTimedOut).toBe(3)
   })
 
-  it('leaves no timer when its peer is given up', async () => {
+  it('leaves no timer when its association ends', async () => {
     world.cut(a.node, b.node)
     void failure(a.to(b).request('t', BODY, { timeoutMs: 500_000 }))
     await world.pass(11_000)
     expect(world.clock.nextEventMs()).toBeUndefined()
   })
 
-  it('that is given up opens no lane to say so', async () => {
+  it('opens no lane to send its cancellation', async () => {
     b.endpoint.topics.handle('t', never)
     void failure(a.to(b).request('t', BODY, { timeoutMs: 200 }))
     await world.pass(100)
@@ -224,14 +221,14 @@ describe('a request', () => {
   it.each([
     ['ordinary', 120],
     ['large', 220],
-  ] as const)('is given up on the %s lane while that has room', (name, bytes) => {
+  ] as const)('is canceled on the %s lane if it has room', (name, bytes) => {
     setUp({ outboxBytesMax: 100, largeOutboxBytesMax: 200 })
     world.join(b.node, a.node, name, 1)
     for (let id = 0; id < 20; id += 1) a.to(b).writeCancel(a.to(b).lane(name), id)
     expect(a.endpoint.queuedBytes()[name]).toBe(bytes)
   })
 
-  it('that is given up does not take a large message or answer of its number with it', () => {
+  it('that is canceled does not affect a large message or response with the same id', () => {
     const link = a.to(b)
     link.send('t', new Uint8Array(MIB))
     link.answer(0, 't', new Uint8Array(MIB))
@@ -245,7 +242,7 @@ describe('a request', () => {
     [true, 0],
     [false, 1],
   ])(
-    'that fails after it was given up (which its handler knows: %s) has %i late answers',
+    'that fails after cancellation (seen by the handler: %s) counts %i late responses',
     async (isKnown, answersLate) => {
       const controller = new AbortController()
       let fail = () => {}
@@ -267,7 +264,7 @@ describe('a request', () => {
   )
 })
 
-describe('a peer under a name', () => {
+describe('a Peer handle', () => {
   class Named extends Messenger<EndpointNode> {
     constructor() {
       super()
@@ -276,7 +273,7 @@ describe('a peer under a name', () => {
   }
 
   it.each(['send', 'request', 'stream'] as const)(
-    'is looked up anew by %s once it has ended',
+    'is resolved again by %s after its association ends',
     async (how) => {
       const peer = new Named().peer(b)
       const heard = vi.fn(async () => {})
@@ -289,7 +286,7 @@ describe('a peer under a name', () => {
     },
   )
 
-  it('asks for waiting until it has left; then requests reject, and do not throw', async () => {
+  it('applies back-pressure until the peer leaves; requests then reject asynchronously', async () => {
     const named = new Named()
     const peer = named.peer(b)
     const done = vi.fn()
@@ -314,7 +311,7 @@ describe('a message to a topic that was used before', () => {
   }
   const refusedAs = (code: string) => expect.objectContaining({ code })
 
-  it('is counted, and arrives as it was: bytes, a text, nothing, and more than the ordinary lane takes', async () => {
+  it('is counted and arrives intact as bytes, a string, empty or large', async () => {
     const link = used({ largeMessageBytes: 10 })
     const taken: string[] = []
     b.endpoint.topics.handle('t', (bytes, { lane }) => void taken.push(`${lane} ${bytes.join('')}`))
@@ -333,7 +330,7 @@ describe('a message to a topic that was used before', () => {
     expect(a.endpoint.counters.messagesOut).toBe(6)
   })
 
-  it('is refused where the outbox has no room for it', () => {
+  it('is refused if the outbox is full', () => {
     const link = used({ outboxBytesMax: 1000 })
     const room = 1000 - a.endpoint.queuedBytes().ordinary - DATA_OVERHEAD_BYTES
     expect(() => link.send('t', new Uint8Array(room + 1))).toThrow(refusedAs('ERR_SKEIN_OUTBOX_FULL'))
@@ -347,7 +344,7 @@ describe('a message to a topic that was used before', () => {
     expect(() => link.send('t', BODY)).toThrow(refusedAs('ERR_SKEIN_CLOSED'))
   })
 
-  it('is refused while the losses of its peer are told', () => {
+  it('is refused while the dead letters of its peer are emitted', () => {
     const link = used()
     link.send('other', BODY)
     const codes: unknown[] = []

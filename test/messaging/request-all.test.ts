@@ -1,4 +1,4 @@
-/** Asking everybody, directly and by way of delegates: the same outcomes either way. */
+/** `requestAll` gives the same results with and without delegates. */
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
 import { type Answers, type Cluster, type MessageContext, manual, message, text } from '../../src/index.js'
@@ -44,7 +44,7 @@ describe.each([
   ['directly', 64],
   ['by delegates', 0],
 ])('%s', (_, directMax) => {
-  it('asks those that are meant, once each, in the name of the asker', async () => {
+  it('reaches each selected member once, with the caller as sender', async () => {
     const each = (index: number) => ({ roles: index < 6 ? ['web'] : [], zone: `z${index % 2}` })
     await using world = await start({ each })
     const [a] = world.test.nodes
@@ -71,7 +71,7 @@ describe.each([
     expect(await ask({ role: 'nobody' })).toEqual({ answered: [], silent: {} })
   })
 
-  it('says who was silent and why, and holds up no answer for them', async () => {
+  it('lists silent members with reasons, without delaying other responses', async () => {
     await using test = await testCluster(COUNT, { downing: manual() })
     const [a, dead, deaf, slow, broken, picky, blocked, ...rest] = test.nodes
     const double = message<number, number>('double')
@@ -107,7 +107,7 @@ describe.each([
     test.network.unblockLoop(blocked.self.address)
   })
 
-  it('ends as soon as the dead are known, and does not ask them again', async () => {
+  it('ends once crashed members are unreachable, and skips them afterwards', async () => {
     await using world = await start()
     const [a, b] = world.test.nodes
     world.test.crash(b)
@@ -120,7 +120,7 @@ describe.each([
     expect(await world.outcome(again)).toEqual(expected)
   })
 
-  it('gives up the rest where the loop is left, its signal fires, or the node closes', async () => {
+  it('cancels the remaining requests on break, abort or close', async () => {
     await using world = await start()
     const { test, contexts } = world
     const [a] = test.nodes
@@ -152,7 +152,7 @@ describe.each([
     await expect(ended).rejects.toMatchObject({ code: 'ERR_SKEIN_CLOSED' })
   })
 
-  it('gets the answer of a member that leaves meanwhile, and large ones', async () => {
+  it('gets large responses, and the response of a leaving member', async () => {
     await using world = await start()
     const { test } = world
     const [a, b] = test.nodes
@@ -169,7 +169,7 @@ describe.each([
 })
 
 describe('delegates', () => {
-  /** Those that have asked others for `a`. */
+  /** Returns the members that acted as delegates for `a`. */
   async function delegatesOf({ test, outcome, handled }: Awaited<ReturnType<typeof start>>) {
     const [a, ...others] = test.nodes
     const requests = (node: Cluster) => node.counters()['requestsOut']!
@@ -199,7 +199,7 @@ describe('delegates', () => {
     },
   )
 
-  it('that wake up after the end have nothing handled again', async () => {
+  it('that resume after the call has ended cause no duplicate handling', async () => {
     await using world = await start()
     const { test, handled } = world
     const [delegate] = (await delegatesOf(world)) as [Cluster]
@@ -214,7 +214,7 @@ describe('delegates', () => {
     expect(handled.filter((id) => id !== delegate.self.nodeId).sort()).toEqual(without(delegate))
   })
 
-  it('leave members of earlier releases, and those that want none, to the asker', async () => {
+  it('are bypassed for earlier releases and members with relay disabled', async () => {
     const each = (index: number) => ({ messaging: { relay: index % 3 !== 1 } })
     await using world = await start({ each })
     const { nodes } = world.test
@@ -231,7 +231,7 @@ describe('delegates', () => {
   })
 })
 
-it('refuses what is wrong before anybody is asked', async () => {
+it('rejects invalid arguments before sending', async () => {
   await using test = await testCluster(1)
   const [a] = test.nodes
   const wrong = {
@@ -250,7 +250,7 @@ it('refuses what is wrong before anybody is asked', async () => {
   expect(a.counters()['requestsOut']).toBe(0)
 })
 
-it('reads no word that a node would not have sent', () => {
+it('rejects malformed protocol messages', () => {
   const question = {
     kind: 'question',
     asker: '0000000000000001',

@@ -1,4 +1,4 @@
-/** Correlations: which answer belongs to which question. */
+/** Correlation ids match responses to requests. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MessagingEndpoint } from '../../src/messaging/endpoint.js'
@@ -19,7 +19,7 @@ function request(deadlineMs = 0): PendingRequest {
 }
 
 describe('a table of requests', () => {
-  it('gives back each request once, by its correlation', () => {
+  it('returns each request once, by correlation id', () => {
     const table = new RequestTable()
     const requests = [request(), request(), request()]
     const correlations = requests.map((one) => table.add(one)!)
@@ -31,7 +31,7 @@ describe('a table of requests', () => {
     expect(table.size).toBe(0)
   })
 
-  it('does not take a late answer for that of the next request in the same slot', () => {
+  it('does not match a late response to the next request in its slot', () => {
     const table = new RequestTable()
     const first = table.add(request())!
     table.take(first)
@@ -42,7 +42,7 @@ describe('a table of requests', () => {
     expect(table.take(second)).toBe(next)
   })
 
-  it('uses a correlation again only after all others of its slot', () => {
+  it('reuses an id only after all generations of its slot', () => {
     const table = new RequestTable()
     const seen = new Set<number>()
     for (let use = 0; use < 65_536; use += 1) {
@@ -54,7 +54,7 @@ describe('a table of requests', () => {
     expect(seen.has(table.add(request())!)).toBe(true)
   })
 
-  it('gives correlations of 32 bits without a sign', () => {
+  it('uses unsigned 32-bit ids', () => {
     const table = new RequestTable(65_535)
     const correlation = table.add(request())!
     expect(correlation).toBe(0xffff_0000)
@@ -62,7 +62,7 @@ describe('a table of requests', () => {
     expect(table.take(table.add(request())!)).toBeDefined()
   })
 
-  it('holds as many as the bound', () => {
+  it('holds requests up to its limit', () => {
     const table = new RequestTable()
     let last = 0
     for (let index = 0; index < MESSAGING_LIMITS.requestsInFlightMax; index += 1) {
@@ -76,7 +76,7 @@ describe('a table of requests', () => {
     expect(table.add(request())).toBeUndefined()
   })
 
-  it('takes out what is due, and says when the next one is', () => {
+  it('removes expired requests and returns the next deadline', () => {
     const table = new RequestTable()
     for (const deadlineMs of [30, 10, 20, 40]) table.add(request(deadlineMs))
     const due: number[] = []
@@ -88,7 +88,7 @@ describe('a table of requests', () => {
     expect(table.takeDue(100, () => {})).toBe(Number.POSITIVE_INFINITY)
   })
 
-  it('is right after any history', () => {
+  it('matches a model under any sequence of operations', () => {
     const acts = fc.array(fc.record({ isAdd: fc.boolean(), which: fc.nat() }), { maxLength: 300 })
     fc.assert(
       fc.property(acts, fc.nat(65_535), (history, origin) => {
@@ -116,13 +116,13 @@ describe('a table of requests', () => {
 })
 
 describe('tables of one endpoint', () => {
-  it('begin far from each other, so that no answer of an old one fits a new one', () => {
+  it('start at distant generations, so that old responses do not match', () => {
     const world = new LaneWorld()
     const node = world.addNode(0)
     const endpoint = new MessagingEndpoint(OPTIONS, node.ports, node, () => {})
     const origins = Array.from({ length: 100 }, () => endpoint.takeRequestOrigin() & 0xffff)
     for (const [index, origin] of origins.entries()) {
-      // A slot of the old table may be used so often before it meets those of the later one.
+      // The number of reuses of a slot before its ids collide with those of the later table.
       for (const later of origins.slice(index + 1)) expect((later - origin) & 0xffff).toBeGreaterThan(250)
     }
   })

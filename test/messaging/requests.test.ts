@@ -1,4 +1,4 @@
-/** Requests: each is answered, refused or given up, once, and whoever waits is told which. */
+/** Each request settles exactly once: answered, refused, canceled or timed out. */
 import { getEventListeners } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { UnsentError } from '../../src/messaging/failures.js'
@@ -30,7 +30,7 @@ async function failure(
   )
 }
 
-/** A handler whose answers come when the test says. */
+/** Registers a handler that the test resolves manually. */
 function later(node: EndpointNode, topic = 't') {
   const calls: {
     answer: (bytes?: Uint8Array) => void
@@ -49,7 +49,7 @@ function later(node: EndpointNode, topic = 't') {
 }
 
 describe('a request', () => {
-  it('is answered with what its handler returns, at once or later, or with nothing', async () => {
+  it('resolves with a sync, async or empty result', async () => {
     const { world, a, b } = pair()
     handle(b, 'at once', (bytes) => bytesOf(`<${textOf(bytes)}>`))
     handle(b, 'later', async (bytes) => {
@@ -69,7 +69,7 @@ describe('a request', () => {
     expect(await ask('its own bytes', 'same')).toBe('same')
   })
 
-  it('has an answer that is the caller’s to keep', async () => {
+  it('resolves with bytes that the caller can retain', async () => {
     const { world, a, b } = pair()
     handle(b, 'echo', (bytes) => bytes)
     const answers = []
@@ -80,7 +80,7 @@ describe('a request', () => {
     })
   })
 
-  it('is told apart from others, however they are answered', async () => {
+  it('gets its own response in any response order', async () => {
     const { world, a, b } = pair()
     const calls: { text: string; answer: (bytes: Uint8Array) => void }[] = []
     handle(b, 't', (bytes) => {
@@ -94,7 +94,7 @@ describe('a request', () => {
     expect(answers.map(textOf)).toEqual(asked.map((_, index) => `to ${index}`))
   })
 
-  it('that nobody handles says so', async () => {
+  it('rejects if there is no handler', async () => {
     const { world, a, b } = pair()
     expect(await failure(world.settle(a.to(b).request('nobody', NO_BYTES)))).toMatchObject({
       code: 'ERR_SKEIN_NO_HANDLER',
@@ -112,7 +112,7 @@ describe('a request', () => {
       throw new Error('no luck')
     },
   }
-  it.each(Object.keys(failing))('whose handler fails %s hears its text', async (how) => {
+  it.each(Object.keys(failing))('whose handler fails %s gets the error message', async (how) => {
     const { world, a, b } = pair()
     handle(b, 't', failing[how]!)
     const error = await failure(world.settle(a.to(b).request('t', NO_BYTES)))
@@ -121,9 +121,9 @@ describe('a request', () => {
     expect(eventsOf(b, 'handlerFailed')).toMatchObject([{ topic: 't', error: { message: 'no luck' } }])
   })
 
-  it('whose handler fails with a text that is too long, or with none, hears as much as fits', async () => {
+  it('tolerates an oversized or missing error message', async () => {
     const { world, a, b } = pair()
-    // Three bytes each: the bound falls into the midst of one.
+    // Three bytes per character, so the limit falls inside one.
     handle(b, 'long', () => {
       throw new Error('日'.repeat(1000))
     })
@@ -142,7 +142,7 @@ describe('a request', () => {
   it.each([
     ['a number', 7],
     ['an object', { length: 3 }],
-  ])('whose handler returns %s fails; the lane goes on', async (_, value) => {
+  ])('whose handler returns %s fails without breaking the lane', async (_, value) => {
     const { world, a, b } = pair()
     handle(b, 'wrong', () => value as unknown as Uint8Array)
     handle(b, 'wrong later', async () => value as unknown as Uint8Array)
@@ -154,7 +154,7 @@ describe('a request', () => {
     expect(textOf(await world.settle(a.to(b).request('right', NO_BYTES)))).toBe('right')
   })
 
-  it('of what is not bytes, or not a topic, is refused', async () => {
+  it('with an invalid payload or topic is refused', async () => {
     const { world, a, b } = pair()
     const codes: string[] = []
     for (const bytes of [undefined, null, 7, { length: 3 }, [1]])
@@ -170,7 +170,7 @@ describe('a request', () => {
 })
 
 describe('a request without an answer', () => {
-  it('is given up at its time, and its handler is told', async () => {
+  it('times out and aborts its handler', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const startMs = world.clock.nowMs()
@@ -184,7 +184,7 @@ describe('a request without an answer', () => {
     expect(a.endpoint.counters.requestsTimedOut).toBe(1)
   })
 
-  it('waits for the time that is set for all', async () => {
+  it('uses the default timeout', async () => {
     const { world, a, b } = pair({ requestTimeoutMs: 300 })
     later(b)
     const startMs = world.clock.nowMs()
@@ -192,7 +192,7 @@ describe('a request without an answer', () => {
     expect(world.clock.nowMs() - startMs).toBeLessThanOrEqual(300 + MESSAGING_LIMITS.sweepMs)
   })
 
-  it('leaves others their own times', async () => {
+  it('does not affect the timeouts of others', async () => {
     const { world, a, b } = pair()
     later(b)
     const order: number[] = []
@@ -206,12 +206,12 @@ describe('a request without an answer', () => {
     expect(order).toEqual([100, 200, 300, 400])
   })
 
-  it('does not take one that comes late; that is counted', async () => {
+  it('ignores and counts a late response', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const given = a.to(b).request('t', NO_BYTES, { timeoutMs: 100 })
     await failure(world.settle(given))
-    // Its cancel is on its way: the answer is earlier.
+    // Respond while the cancel frame is still in transit.
     calls[0]!.answer(bytesOf('late'))
     const next = a.to(b).request('t', NO_BYTES)
     await world.pass(50)
@@ -220,7 +220,7 @@ describe('a request without an answer', () => {
     expect(a.endpoint.counters.answersLate).toBe(1)
   })
 
-  it('whose handler answers when it was told of the end is not answered for', async () => {
+  it('gets no response from a handler that finishes after the abort', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
     await failure(world.settle(a.to(b).request('t', NO_BYTES, { timeoutMs: 100 })))
@@ -232,7 +232,7 @@ describe('a request without an answer', () => {
 })
 
 describe('a request with a signal', () => {
-  it('is given up when it fires, and its handler is told', async () => {
+  it('is canceled on abort, and so is its handler', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const controller = new AbortController()
@@ -245,7 +245,7 @@ describe('a request with a signal', () => {
     expect(calls[0]!.signal.aborted).toBe(true)
   })
 
-  it('that has fired is not sent', async () => {
+  it('that is already aborted is not sent', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const asked = a.to(b).request('t', NO_BYTES, { signal: AbortSignal.abort() })
@@ -254,7 +254,7 @@ describe('a request with a signal', () => {
     expect(calls.length).toBe(0)
   })
 
-  it('lets go of it when it is answered or refused', async () => {
+  it('removes its listener when it settles', async () => {
     const { world, a, b } = pair()
     handle(b, 't', () => NO_BYTES)
     const { signal } = new AbortController()
@@ -264,7 +264,7 @@ describe('a request with a signal', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 
-  it('whose handler asks for its own only after the abort finds it aborted', async () => {
+  it('gives an aborted signal to a handler that reads it late', async () => {
     const { world, a, b } = pair()
     let isAborted: boolean | undefined
     handle(b, 't', async (_, context) => {
@@ -282,7 +282,7 @@ describe('a request with a signal', () => {
 })
 
 describe('requests to a peer that cannot answer', () => {
-  it('say that they never left, and never do; what is behind them goes when it can', async () => {
+  it('are reported as unsent and never sent, while later messages are delivered', async () => {
     const { world, a, b } = pair()
     const handled: string[] = []
     for (const topic of ['ask', 'note']) handle(b, topic, () => void handled.push(topic))
@@ -300,7 +300,7 @@ describe('requests to a peer that cannot answer', () => {
     expect(b.endpoint.counters.requestsIn).toBe(0)
   })
 
-  it('are refused at once while dials fail, and those that wait are too', async () => {
+  it('are refused immediately while dials fail, including pending ones', async () => {
     const { world, a, b } = pair()
     world.cut(a.node, b.node)
     const first = failure(a.to(b).request('t', NO_BYTES))
@@ -331,7 +331,7 @@ describe('requests to a peer that cannot answer', () => {
     expect((await asked).code).toBe(code)
     expect((await failure(link.request('t', NO_BYTES))).code).toBe(code)
     expect(calls[0]!.signal.aborted).toBe(false)
-    // The peer finds out that nobody waits any more.
+    // The peer learns that the caller is gone.
     b.endpoint.plane.end(b.to(a).association, reason)
     expect(calls[0]!.signal.aborted).toBe(true)
     calls[0]!.answer(NO_BYTES)
@@ -339,12 +339,12 @@ describe('requests to a peer that cannot answer', () => {
     expect(eventsOf(b, 'handlerFailed')).toEqual([])
   })
 
-  it('because it remembers nothing end, and its old answers answer no new ones', async () => {
+  it('because it has reset are rejected, and old responses match no new request', async () => {
     const { world, a, b } = pair()
     const calls = later(b)
     const asked = failure(a.to(b).request('t', bytesOf('old')))
     await world.pass(10)
-    // The answer waits at the peer, and the one who asked begins anew.
+    // The response stays queued at the peer while the caller starts a new association.
     world.cut(a.node, b.node)
     calls[0]!.answer(bytesOf('old answer'))
     a.endpoint.plane.end(a.to(b).association, 'left')
@@ -355,7 +355,7 @@ describe('requests to a peer that cannot answer', () => {
     expect(textOf(await world.settle(a.to(b).request('new', NO_BYTES)))).toBe('new answer')
   })
 
-  it('because this node closes are refused, and say so', async () => {
+  it('because this node closes are refused as closed', async () => {
     const { world, a, b } = pair()
     handle(b, 't', () => NO_BYTES)
     await world.settle(a.to(b).request('t', NO_BYTES))
@@ -367,8 +367,8 @@ describe('requests to a peer that cannot answer', () => {
   })
 })
 
-describe('requests at their bounds', () => {
-  it('wait for answers up to a number', async () => {
+describe('requests at their limits', () => {
+  it('are limited in number while pending', async () => {
     const { a, b } = pair()
     const { requestsInFlightMax } = MESSAGING_LIMITS
     const asked: Promise<unknown>[] = []
@@ -387,7 +387,7 @@ describe('requests at their bounds', () => {
     await Promise.all(asked)
   })
 
-  it('are handled up to a number for one peer; those beyond hear that it is busy', async () => {
+  it('are refused as busy above the per-peer handler limit', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1)
@@ -400,7 +400,7 @@ describe('requests at their bounds', () => {
     const failures = () => a.received.filter(({ kind }) => kind === DataKind.failure)
     expect(failures()).toMatchObject([{ correlation: inboundRequestsMax }])
     expect(failures()[0]!.body[0]).toBe(FailureCode.busy)
-    // One that is given up is still being handled.
+    // A canceled request still counts while its handler runs.
     a.frame(b.node, DataKind.cancel, 0, undefined, 7, NO_BYTES, 'ordinary')
     ask(100_001)
     await world.pass(100)
@@ -414,7 +414,7 @@ describe('requests at their bounds', () => {
     expect(calls.length).toBe(inboundRequestsMax + 1)
   })
 
-  it('of a peer that takes no answers are answered up to a number', async () => {
+  it('get a bounded number of responses if the peer never reads', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1, { outboxMessagesMax: 16 })
@@ -428,7 +428,7 @@ describe('requests at their bounds', () => {
     expect(b.endpoint.counters.requestsFailedIn).toBe(99)
   })
 
-  it('with frames that fit nothing are passed over', async () => {
+  it('ignore frames that match no request', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1)

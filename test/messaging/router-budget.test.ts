@@ -13,7 +13,7 @@ function withdrawn(budget: RetryBudget, nowMs: number, wanted: number): number {
 }
 
 describe('retry budget', () => {
-  it('grants the floor without any request, and no more until the window has passed', () => {
+  it('grants the minimum without requests, once per window', () => {
     const budget = new RetryBudget({ retryRatio: 0.2, retryPerSecondMin: 10 })
     expect(withdrawn(budget, 5000, 1000)).toBe(100)
     expect(withdrawn(budget, 5000 + retryWindowMs - 1, 10)).toBe(0)
@@ -30,7 +30,7 @@ describe('retry budget', () => {
     expect(budget.withdraw(0)).toBe(false)
   })
 
-  it('forgets what was earned when it leaves the window', () => {
+  it('expires deposits that leave the window', () => {
     const budget = new RetryBudget({ retryRatio: 1, retryPerSecondMin: 0 })
     budget.deposit(0)
     expect(budget.withdraw(retryWindowMs)).toBe(false)
@@ -38,20 +38,20 @@ describe('retry budget', () => {
     expect(budget.withdraw(2 * retryWindowMs - 1)).toBe(true)
   })
 
-  it('never gives what was denied to a later call, and works through long silences', () => {
+  it('does not carry over denied retries, and handles long idle periods', () => {
     const budget = new RetryBudget({ retryRatio: 0, retryPerSecondMin: 1 })
     expect(withdrawn(budget, 0, 50)).toBe(10)
     expect(withdrawn(budget, 1e12, 50)).toBe(10)
     expect(withdrawn(budget, 1e12 + 1, 50)).toBe(0)
   })
 
-  it('is off with nothing to give', () => {
+  it('grants nothing if both settings are zero', () => {
     const budget = new RetryBudget({ retryRatio: 0, retryPerSecondMin: 0 })
     for (let i = 0; i < 100; i++) budget.deposit(i)
     expect(budget.withdraw(100)).toBe(false)
   })
 
-  it('grants no retry beyond what ratio and floor allow in the window up to it, and withholds none within', () => {
+  it('grants exactly what ratio and minimum allow in each window', () => {
     const step = fc.record({ waitMs: fc.nat(3000), requests: fc.nat(40), retries: fc.nat(40) })
     const options = fc.record({
       retryRatio: fc.constantFrom(0, 0.1, 0.2, 0.333, 1),

@@ -7,13 +7,13 @@ import { ANSWER, failure, member, RouterRig, settle } from './router-support.js'
 const BYTES = Uint8Array.of(1)
 const three = [member(1), member(2), member(3)]
 
-/** All of them fail so; how often a request is tried, and what it comes to. */
+/** Makes every member fail with the error, and returns the attempts and the outcome. */
 async function tried(
   codes: readonly SkeinErrorCode[],
   idempotent: boolean,
   members = three,
 ): Promise<{ called: readonly string[]; error: unknown }> {
-  // By key, so that nothing but the rules of retries leads away from the first choice.
+  // Route by key, so that only the retry rules change the chosen member.
   const rig = new RouterRig(members, { strategy: 'rendezvous' })
   for (const [i, m] of members.entries()) rig.answers.set(m.nodeId, failure(codes[i % codes.length]!))
   const error = await rig.router.request('t', BYTES, { idempotent, key: 'k' }).catch((e: unknown) => e)
@@ -32,13 +32,13 @@ describe('a request', () => {
     }
     rig.change(1, {})
     rig.answers.clear()
-    // Whatever had been left of the three would send both to n1.
+    // A leaked in-flight count would send both requests to n1.
     void rig.router.request('t', BYTES)
     void rig.router.request('t', BYTES)
     expect([...rig.called.slice(3)].sort()).toEqual(['n1', 'n2'])
   })
 
-  it('hands on topic, lane, signal and the whole of its time', () => {
+  it('forwards its topic, lane, signal and full timeout', () => {
     const rig = new RouterRig([member(1)])
     const { signal } = new AbortController()
     void rig.router.request('a', BYTES)
@@ -79,7 +79,7 @@ describe('a failed attempt', () => {
     'ERR_SKEIN_STREAM_RESET',
   ] as const
 
-  it.each(maybeHandled)('with %s is repeated elsewhere if it is idempotent, and only then', async (code) => {
+  it.each(maybeHandled)('with %s is retried elsewhere only if idempotent', async (code) => {
     const again = await tried([code], true)
     expect(new Set(again.called).size).toBe(3)
     expect(again.called).toHaveLength(3)
@@ -87,7 +87,7 @@ describe('a failed attempt', () => {
     expect((await tried([code], false)).called).toHaveLength(1)
   })
 
-  it.each(notHandled)('with %s is repeated elsewhere in any case, never on the same member', async (code) => {
+  it.each(notHandled)('with %s is always retried, but never on the same member', async (code) => {
     for (const idempotent of [true, false]) {
       const { called, error } = await tried([code], idempotent)
       expect(new Set(called).size).toBe(3)
@@ -101,7 +101,7 @@ describe('a failed attempt', () => {
     expect((await tried([code], true)).called).toHaveLength(1)
   })
 
-  it('with an error that is not ours is final, and comes out as it is', async () => {
+  it('with a foreign error is final and rethrown unchanged', async () => {
     const rig = new RouterRig(three)
     const bug = new TypeError('bug')
     for (const n of [1, 2, 3]) rig.answers.set(`n${n}`, bug)
@@ -118,7 +118,7 @@ describe('a failed attempt', () => {
     expect(rig.called.filter((to) => to === 'n1').length).toBeLessThanOrEqual(1)
   })
 
-  it('is repeated on the only member where that can help, not where it cannot', async () => {
+  it('is retried on the only member if the error is transient', async () => {
     const only = [member(1)]
     for (const code of ['ERR_SKEIN_UNREACHABLE', 'ERR_SKEIN_TIMEOUT', 'ERR_SKEIN_CLOSED'] as const) {
       expect((await tried([code], true, only)).called).toEqual(['n1', 'n1', 'n1'])
@@ -126,7 +126,7 @@ describe('a failed attempt', () => {
     expect((await tried(['ERR_SKEIN_QUARANTINED'], true, only)).called).toEqual(['n1'])
   })
 
-  it('goes to those that have not failed first, then back to another than the last', async () => {
+  it('is retried on untried members first, then on any but the last', async () => {
     const rig = new RouterRig([member(1), member(2)], { strategy: 'rendezvous', attemptsMax: 4 })
     for (const n of [1, 2]) rig.answers.set(`n${n}`, failure('ERR_SKEIN_TIMEOUT'))
     await expect(rig.router.request('t', BYTES, { idempotent: true, key: 'k' })).rejects.toThrow(
@@ -137,7 +137,7 @@ describe('a failed attempt', () => {
     expect(first).not.toBe(second)
   })
 
-  it('goes elsewhere when it never left, though it may not be repeated', async () => {
+  it('is retried if unsent, even if not idempotent', async () => {
     const rig = new RouterRig([member(1), member(2)], { strategy: 'rendezvous' })
     rig.answers.set('n1', ANSWER).set('n2', ANSWER)
     await rig.router.request('t', BYTES, { key: 'k' })
@@ -150,7 +150,7 @@ describe('a failed attempt', () => {
     expect(rig.called.slice(1)).toEqual([first, first === 'n1' ? 'n2' : 'n1'])
   })
 
-  it('never goes back to one without the handler, though others fail too', async () => {
+  it('is never retried on a member without the handler', async () => {
     const rig = new RouterRig([member(1), member(2)], { strategy: 'roundRobin', attemptsMax: 5 })
     rig.answers.set('n1', failure('ERR_SKEIN_NO_HANDLER')).set('n2', failure('ERR_SKEIN_TIMEOUT'))
     for (let i = 0; i < 2; i++) {
@@ -160,7 +160,7 @@ describe('a failed attempt', () => {
     }
   })
 
-  it('finds who has become reachable meanwhile, and nobody who has gone', async () => {
+  it('is retried with the current membership', async () => {
     const rig = new RouterRig([member(1), member(2, { reachability: 'unreachable' })])
     const answer = rig.router.request('t', BYTES, { idempotent: true })
     rig.change(2, {})
@@ -174,7 +174,7 @@ describe('a failed attempt', () => {
     expect(rig.calls).toHaveLength(2)
   })
 
-  it('of a key goes to the next by weight, and the key comes home', async () => {
+  it('for a key is retried on the next member by weight, without moving the key', async () => {
     const rig = new RouterRig(three, { strategy: 'rendezvous' })
     rig.router.send('t', BYTES, { key: 'k' })
     const owner = rig.called[0]!
@@ -215,7 +215,7 @@ describe('time', () => {
     expect(rig.calls).toHaveLength(1)
   })
 
-  it('ends when the caller gives up', async () => {
+  it('ends when the caller aborts', async () => {
     const rig = new RouterRig(three)
     const abort = new AbortController()
     const answer = rig.router.request('t', BYTES, { idempotent: true, signal: abort.signal })
@@ -227,7 +227,7 @@ describe('time', () => {
 })
 
 describe('the budget', () => {
-  it('bounds the retries of all requests together, and says so', async () => {
+  it('limits the retries of all requests and counts the denials', async () => {
     const rig = new RouterRig(three, { retryPerSecondMin: 1, retryRatio: 0.2, attemptsMax: 2, setAsideMs: 0 })
     for (const n of [1, 2, 3]) rig.answers.set(`n${n}`, failure('ERR_SKEIN_UNREACHABLE'))
     const requests = 100
@@ -266,7 +266,7 @@ describe('the error of several attempts', () => {
     })
   })
 
-  it('does not claim that nothing was handled after an attempt that may have been', async () => {
+  it('keeps maybeHandled if any attempt may have been handled', async () => {
     const rig = new RouterRig([member(1), member(2)])
     const answer = rig.router.request('t', BYTES, { idempotent: true })
     rig.calls[0]!.reject(failure('ERR_SKEIN_TIMEOUT'))
@@ -277,7 +277,7 @@ describe('the error of several attempts', () => {
     await expect(answer).rejects.toMatchObject({ code: 'ERR_SKEIN_TIMEOUT' })
   })
 
-  it('is the answer, where the last attempt has got one', async () => {
+  it('is the remote error if the last attempt got one', async () => {
     const rig = new RouterRig([member(1), member(2)])
     const first = rig.router.request('t', BYTES, { idempotent: true })
     rig.calls[0]!.reject(failure('ERR_SKEIN_TIMEOUT'))
@@ -287,8 +287,8 @@ describe('the error of several attempts', () => {
   })
 })
 
-describe('a member that could not be sent to', () => {
-  it('does not draw the traffic because it fails fast', async () => {
+describe('a member after a failed send', () => {
+  it('does not attract traffic by failing fast', async () => {
     const rig = new RouterRig(three, { strategy: 'leastInFlight' })
     rig.answers.set('n1', failure('ERR_SKEIN_UNREACHABLE'))
     const outcomes: Promise<unknown>[] = []
@@ -301,7 +301,7 @@ describe('a member that could not be sent to', () => {
     expect((await Promise.all(outcomes)).filter((outcome) => outcome === 'failed')).toHaveLength(1)
   })
 
-  it('is taken back at once when the cluster has news of it', async () => {
+  it('is used again as soon as its cluster state changes', async () => {
     const rig = new RouterRig(three)
     for (const n of [1, 2, 3]) rig.answers.set(`n${n}`, failure('ERR_SKEIN_UNREACHABLE'))
     await expect(rig.router.request('t', BYTES)).rejects.toThrow()
@@ -313,7 +313,7 @@ describe('a member that could not be sent to', () => {
     expect(ids()).toContain(`n${failed}`)
   })
 
-  it('is not set aside for a request that was older than the news', async () => {
+  it('is not set aside by a request older than that change', async () => {
     const rig = new RouterRig([member(1)])
     const old = rig.router.request('t', BYTES)
     rig.change(1, { reachability: 'unreachable' })
@@ -325,7 +325,7 @@ describe('a member that could not be sent to', () => {
     expect(rig.router.members()).toHaveLength(2)
   })
 
-  it('is still chosen when there is nobody else', async () => {
+  it('is still chosen if there is no other', async () => {
     const rig = new RouterRig([member(1)])
     rig.answers.set('n1', failure('ERR_SKEIN_UNREACHABLE'))
     await expect(rig.router.request('t', BYTES)).rejects.toThrow()
@@ -334,7 +334,7 @@ describe('a member that could not be sent to', () => {
     expect(rig.router.members()).toHaveLength(1)
   })
 
-  it('is set aside anew by each failure, each for its own time', async () => {
+  it('is set aside again by each failure', async () => {
     const rig = new RouterRig(three, { attemptsMax: 1, setAsideMs: 100, strategy: 'roundRobin' })
     for (const n of [1, 2, 3]) rig.answers.set(`n${n}`, failure('ERR_SKEIN_UNREACHABLE'))
     const fail = () => expect(rig.router.request('t', BYTES)).rejects.toThrow()
@@ -348,7 +348,7 @@ describe('a member that could not be sent to', () => {
     expect(rig.router.members()).toHaveLength(3)
   })
 
-  it('is left out for good when it is quarantined, for every strategy', async () => {
+  it('is excluded permanently if quarantined, for every strategy', async () => {
     for (const strategy of ['rendezvous', 'roundRobin'] as const) {
       const rig = new RouterRig([member(1)], { strategy })
       rig.answers.set('n1', failure('ERR_SKEIN_QUARANTINED'))

@@ -1,11 +1,11 @@
-/** What a router remembers of members, and for how long. */
+/** The lifetime of a router's per-member state. */
 
 import { describe, expect, it } from 'vitest'
 import { Routees } from '../../src/messaging/routing/routees.js'
 import { ANSWER, failure, member, RouterRig, stateOf } from './router-support.js'
 
-describe('what a router knows of a member', () => {
-  it('is forgotten when that has gone', () => {
+describe('the router state of a member', () => {
+  it('is dropped when the member is removed', () => {
     const known = new Routees('db', false)
     const state = stateOf([member(1)])
     known.lose(known.eligible(state)[0]!)
@@ -14,7 +14,7 @@ describe('what a router knows of a member', () => {
     expect(known.eligible(state)).toHaveLength(1)
   })
 
-  it('sets it aside to the millisecond, whatever news there is of others', () => {
+  it('sets it aside for exactly setAsideMs, regardless of other members', () => {
     const known = new Routees('db', false)
     const members = [member(1), member(2)]
     for (const [index, routee] of known.eligible(stateOf(members)).entries())
@@ -23,14 +23,14 @@ describe('what a router knows of a member', () => {
     expect([99, 100, 101].map((nowMs) => known.preferred(state, () => nowMs).length)).toEqual([1, 2, 3])
   })
 
-  it('counts no request as in flight that has failed', async () => {
+  it('does not count failed requests as in flight', async () => {
     const rig = new RouterRig([member(1), member(2)], { strategy: 'leastInFlight' })
     rig.answers.set('n1', failure('ERR_SKEIN_REMOTE_ERROR')).set('n2', ANSWER)
     for (let count = 0; count < 6; count += 1) await rig.router.request('t', ANSWER).catch(() => {})
     expect(rig.called.filter((to) => to === 'n1')).toHaveLength(3)
   })
 
-  it('has it asked again when it was busy, out of what only requests that were sent have earned', async () => {
+  it('allows a retry after busy, from a budget that only sent requests fill', async () => {
     const rig = new RouterRig([], { retryRatio: 1, retryPerSecondMin: 0 })
     await expect(rig.router.request('t', ANSWER)).rejects.toMatchObject({ retryable: true })
     rig.state = stateOf([member(1)])

@@ -1,4 +1,4 @@
-/** Routers over the membership that real machines agree on, on virtual time. */
+/** Routers over simulated cluster membership, in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { SkeinError } from '../../src/errors.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
@@ -8,7 +8,7 @@ import { forkRandom } from '../../src/time/random.js'
 
 const BYTES = Uint8Array.of(1)
 
-/** A router on `node`; a request is answered by whoever runs, and fails at once where the process is gone. */
+/** Creates a router on `node`. Requests succeed on running nodes and fail immediately on dead ones. */
 function routerOn(sim: Simulation, node: SimNode, options: RouterOptions = {}) {
   const called: string[] = []
   const router: Router = createRouter(resolveRouterOptions('worker', options), {
@@ -45,7 +45,7 @@ const ids = (router: Router): string =>
     .join(' ')
 
 describe('a router in a simulated cluster', () => {
-  it('loses no idempotent request while a member is killed, found out and removed', async () => {
+  it('loses no idempotent request while a member is killed, detected and removed', async () => {
     const { sim, nodes } = formed(11)
     const { router, called } = routerOn(sim, nodes[0]!, { strategy: 'roundRobin' })
     const ask = async (times: number) => {
@@ -77,27 +77,24 @@ describe('a router in a simulated cluster', () => {
       (sim: Simulation, node: SimNode) => sim.pause(node),
       (sim: Simulation, node: SimNode) => sim.resume(node),
     ],
-  ] as const)(
-    'skips a member with the event that calls it %s, and takes it back with the one that takes that back',
-    (reachability, hold, release) => {
-      const { sim, nodes } = formed(12)
-      const self = nodes[0]!
-      const { router, called } = routerOn(sim, self)
-      sim.runFor(5000)
-      expect(ids(router)).toBe('n2 n3 n4 n5')
-      hold(sim, nodes[2]!)
-      sim.runUntil(() => self.eventsOf(reachability).length > 0, 4900, `n3 is ${reachability}`)
-      expect(ids(router)).toBe('n2 n4 n5')
-      for (let i = 0; i < 100; i++) router.send('t', BYTES)
-      expect(called).not.toContain('n3')
-      release(sim, nodes[2]!)
-      const back = reachability === 'stalled' ? 'recovered' : 'reachable'
-      sim.runUntil(() => self.eventsOf(back).length > 0, 4900, `n3 is ${back}`)
-      expect(ids(router)).toBe('n2 n3 n4 n5')
-      for (let i = 0; i < 100; i++) router.send('t', BYTES)
-      expect(called).toContain('n3')
-    },
-  )
+  ] as const)('skips a member exactly while it is %s', (reachability, hold, release) => {
+    const { sim, nodes } = formed(12)
+    const self = nodes[0]!
+    const { router, called } = routerOn(sim, self)
+    sim.runFor(5000)
+    expect(ids(router)).toBe('n2 n3 n4 n5')
+    hold(sim, nodes[2]!)
+    sim.runUntil(() => self.eventsOf(reachability).length > 0, 4900, `n3 is ${reachability}`)
+    expect(ids(router)).toBe('n2 n4 n5')
+    for (let i = 0; i < 100; i++) router.send('t', BYTES)
+    expect(called).not.toContain('n3')
+    release(sim, nodes[2]!)
+    const back = reachability === 'stalled' ? 'recovered' : 'reachable'
+    sim.runUntil(() => self.eventsOf(back).length > 0, 4900, `n3 is ${back}`)
+    expect(ids(router)).toBe('n2 n3 n4 n5')
+    for (let i = 0; i < 100; i++) router.send('t', BYTES)
+    expect(called).toContain('n3')
+  })
 
   it('skips a member that leaves as soon as that is known', () => {
     const { sim, nodes } = formed(13)

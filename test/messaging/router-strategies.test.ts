@@ -28,7 +28,7 @@ function loaded(loads: readonly number[]): Routee[] {
 const loads = fc.array(fc.nat(6), { minLength: 1, maxLength: 12 })
 
 describe.each(ROUTING_STRATEGIES)('%s', (name) => {
-  it('chooses one of those it is given, and writes to none', () => {
+  it('chooses one of its candidates without modifying them', () => {
     fc.assert(
       fc.property(loads, fc.string(), fc.integer(), (inFlight, key, seed) => {
         const list = loaded(inFlight)
@@ -40,7 +40,7 @@ describe.each(ROUTING_STRATEGIES)('%s', (name) => {
     )
   })
 
-  it('repeats itself for one seed', () => {
+  it('is deterministic for a seed', () => {
     const run = (seed: number) => {
       const list = routees(7)
       const strategy = routingStrategy(name, createRandom(seed))
@@ -51,7 +51,7 @@ describe.each(ROUTING_STRATEGIES)('%s', (name) => {
 })
 
 describe('roundRobin', () => {
-  it('gives everybody one turn in each round', () => {
+  it('chooses each member once per round', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.integer(), (count, seed) => {
         const list = routees(count)
@@ -63,7 +63,7 @@ describe('roundRobin', () => {
     )
   })
 
-  it('goes on with the next in order when the list changes, whoever has gone', () => {
+  it('continues in address order after a membership change', () => {
     const [a, b, c, d] = routees(4) as [Routee, Routee, Routee, Routee]
     const strategy = routingStrategy('roundRobin', () => 0)
     const all = [a, b, c, d]
@@ -73,7 +73,7 @@ describe('roundRobin', () => {
     expect(strategy.choose([a, b, c, d], '')).toBe(b)
   })
 
-  it('keeps the turns of the others even when retries leave one out', () => {
+  it('keeps its rotation when a retry excludes a member', () => {
     const list = routees(4)
     const strategy = routingStrategy('roundRobin', () => 0)
     const taken: Routee[] = []
@@ -108,7 +108,7 @@ describe('leastInFlight', () => {
     )
   })
 
-  it('gives equals one turn each', () => {
+  it('rotates among equally loaded members', () => {
     const list = loaded([0, 2, 0, 0])
     const strategy = routingStrategy('leastInFlight', createRandom(1))
     const chosen = take(300, () => strategy.choose(list, ''))
@@ -162,7 +162,7 @@ describe('rendezvous', () => {
   const keys = Array.from({ length: 300 }, (_, i) => `user:${i}`)
   const count = fc.integer({ min: 2, max: 30 })
 
-  it('moves only the keys of a member that goes, and takes for one that comes only what it wins', () => {
+  it('moves only the keys of a member that leaves or joins', () => {
     fc.assert(
       fc.property(count, fc.nat(), fc.array(fc.string(), { maxLength: 100 }), (size, pick, texts) => {
         const all = routees(size)
@@ -179,7 +179,7 @@ describe('rendezvous', () => {
     )
   })
 
-  it('does not depend on the order of the list, on load or on who asks', () => {
+  it('is independent of list order, load and caller', () => {
     const list = routees(9)
     const elsewhere = loaded([3, 1, 4, 1, 5, 9, 2, 6, 5]).reverse()
     const other = routingStrategy('rendezvous', createRandom(77))
@@ -198,7 +198,7 @@ describe('rendezvous', () => {
     }
   })
 
-  it('shares keys evenly, consecutive ones too, and what one leaves among all others', () => {
+  it('spreads keys evenly, including consecutive keys and those of a removed member', () => {
     const list = routees(10)
     const many = Array.from({ length: 20_000 }, (_, i) => `k${i}`)
     const owners = many.map((key) => strategy.choose(list, key))
@@ -213,7 +213,7 @@ describe('rendezvous', () => {
     for (const share of heirs.values()) expect(Math.abs(share - orphans.length / 9)).toBeLessThan(60)
   })
 
-  it('decides a tie by uid, so that the order of the list never shows', () => {
+  it('breaks ties by uid, independently of list order', () => {
     const [one] = routees(1) as [Routee]
     const twin = new Routee({ ...one.member, uid: member(2).uid })
     expect(strategy.choose([one, twin], 'k')).toBe(one)

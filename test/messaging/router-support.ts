@@ -1,4 +1,4 @@
-/** Members, states and a messaging port for tests of routers: what a request comes to is said by the test. */
+/** Fixtures for router tests: members, states and a messaging port with scripted results. */
 
 import { makeUid } from '../../src/core/model/address.js'
 import type { ClusterState, Member, MemberStatus, RowStatus } from '../../src/core/model/model.js'
@@ -31,7 +31,7 @@ export function member(n: number, traits: MemberTraits = {}): Member {
   }
 }
 
-/** The state of a node that is none of them, unless `self` is given. */
+/** Builds a state in which this node is not a member, unless `self` is given. */
 export function stateOf(members: readonly Member[], self: Member = member(999, { roles: [] })): ClusterState {
   const sorted = [...members].sort((a, b) => a.address.port - b.address.port)
   return {
@@ -79,7 +79,7 @@ export class RouterRig {
   readonly router: Router
   /** What a send to this member does: true, false, or what it throws. Absent: true. */
   readonly sends = new Map<string, boolean | SkeinError>()
-  /** What a request to this member comes to at once. Absent: it waits for the test. */
+  /** The immediate result of requests per member. Without an entry, the test settles them. */
   readonly answers = new Map<string, Uint8Array | Error>()
 
   constructor(members: readonly Member[], options: RouterOptions = {}, self?: Member) {
@@ -101,7 +101,7 @@ export class RouterRig {
     return this.calls.map(({ to }) => to)
   }
 
-  /** The next state: what is not named stays the same object, as in the live cluster. */
+  /** Changes one member. The others keep their identity, as in a live cluster. */
   change(n: number, traits: MemberTraits): void {
     const uid = member(n).uid
     this.state = stateOf(
@@ -127,7 +127,7 @@ export class RouterRig {
   }
 }
 
-/** Lets everything that is settled be seen. */
+/** Lets pending promise callbacks run. */
 export async function settle(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve))
 }

@@ -11,7 +11,7 @@ function ids(rig: RouterRig): string[] {
   return rig.router.members().map((m) => m.nodeId)
 }
 
-describe('whom a router chooses from', () => {
+describe('the candidate list of a router', () => {
   it('is the members of the role that are up and reachable, by address', () => {
     const all = [
       ...MEMBER_STATUSES.slice(0, -1).map((status, i) => member(10 + i, { status })),
@@ -24,12 +24,12 @@ describe('whom a router chooses from', () => {
     expect(ids(new RouterRig(all))).toEqual(['n1', 'n2', 'n12'])
   })
 
-  it('leaves this node out, unless it is asked for', () => {
+  it('excludes this node unless includeSelf is set', () => {
     expect(ids(new RouterRig(three, {}, member(2)))).toEqual(['n1', 'n3'])
     expect(ids(new RouterRig(three, { includeSelf: true }, member(2)))).toEqual(['n1', 'n2', 'n3'])
   })
 
-  it('follows every change at once, there and back', () => {
+  it('follows every state change immediately', () => {
     const rig = new RouterRig(three)
     for (const traits of [
       { reachability: 'unreachable' },
@@ -47,14 +47,14 @@ describe('whom a router chooses from', () => {
     expect(ids(rig)).toEqual(['n1', 'n4'])
   })
 
-  it('reads the state when it chooses: the change needs no event to be heard first', () => {
+  it('is read at each choice, without waiting for an event', () => {
     const rig = new RouterRig([member(1), member(2)], { strategy: 'roundRobin' })
     rig.change(1, { reachability: 'unreachable' })
     for (let i = 0; i < 4; i++) rig.router.send('t', BYTES)
     expect(rig.called).toEqual(['n2', 'n2', 'n2', 'n2'])
   })
 
-  it('is the same list until the state is another object', () => {
+  it('is cached until the state changes', () => {
     let reads = 0
     const rig = new RouterRig(three)
     const { members } = rig.state
@@ -86,8 +86,8 @@ describe('whom a router chooses from', () => {
   })
 })
 
-describe('a router without anybody to send to', () => {
-  it('says at once why each member of the role cannot be chosen', async () => {
+describe('a router without an eligible member', () => {
+  it('fails immediately with the reason for each member', async () => {
     const rig = new RouterRig(
       [
         member(1, { reachability: 'unreachable' }),
@@ -113,7 +113,7 @@ describe('a router without anybody to send to', () => {
     expect(rig.router.counters()).toMatchObject({ withoutMember: 2, retries: 0 })
   })
 
-  it('says so when nobody has the role, and names no more than its bound', async () => {
+  it('reports that no member has the role, and limits the members listed', async () => {
     const empty = new RouterRig([member(1, { roles: ['web'] })])
     await expect(empty.router.request('t', BYTES)).rejects.toThrow('no member has it')
     const count = ROUTING_LIMITS.namedMembersMax + 1
@@ -125,7 +125,7 @@ describe('a router without anybody to send to', () => {
 })
 
 describe('send', () => {
-  it('passes on what the member says, and the lane', () => {
+  it('forwards the lane and returns the back-pressure result', () => {
     const rig = new RouterRig([member(1)])
     expect(rig.router.send('t', BYTES, { lane: 'large' })).toBe(true)
     rig.sends.set('n1', false)
@@ -161,7 +161,7 @@ describe('send', () => {
     expect(rig.router.send('t', BYTES)).toBe(true)
   })
 
-  it('is never repeated after anything that leaves open whether it was queued', () => {
+  it('is not retried if it may have been queued', () => {
     for (const code of ['ERR_SKEIN_CLOSED', 'ERR_SKEIN_FRAME_TOO_LARGE', 'ERR_SKEIN_UNREACHABLE'] as const) {
       const rig = new RouterRig(three)
       for (const n of [1, 2, 3]) rig.sends.set(`n${n}`, failure(code))
@@ -170,7 +170,7 @@ describe('send', () => {
     }
   })
 
-  it('does not leave the member of its key, however full it is', () => {
+  it('stays with the member for its key even if the outbox is full', () => {
     const rig = new RouterRig(three, { strategy: 'rendezvous' })
     rig.router.send('t', BYTES, { key: 'a' })
     const owner = rig.called[0]!
@@ -213,7 +213,7 @@ describe('keys', () => {
 })
 
 describe('close', () => {
-  it('takes nothing more, and lets a request under way come to its end', async () => {
+  it('refuses new calls and lets pending requests finish', async () => {
     const rig = new RouterRig(three)
     const under = rig.router.request('t', BYTES)
     rig.router.close()
@@ -226,7 +226,7 @@ describe('close', () => {
     expect(rig.calls).toHaveLength(1)
   })
 
-  it('makes no further attempt for what was under way', async () => {
+  it('does not retry pending requests', async () => {
     const rig = new RouterRig(three)
     const under = rig.router.request('t', BYTES, { idempotent: true })
     rig.router.close()
@@ -274,7 +274,7 @@ describe('options', () => {
     ['retryPerSecondMin', ROUTING_LIMITS.retryPerSecondCeiling],
     ['setAsideMs', ROUTING_LIMITS.setAsideCeilingMs],
     ['setAsideMs', 0],
-  ])('take %s: %s', (path, value) => {
+  ])('accept %s: %s', (path, value) => {
     expect(resolveRouterOptions('db', { [path]: value })).toMatchObject({ [path]: value })
   })
 

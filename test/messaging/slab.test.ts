@@ -3,7 +3,7 @@ import { Slab } from '../../src/messaging/requests/slab.js'
 import { pattern } from './endpoint-world.js'
 
 describe('a slab', () => {
-  it('gives copies that stay, whatever is copied after them', () => {
+  it('returns copies that later copies do not overwrite', () => {
     const slab = new Slab()
     const source = new Uint8Array(4096)
     const sizes = Array.from({ length: 500 }, (_, index) => (index * 37) % 1500)
@@ -18,7 +18,7 @@ describe('a slab', () => {
     )
   })
 
-  it('shares a piece of memory among small ones, never among large ones', () => {
+  it('shares a buffer only among small copies', () => {
     const slab = new Slab()
     const bytes = pattern(5000)
     const [one, other] = [slab.copy(bytes, 0, 10), slab.copy(bytes, 10, 1034)]
@@ -26,13 +26,13 @@ describe('a slab', () => {
     expect(slab.copy(bytes, 0, 1025).buffer.byteLength).toBe(1025)
   })
 
-  it('lays each copy where typed arrays of any kind may begin', () => {
+  it('aligns each copy for any typed array', () => {
     const slab = new Slab()
     for (let size = 0; size < 20; size += 1)
       expect(slab.copy(pattern(100), 0, size).byteOffset % Float64Array.BYTES_PER_ELEMENT).toBe(0)
   })
 
-  it('copies out of a view that does not begin where its memory does', () => {
+  it('copies from a view with a byte offset', () => {
     const whole = pattern(100)
     expect(new Slab().copy(whole.subarray(50), 1, 4)).toEqual(whole.slice(51, 54))
   })

@@ -50,7 +50,7 @@ describe('a standalone transport', () => {
   })
 
   it.each(['nowhere', { host: '10.0.0.2', port: 0 }, { host: '10.0.0.2', port: 65_536 }])(
-    'takes %j for no address',
+    'rejects %j as an address',
     (to) => {
       expect(() => a.send(to, 't', BODY)).toThrow(
         expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' }),
@@ -58,11 +58,11 @@ describe('a standalone transport', () => {
     },
   )
 
-  it('takes no certificates where it speaks no TLS', () => {
+  it('rejects setTls without TLS', () => {
     expect(() => a.setTls({ cert: '', key: '', ca: '' })).toThrow(/speaks no TLS/)
   })
 
-  it('tells its listeners of links and letters, until they are taken off', async () => {
+  it('emits link and dead-letter events until the listener is removed', async () => {
     const told: string[] = []
     const hear = ({ type }: MessageTransportEvent) => told.push(type)
     b.on('linkUp', hear).on('deadLetter', hear).on('linkDown', hear).off('linkDown', hear)
@@ -71,7 +71,7 @@ describe('a standalone transport', () => {
     expect(told).toEqual(['linkUp', 'deadLetter'])
   })
 
-  it('tells the others when a listener throws, and throws that later', () => {
+  it('calls the other listeners if one throws, and rethrows later', () => {
     const hear = vi.fn()
     a.on('deadLetter', () => {
       throw new Error('of a listener')

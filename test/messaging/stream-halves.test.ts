@@ -1,4 +1,4 @@
-/** Each direction of a stream by itself, and what a whole one gives back when it is over. */
+/** Each direction of a stream in isolation, and the cleanup of a finished stream. */
 
 import { describe, expect, it, vi } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
@@ -11,7 +11,7 @@ import { collect, failure, handle, pair, Source, source } from './stream-support
 const WINDOW = MESSAGING_LIMITS.streamWindowBytes
 const DONE = { done: true, value: undefined }
 
-describe('the half that receives', () => {
+describe('the receiving half', () => {
   function receiving() {
     const told: (number | 'left')[] = []
     const half = new IncomingHalf({ grant: (bytes) => told.push(bytes), onLeft: () => told.push('left') })
@@ -42,7 +42,7 @@ describe('the half that receives', () => {
     expect(told).toEqual([1 + 0.75 * WINDOW])
   })
 
-  it('is claimed by asking for its iterator, and gives no credit of nothing', () => {
+  it('is claimed by creating its iterator, and never grants zero credit', () => {
     const { half, told } = receiving()
     half[Symbol.asyncIterator]()
     half.end()
@@ -50,7 +50,7 @@ describe('the half that receives', () => {
   })
 
   it.each([false, true])(
-    'that is left with something unread says so once, and gives no more (ended: %s)',
+    'reports an early return once and yields nothing more (ended: %s)',
     async (isEnded) => {
       const { half, told, take } = receiving()
       take(1)
@@ -61,7 +61,7 @@ describe('the half that receives', () => {
     },
   )
 
-  it('that is left after a failure is done, without a word', async () => {
+  it('does not report a return after a failure', async () => {
     const { half, told } = receiving()
     half.fail(new Error('broken'), false)
     await half.return()
@@ -69,7 +69,7 @@ describe('the half that receives', () => {
   })
 })
 
-describe('the half that sends', () => {
+describe('the sending half', () => {
   function sending(from: AsyncIterable<Uint8Array>, credit: number) {
     const written: number[] = []
     const owner = {
@@ -88,7 +88,7 @@ describe('the half that sends', () => {
     return { half, owner, written }
   }
 
-  it('asks for one chunk at a time, and for none without credit', async () => {
+  it('pulls one chunk at a time, and only with credit', async () => {
     const from = source('ab', 'cd')
     const { half, written } = sending(from, 2)
     half.step()
@@ -101,7 +101,7 @@ describe('the half that sends', () => {
     expect(half.isRead).toBe(true)
   })
 
-  it('waits for its turn when the lane was taken meanwhile', async () => {
+  it('yields if the lane has become busy', async () => {
     const { half, owner, written } = sending(source('ab'), 9)
     owner.isFree = false
     await turn()
@@ -110,7 +110,7 @@ describe('the half that sends', () => {
     expect(written).toEqual([2])
   })
 
-  it('asks for no more when it has filled the lane', async () => {
+  it('stops pulling when the lane is full', async () => {
     const from = source('ab', 'cd')
     const { owner } = sending(from, 9)
     owner.write.mockImplementation(() => {
@@ -120,7 +120,7 @@ describe('the half that sends', () => {
     expect(from.asked).toBe(1)
   })
 
-  it('that is stopped tells its source once, and drops what that still gives', async () => {
+  it('closes its source once on stop, and drops later chunks', async () => {
     const from = source('ab')
     const { half, written } = sending(from, 9)
     half.stop()
@@ -133,7 +133,7 @@ describe('the half that sends', () => {
     ['has ended', () => Promise.resolve({ done: true as const, value: undefined }), []],
     ['has failed', () => Promise.reject('next'), ['next']],
     ['is still open', () => new Promise<never>(() => {}), ['return']],
-  ])('ends only a source that is open, and hears how that fails: one that %s', async (_, next, failures) => {
+  ])('closes only an open source and reports its errors: one that %s', async (_, next, failures) => {
     const { half, owner } = sending(
       { [Symbol.asyncIterator]: () => ({ next, return: () => Promise.reject('return') }) },
       9,
@@ -174,7 +174,7 @@ describe('a stream', () => {
     expect([await collect(stream), a.endpoint.queuedBytes().large]).toEqual(['rest', 0])
   })
 
-  it('that is given up by its signal gives nothing of what had come', async () => {
+  it('discards buffered chunks when its signal aborts', async () => {
     const { world, a, b } = pair()
     const controller = new AbortController()
     handle(b, 't', () => new Source([bytesOf('a')], true))
@@ -184,7 +184,7 @@ describe('a stream', () => {
     expect((await failure(stream[Symbol.asyncIterator]().next())).code).toBe('ERR_SKEIN_ABORTED')
   })
 
-  it('flows after one that had filled the lane was lost with a peer that forgot it', async () => {
+  it('flows after a peer reset has ended one that filled the lane', async () => {
     const { world, a, b } = pair()
     handle(b, 't', (incoming) => incoming)
     const from = new Source([], true)
@@ -198,7 +198,7 @@ describe('a stream', () => {
     expect(await world.settle(collect(a.to(b).stream('t', source('again'))))).toBe('again')
   })
 
-  it('is not opened on a lane that holds all the bytes it may', () => {
+  it('is not opened on a full lane', () => {
     const { world, b } = pair()
     const link = addEndpoint(world, 2, { largeOutboxBytesMax: 45 }).to(b)
     link.stream('t', source())

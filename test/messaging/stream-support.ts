@@ -1,4 +1,4 @@
-/** Two ends for tests of streams, and sources that say how they were used. */
+/** Fixtures for stream tests: a pair of nodes and instrumented sources. */
 import type { StreamHandler } from '../../src/messaging/messaging.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, bytesOf, type EndpointNode, textOf } from './endpoint-world.js'
@@ -13,7 +13,7 @@ export function pair() {
 export const handle = (node: EndpointNode, topic: string, handler: StreamHandler) =>
   node.endpoint.topics.handleStream(topic, handler)
 
-/** A source that says how it was used. */
+/** A source that records how it was used. */
 export class Source implements AsyncIterable<Uint8Array> {
   asked = 0
   returned = 0
@@ -59,7 +59,7 @@ export async function collect(from: AsyncIterable<Uint8Array>): Promise<string> 
   return all
 }
 
-/** The error of what must not succeed. */
+/** Returns the rejection of a promise that must fail. */
 export async function failure(promise: Promise<unknown>): Promise<{ code?: string; message: string }> {
   return promise.then(
     (value) => {

@@ -1,4 +1,4 @@
-/** Streams that break: who breaks them, and who is told what. */
+/** Stream failures, and the errors that each end sees. */
 import { getEventListeners } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import type { StreamHandler } from '../../src/messaging/messaging.js'
@@ -23,7 +23,7 @@ describe('a handler that fails', () => {
       },
     }),
   }
-  it.each(Object.keys(throwing))('%s breaks both directions, with its text', async (how) => {
+  it.each(Object.keys(throwing))('%s fails both directions with its message', async (how) => {
     const { world, a, b } = pair()
     handle(b, 't', throwing[how]!)
     const given = new Source([bytesOf('a')], true)
@@ -34,11 +34,11 @@ describe('a handler that fails', () => {
     expect(await failure(stream.sent)).toBe(error)
     expect(eventsOf(b, 'handlerFailed')).toMatchObject([{ topic: 't', error: { message: 'no luck' } }])
     expect(b.endpoint.counters.handlersFailed).toBe(1)
-    // Its source was never asked, or was told.
+    // The source was closed.
     expect(given.returned).toBe(1)
   })
 
-  it('with something that has no text is told of all the same', async () => {
+  it('with an unprintable value is still reported', async () => {
     const { world, a, b } = pair()
     handle(b, 't', async () => {
       throw Object.create(null)
@@ -48,7 +48,7 @@ describe('a handler that fails', () => {
     expect(b.endpoint.counters.handlersFailed).toBe(1)
   })
 
-  it('gives what it had sent before', async () => {
+  it('still delivers its earlier chunks', async () => {
     const { world, a, b } = pair()
     handle(b, 't', async function* () {
       yield bytesOf('half')
@@ -62,7 +62,7 @@ describe('a handler that fails', () => {
     expect((await failure(reader.next())).code).toBe('ERR_SKEIN_REMOTE_ERROR')
   })
 
-  it('because its stream broke is not said to have failed; for another reason it is', async () => {
+  it('is not reported if it only rethrows the stream error', async () => {
     const { world, a, b } = pair()
     handle(b, 'same', async (incoming) => void (await collect(incoming)))
     handle(b, 'other', async (incoming) => {
@@ -80,8 +80,8 @@ describe('a handler that fails', () => {
   })
 })
 
-describe('what came whole before a stream broke', () => {
-  it('stays whole', async () => {
+describe('data received before a stream failed', () => {
+  it('remains readable', async () => {
     const { world, a, b } = pair()
     handle(b, 't', (incoming) => {
       void collect(incoming).catch(() => {})
@@ -97,7 +97,7 @@ describe('what came whole before a stream broke', () => {
     expect(await collect(stream)).toBe('all of it')
   })
 
-  it('is of no interest to who has canceled it', async () => {
+  it('is discarded by a local cancel', async () => {
     const { world, a, b } = pair()
     handle(b, 't', () => new Source([bytesOf('waits')], true))
     const stream = a.to(b).stream('t')
@@ -109,7 +109,7 @@ describe('what came whole before a stream broke', () => {
 })
 
 describe('a source that fails', () => {
-  it('rejects `sent` with its very error, and resets the other end', async () => {
+  it('rejects `sent` with the same error and resets the other end', async () => {
     const { world, a, b } = pair()
     const told: { code?: string; message: string }[] = []
     handle(b, 't', async (incoming, { signal }) => {
@@ -134,7 +134,7 @@ describe('a source that fails', () => {
     ['a number', 7],
     ['null', null],
     ['nothing', undefined],
-  ])('by giving %s is told what was expected', async (_, value) => {
+  ])('by yielding %s gets an error that names the expected type', async (_, value) => {
     const { world, a, b } = pair()
     handle(b, 't', async (incoming) => void (await collect(incoming).catch(() => {})))
     const given = new Source([value as unknown as Uint8Array], true)
@@ -149,7 +149,7 @@ describe('a source that fails', () => {
     expect(given.returned).toBe(1)
   })
 
-  it('by answering with nothing at all, or by throwing at once, harms nobody else', async () => {
+  it('by returning nothing or throwing synchronously affects no other stream', async () => {
     const { world, a, b } = pair()
     handle(b, 't', async (incoming) => void (await collect(incoming).catch(() => {})))
     const nothing = { next: () => undefined as unknown as Promise<IteratorResult<Uint8Array>> }
@@ -168,7 +168,7 @@ describe('a source that fails', () => {
     expect(await world.settle(a.to(b).stream('t').sent)).toBeUndefined()
   })
 
-  it('that is no AsyncIterable opens nothing', () => {
+  it('by not being an AsyncIterable opens no stream', () => {
     const { a, b } = pair()
     const call = () => a.to(b).stream('t', [bytesOf('a')] as unknown as AsyncIterable<Uint8Array>)
     expect(call).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_INVALID_OPTION' }))
@@ -176,7 +176,7 @@ describe('a source that fails', () => {
   })
 })
 
-describe('a stream is given up', () => {
+describe('a stream is canceled', () => {
   it('by its signal', async () => {
     const { world, a, b } = pair()
     const told: { code?: string }[] = []
@@ -202,7 +202,7 @@ describe('a stream is given up', () => {
     expect(given.asked).toBe(0)
   })
 
-  it('and its signal is let go of when it is over', async () => {
+  it('and its abort listener is removed when it ends', async () => {
     const { world, a, b } = pair()
     handle(b, 't', () => source('1'))
     const { signal } = new AbortController()
@@ -213,7 +213,7 @@ describe('a stream is given up', () => {
     expect(getEventListeners(signal, 'abort').length).toBe(0)
   })
 
-  it('by `cancel`, with a reason that the other end hears', async () => {
+  it('by `cancel`, whose reason reaches the other end', async () => {
     const { world, a, b } = pair()
     const told: { code?: string; message: string }[] = []
     handle(b, 't', async (incoming) => void (await collect(incoming).catch((error) => told.push(error))))
@@ -229,7 +229,7 @@ describe('a stream is given up', () => {
     expect(a.endpoint.counters.streamsReset).toBe(1)
   })
 
-  it('and what is canceled when it is over stays as it was', async () => {
+  it('without effect if it has already ended', async () => {
     const { world, a, b } = pair()
     handle(b, 't', () => source('1'))
     const stream = a.to(b).stream('t', source('a'))
@@ -241,8 +241,8 @@ describe('a stream is given up', () => {
   })
 })
 
-describe('a peer that goes', () => {
-  /** A stream under way both ways, and what each end is told. */
+describe('a stream with a peer that is', () => {
+  /** Opens an active bidirectional stream and records the errors at both ends. */
   async function underWay() {
     const { world, a, b } = pair()
     const there: Promise<{ code?: string }>[] = []
@@ -256,7 +256,7 @@ describe('a peer that goes', () => {
     return { world, a, b, stream, here, there }
   }
 
-  it('quarantined: both ends hear it', async () => {
+  it('quarantined fails at both ends', async () => {
     const { world, a, b, stream, here, there } = await underWay()
     a.endpoint.plane.end(a.to(b).association, 'quarantined')
     b.endpoint.plane.end(b.to(a).association, 'quarantined')
@@ -265,14 +265,14 @@ describe('a peer that goes', () => {
     expect((await world.settle(there[0]!)).code).toBe('ERR_SKEIN_QUARANTINED')
   })
 
-  it('unreachable: both ends hear it, though nothing was under way', async () => {
+  it('unreachable fails at both ends, even if idle', async () => {
     const { world, a, b, here, there } = await underWay()
     world.cut(a.node, b.node)
     expect((await world.settle(here)).code).toBe('ERR_SKEIN_UNREACHABLE')
     expect((await world.settle(there[0]!)).code).toBe('ERR_SKEIN_UNREACHABLE')
   })
 
-  it('and comes back in time: nobody hears anything', async () => {
+  it('back in time continues without an error', async () => {
     const { world, a, b } = pair()
     const heard: string[] = []
     handle(b, 't', async (incoming) => {
@@ -291,7 +291,7 @@ describe('a peer that goes', () => {
     expect(heard).toEqual(['a', 'b'])
   })
 
-  it('replaced by its next incarnation: what was opened with the last one is over', async () => {
+  it('replaced by a new incarnation ends', async () => {
     const { world, b, here } = await underWay()
     world.crash(b.node)
     const next = addEndpoint(world, 1, {}, 1)
@@ -299,7 +299,7 @@ describe('a peer that goes', () => {
     expect((await world.settle(here)).code).toBe('ERR_SKEIN_UNREACHABLE')
   })
 
-  it('closed: its streams end there and here', async () => {
+  it('closed ends on both sides', async () => {
     const { world, a, b, here, there } = await underWay()
     let isClosed = false
     b.endpoint.plane.close(() => {
@@ -313,7 +313,7 @@ describe('a peer that goes', () => {
     expect(() => b.to(a).stream('t')).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_CLOSED' }))
   })
 
-  it('that remembers nothing, and hears of a stream only then, does not keep it', async () => {
+  it('reset before it learns of the stream is not kept there', async () => {
     const { world, a, b } = pair()
     handle(b, 't', async (incoming) => void (await collect(incoming)))
     a.endpoint.topics.handle('m', () => {})
@@ -331,9 +331,9 @@ describe('a peer that goes', () => {
     expect(b.to(a).association.large!.held).toBe(0)
   })
 
-  it('that remembers nothing ends what was open at both ends, and new streams are not mistaken for old', async () => {
+  it('reset ends on both sides and is not confused with new streams', async () => {
     const { world, a, b, here, there } = await underWay()
-    // Only one end gives up; the other finds out when it is spoken to.
+    // Only one end drops the association. The other notices on the next contact.
     a.endpoint.plane.end(a.to(b).association, 'left')
     expect((await world.settle(here)).code).toBe('ERR_SKEIN_UNREACHABLE')
     handle(b, 'u', () => source('new'))

@@ -1,4 +1,4 @@
-/** How much streams may have under way, and what becomes of peers that do not keep to it. */
+/** Stream flow control, and peers that violate it. */
 import { describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import type { MessageStream } from '../../src/messaging/messaging.js'
@@ -12,7 +12,7 @@ import { addEndpoint, bytesOf, type EndpointNode, eventsOf, pattern, textOf } fr
 const WINDOW = MESSAGING_LIMITS.streamWindowBytes
 const FRAME = DATA_LIMITS.frameBodyBytesMax
 
-/** Chunks of a pattern as long as they are wanted, counted. */
+/** An endless source of patterned chunks, with a counter. */
 class Endless implements AsyncIterable<Uint8Array> {
   givenBytes = 0
   isReturned = false
@@ -63,7 +63,7 @@ async function drain(reader: AsyncIterator<Uint8Array>, bytes: number, world: La
 }
 
 describe('a reader that does not read', () => {
-  it('is sent the window and no more, and the source is asked for no more', async () => {
+  it('receives exactly one window, and the source is paused', async () => {
     const { world, a, b } = pair()
     const readers = readByHand(b)
     const given = new Endless(1000)
@@ -71,7 +71,7 @@ describe('a reader that does not read', () => {
     await world.pass(1000)
     expect(given.givenBytes).toBeGreaterThanOrEqual(WINDOW)
     expect(given.givenBytes).toBeLessThan(WINDOW + 1000)
-    // The reader is given up to so much at a time.
+    // A read can return up to `JOINED_BYTES` at once.
     await drain(readers[0]!, WINDOW / 4 - JOINED_BYTES, world)
     await world.pass(1000)
     expect(given.givenBytes).toBeLessThan(WINDOW + 1000)
@@ -80,7 +80,7 @@ describe('a reader that does not read', () => {
     expect(given.givenBytes).toBeGreaterThanOrEqual(WINDOW + WINDOW / 4)
   })
 
-  it('holds up the handler’s half just the same', async () => {
+  it('also applies back-pressure to the handler', async () => {
     const { world, a, b } = pair()
     const given = new Endless(1000)
     b.endpoint.topics.handleStream('t', () => given)
@@ -95,7 +95,7 @@ describe('a reader that does not read', () => {
     expect(given.isReturned).toBe(true)
   })
 
-  it('holds up nobody else', async () => {
+  it('does not block other traffic', async () => {
     const { world, a, b } = pair()
     readByHand(b, 'stuck')
     b.endpoint.topics.handleStream('echo', async function* (incoming) {
@@ -107,7 +107,7 @@ describe('a reader that does not read', () => {
     expect(await drain(stream[Symbol.asyncIterator](), 3 * WINDOW, world)).toBe(3 * WINDOW)
   })
 
-  it('costs memory by the bytes, though chunks are single ones', async () => {
+  it('uses memory in proportion to the bytes, even for one-byte chunks', async () => {
     const { world, a, b } = pair()
     const readers = readByHand(b)
     const total = 20_000
@@ -121,8 +121,8 @@ describe('a reader that does not read', () => {
   })
 })
 
-describe('a stream under way', () => {
-  it('gives credit in pieces worth a frame', async () => {
+describe('an active stream', () => {
+  it('batches its credit', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1)
@@ -144,7 +144,7 @@ describe('a stream under way', () => {
     await world.pass(10)
     const credits = a.received.filter(({ kind }) => kind === DataKind.streamCredit)
     expect(credits.length).toBeLessThanOrEqual(total / (WINDOW / 4))
-    // What is left at the end comes too, so that the sender knows that all was taken.
+    // The final credit tells the sender that everything was read.
     expect(creditOf(a)).toBe(WINDOW + total)
   })
 
@@ -167,7 +167,7 @@ describe('a stream under way', () => {
     await world.settle(stream.sent)
   })
 
-  it('ends where the memory of a chunk was given elsewhere before all of it was sent', async () => {
+  it('ends if the buffer of a partly sent chunk is transferred', async () => {
     const { world, a, b } = pair()
     const readers = readByHand(b)
     const chunk = pattern(3 * WINDOW)
@@ -182,7 +182,7 @@ describe('a stream under way', () => {
     expect(eventsOf(b, 'laneRejected')).toEqual([])
   })
 
-  it('hands little to a lane that takes nothing', async () => {
+  it('queues little on a blocked lane', async () => {
     const { world, a, b } = pair()
     world.prepare = (socket) => {
       socket.capacityBytes = 1000
@@ -201,7 +201,7 @@ describe('a stream under way', () => {
     expect(given.map(({ givenBytes }) => givenBytes)).toEqual(before)
   })
 
-  it('progresses beside other streams and beside large messages, one frame in turn', async () => {
+  it('interleaves with other streams and large messages', async () => {
     const { world, a, b } = pair()
     const slow = (bytes: number) => (count: number) => Math.min(count, bytes)
     world.prepare = (socket) => {
@@ -220,7 +220,7 @@ describe('a stream under way', () => {
     for (let index = 0; index < 30; index += 1) a.to(b).send('message', large)
     a.to(b).stream('big', new Endless(10 * FRAME))
     a.to(b).stream('small', new Endless(FRAME))
-    // There are still messages that wait: nobody has the lane alone.
+    // Large messages are still queued, so the lane is being shared.
     await world.until(() => a.to(b).transfers.waitingBytes < 5_000_000, 'most messages to leave')
     const total = counts.small + counts.big + counts.message
     expect(counts.small / total).toBeGreaterThan(0.1)
@@ -228,7 +228,7 @@ describe('a stream under way', () => {
     expect(counts.message / total).toBeGreaterThan(0.2)
   })
 
-  it('survives the death of its sockets, whenever they die', async () => {
+  it('survives socket failures at any point', async () => {
     const { world, a, b } = pair()
     const total = 20 * WINDOW
     const received: Uint8Array[] = []
@@ -260,7 +260,7 @@ describe('a stream under way', () => {
   })
 })
 
-/** What a node that speaks frames was told it may send. */
+/** Sums the credit granted to a raw-frame node. */
 function creditOf(node: PlaneNode, id = 1): number {
   let sum = 0
   for (const { kind, correlation, body } of node.received) {
@@ -293,7 +293,7 @@ function resetsAt(node: PlaneNode): { id: number; code: number; text: string }[]
     .map(({ correlation, body }) => ({ id: correlation, code: body[0]!, text: textOf(body.subarray(2)) }))
 }
 
-describe('a peer that does not keep to the protocol', () => {
+describe('a peer that violates the protocol', () => {
   function raw() {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
@@ -348,7 +348,7 @@ describe('a peer that does not keep to the protocol', () => {
     expect(failures).toEqual([])
   })
 
-  it('and sends nothing, over and over, is heard as silence', async () => {
+  it('and sends empty data frames is ignored', async () => {
     const { world, a, b, readers, say } = raw()
     open(a, b, 1, 'stuck')
     await world.pass(100)
@@ -407,7 +407,7 @@ describe('a peer that does not keep to the protocol', () => {
     expect(resetsAt(a)).toMatchObject([{ id: correlation, code: FailureCode.remoteError }])
   })
 
-  it('and speaks of streams that are not there is passed over', async () => {
+  it('and names unknown streams is ignored', async () => {
     const { world, a, b, say } = raw()
     for (const flags of [0, DataFlag.fromOpener]) {
       for (let kind = DataKind.streamAccept; kind <= DataKind.streamCredit; kind += 1)
@@ -421,7 +421,7 @@ describe('a peer that does not keep to the protocol', () => {
     expect(b.endpoint.counters.streamsOpened).toBe(0)
   })
 
-  it('and opens what nobody handles is told so', async () => {
+  it('and opens a topic without a handler is refused', async () => {
     const { world, a, b } = raw()
     b.endpoint.topics.handle('message', () => {})
     open(a, b, 1, 'nobody')
@@ -435,7 +435,7 @@ describe('a peer that does not keep to the protocol', () => {
     ])
   })
 
-  it('and takes no acknowledged answer gets answers up to a bound', async () => {
+  it('and never acknowledges gets a bounded number of resets', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1, { outboxMessagesMax: 16 })
@@ -453,7 +453,7 @@ describe('a peer that does not keep to the protocol', () => {
 describe('the number of streams with one peer', () => {
   const { streamsMax } = MESSAGING_LIMITS
 
-  it('is bounded where they are opened', async () => {
+  it('is limited by the opener', async () => {
     const { world, a, b } = pair()
     readByHand(b)
     const streams: MessageStream[] = []
@@ -470,7 +470,7 @@ describe('the number of streams with one peer', () => {
     expect(() => b.to(a).stream('t')).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_OUTBOX_FULL' }))
   })
 
-  it('is bounded where they are accepted', async () => {
+  it('is limited by the acceptor', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1)
@@ -488,7 +488,7 @@ describe('the number of streams with one peer', () => {
     expect(b.endpoint.counters.streamsReset).toBe(2)
   })
 
-  it('is what its opener is told of as busy, for now', async () => {
+  it('at its limit gives the opener a retryable busy error', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1)
@@ -502,8 +502,8 @@ describe('the number of streams with one peer', () => {
   })
 })
 
-describe('the number of a stream', () => {
-  it('is not given again, whoever it goes to and whatever has ended', async () => {
+describe('a stream id', () => {
+  it('is not reused across peers or associations', async () => {
     const world = new LaneWorld()
     const a = addEndpoint(world, 0)
     const peers = [addPlane(world, 1), addPlane(world, 2)]
@@ -524,7 +524,7 @@ describe('the number of a stream', () => {
   })
 })
 
-describe('an end that opens and cancels without end', () => {
+describe('a node that keeps opening and canceling streams', () => {
   it('is refused when its outbox is full', async () => {
     const { world, a, b } = pair({ outboxMessagesMax: 100 })
     world.cut(a.node, b.node)

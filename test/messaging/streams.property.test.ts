@@ -1,4 +1,4 @@
-/** Streams over sockets that take and deliver any number of bytes and die at any time. */
+/** Streams over sockets with arbitrary fragmentation and failures. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
@@ -41,7 +41,7 @@ const weather = fc.record({
   deathsAtMs: fc.array(fc.integer({ min: 0, max: 60 }), { maxLength: 8 }),
 })
 
-/** One direction: what goes in, what comes out, and how far apart the two ever were. */
+/** Tracks one direction: the bytes written, the bytes read and the largest gap between them. */
 class Half {
   readonly whole: Uint8Array
   readonly received: Uint8Array[] = []
@@ -62,7 +62,7 @@ class Half {
 
   async *source(): AsyncGenerator<Uint8Array> {
     for (const size of this.plan.chunks) {
-      // Asked for one more: all before is written, so the peer had credit for it.
+      // A pull means that all earlier chunks were written, and so had credit.
       this.aheadMost = Math.max(this.aheadMost, this.givenBytes - this.readBytes)
       this.givenBytes += size
       yield this.whole.slice(this.givenBytes - size, this.givenBytes)
@@ -97,7 +97,7 @@ function makeWorld({ seed, bytesMax, deathsAtMs }: Weather, plans: readonly Stre
   const total = plans
     .flatMap(({ opened, answered }) => [...opened.chunks, ...answered.chunks])
     .reduce((sum, size) => sum + size, 0)
-  // A run of a few hundred events, however much there is to carry.
+  // Limit a run to a few hundred events, whatever the data size.
   world.prepare = raggedSockets(world.random, Math.max(bytesMax, Math.ceil(total / 300)))
   const nodes = [addEndpoint(world, 0), addEndpoint(world, 1)] as const
   for (const atMs of deathsAtMs) world.clock.schedule(atMs, () => world.killLanes())
@@ -129,7 +129,7 @@ function run(world: LaneWorld, nodes: readonly [EndpointNode, EndpointNode], pla
 }
 
 describe('streams over bad sockets', () => {
-  it('bring every byte once and in order, and never more than the window ahead', async () => {
+  it('deliver every byte once and in order, at most one window ahead', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(stream, { minLength: 1, maxLength: 4 }), weather, async (plans, given) => {
         const { world, nodes } = makeWorld(given, plans)
@@ -150,7 +150,7 @@ describe('streams over bad sockets', () => {
     )
   }, 110_000)
 
-  it('are over at both ends, and all that wait are told, whoever gives up and when', async () => {
+  it('end on both sides and settle all promises, whichever side cancels at any time', async () => {
     const cancels = fc.array(fc.record({ which: fc.nat(3), atMs: fc.nat(80) }), {
       minLength: 1,
       maxLength: 4,

@@ -1,4 +1,4 @@
-/** What streams promise: bytes in order, ends that are separate, and loops that may be left. */
+/** Stream guarantees: byte order, independent directions and early exit. */
 import { describe, expect, it } from 'vitest'
 import type { MessageContext } from '../../src/messaging/messaging.js'
 import { bytesOf, pattern, textOf } from './endpoint-world.js'
@@ -18,7 +18,7 @@ describe('a stream', () => {
     expect(a.endpoint.counters.streamsReset + b.endpoint.counters.streamsReset).toBe(0)
   })
 
-  it('tells its handler who has opened it', async () => {
+  it('passes its sender to the handler', async () => {
     const { world, a, b } = pair()
     const contexts: MessageContext[] = []
     handle(b, 'who', async (_, context) => {
@@ -51,7 +51,7 @@ describe('a stream', () => {
     expect([first, second]).toEqual(['node-1 heard a', 'node-0 heard b'])
   })
 
-  it('is no message and no request: handlers of one topic do not meet', async () => {
+  it('has a handler separate from the message handler of its topic', async () => {
     const { world, a, b } = pair()
     b.endpoint.topics.handle('t', () => bytesOf('answer'))
     handle(b, 't', async function* () {
@@ -72,7 +72,7 @@ describe('a stream', () => {
     expect((await failure(world.settle(collect(a.to(b).stream('late'))))).code).toBe('ERR_SKEIN_NO_HANDLER')
   })
 
-  it('gives chunks that are the receiver’s to keep', async () => {
+  it('yields chunks that the receiver can retain', async () => {
     const { world, a, b } = pair()
     const kept: Uint8Array[] = []
     handle(b, 'keep', async (incoming) => {
@@ -84,7 +84,7 @@ describe('a stream', () => {
     expect(Buffer.compare(Buffer.concat(kept), Buffer.concat(given))).toBe(0)
   })
 
-  it('passes over empty chunks, and ends though there were no others', async () => {
+  it('skips empty chunks and still ends', async () => {
     const { world, a, b } = pair()
     handle(b, 'echo', async function* (incoming) {
       yield new Uint8Array(0)
@@ -102,7 +102,7 @@ describe('a stream', () => {
 })
 
 describe('either side may end first:', () => {
-  it('the opener, and goes on receiving', async () => {
+  it('the opener, which keeps receiving', async () => {
     const { world, a, b } = pair()
     handle(b, 'after', async function* (incoming) {
       const all = await collect(incoming)
@@ -113,7 +113,7 @@ describe('either side may end first:', () => {
     expect(await world.settle(collect(stream))).toBe('ABC')
   })
 
-  it('the handler, and goes on receiving', async () => {
+  it('the handler, which keeps receiving', async () => {
     const { world, a, b } = pair()
     let heard: Promise<string> | undefined
     handle(b, 'first', (incoming) => {
@@ -132,7 +132,7 @@ describe('either side may end first:', () => {
     expect(a.endpoint.counters.streamsReset + b.endpoint.counters.streamsReset).toBe(0)
   })
 
-  it('a handler that is done and has never read ends the stream, and that is no failure', async () => {
+  it('a handler that returns without reading ends the stream normally', async () => {
     const { world, a, b } = pair()
     handle(b, 'deaf', async function* () {
       yield bytesOf('no time')
@@ -145,7 +145,7 @@ describe('either side may end first:', () => {
     expect(a.endpoint.counters.streamsReset + b.endpoint.counters.streamsReset).toBe(0)
   })
 
-  it('who begins to read when its handler is done is told that it is too late', async () => {
+  it('reading after the handler has returned fails', async () => {
     const { world, a, b } = pair()
     let late: AsyncIterable<Uint8Array> | undefined
     handle(b, 'late', async (incoming) => {
@@ -157,7 +157,7 @@ describe('either side may end first:', () => {
 })
 
 describe('`sent`', () => {
-  it('waits until the other end’s reader has taken all', async () => {
+  it('waits until the other end has read everything', async () => {
     const { world, a, b } = pair()
     let reader: AsyncIterator<Uint8Array> | undefined
     handle(b, 'slow', (incoming) => {
@@ -192,7 +192,7 @@ describe('`sent`', () => {
   })
 })
 
-describe('a loop that is left early', () => {
+describe('breaking out of the read loop', () => {
   it('by the opener cancels both directions', async () => {
     const { world, a, b } = pair()
     const told: unknown[] = []
@@ -236,7 +236,7 @@ describe('a loop that is left early', () => {
     expect(b.endpoint.counters.handlersFailed).toBe(0)
   })
 
-  it('when all has been read is none', async () => {
+  it('after the last chunk is a normal end', async () => {
     const { world, a, b } = pair()
     handle(b, 't', () => source('1'))
     const stream = a.to(b).stream('t')
@@ -248,7 +248,7 @@ describe('a loop that is left early', () => {
     expect(a.endpoint.counters.streamsReset + b.endpoint.counters.streamsReset).toBe(0)
   })
 
-  it('when all has been read, while this end still sends, leaves the stream alone', async () => {
+  it('after the last chunk does not stop the sending direction', async () => {
     const { world, a, b } = pair()
     let heard: Promise<string> | undefined
     handle(b, 't', (incoming) => {
@@ -267,7 +267,7 @@ describe('a loop that is left early', () => {
     expect(await world.settle(heard!)).toBe('ab')
   })
 
-  it('by a handler that gives a source all the same tells that source', async () => {
+  it('in a handler that returns a source closes that source', async () => {
     const { world, a, b } = pair()
     const answers = source('never')
     handle(b, 't', (incoming) => {
@@ -289,8 +289,8 @@ describe('a loop that is left early', () => {
   })
 })
 
-describe('several reads at once', () => {
-  it('get chunks in the order in which they asked', async () => {
+describe('concurrent reads', () => {
+  it('get chunks in call order', async () => {
     const { world, a, b } = pair()
     const answers = new Source([], true)
     handle(b, 't', () => answers)
@@ -312,7 +312,7 @@ describe('several reads at once', () => {
     ])
   })
 
-  it('are all told of a failure', async () => {
+  it('all reject on failure', async () => {
     const { world, a, b } = pair()
     handle(b, 't', async () => {
       throw new Error('no luck')

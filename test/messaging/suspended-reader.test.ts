@@ -1,4 +1,4 @@
-/** The kernel of a suspended process keeps its sockets open, and nothing else of it answers. Whoever writes to it is let go within 40 s. */
+/** A suspended process keeps its sockets open but never responds. Writers to it are released within 40 s. */
 import { expect, it } from 'vitest'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { addEndpoint, pattern } from './endpoint-world.js'
@@ -6,7 +6,7 @@ import { addEndpoint, pattern } from './endpoint-world.js'
 const WITHIN_MS = 40_100
 const CHUNK = pattern(60_000)
 
-/** The reader of the stream takes nothing, so its writer soon waits for credit, with all that it has sent acknowledged. */
+/** The reader consumes nothing, so the writer soon waits for credit with all its data acknowledged. */
 function pair() {
   const world = new LaneWorld()
   const [a, b] = [addEndpoint(world, 0), addEndpoint(world, 1)]
@@ -44,7 +44,7 @@ it.each([1000, 14_900, 15_100])('a stream that waits for credit fails, from %i m
   await expect(world.settle(sent, WITHIN_MS)).rejects.toMatchObject({ code: 'ERR_SKEIN_UNREACHABLE' })
 })
 
-it('a stream whose reader lives, and takes nothing, stays', async () => {
+it('a stream to a live but idle reader stays open', async () => {
   const { world, a, b, feed } = pair()
   feed()
   await world.pass(120_000)

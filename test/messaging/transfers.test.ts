@@ -1,4 +1,4 @@
-/** Messages too long for one frame: cut, interleaved, put together, bounded. */
+/** Messages above one frame: chunking, interleaving, reassembly and limits. */
 import { describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { DATA_LIMITS } from '../../src/transport/limits.js'
@@ -57,13 +57,13 @@ describe('a large message', () => {
     expect(kept.map(({ lane, bytes }) => [lane, isSame(bytes, pattern(size))])).toEqual([['large', true]])
   })
 
-  it('takes the large lane from its bound on', async () => {
+  it('uses the large lane above largeMessageBytes', async () => {
     const { world, a, b } = pair({ largeMessageBytes: 1000 })
     const kept = keep(b)
     a.to(b).send('t', pattern(1000))
     await world.pass(100)
     a.to(b).send('t', pattern(1001))
-    // Nothing that is too long for a frame of the ordinary lane goes there, though it is asked for.
+    // An oversized message uses the large lane even if the ordinary one is requested.
     await world.pass(100)
     a.to(b).send('t', pattern(FRAME + 1), { lane: 'ordinary' })
     await world.pass(100)
@@ -73,7 +73,7 @@ describe('a large message', () => {
   it('is copied when it is sent', async () => {
     const { world, a, b } = pair()
     const kept = keep(b)
-    // A Buffer has a `slice` of its own.
+    // `Buffer.prototype.slice` does not copy.
     for (const bytes of [pattern(2 * MIB), Buffer.from(pattern(2 * MIB))]) {
       a.to(b).send('t', bytes)
       bytes.fill(0)
@@ -82,7 +82,7 @@ describe('a large message', () => {
     for (const { bytes } of kept) expect(isSame(bytes, pattern(2 * MIB))).toBe(true)
   })
 
-  it('is the handler’s to keep, poisoned or not: it lies in no receive buffer', async () => {
+  it('can be retained by the handler, even with debugPoison', async () => {
     const { world, a, b } = pair()
     const kept: Uint8Array[] = []
     b.endpoint.topics.handle('t', (bytes) => {
@@ -104,7 +104,7 @@ describe('a large message', () => {
     expect(isSame(await world.settle(a.to(b).request('give', new Uint8Array(0))), pattern(MIB))).toBe(true)
   })
 
-  it('does not hold up small ones, and many go forward together', async () => {
+  it('does not block small messages and interleaves with large ones', async () => {
     const { world, a, b } = pair()
     const order: string[] = []
     for (const topic of ['huge', 'big', 'small'])
@@ -123,7 +123,7 @@ describe('a large message', () => {
     expect(order).toEqual(['small', 'big', 'big', 'huge'])
   })
 
-  it('hands little to the lane, however long it is', async () => {
+  it('keeps only a few chunks in the outbox', async () => {
     const { world, a, b } = pair()
     world.prepare = (socket) => {
       socket.takes = () => 0
@@ -136,7 +136,7 @@ describe('a large message', () => {
     expect(a.to(b).transfers.waitingBytes).toBeGreaterThan(49 * MIB)
   })
 
-  it('arrives though its sockets die', async () => {
+  it('survives socket failures', async () => {
     const { world, a, b } = pair()
     const kept = keep(b)
     world.prepare = (socket) => {
@@ -154,7 +154,7 @@ describe('a large message', () => {
   })
 })
 
-describe('large messages at their bounds', () => {
+describe('large messages at their limits', () => {
   it('are as long as allowed, and not longer', async () => {
     const { world, a, b } = pair({ messageBytesMax: 100_000 })
     const kept = keep(b)
@@ -166,7 +166,7 @@ describe('large messages at their bounds', () => {
     expect(kept.length).toBe(1)
   })
 
-  it('wait up to a number of bytes; one alone always may', () => {
+  it('are queued up to a byte limit, which a single one may exceed', () => {
     const { world, a, b } = pair({ messageBytesMax: MIB, largeOutboxBytesMax: 2 * MIB })
     world.cut(a.node, b.node)
     a.to(b).send('t', new Uint8Array(MIB))
@@ -177,7 +177,7 @@ describe('large messages at their bounds', () => {
     expect(a.endpoint.counters.outboxFull).toBe(1)
   })
 
-  it('that are longer than the receiver allows are refused: whoever waits is told, and the rest passed over', async () => {
+  it('are refused and skipped above the limit of the receiver', async () => {
     const world = new LaneWorld()
     const a = addEndpoint(world, 0)
     const b = addEndpoint(world, 1, { messageBytesMax: 100_000 })
@@ -191,7 +191,7 @@ describe('large messages at their bounds', () => {
     expect(b.endpoint.counters.transfersRefused).toBe(2)
   })
 
-  it('as answers longer than may be taken, or given, fail their request', async () => {
+  it('fail their request if the response exceeds the limit of either node', async () => {
     const world = new LaneWorld()
     const a = addEndpoint(world, 0, { messageBytesMax: 100_000 })
     const b = addEndpoint(world, 1)
@@ -205,7 +205,7 @@ describe('large messages at their bounds', () => {
   })
 })
 
-/** A first or later part of a transfer, as any program may send it. */
+/** Sends a raw chunk frame. */
 function chunk(
   from: PlaneNode,
   to: EndpointNode,
@@ -229,7 +229,7 @@ function chunk(
   from.frame(to.node, DataKind.chunk, flags, topic, id, body)
 }
 
-describe('chunks of a peer that does not keep to the protocol', () => {
+describe('chunks that violate the protocol', () => {
   function raw(options = {}) {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
@@ -237,7 +237,7 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     return { world, a, b, kept: keep(b) }
   }
 
-  it('are passed over when they belong to nothing', async () => {
+  it('are ignored if their transfer is unknown', async () => {
     const { world, a, b, kept } = raw()
     chunk(a, b, 1, { size: 10 })
     chunk(a, b, 2, { size: 10, last: true })
@@ -249,13 +249,13 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     expect(eventsOf(b, 'laneRejected')).toEqual([])
   })
 
-  it('that are more or fewer than was said are no message, and whoever asks is told', async () => {
+  it('fail the request if they do not add up to the declared length', async () => {
     const { world, a, b, kept } = raw()
     chunk(a, b, 1, { total: 10, size: 11, last: true, kind: DataKind.request, correlation: 1 })
     chunk(a, b, 2, { total: 10, size: 9, last: true, kind: DataKind.request, correlation: 2 })
     chunk(a, b, 3, { total: 10, size: 5, kind: DataKind.request, correlation: 3 })
     chunk(a, b, 3, { size: 6 })
-    // The transfer is over: what follows belongs to nothing.
+    // The transfer has ended, so this chunk is ignored.
     chunk(a, b, 3, { size: 1, last: true })
     await world.pass(100)
     expect(kept).toEqual([])
@@ -268,7 +268,7 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     ])
   })
 
-  it('without bytes do not stand in the way', async () => {
+  it('are harmless if empty', async () => {
     const { world, a, b, kept } = raw()
     chunk(a, b, 1, { total: 2 })
     for (let index = 0; index < 1000; index += 1) chunk(a, b, 1, {})
@@ -278,7 +278,7 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     expect(kept.map(({ bytes }) => bytes.length)).toEqual([2])
   })
 
-  it('that say more than anybody could send take no memory', async () => {
+  it('allocate nothing for an impossible length', async () => {
     const { world, a, b, kept } = raw()
     for (const total of [2 ** 53, 2 ** 40, MESSAGING_LIMITS.messageBytesMax + 1])
       chunk(a, b, total % 97, { total, size: 10, last: true })
@@ -287,7 +287,7 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     expect(b.endpoint.counters.transfersRefused).toBe(3)
   })
 
-  it('of a second transfer under one number do not mix with the first', async () => {
+  it('do not mix two transfers with the same id', async () => {
     const { world, a, b, kept } = raw()
     chunk(a, b, 1, { total: 10, size: 5 })
     chunk(a, b, 1, { total: 10, size: 5 })
@@ -296,7 +296,7 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     expect(kept.map(({ bytes }) => bytes.length)).toEqual([10])
   })
 
-  it('of more transfers than may be half received are refused, until one is complete', async () => {
+  it('are refused above the transfer limit until one completes', async () => {
     const { world, a, b, kept } = raw()
     const { transfersMax } = MESSAGING_LIMITS
     for (let id = 1; id <= transfersMax + 1; id += 1) chunk(a, b, id, { total: 2, size: 1 })
@@ -309,7 +309,7 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     expect(kept.length).toBe(transfersMax + 1)
   })
 
-  it('of more bytes than may be half received are refused, until they are complete or void', async () => {
+  it('are refused above the byte limit until memory is freed', async () => {
     const { world, a, b, kept } = raw()
     const { assemblyBytesMax, messageBytesMax } = MESSAGING_LIMITS
     const many = assemblyBytesMax / messageBytesMax
@@ -323,7 +323,7 @@ describe('chunks of a peer that does not keep to the protocol', () => {
     chunk(a, b, 101, { total: 1, size: 1, last: true })
     await world.pass(100)
     expect(kept.length).toBe(1)
-    // The peer forgets: all of them are void.
+    // A peer reset discards all partial transfers.
     a.plane.end([...a.plane.associations()][0]!, 'left')
     for (let id = 200; id < 200 + many; id += 1) chunk(a, b, id, { total: messageBytesMax, size: 1 })
     await world.pass(1000)
@@ -331,8 +331,8 @@ describe('chunks of a peer that does not keep to the protocol', () => {
   })
 })
 
-describe('a peer that forgets in the midst of large messages', () => {
-  it('is sent those of which nothing had left; of the others dead letters tell, once each', async () => {
+describe('a peer that resets during large transfers', () => {
+  it('gets the unstarted messages, and each other one becomes a dead letter', async () => {
     const { world, a, b } = pair()
     const kept = keep(b)
     a.to(b).send('t', pattern(10, 99))
@@ -362,8 +362,8 @@ describe('a peer that forgets in the midst of large messages', () => {
   })
 })
 
-describe('a peer that is gone in the midst of large messages', () => {
-  it('leaves a dead letter for each, which says what may have arrived', async () => {
+describe('a peer that is removed during large transfers', () => {
+  it('causes one dead letter each, with the correct maybeDelivered', async () => {
     const { world, a, b } = pair()
     a.to(b).send('t', new Uint8Array(10), { lane: 'large' })
     await world.pass(200)

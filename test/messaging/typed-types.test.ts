@@ -1,4 +1,4 @@
-/** What the compiler makes of message types, and what an editor shows. `npm run typecheck` holds the types: their functions are never called. */
+/** Type inference and hover text of message types. The functions here are type-checked but never called. */
 import { join } from 'node:path'
 import { type } from 'arktype'
 import ts from 'typescript'

@@ -45,38 +45,41 @@ const uint16: Codec<number> = {
 }
 
 describe.each(WAYS)('a message type, %s', (way) => {
-  it.each(Object.keys(SCHEMAS))('of %s takes what fits, and says where the rest differs', async (name) => {
-    const { a, b, to } = await ends(way)
-    const echo = message('echo', { input: SCHEMAS[name]!, output: SCHEMAS[name]! })
-    const handler = vi.fn((basket: Basket) => (basket.items.length === 0 ? BAD : basket))
-    b.handle(echo, handler)
-    expect(await a.request(to, echo, GOOD)).toEqual(GOOD)
+  it.each(Object.keys(SCHEMAS))(
+    'with %s accepts valid input and reports the path of each issue',
+    async (name) => {
+      const { a, b, to } = await ends(way)
+      const echo = message('echo', { input: SCHEMAS[name]!, output: SCHEMAS[name]! })
+      const handler = vi.fn((basket: Basket) => (basket.items.length === 0 ? BAD : basket))
+      b.handle(echo, handler)
+      expect(await a.request(to, echo, GOOD)).toEqual(GOOD)
 
-    const refused = await errorOf(() => a.request(to, echo, BAD))
-    expect(refused).toBeInstanceOf(InvalidMessageError)
-    expect(refused).toMatchObject({
-      code: 'ERR_SKEIN_INVALID_MESSAGE',
-      issues: ISSUES,
-      maybeHandled: false,
-      retryable: false,
-      topic: 'echo',
-      peer: { nodeId: 'b' },
-      message: expect.stringContaining('items.1.count: '),
-    })
-    const failed = nextEvent(b, 'handlerFailed')
-    a.send(to, echo, BAD)
-    expect(await failed).toMatchObject({ topic: 'echo', from: { nodeId: 'a' }, error: { issues: ISSUES } })
-    expect(handler).toHaveBeenCalledOnce()
+      const refused = await errorOf(() => a.request(to, echo, BAD))
+      expect(refused).toBeInstanceOf(InvalidMessageError)
+      expect(refused).toMatchObject({
+        code: 'ERR_SKEIN_INVALID_MESSAGE',
+        issues: ISSUES,
+        maybeHandled: false,
+        retryable: false,
+        topic: 'echo',
+        peer: { nodeId: 'b' },
+        message: expect.stringContaining('items.1.count: '),
+      })
+      const failed = nextEvent(b, 'handlerFailed')
+      a.send(to, echo, BAD)
+      expect(await failed).toMatchObject({ topic: 'echo', from: { nodeId: 'a' }, error: { issues: ISSUES } })
+      expect(handler).toHaveBeenCalledOnce()
 
-    const unanswered = await errorOf(() => a.request(to, echo, { items: [] }))
-    expect(unanswered).toMatchObject({
-      code: 'ERR_SKEIN_INVALID_MESSAGE',
-      issues: ISSUES,
-      maybeHandled: true,
-    })
-  })
+      const unanswered = await errorOf(() => a.request(to, echo, { items: [] }))
+      expect(unanswered).toMatchObject({
+        code: 'ERR_SKEIN_INVALID_MESSAGE',
+        issues: ISSUES,
+        maybeHandled: true,
+      })
+    },
+  )
 
-  it('is JSON without a shape, of any length, and stays when the loan has ended', async () => {
+  it('defaults to JSON at any size, and its values can be retained', async () => {
     const { a, b, to } = await ends(way)
     const shout = message<{ word: string }, string>('shout')
     b.handle(shout, async (value, { from }) => {
@@ -89,7 +92,7 @@ describe.each(WAYS)('a message type, %s', (way) => {
     expect(await errorOf(() => a.request(to, 'shout', '{'))).toMatchObject({ issues: [{ path: [] }] })
   })
 
-  it('travels as its codec says', async () => {
+  it('uses its codec', async () => {
     const { a, b, to } = await ends(way)
     const twice = message('twice', { input: uint16, output: uint16 })
     b.handle(twice, (value) => 2 * value)
@@ -98,7 +101,7 @@ describe.each(WAYS)('a message type, %s', (way) => {
     expect((await errorOf(() => a.request(to, 'twice', 'x'))).message).toContain('not two bytes')
   })
 
-  it('is sent without an answer, whatever its handler returns, and may be answered with nothing', async () => {
+  it('ignores the result for one-way messages and allows empty responses', async () => {
     const { a, b, to } = await ends(way)
     const [note, flush] = [message<number>('note'), message<undefined, void>('flush')]
     const noted: number[] = []
@@ -114,7 +117,7 @@ describe.each(WAYS)('a message type, %s', (way) => {
 })
 
 describe('a message type', () => {
-  it('gives its handler what the schema has made of the value', async () => {
+  it('passes the output of the schema to its handler', async () => {
     const { a, b, to } = await ends('net')
     const input = z.object({ at: z.string().transform((at) => new Date(at)), days: z.number().default(1) })
     const later = message('later', { input })
@@ -122,7 +125,7 @@ describe('a message type', () => {
     expect(await a.request(to, later, { at: '1970-01-01T00:00:01Z' })).toBe(1001)
   })
 
-  it('is not sent where it cannot be encoded, and not answered', async () => {
+  it('fails for an unencodable request or response', async () => {
     const { a, b, to } = await ends('net')
     const any = message('any')
     const unsent = { code: 'ERR_SKEIN_INVALID_OPTION', topic: 'any', maybeHandled: false }
@@ -135,7 +138,7 @@ describe('a message type', () => {
     })
   })
 
-  it('does not blame the input for what its handler was refused elsewhere', async () => {
+  it('does not blame its input for a validation error in a nested request', async () => {
     const { a, b, to } = await ends('net')
     const [outer, inner] = [message('outer'), message('inner', { input: zodBasket })]
     a.handle(inner, () => {})
@@ -144,7 +147,7 @@ describe('a message type', () => {
     expect(error).toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR', maybeHandled: true })
   })
 
-  it('is taken by routers, as texts and headers are; what is invalid is not asked again', async () => {
+  it('works with routers, like strings and headers, and invalid input is not retried', async () => {
     const nodes = new Nodes('memory')
     onTestFinished(() => nodes.end())
     const members = await nodes.form(2, { roles: ['shop'] })
@@ -169,7 +172,7 @@ describe('a message type', () => {
     })
   })
 
-  it('has a topic, and shapes that are some', () => {
+  it('requires a valid topic and valid shapes', () => {
     expect(message('t', { input: jsonCodec() }).topic).toBe('t')
     expect(() => message('')).toThrow(INVALID_OPTION)
     for (const options of [
@@ -181,7 +184,7 @@ describe('a message type', () => {
       expect(() => message('t', options as never)).toThrow(INVALID_OPTION)
   })
 
-  it('is not stood in for by another object', async () => {
+  it('cannot be replaced by an arbitrary object', async () => {
     const { a, to } = await ends('net')
     for (const other of [{ topic: 't' }, null, 7] as never[]) {
       expect(() => a.send(to, other, 'x')).toThrow(INVALID_OPTION)
@@ -192,8 +195,8 @@ describe('a message type', () => {
   })
 })
 
-describe('issues between two ends', () => {
-  it('are the first of many', async () => {
+describe('validation issues sent to the caller', () => {
+  it('are limited in number', async () => {
     const { a, b, to } = await ends('net')
     const numbers = message('numbers', { input: z.array(z.number()) })
     b.handle(numbers, () => {})
@@ -204,14 +207,17 @@ describe('issues between two ends', () => {
     expect(issues.map(({ path }) => path)).toEqual(issues.map((_, at) => [at]))
   })
 
-  it('fit the text of a failure, however long their words and paths are', () => {
+  it('are truncated to fit a failure frame', () => {
     const long = '\u0001'.repeat(1000)
     const told = encodeIssues([{ message: long, path: Array(100).fill(long) }])
     expect(Buffer.byteLength(told)).toBeLessThanOrEqual(MESSAGING_LIMITS.errorTextBytesMax)
     expect(decodeIssues(told)).toEqual([{ message: `${long.slice(0, 120)}…`, path: [] }])
   })
 
-  it.each(['no JSON', 'null', '[null]', '[{"message":1,"path":[]}]'])('are told as they came: %s', (told) => {
-    expect(decodeIssues(told)).toEqual([{ message: told, path: [] }])
-  })
+  it.each(['no JSON', 'null', '[null]', '[{"message":1,"path":[]}]'])(
+    'are passed on as text if malformed: %s',
+    (told) => {
+      expect(decodeIssues(told)).toEqual([{ message: told, path: [] }])
+    },
+  )
 })

@@ -1,4 +1,4 @@
-/** The room of large messages is given back exactly, however they end. */
+/** The memory accounted to large messages is released exactly, however they end. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
@@ -10,7 +10,7 @@ import { pair } from './stream-support.js'
 const HALF = MESSAGING_LIMITS.assemblyBytesMax / 2
 const MIB = 2 ** 20
 
-describe('the room for half-received messages', () => {
+describe('the reassembly budget', () => {
   let link: PeerLink
   beforeEach(() => {
     const { a, b } = pair()
@@ -49,19 +49,19 @@ describe('the room for half-received messages', () => {
     ],
     ['was forgotten by its sender', 9, () => link.onPeerReset(link.lane('large'))],
     ['was ended', 9, () => link.onEnded('left')],
-  ])('is whole again after one that %s', (_, total, end) => {
+  ])('is restored after a transfer that %s', (_, total, end) => {
     begin(1, total)
     end()
     expect([begin(1, HALF), begin(2, HALF), begin(3, 1)]).toEqual([true, true, false])
   })
 
-  it('is not taken by those that found no place', () => {
+  it('is not used by refused transfers', () => {
     for (let id = 0; id <= MESSAGING_LIMITS.transfersMax; id += 1) begin(id, 1)
     more(0, 1)
     expect([begin(5000, 1), begin(5001, 1)]).toEqual([true, false])
   })
 
-  it('is not touched by what becomes of the ordinary lane, nor is what is sent', () => {
+  it('and outgoing transfers are unaffected by the ordinary lane', () => {
     begin(1, 9)
     link.send('t', new Uint8Array(MIB))
     link.stream('t')
@@ -72,8 +72,8 @@ describe('the room for half-received messages', () => {
   })
 })
 
-describe('large messages that go out', () => {
-  it.each([1, 3])('are no dead letters once they are acknowledged: the last %i', async (count) => {
+describe('outgoing large messages', () => {
+  it.each([1, 3])('do not become dead letters once acknowledged: the last %i', async (count) => {
     const { world, a, b } = pair()
     for (let sent = 0; sent < count; sent += 1) a.to(b).send('t', new Uint8Array(70_000))
     await world.pass(200)
@@ -81,7 +81,7 @@ describe('large messages that go out', () => {
     expect(a.events).toEqual([])
   })
 
-  it('fill the outbox to the byte, cut into chunks or not; one without a topic takes none of it', () => {
+  it('count exactly toward the outbox limit, unless their topic is invalid', () => {
     const { world, b } = pair()
     const link = addEndpoint(world, 2, { largeOutboxBytesMax: 2 * MIB }).to(b)
     link.send('t', new Uint8Array(MIB))

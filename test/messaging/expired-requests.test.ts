@@ -1,4 +1,4 @@
-/** Requests that come to their turn when nobody waits for them any more. */
+/** Requests that expire before their handler can run. */
 import { describe, expect, it } from 'vitest'
 import { DataKind } from '../../src/wire/data-frame.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
@@ -17,9 +17,9 @@ function slow(node: EndpointNode): number[] {
   return handled
 }
 
-describe('a crowd that gives up', () => {
+describe('a burst of requests that time out', () => {
   it.each(['ordinary', 'large'] as const)(
-    'is not handled any more on the %s lane, is counted and told, and the next one is answered; the second time too',
+    'is skipped, counted and reported on the %s lane, and later requests are answered',
     async (lane) => {
       const world = new LaneWorld()
       const [a, b] = [addEndpoint(world, 0), addEndpoint(world, 1)]
@@ -37,7 +37,7 @@ describe('a crowd that gives up', () => {
         handled.length = 0
         const crowd = Array.from({ length: 200 }, () => ask(300))
         await world.settle(Promise.all(crowd))
-        // So many fit into their time, and a few more before the time is looked up again.
+        // This many fit the timeout; a few more run before the next clock reading.
         expect(handled.length).toBeGreaterThanOrEqual(15)
         expect(handled.length).toBeLessThan(30)
         await world.pass(2000)
@@ -53,7 +53,7 @@ describe('a crowd that gives up', () => {
     },
   )
 
-  it('is handled whole where it does not say how long it waits, as nodes of earlier releases', async () => {
+  it('is handled completely if it carries no timeout, as from earlier releases', async () => {
     const world = new LaneWorld()
     const [a, b] = [addPlane(world, 0), addEndpoint(world, 1)]
     const handled = slow(b)
@@ -64,7 +64,7 @@ describe('a crowd that gives up', () => {
     expect(b.endpoint.counters.requestsExpired).toBe(0)
   })
 
-  it('is told of at the latest when the node closes', async () => {
+  it('is reported at the latest when the node closes', async () => {
     const world = new LaneWorld()
     const [a, b] = [addEndpoint(world, 0), addEndpoint(world, 1)]
     slow(b)

@@ -1,4 +1,4 @@
-/** What handlers and senders hand in: bytes, promises of any make, and what is neither. */
+/** The values that handlers and senders can pass: bytes, any thenable, and invalid types. */
 import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from 'vitest'
 import type { Handler } from '../../src/messaging/messaging.js'
@@ -12,7 +12,7 @@ function pair() {
   return { world, a: addEndpoint(world, 0), b: addEndpoint(world, 1) }
 }
 
-/** A promise of somebody else's make: all it has is `then`. */
+/** A minimal thenable. */
 function thenable(settle: (resolve: (value: unknown) => void, reject: (error: unknown) => void) => void) {
   // biome-ignore lint/suspicious/noThenProperty: that it has one is what is tested
   return { then: settle } as unknown as Promise<Uint8Array>
@@ -67,14 +67,14 @@ describe('a handler that returns a thenable', () => {
   })
 })
 
-describe('what is to be sent', () => {
+describe('a payload', () => {
   it.each([
     ['an ArrayBuffer', new ArrayBuffer(8)],
     ['a DataView', new DataView(new ArrayBuffer(8))],
     ['wider elements', new Uint16Array(4)],
     ['a class', Uint8Array],
     ['what only looks like bytes', { BYTES_PER_ELEMENT: 1 }],
-  ])('is refused as %s; the lane goes on', async (_, value) => {
+  ])('is refused as %s without breaking the lane', async (_, value) => {
     const { world, a, b } = pair()
     const sizes: number[] = []
     b.endpoint.topics.handle('t', ({ length }) => void sizes.push(length))

@@ -1,4 +1,4 @@
-/** What a node that leaves still begins. */
+/** The requests that a leaving node still accepts. */
 import { expect, onTestFinished, test } from 'vitest'
 import { joinCluster, manual } from '../../src/index.js'
 import { waitFor } from '../cluster/support.js'
@@ -11,7 +11,7 @@ async function start(nodeId: string, seeds?: string[]) {
   return node
 }
 
-test('a handler that has taken a request may ask its own node, when others are refused', async () => {
+test('a running handler can call its own node while requests from others are refused', async () => {
   const a = await start('a')
   const b = await start('b', [`127.0.0.1:${a.self.address.port}`])
   let goOn: (() => void) | undefined

@@ -1,4 +1,4 @@
-/** Peers of a transport without membership that die, stay away and come back; on a simulated network and under simulated time. */
+/** Peers of a standalone transport that crash and restart, on a simulated network and clock. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import {
   createTransport,
@@ -21,7 +21,7 @@ let lost: string[]
 
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 const dials = () => caller.counters()['dials']!
-/** The longest back-off there is, and nothing left to chance. */
+/** The maximum backoff, so that only an on-demand dial can reach the peer in time. */
 const dial = { backoffMinMs: 100, backoffMaxMs: 3_600_000 }
 
 async function start(
@@ -34,7 +34,7 @@ async function start(
   return node
 }
 
-/** Answers with its name, and notes what it is sent. */
+/** Starts a peer that responds with its name and records its messages. */
 async function callee(name: string, options: Partial<MessageTransportOptions> = {}) {
   const node = await start(TO, options)
   const notes: string[] = []
@@ -43,7 +43,7 @@ async function callee(name: string, options: Partial<MessageTransportOptions> = 
   return { node, notes }
 }
 
-/** The answer, or the message of the error; after so much time at the latest. */
+/** Advances the clock and returns the response or the error message. */
 async function ask(
   withinMs = 200,
   bytes = 1,
@@ -101,7 +101,7 @@ describe('a peer that has crashed', () => {
     expect([await ask(200, LARGE_BYTES), notes]).toEqual(['new', ['1']])
   })
 
-  it('leaves to its successor what was sent to the address meanwhile, in order and with its headers', async () => {
+  it('is succeeded by one that gets the messages queued for the address, in order and with headers', async () => {
     await crashed()
     caller.send(TO, 'note', new Uint8Array(1), { headers: { tag: 'a' } })
     caller.send(TO, 'note', new Uint8Array(70_000), { headers: { tag: 'b' } })
@@ -116,7 +116,7 @@ describe('a peer that has crashed', () => {
     expect([notes.filter(isLarge), lost]).toEqual([['70000b', `${LARGE_BYTES}`], []])
   })
 
-  it('leaves to its successor what is sent just before this node closes', async () => {
+  it('is succeeded by one that gets the messages sent just before this node closes', async () => {
     await crashed()
     await pass(1000)
     const { notes } = await callee('new')
@@ -125,7 +125,7 @@ describe('a peer that has crashed', () => {
     expect([notes, lost]).toEqual([['1'], []])
   })
 
-  it('takes with it what was meant for that incarnation while only the large lane was open', async () => {
+  it('does not pass on messages for its incarnation that were queued while only the large lane was open', async () => {
     const { node: old } = await callee('old')
     caller.send(TO, 'note', new Uint8Array(LARGE_BYTES))
     await pass(200)
@@ -139,7 +139,7 @@ describe('a peer that has crashed', () => {
     expect([notes, lost]).toEqual([[], ['note 1']])
   })
 
-  it('takes with it what had left for it', async () => {
+  it('does not pass on messages that were already written', async () => {
     await callee('old')
     await ask()
     network.pause(THERE)
@@ -154,7 +154,7 @@ describe('a peer that has crashed', () => {
     expect([notes, lost]).toEqual([['2'], ['note 1']])
   })
 
-  it('takes with it what was meant for that incarnation', async () => {
+  it('does not pass on messages addressed to its incarnation', async () => {
     const old = await crashed()
     caller.send(old, 'note', new Uint8Array(1))
     const { notes } = await callee('new')
@@ -162,7 +162,7 @@ describe('a peer that has crashed', () => {
     expect([notes, lost, await ask()]).toEqual([[], ['note 1'], 'new'])
   })
 
-  it('leaves to its successor what was sent to the address, though it was once reached by its incarnation', async () => {
+  it('passes on messages for the address, even after an earlier send to its incarnation', async () => {
     const { node: old } = await callee('old')
     expect(await ask(200, 1, old)).toBe('old')
     network.pause(THERE)
@@ -185,7 +185,7 @@ describe('a peer that has crashed', () => {
     expect(dials()).toBe(before)
   })
 
-  it('is dialled some ten times a second, however often it is asked', async () => {
+  it('is dialed about ten times a second, whatever the request rate', async () => {
     await crashed()
     const before = dials()
     for (let asked = 0; asked < 1000; asked += 1) await ask(1)
@@ -193,7 +193,7 @@ describe('a peer that has crashed', () => {
   })
 })
 
-describe('a peer that lives', () => {
+describe('a running peer', () => {
   it('keeps its back-off while it refuses this node', async () => {
     await callee('stranger', { name: 'other' })
     await ask(5000)
@@ -202,7 +202,7 @@ describe('a peer that lives', () => {
     expect(dials() - before).toBeLessThan(8)
   })
 
-  it('is looked up anew by a handle that a listener of its dead letters uses', async () => {
+  it('is resolved again by a handle used in a dead-letter listener', async () => {
     const { node } = await callee('here')
     await ask(200, LARGE_BYTES)
     const peer = caller.peer(TO)

@@ -1,4 +1,4 @@
-/** A process that is late itself does not blame its peers for that, and a process among slow ones makes nobody more work. */
+/** Local event loop lag is not blamed on peers, and relay searches add little load to a slow cluster. */
 import { expect, it } from 'vitest'
 import type { Member } from '../../src/core/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
@@ -9,7 +9,7 @@ import { addEndpoint, type EndpointNode, eventsOf, pattern, textOf } from './end
 
 const { unreachableTimeoutMs } = MESSAGING_LIMITS
 
-/** Only the first one looks for ways around. */
+/** Only the first node searches for relays. */
 function withDetours(world: LaneWorld, count: number) {
   const nodes = Array.from({ length: count }, (_, index) => addEndpoint(world, index))
   const [a, ...others] = nodes as [EndpointNode, ...EndpointNode[]]
@@ -50,7 +50,7 @@ it.each([
 it.each([
   [0, 5],
   [150, 50],
-])('whose timers are %i ms late asks others about a silent peer after %i looks', async (lateMs, looks) => {
+])('with timers %i ms late, a relay search starts after %i ticks', async (lateMs, looks) => {
   const world = new LaneWorld()
   const { a, others } = withDetours(world, 3)
   const [b, c] = others as [EndpointNode, EndpointNode]
@@ -66,7 +66,7 @@ it.each([
   expect(hasAsked()).toBe(true)
 })
 
-it('asks about two silent peers at a time, and then about the next', async () => {
+it('runs at most two relay searches at a time', async () => {
   const world = new LaneWorld()
   const { a, others } = withDetours(world, 5)
   const [via, ...silent] = others.toReversed() as [EndpointNode, ...EndpointNode[]]

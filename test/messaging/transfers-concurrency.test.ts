@@ -1,4 +1,4 @@
-/** Large messages that wait: the sender begins no more than its peer takes, and who refuses one says so. */
+/** The sender limits concurrent transfers to what the receiver accepts, and refusals are reported. */
 import { describe, expect, it } from 'vitest'
 import type { MessagingEvent } from '../../src/messaging/endpoint.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
@@ -36,7 +36,7 @@ async function sendAll(world: LaneWorld, from: EndpointNode, to: EndpointNode, s
   }
 }
 
-describe('large messages, more than a peer puts together at once', () => {
+describe('more large messages than a peer reassembles at once', () => {
   it.each([
     ['many', Array<number>(1500).fill(70_000)],
     ['long ones', Array<number>(40).fill(10 * MIB)],
@@ -56,7 +56,7 @@ describe('large messages, more than a peer puts together at once', () => {
   })
 })
 
-/** Half received at the peer, as it goes: the most transfers, and the most bytes of more than one. */
+/** Tracks the peer's peak number of partial transfers, and their peak bytes while there are several. */
 function watchHalves(peer: PlaneNode) {
   const halves = new Map<number, number>()
   const most = { transfers: 0, bytes: 0, begun: [] as number[] }
@@ -75,7 +75,7 @@ function watchHalves(peer: PlaneNode) {
   return most
 }
 
-describe('large messages that take turns', () => {
+describe('interleaved large messages', () => {
   async function send(sizes: readonly number[]) {
     const world = new LaneWorld()
     const a = addEndpoint(world, 0)
@@ -90,7 +90,7 @@ describe('large messages that take turns', () => {
     return most
   }
 
-  it('are as many as the bound, begun in order', async () => {
+  it('start in order, up to the count limit', async () => {
     const { transfersBegunMax } = MESSAGING_LIMITS
     const sizes = Array.from({ length: 2 * transfersBegunMax }, (_, index) => 200_000 + index)
     const most = await send(sizes)
@@ -98,7 +98,7 @@ describe('large messages that take turns', () => {
     expect(most.begun).toEqual(sizes)
   })
 
-  it('come to as many bytes as the bound, and one may be longer', async () => {
+  it('stay within the byte limit, except for a single one', async () => {
     const quarter = MESSAGING_LIMITS.assemblyBytesMax / 4
     expect((await send([quarter - 200_000, 200_000, 70_000])).bytes).toBe(quarter)
     const most = await send([200_000, quarter - 199_999])
@@ -114,7 +114,7 @@ describe('a large message that is refused', () => {
     from.frame(to.node, DataKind.chunk, DataFlag.first, 't', id, body)
   }
 
-  it('for its length is a dead letter where it was refused', async () => {
+  it('for its length is a dead letter at the receiver', async () => {
     const world = new LaneWorld()
     const a = addEndpoint(world, 0)
     const b = addEndpoint(world, 1, { messageBytesMax: 100_000 })
@@ -127,7 +127,7 @@ describe('a large message that is refused', () => {
     expect(b.endpoint.counters.deadLetters).toBe(1)
   })
 
-  it('for want of room is a dead letter, or says that the peer is busy', async () => {
+  it('for lack of memory is a dead letter or a busy error', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1)
@@ -142,7 +142,7 @@ describe('a large message that is refused', () => {
     expect(failures.map(({ correlation, body }) => [correlation, body[0]])).toEqual([[101, FailureCode.busy]])
   })
 
-  it('as an answer for want of room fails its request, which may be asked again', async () => {
+  it('as a response, for lack of memory, fails its request as retryable', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
     const b = addEndpoint(world, 1)
