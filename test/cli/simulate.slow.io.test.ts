@@ -10,7 +10,7 @@ async function simulate(...flags: string[]) {
   return { code, lines: skein.lines, stderr: skein.stderr.join('\n') }
 }
 
-/** Nobody can join in a millisecond: a cluster that never comes to rest. */
+/** No node can join within a millisecond, so this plan always fails. */
 const RESTLESS = {
   seed: 1,
   nodes: 3,
@@ -22,7 +22,7 @@ const RESTLESS = {
 const withoutWall = (line: string | undefined) => ({ ...JSON.parse(line ?? ''), wallMs: 0 })
 
 describe('skein simulate', () => {
-  it('runs seeds on all cores, ends with the summary, and does it all again', async () => {
+  it('runs seeds in parallel, deterministically, and ends with the summary', async () => {
     const flags = [
       '--scenario',
       'partition',
@@ -66,7 +66,7 @@ describe('skein simulate', () => {
     expect(JSON.parse(alone ?? '')).toMatchObject({ seeds: 1, steps: last.steps })
   })
 
-  it('settings that are given are not drawn, and belong to the command that runs a seed again', async () => {
+  it('--set overrides generated settings and appears in the replay command', async () => {
     const set = ['--set', 'joinTimeoutMs=1', '--set', 'seeds=1', '--set', 'foundAloneAfterMs=0']
     const one = ['--seed', '7', '--nodes', '3', '--duration', '20s', '--json', ...set]
     const { code, lines } = await simulate(...one)
@@ -78,7 +78,7 @@ describe('skein simulate', () => {
     )
   })
 
-  it('a broken rule is told with a smaller plan, which breaks it as well', async () => {
+  it('reports a violation with a shrunk plan that reproduces it', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skein-plan-'))
     const file = join(folder, 'plan.json')
     writeFileSync(file, JSON.stringify(RESTLESS))
@@ -161,7 +161,7 @@ describe('skein simulate', () => {
     expect(stderr.split('\n')).toHaveLength(1)
   })
 
-  it('Ctrl-C ends it at once, with what is known', async () => {
+  it('stops on Ctrl-C and prints partial results', async () => {
     const flags = ['--scenario', 'quiet', '--seeds', '1000000', '--duration', '20s', '--json', '--verbose']
     const skein = new SkeinProcess(['simulate', ...flags])
     await skein.line(/"seed":/)

@@ -1,4 +1,4 @@
-/** A cut is one event, however many members it takes away and however differently they are detected. */
+/** A partition produces one `unreachable` event, however many members it affects. */
 import { describe, expect, it } from 'vitest'
 import { manual } from '../../src/core/downing/strategies/manual.js'
 import type { SimNode } from '../../src/lab/sim/simulation.js'
@@ -35,7 +35,7 @@ describe('members that vanish together', () => {
     expect(others.map(told)).toEqual(others.map(() => [VICTIMS]))
   })
 
-  it('are told within the time of a roll call after the first conviction', () => {
+  it('are published within one roll call of the first verdict', () => {
     const { sim, victims, others } = formed(4)
     const killedMs = sim.nowMs
     sim.crash(victims[0] as SimNode)
@@ -47,8 +47,8 @@ describe('members that vanish together', () => {
   })
 })
 
-describe('two members that a cut leaves to themselves', () => {
-  it.each([1, 6, 12])('find each other before they are told of anybody (seed %i)', (seed) => {
+describe('two members that are partitioned from the rest', () => {
+  it.each([1, 6, 12])('find each other before publishing any verdict (seed %i)', (seed) => {
     const { sim, victims, others } = formed(seed)
     const left = victims.slice(0, 2)
     for (const a of left) for (const b of [...victims.slice(2), ...others]) sim.loss(a, b, 1)
@@ -61,12 +61,12 @@ describe('two members that a cut leaves to themselves', () => {
   })
 })
 
-describe('a cut that heals', () => {
+describe('a partition that heals', () => {
   it.each([1, 2, 3, 4])(
-    'costs nobody a member of its own side, nor one that has come back (seed %i)',
+    'causes no false positive for a member of the same side or a recovered one (seed %i)',
     (seed) => {
       const { sim, victims, others } = formed(seed)
-      // As a failed switch does it: what is lost is sent again ever more rarely, and links are made anew.
+      // Like a failed switch: retransmissions back off, and links are reopened.
       for (const a of victims) for (const b of others) sim.loss(a, b, 1)
       sim.runFor(12_000)
       const healedMs = sim.nowMs
@@ -81,9 +81,9 @@ describe('a cut that heals', () => {
   )
 })
 
-describe.each(ENGINES)('a cut that has healed (%s engine)', (engine) => {
+describe.each(ENGINES)('a healed partition (%s engine)', (engine) => {
   // Back-offs end within a second, and connects whose first packet was lost in another.
-  it.each([1, 2, 5])('is over for all soon after somebody is heard across it (seed %i)', (seed) => {
+  it.each([1, 2, 5])('clears on all nodes soon after the first contact across it (seed %i)', (seed) => {
     const { sim, victims, others } = formed(seed, engine)
     for (const a of victims) for (const b of others) sim.loss(a, b, 1)
     sim.runFor(12_000)
@@ -93,7 +93,7 @@ describe.each(ENGINES)('a cut that has healed (%s engine)', (engine) => {
 })
 
 describe('a single process that dies', () => {
-  it('is told at once, though somebody whose loop is busy cannot answer', () => {
+  it('is reported at once, although a blocked member cannot answer the roll call', () => {
     const { sim, victims, others } = formed(5)
     const killedMs = sim.nowMs
     sim.blockLoop(others[0] as SimNode)

@@ -38,7 +38,7 @@ const RECORDING: Recording = {
 }
 
 describe('space-time diagram', () => {
-  it('records who was cut off, how the others saw it, who decided and who ended', async () => {
+  it('records the partition, the views, the decision and the terminations', async () => {
     const { lives, faults, acts } = await record(PARTITION)
     expect(faults.map(({ fault, fromMs, toMs }) => [fault.kind, fromMs, toMs])).toEqual([
       ['cut', 15_000, 35_000],
@@ -71,7 +71,7 @@ describe('space-time diagram', () => {
     expect(await diagramOf({ ...PARTITION, nodes: 2, faults, faultsMs: 10_000 })).not.toContain('the rest')
   })
 
-  it('is one document that needs nothing else, the same each time, with a lane for each node', async () => {
+  it('is a self-contained, deterministic document with a lane per node', async () => {
     const svg = await diagramOf(PARTITION)
     expect(svg).toBe(await diagramOf(PARTITION))
     for (const name of ['n1', 'n2', 'n3', 'n4', 'n5']) expect(svg).toContain(`>${name}</text>`)
@@ -80,7 +80,7 @@ describe('space-time diagram', () => {
     expect(svg.replace('http://www.w3.org/2000/svg', '')).not.toMatch(/https?:|NaN|undefined|Infinity/)
   })
 
-  it('draws each mark as high as the part of the others that see it so', () => {
+  it('scales each band by the share of nodes with that view', () => {
     const svg = drawDiagram(RECORDING, { fromMs: 0, toMs: 2000 })
     const heights = [
       ...svg.matchAll(/<path class="(up|reachable|unreachable)" d="M[\d.]+ [\d.]+H[\d.]+v([\d.]+)/g),
@@ -92,7 +92,7 @@ describe('space-time diagram', () => {
     ])
   })
 
-  it('names the violation where it happened, and escapes what it is given', () => {
+  it('marks the violation, and escapes its text', () => {
     const svg = drawDiagram(RECORDING, { fromMs: 0, toMs: 2000 })
     expect(svg).toContain('oneHolder at 1.5 s: first line</text>')
     expect(svg).toContain('a &lt; b &amp; &quot;c&quot;')

@@ -1,4 +1,4 @@
-/** The engines that a simulated node can run on here; the native one wherever it has to be there. */
+/** The engines available to simulated nodes on this machine. */
 import type { EngineKind } from '../../src/transport/memory/memory-network.js'
 import { NATIVE_MISSING } from '../cluster/support.js'
 

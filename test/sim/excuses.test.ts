@@ -1,4 +1,4 @@
-/** An excuse covers what the user chose, and nothing that comes after it. */
+/** Checks that exemptions are narrow. */
 import { expect, it } from 'vitest'
 import { Excuses, type Member } from '../../src/lab/sim/rules/excuses.js'
 import type { SimNode } from '../../src/lab/sim/sim-node.js'
@@ -8,7 +8,7 @@ function founder(uid: string, ended?: string): Member {
   return { node, founder: node }
 }
 
-it('an order covers a node that runs, or has outlived its removal, and none that was dead', () => {
+it('a down command exempts a node that runs or outlived its removal, but not a dead one', () => {
   const excuses = new Excuses({ strategy: 'keepMajority' })
   const named = [founder('runs'), founder('unaware', 'downed'), founder('dead', 'crashed')]
   for (const { node } of named) excuses.noteOrder(node.uid)
@@ -17,7 +17,7 @@ it('an order covers a node that runs, or has outlived its removal, and none that
   expect(named.map((one) => excuses.of(one, founder('other')))).toEqual(['order', 'order', undefined])
 })
 
-it('a lost disk does not cover the cluster that a member of that founder founds later', () => {
+it('the exemption of a second cluster does not cover one that its members found later', () => {
   const excuses = new Excuses({ strategy: 'keepMajority' })
   const [first, blank, later] = [founder('first'), founder('blank'), founder('later')]
   excuses.noteFounder(blank.node, 'secondCluster')

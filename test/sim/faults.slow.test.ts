@@ -14,7 +14,7 @@ const formed = (seed: number, engine: EngineKind, size = 5, driftPpmMax = 0) => 
 }
 
 describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
-  it('repeats its whole log for one seed, with every fault in it', () => {
+  it('produces the same log for the same seed, with every kind of fault', () => {
     const run = (seed: number) => {
       const { sim, nodes, first, last } = formed(seed, engine, 6, 50_000)
       sim.loss('any', 'any', 0.1)
@@ -35,7 +35,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(run(5)).not.toBe(run(6))
   })
 
-  it('rides out a network that loses every tenth segment', () => {
+  it('tolerates 10% packet loss', () => {
     const { sim, nodes } = formed(1, engine)
     sim.loss('any', 'any', 0.1)
     sim.runFor(120_000)
@@ -43,7 +43,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(sim.agree(5)).toBe(true)
   })
 
-  it('sees a node behind a dead line, and has it back when a resend gets through', () => {
+  it('reports a node behind a dead link, and recovers when a retransmission arrives', () => {
     const { sim, nodes, last } = formed(2, engine)
     const others = nodes.slice(0, -1)
     sim.loss(last, 'any', 1)
@@ -54,7 +54,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(count(nodes, 'memberDowned')).toBe(0)
   })
 
-  it('suspects nobody for delay and jitter below the pause it accepts', () => {
+  it('suspects no member for delay and jitter below the acceptable pause', () => {
     const { sim, nodes, first } = formed(3, engine)
     sim.latency(first, 'any', { minMs: 100, maxMs: 900 })
     sim.runFor(60_000)
@@ -76,7 +76,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(count(nodes, 'unreachable')).toBe(0)
   })
 
-  it('replaces links that are reset under it before anybody is missed', () => {
+  it('reopens reset links before any member becomes unreachable', () => {
     const { sim, nodes } = formed(5, engine)
     const downs = () => nodes.reduce((sum, { transport }) => sum + transport.counters()['linksDown']!, 0)
     for (let round = 1; round <= 10; round += 1) {
@@ -89,7 +89,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(sim.agree(5)).toBe(true)
   })
 
-  it('loses sight of a node whose line is clogged, and takes it back with all that it has said', () => {
+  it('reports a node behind a clogged link, and receives its delayed messages afterwards', () => {
     const { sim, nodes, last } = formed(6, engine)
     const others = nodes.slice(0, -1)
     sim.clog(last, 'any', 6000)
@@ -98,20 +98,20 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(count(nodes, 'memberDowned')).toBe(0)
   })
 
-  it('reports a link that flaps as a link, whichever way it is at the moment', () => {
+  it('reports a flapping link as degraded, whether it is up or down', () => {
     const { sim, nodes, first, last } = formed(7, engine)
     sim.flap(first, last, { downMs: 8000, upMs: 2000 })
     sim.runFor(60_000)
     expect(count(nodes, 'linkDegraded')).toBeGreaterThan(0)
     expect(count(nodes, 'unreachable')).toBe(0)
     sim.heal(first, last)
-    // It has come and gone so often that it must be heard for a while.
+    // Flap damping delays the recovery.
     sim.runFor(40_000)
     expect(count(nodes, 'linkRestored')).toBe(count(nodes, 'linkDegraded'))
     expect(sim.agree(5)).toBe(true)
   })
 
-  it('lets a newcomer in whose member falls silent as soon as it has answered', () => {
+  it('admits a joiner whose contact falls silent right after answering', () => {
     const { sim, nodes } = formed(8, engine, 3)
     let asked: SimNode | undefined
     const step = ({ node, effects }: Pick<Step, 'node' | 'effects'>): void => {
@@ -130,7 +130,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(asked!.frozen).toBe(true)
   })
 
-  it('knows that it hears nobody through a member whose loop stands still', () => {
+  it('does not count on a stalled member as a relay', () => {
     const { sim, nodes } = formed(9, engine, 3)
     const [relay, a, b] = nodes as [SimNode, SimNode, SimNode]
     sim.cut(a, b)
@@ -144,7 +144,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(seenBy(b)).toEqual({ n1: 'stalled', n2: 'unreachable', n3: 'reachable' })
   })
 
-  it('does not mind clocks that differ by a twentieth', () => {
+  it('tolerates 5% clock drift', () => {
     const sim = new Simulation({ seed: 8, engine })
     const nodes = [-50_000, 50_000, 0, -200, 200].map((driftPpm) => sim.start({ driftPpm }))
     sim.runUntil(() => sim.agree(5), 20_000, 'five up')
@@ -153,7 +153,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
     expect(nodes[1]!.clock.nowMs() - nodes[0]!.clock.nowMs()).toBeGreaterThan(60_000)
   })
 
-  it('lets a node whose clock jumps ahead take itself for paused, and accuse nobody', () => {
+  it('treats a clock jump as a local pause, and suspects no member', () => {
     const { sim, nodes, last } = formed(9, engine)
     sim.runFor(5000)
     sim.jumpClock(last, 30_000)
@@ -165,7 +165,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
 })
 
 describe('the engine of a simulation', () => {
-  it('is the C++ one of live nodes wherever it loads, and is told', () => {
+  it('is the native one if the addon loads', () => {
     expect(new Simulation({ seed: 1 }).engine).toBe(ENGINES.at(-1))
     const sim = new Simulation({ seed: 1, engine: 'typescript' })
     expect(() => sim.runUntil(() => false, 1, 'nothing')).toThrow(
@@ -175,7 +175,7 @@ describe('the engine of a simulation', () => {
 })
 
 describe.skipIf(ENGINES.length < 2)('a cluster with half of its nodes on each engine', () => {
-  it('forms, and survives crashes, a cut, a pause and a bad network', () => {
+  it('forms, and survives crashes, a partition, a pause and a lossy network', () => {
     const sim = new Simulation({ seed: 10 })
     for (let index = 0; index < 10; index += 1) sim.start({ engine: ENGINES[index % 2]! })
     sim.runUntil(() => sim.agree(10), 20_000, 'ten up')

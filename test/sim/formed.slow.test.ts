@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
-/** All that a node keeps in common with others. */
+/** The part of a node's state that all nodes share. */
 function knowledgeOf({ machine }: SimNode) {
   const { members, rows, presences, metadata, broadcasts, vector, floor } = machine['env'].state
   return { floor, kept: [members, rows, presences, metadata, broadcasts, vector].map((all) => [...all]) }
@@ -10,7 +10,7 @@ function knowledgeOf({ machine }: SimNode) {
 describe('a simulation that starts from a formed cluster', () => {
   // A mesh and rings.
   it.each([3, 11, 12, 40])(
-    'has %i nodes that know the same from the first moment, and stay quiet',
+    'has %i nodes with the same state from the start, which publish no events',
     (count) => {
       const sim = new Simulation({ seed: 1, driftPpmMax: 200 })
       const nodes = sim.startFormed(count)
@@ -24,7 +24,7 @@ describe('a simulation that starts from a formed cluster', () => {
     },
   )
 
-  it('goes on like any other: members join, vanish and are removed', () => {
+  it('then behaves normally: members join, crash and are removed', () => {
     const sim = new Simulation({ seed: 2 })
     const nodes = sim.startFormed(15)
     const newcomer = sim.start()

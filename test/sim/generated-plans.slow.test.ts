@@ -7,7 +7,7 @@ import { runPlan } from '../../src/lab/sim/run-plan.js'
 const NAMED = Object.entries(SCENARIOS).filter(([name]) => name !== 'swarm')
 
 describe('scenarios', () => {
-  it.each(NAMED)('%s keeps all rules, and repeats itself', async (name, { draw }) => {
+  it.each(NAMED)('%s breaks no rule and is deterministic', async (name, { draw }) => {
     const options = { seed: 7, nodesMin: 3, nodesMax: 6, faultsMs: 60_000 }
     const { violation, ...figures } = await runPlan(draw(options))
     expect(violation).toBeUndefined()
@@ -22,13 +22,13 @@ describe('scenarios', () => {
     }
   })
 
-  it('a plan for the longest time is not larger than a plan may be', () => {
+  it('a plan of the maximum duration stays within the fault limit', () => {
     const { draw } = SCENARIOS['swarm']!
     const sizes = Array.from({ length: 20 }, (_, i) => i + 1).map(
       (seed) => draw({ seed, nodesMin: 3, nodesMax: 3, faultsMs: PLAN_LIMITS.faultsMsMax }).faults.length,
     )
     expect(Math.max(...sizes)).toBeLessThanOrEqual(PLAN_LIMITS.faultsMax)
-    // The stormiest weather is among them.
+    // The sample includes the highest fault intensity.
     expect(Math.max(...sizes)).toBeGreaterThan(PLAN_LIMITS.faultsMax / 2)
   })
 })
@@ -49,7 +49,7 @@ describe('a plan from JSON', () => {
     [{ ...good, settings: { strategy: 'none' } }, /settings.strategy is "none": expected one of/],
     [{ ...good, settings: { observersMax: -1 } }, /settings.observersMax is -1/],
     [{ ...good, settings: { tombstoneKeepMs: 1 } }, /tombstoneKeepMs must be longer than joinTimeoutMs/],
-  ])('that is wrong is refused with the place (%#)', (value, message) => {
+  ])('is refused with the name of the invalid field (%#)', (value, message) => {
     const json = typeof value === 'string' ? value : JSON.stringify(value)
     expect(() => readPlan(json)).toThrow(BadPlan)
     expect(() => readPlan(json)).toThrow(message)

@@ -1,4 +1,4 @@
-/** A fault that does nothing makes a search look better than it is. */
+/** Checks that every fault has an effect. Otherwise a search would test less than it claims. */
 import { expect, it } from 'vitest'
 import { FAULT_KINDS, type Fault } from '../../src/lab/sim/plan/plan.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
@@ -10,20 +10,20 @@ async function nodesAfter(faultsMs: number, ...faults: readonly object[]) {
   return run.sim.nodes
 }
 
-/** A restart follows: it makes for traffic, and reads the date. */
+/** A restart follows the fault, to cause traffic and to read the date. */
 async function eventsUnder(...faults: readonly object[]) {
   const restart: Partial<Fault> = { kind: 'crash', atMs: 9000, forMs: 500, nodes: [2] }
   return (await nodesAfter(12_000, ...faults, restart)).flatMap(({ events }) => events)
 }
 
-it.each(Object.keys(FAULT_KINDS))('%s changes a run, also where it names no others', async (kind) => {
+it.each(Object.keys(FAULT_KINDS))('%s changes a run, even without `others`', async (kind) => {
   const fault = { kind, atMs: 2000, forMs: 8000, nodes: [kind === 'join' ? 4 : 2] }
   const plain = await eventsUnder()
   expect(await eventsUnder()).toEqual(plain)
   expect(await eventsUnder(fault)).not.toEqual(plain)
 })
 
-it('a flap keeps its rhythm while other faults come and go', async () => {
+it('a flap keeps its phase while other faults begin and end', async () => {
   const others = [4000, 6000, 8000, 10_000, 12_000].map((atMs) => ({
     kind: 'slow',
     atMs,
@@ -35,12 +35,12 @@ it('a flap keeps its rhythm while other faults come and go', async () => {
   expect(nodes.map(({ ended }) => ended)).toEqual([undefined, undefined, undefined])
 })
 
-it('a clog without an end lasts', async () => {
+it('a clog without forMs lasts until all faults heal', async () => {
   const nodes = await nodesAfter(20_000, { kind: 'clog', atMs: 2000, nodes: [3] })
   expect(nodes[2]?.ended).toBe('downed')
 })
 
-it('a node that is killed while it is about to come back stays down for its time', async () => {
+it('a node that is killed just before it rejoins stays down for forMs', async () => {
   const nodes = await nodesAfter(
     20_000,
     { kind: 'down', atMs: 2000, nodes: [3] },

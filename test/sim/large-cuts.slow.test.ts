@@ -1,4 +1,6 @@
-/** A cut through a large cluster concerns everybody at once: what it costs must stay bounded, and what is told of it true. */
+/**
+ * A partition of a large cluster affects all nodes at once. Its cost must be bounded, and its events correct.
+ */
 import { describe, expect, it } from 'vitest'
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../src/core/downing/strategies/manual.js'
@@ -25,8 +27,8 @@ function expectEachOtherLost(most: readonly SimNode[], rest: readonly SimNode[])
   for (const node of rest) expect(lostBy(node)).toEqual(uidsOf(most))
 }
 
-describe('a cut through a large cluster', () => {
-  it('has nobody accuse more than it watched, takes no call to heal, and is no bad link; also a second time', () => {
+describe('a partition of a large cluster', () => {
+  it('bounds suspicions per observer, heals without a roll call, and degrades no link, twice in a row', () => {
     const { sim, nodes, most, rest } = formed(SIZE / 2)
     for (const time of [1, 2]) {
       sim.partition(most, rest)
@@ -43,12 +45,12 @@ describe('a cut through a large cluster', () => {
       sim.runFor(8000)
       expect(newestCall(nodes)).toBe(call)
       expect(nodes.map((node) => stateOf(node).rowCount)).toEqual(nodes.map(() => 0))
-      // Links that fail twice are held for flapping.
+      // Links that fail twice count as flapping.
       if (time === 1) expect(nodes.flatMap((node) => node.eventsOf('linkDegraded'))).toEqual([])
     }
   })
 
-  it('has a small side find each other without dialling all the others', () => {
+  it('lets a small side find its members without dialling all others', () => {
     const { sim, most, rest } = formed(3)
     sim.partition(most, rest)
     sim.runFor(15_000)
@@ -58,7 +60,7 @@ describe('a cut through a large cluster', () => {
     }
   })
 
-  it('leaves nobody unwatched whose observers are all on the other side', () => {
+  it('detects a member whose observers are all on the other side', () => {
     const { sim, nodes } = formed(1, { settings: { observersMax: 4 } })
     const [witness, victim] = nodes as [SimNode, SimNode]
     const observers = victim.machine['env'].overlay.observersOf(victim.uid)
@@ -74,7 +76,7 @@ describe('a cut through a large cluster', () => {
     sim.runUntil(() => witness.state.unreachable.length > over.length, 5000, 'the death is known')
   })
 
-  it('makes nobody of the own side unreachable where it heals before all have seen it', () => {
+  it('causes no false positive if it heals before all nodes have detected it', () => {
     const sim = new Simulation({ seed: 1, watched: false, encoded: false, downing: manual() })
     const nodes = sim.startFormed(120)
     sim.runFor(3000)
@@ -92,7 +94,7 @@ describe('a cut through a large cluster', () => {
     }
   })
 
-  it('makes nobody of the own side unreachable where all loops are late', () => {
+  it('causes no false positive when all event loops lag', () => {
     const { sim, nodes, most, rest } = formed(SIZE / 2)
     const loops = new SharedLoops(sim, nodes, 2, 1.5)
     let longestMs = 0
@@ -111,7 +113,7 @@ describe('a cut through a large cluster', () => {
     expectEachOtherLost(most, rest)
   })
 
-  it('has the smaller side hold its work in time, though it is never quiet', () => {
+  it('fences the minority in time, although reachability never stabilises', () => {
     const downing = keepMajority({ stableAfterMs: 10_000, downAllWhenUnstableMs: false })
     const { sim, most, rest } = formed(12, { downing })
     const [witness, ...others] = rest as [SimNode, ...SimNode[]]

@@ -1,21 +1,21 @@
-/** What a cluster does otherwise when it is large: so that a change costs a node about as much among a thousand as among ten. */
+/** The mechanisms that keep the cost of a change per node constant in large clusters. */
 import { describe, expect, it, vi } from 'vitest'
 import { LARGE_FROM_MEMBERS } from '../../src/core/model/pacing.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 const SIZE = LARGE_FROM_MEMBERS + 8
 
-/** Who is known to have reported an epoch by gossip. */
+/** The members whose epoch ack arrived by gossip. */
 function reportersAt({ machine }: SimNode): number {
   return machine['env'].state.presences.values().filter((presence) => presence.reportNumber > 0).length
 }
 
 describe('a large cluster', () => {
-  it('comes up whole from one message to each newcomer, where all start at once', () => {
+  it('forms with one message to each joiner if all start at once', () => {
     const sim = new Simulation({ seed: 1 })
     const nodes = Array.from({ length: SIZE }, () => sim.start())
     sim.runUntil(() => sim.agree(SIZE), 15_000, 'all are up everywhere')
-    // Only a few were ever seen on their way in: they came a little later than the others.
+    // Only a few late nodes were ever seen as joining.
     for (const node of nodes.slice(3)) {
       const ups = node.eventsOf('memberUp').map(({ member }) => member.nodeId)
       expect(new Set(ups).size).toBe(SIZE)
@@ -23,13 +23,13 @@ describe('a large cluster', () => {
     }
   })
 
-  it('brings up its first members though their reports are lost on the way to the founder', () => {
+  it('brings up its first members although their epoch acks are lost', () => {
     const sim = new Simulation({ seed: 1, settings: { minMembers: SIZE } })
     for (let i = 0; i < SIZE; i++) vi.spyOn(sim.start().machine['reports'], 'flush').mockReturnValue()
     sim.runUntil(() => sim.agree(SIZE), 15_000, 'all are up everywhere')
   })
 
-  it('lets a newcomer up by reports that only the leader hears', () => {
+  it('brings a joiner up with epoch acks that only the leader receives', () => {
     const sim = new Simulation({ seed: 2 })
     const nodes = sim.startFormed(SIZE)
     const [leader, ...others] = nodes as [SimNode, ...SimNode[]]
@@ -40,7 +40,7 @@ describe('a large cluster', () => {
     expect(leader.state.leader?.uid).toBe(leader.uid)
   })
 
-  it.each([1, 2, 3, 4])('converges though those that pass reports on die meanwhile (seed %i)', (seed) => {
+  it.each([1, 2, 3, 4])('converges although the nodes that forward epoch acks crash (seed %i)', (seed) => {
     const sim = new Simulation({ seed, latency: { minMs: 20, maxMs: 100 } })
     const nodes = sim.startFormed(SIZE)
     sim.start()
@@ -51,7 +51,7 @@ describe('a large cluster', () => {
     sim.runUntil(() => sim.agree(SIZE - 4), 60_000, 'the dead are removed, and the newcomer is up')
   })
 
-  it('compares digests a fifth as often while nothing happens, and as often as before after news', () => {
+  it('compares digests a fifth as often while idle, and at the full rate after an update', () => {
     const sim = new Simulation({ seed: 4 })
     const [node, other] = sim.startFormed(SIZE) as [SimNode, SimNode]
     const comparisonsIn = (ms: number): number => {
@@ -67,7 +67,7 @@ describe('a large cluster', () => {
     expect(comparisonsIn(5000)).toBeGreaterThanOrEqual(3)
   })
 
-  it('calls no roll for a few that die, since nobody can be missing unseen', () => {
+  it('needs no roll call when only a few members crash', () => {
     const sim = new Simulation({ seed: 3 })
     const nodes = sim.startFormed(SIZE)
     sim.runFor(2000)

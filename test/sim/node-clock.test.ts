@@ -8,7 +8,7 @@ describe("a node's clock", () => {
     truth = new VirtualClock(1000)
   })
 
-  /** Timers for these delays; what it returns grows with each that fires, by the node's time and the true one. */
+  /** Schedules timers. The result collects the local time and the simulation time of each that fires. */
   const schedule = (clock: NodeClock, delaysMs: readonly number[]) => {
     const fired: { ownMs: number; trueMs: number }[] = []
     for (const delayMs of delaysMs) {
@@ -17,7 +17,7 @@ describe("a node's clock", () => {
     return fired
   }
 
-  it('is the true time unless it is told otherwise', () => {
+  it('follows simulation time by default', () => {
     const clock = new NodeClock(truth)
     const fired = schedule(clock, [0.1, 333.3])
     truth.runFor(500)
@@ -57,7 +57,7 @@ describe("a node's clock", () => {
     ])
   })
 
-  it('never wakes anybody before his time, whatever the rate does to sums', () => {
+  it('never fires a timer early because of rounding', () => {
     for (let step = 1; step <= 500; step += 1) {
       const clock = new NodeClock(truth, 1 + step / 9999)
       const dueMs = clock.nowMs() + step / 7

@@ -1,9 +1,9 @@
-/** Ordinary bad days that once left two clusters of one name, or none. When the faults are over all that run are one cluster, and nobody had to help. */
+/** Common incidents after which all running nodes must form one cluster, without an operator. */
 import { expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 
-/** After the faults the run waits until the cluster has come to rest, and then so long. */
+/** A run continues for this long after the cluster has converged. */
 const REST_MS = 10_000
 const cut = (nodes: readonly number[], atMs: number, forMs: number) => ({ kind: 'cut', atMs, forMs, nodes })
 
@@ -13,11 +13,11 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
     { nodes: 3, settings: { seeds: 1 }, faults: [{ kind: 'crash', atMs: 20_000, forMs: 1000, nodes: [1] }] },
   ],
   [
-    'the first seed is cut off, ends, and is started again while it hears nobody',
+    'the first seed is downed and restarts behind a partition',
     { nodes: 5, settings: { shards: 4 }, faults: [cut([1], 20_000, 60_000)] },
   ],
   [
-    'more than half are restarted during a cut, while the others still run',
+    'a majority restarts during a partition, while the others still run',
     {
       nodes: 5,
       settings: { shards: 4 },
@@ -39,7 +39,7 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
     },
   ],
   [
-    'a node that is cut off stands still until the lease is free again',
+    'a partitioned node is paused until the lease is free again',
     {
       nodes: 5,
       settings: { strategy: 'leaseMajority', shards: 4 },
@@ -60,7 +60,7 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
     },
   ],
   [
-    'one of the first nodes dies before as many are there as are waited for',
+    'one of the first nodes dies before minMembers is reached',
     {
       nodes: 3,
       settings: { minMembers: 4 },
@@ -72,11 +72,11 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
     },
   ],
   [
-    'a seed waits in a long cut until it founds a cluster of its own, and gives way when the cut heals',
+    'a seed founds its own cluster in a long partition, and yields when it heals',
     { nodes: 4, settings: { foundAloneAfterMs: 20_000 }, faults: [cut([1], 15_000, 60_000)] },
   ],
   [
-    'three of seven hear nobody else for a minute',
+    'three of seven lose inbound traffic for a minute',
     {
       nodes: 7,
       settings: { observersMax: 2 },
@@ -89,7 +89,7 @@ const PLANS: readonly (readonly [title: string, plan: object])[] = [
   ],
 ]
 
-it.each(PLANS)('there is one cluster where %s', async (_, plan) => {
+it.each(PLANS)('one cluster remains when %s', async (_, plan) => {
   const {
     violation,
     clusters,

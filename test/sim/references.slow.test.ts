@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 
-/** Joins, deaths, a cut that is decided, another that heals, and metadata: all that is said in a cluster. */
+/** Exercises joins, crashes, downing, a healed partition and metadata. */
 function eventsOf(seed: number, encoded: boolean) {
   const sim = new Simulation({ seed, encoded, settings: { observersMax: 4 } })
   const nodes = sim.form(9)
@@ -21,7 +21,7 @@ function eventsOf(seed: number, encoded: boolean) {
 }
 
 it.each([1, 2, 3])(
-  'a run without encoding is the same run: nobody changes what others share (seed %i)',
+  'a run without encoding is identical, so no node mutates shared entries (seed %i)',
   (seed) => {
     expect(eventsOf(seed, false)).toEqual(eventsOf(seed, true))
   },

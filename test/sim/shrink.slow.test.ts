@@ -6,7 +6,7 @@ import { Violation } from '../../src/lab/sim/rules/rule.js'
 import { runPlan } from '../../src/lab/sim/run-plan.js'
 import { type RunOutcome, SHRINK_LIMITS, shrink } from '../../src/lab/sim/shrink.js'
 
-/** Broken by every plan that has such a fault; it breaks when that one strikes. */
+/** A fake run that fails when a matching fault begins. */
 function brokenBy(isBad: (fault: Fault, plan: Plan) => boolean) {
   return (plan: Plan): RunOutcome => {
     const bad = plan.faults.find((fault) => isBad(fault, plan))
@@ -40,7 +40,7 @@ describe('shrinking', () => {
     expect(Math.max(left!.atMs, left!.forMs)).toBeLessThanOrEqual(100)
   })
 
-  it('does not take another violation for the same', async () => {
+  it('rejects candidates that break a different rule', async () => {
     const run = (plan: Plan): RunOutcome => ({
       violation: new Violation(plan === LARGE ? 'first' : 'second', ''),
       steps: 1,
@@ -49,7 +49,7 @@ describe('shrinking', () => {
     expect((await shrink(LARGE, run(LARGE), run)).plan).toBe(LARGE)
   })
 
-  it('ends when its effort is spent, with the smallest plan so far', async () => {
+  it('returns the smallest plan so far when it reaches its limit', async () => {
     let runs = 0
     const broken = brokenBy(({ kind }) => kind === 'pause')
     const run = (plan: Plan): RunOutcome => {
@@ -65,8 +65,8 @@ describe('shrinking', () => {
     expect(runs).toBe(3)
   })
 
-  it('works on real runs, and always comes to the same', async () => {
-    // Nobody can join in a millisecond where answers take longer, nor come up with another one.
+  it('is deterministic on real runs', async () => {
+    // A join timeout of 1 ms is shorter than a round trip, so no node can join.
     const swarm = drawSwarm({ seed: 3, nodesMin: 3, nodesMax: 4, faultsMs: 10_000 })
     const plan = { ...swarm, settings: { ...swarm.settings, joinTimeoutMs: 1, restartAfterMs: 3000 } }
     const failed = await runPlan(plan)

@@ -67,22 +67,19 @@ describe('simulated cluster', () => {
     sim.runUntil(() => again.state.self.status === 'up' && sim.agree(3), 5000, 'the new incarnation is up')
   })
 
-  it.each([0, 1])(
-    'goes on where one of two is restarted in place, be it the first or the other (%i)',
-    (which) => {
-      const sim = new Simulation({ seed: 21 })
-      const nodes = sim.form(2)
-      const other = nodes[1 - which] as SimNode
-      for (let time = 0; time < 2; time++) {
-        const { nodeId, address } = sim.running.find((n) => n !== other) as SimNode
-        sim.crash(sim.running.find((n) => n !== other) as SimNode)
-        sim.runFor(500)
-        sim.start({ nodeId, port: address.port })
-        sim.runUntil(() => sim.agree(2), 4000, 'both are up again')
-      }
-      expect(other.ended).toBeUndefined()
-    },
-  )
+  it.each([0, 1])('survives when either of two nodes restarts in place (%i)', (which) => {
+    const sim = new Simulation({ seed: 21 })
+    const nodes = sim.form(2)
+    const other = nodes[1 - which] as SimNode
+    for (let time = 0; time < 2; time++) {
+      const { nodeId, address } = sim.running.find((n) => n !== other) as SimNode
+      sim.crash(sim.running.find((n) => n !== other) as SimNode)
+      sim.runFor(500)
+      sim.start({ nodeId, port: address.port })
+      sim.runUntil(() => sim.agree(2), 4000, 'both are up again')
+    }
+    expect(other.ended).toBeUndefined()
+  })
 
   it('heals a pause without touching membership', () => {
     const sim = new Simulation({ seed: 5 })
@@ -116,7 +113,7 @@ describe('simulated cluster', () => {
     for (const node of others) expect(node.eventsOf('stalled').length).toBe(1)
   })
 
-  it('reports a loop that never turns again as unreachable after maxLoopStallMs, and downs it', () => {
+  it('reports a permanently blocked loop as unreachable after maxLoopStallMs, and downs it', () => {
     const sim = new Simulation({ seed: 16 })
     const nodes = sim.form(5)
     sim.blockLoop(nodes[2] as SimNode)
@@ -127,7 +124,7 @@ describe('simulated cluster', () => {
   })
 
   it.each([3, 4, 5, 9])(
-    'cuts %i nodes: one side survives, and it is the majority or holds the lowest address',
+    'partitions %i nodes: the side with the majority or the lowest address survives',
     (size) => {
       const sim = new Simulation({ seed: 100 + size })
       const nodes = sim.form(size)
@@ -144,7 +141,7 @@ describe('simulated cluster', () => {
     },
   )
 
-  it('survives a cut shorter than stableAfterMs with membership unchanged', () => {
+  it('survives a partition shorter than stableAfterMs with membership unchanged', () => {
     const sim = new Simulation({ seed: 8 })
     const nodes = sim.form(5)
     sim.partition(nodes.slice(0, 2), nodes.slice(2))
@@ -169,7 +166,7 @@ describe('simulated cluster', () => {
     expect(count(nodes, 'linkRestored')).toBe(count(nodes, 'linkDegraded'))
   })
 
-  it('convicts nobody on the word of a node that hears no one, even among three', () => {
+  it('ignores the suspicions of a node that has lost inbound traffic, even among three', () => {
     const sim = new Simulation({ seed: 10 })
     const nodes = sim.form(3)
     const deaf = nodes[2] as SimNode
@@ -181,7 +178,7 @@ describe('simulated cluster', () => {
     }
   })
 
-  it('refuses a copy of a living nodeId and leaves the member alone', () => {
+  it('refuses a second node with the nodeId of a running member', () => {
     const sim = new Simulation({ seed: 11 })
     sim.form(3)
     const copy = sim.start({ nodeId: 'n2' })
@@ -191,7 +188,7 @@ describe('simulated cluster', () => {
     expect(sim.agree(3)).toBe(true)
   })
 
-  it('ends a node that was downed behind a cut as soon as it is told', () => {
+  it('terminates a node that was downed behind a partition as soon as it learns of that', () => {
     const sim = new Simulation({ seed: 12, downing: manual() })
     const nodes = sim.form(3)
     sim.runFor(500)
@@ -203,12 +200,12 @@ describe('simulated cluster', () => {
     sim.runUntil(() => first.state.members.length === 2, 2000, 'removed')
     sim.network.healAll()
     sim.runUntil(() => lost.ended !== undefined, 5000, 'told')
-    // What was in flight arrives first: the word that it is down.
+    // The delayed gossip that marks it down arrives first.
     expect(lost.ended).toBe('downed')
     sim.runUntil(() => sim.agree(2), 1000, 'the two agree')
   })
 
-  it('lets one leave: leaving, exiting, removed, nobody quarantined', () => {
+  it('moves a leaver through leaving, exiting and removed, without quarantine', () => {
     const sim = new Simulation({ seed: 13 })
     const nodes = sim.form(5)
     const leaver = nodes[0] as SimNode
@@ -219,7 +216,7 @@ describe('simulated cluster', () => {
     expect(count(nodes, 'quarantined') + count(nodes, 'unreachable')).toBe(0)
   })
 
-  it('forms thirty nodes on a sparse overlay, and the roll call finds who only the other side watches', () => {
+  it('forms thirty nodes on a sparse overlay; a roll call finds members that only the other side monitors', () => {
     const sim = new Simulation({ seed: 14, settings: { observersMax: 4 } })
     const nodes = sim.form(30, 30_000)
     const [minority, majority] = [nodes.slice(0, 12), nodes.slice(12)]
@@ -249,7 +246,7 @@ describe('simulated cluster', () => {
     }
   })
 
-  it('lets newcomers up while others come faster than an epoch takes', () => {
+  it('brings joiners up while more arrive within each epoch', () => {
     const sim = new Simulation({ seed: 16, latency: { minMs: 50, maxMs: 100 } })
     sim.form(8)
     const first = sim.start()
@@ -260,22 +257,25 @@ describe('simulated cluster', () => {
     expect(first.state.self.status).toBe('up')
   })
 
-  it.each([1, 2, 3, 4, 5, 6])('lets no stalled witness keep both sides of a cut alive (seed %i)', (seed) => {
-    const sim = new Simulation({ seed, settings: { observersMax: 4 } })
-    const nodes = sim.form(11, 30_000)
-    const [minority, majority] = [nodes.slice(0, 5), nodes.slice(5)]
-    const staller = minority[1 + (seed % 4)] as SimNode
-    sim.partition(minority, majority)
-    sim.runFor(2500 + (seed % 5) * 600)
-    sim.blockLoop(staller)
-    sim.runFor(28_000)
-    const deciders = nodes.filter((n) =>
-      n.eventsOf('downingDecision').some((e) => e.decision === 'downUnreachable'),
-    )
-    expect(deciders.every((n) => majority.includes(n))).toBe(true)
-    for (const node of minority) expect(node === staller || node.ended === 'downed', node.nodeId).toBe(true)
-    expect(sim.running.filter((n) => n !== staller)).toEqual(majority)
-  })
+  it.each([1, 2, 3, 4, 5, 6])(
+    'does not let a stalled observer keep both sides of a partition alive (seed %i)',
+    (seed) => {
+      const sim = new Simulation({ seed, settings: { observersMax: 4 } })
+      const nodes = sim.form(11, 30_000)
+      const [minority, majority] = [nodes.slice(0, 5), nodes.slice(5)]
+      const staller = minority[1 + (seed % 4)] as SimNode
+      sim.partition(minority, majority)
+      sim.runFor(2500 + (seed % 5) * 600)
+      sim.blockLoop(staller)
+      sim.runFor(28_000)
+      const deciders = nodes.filter((n) =>
+        n.eventsOf('downingDecision').some((e) => e.decision === 'downUnreachable'),
+      )
+      expect(deciders.every((n) => majority.includes(n))).toBe(true)
+      for (const node of minority) expect(node === staller || node.ended === 'downed', node.nodeId).toBe(true)
+      expect(sim.running.filter((n) => n !== staller)).toEqual(majority)
+    },
+  )
 
   it('keeps roll calls valid after the node that opened most of them has left', () => {
     const sim = new Simulation({ seed: 14, settings: { observersMax: 3 } })

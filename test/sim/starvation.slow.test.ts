@@ -3,7 +3,7 @@ import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js
 import { SharedLoops } from '../../src/lab/sim/shared-loops.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 
-it('sixty nodes that get too little of two processors form a cluster, and come to rest', () => {
+it('sixty CPU-starved nodes form a cluster and converge', () => {
   const sim = new Simulation({
     seed: 1,
     watched: false,
@@ -26,7 +26,7 @@ it('sixty nodes that get too little of two processors form a cluster, and come t
   expect(isAtRest()).toBe(true)
 })
 
-it('sixty that have all stood still for the quiet time, and go on slowly, do not keep each other so by roll calls', () => {
+it('sixty slow nodes that were all stalled for stableAfterMs do not overload each other with roll calls', () => {
   const held = new Set<string>()
   const sim = new Simulation({
     seed: 1,

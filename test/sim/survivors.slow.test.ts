@@ -1,4 +1,4 @@
-/** Who goes on without a break, where the rules of the simulator would also accept that all end and found another cluster. */
+/** Cases in which members must survive, although the rules would also accept a full restart. */
 import { expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { Run } from '../../src/lab/sim/run-plan.js'
@@ -11,7 +11,7 @@ async function survivorsOf(nodes: number, faults: readonly object[], settings = 
   return run.sim.running.map(({ nodeId }) => nodeId)
 }
 
-it('a side that wins a tie goes on after one of its own has obeyed an order', async () => {
+it('the side that wins a tie survives after one of its members has obeyed a down command', async () => {
   const faults = [
     { kind: 'cut', atMs: 5000, forMs: 30_000, nodes: [3, 5] },
     { kind: 'down', atMs: 9000, nodes: [4], others: [1] },
@@ -20,7 +20,7 @@ it('a side that wins a tie goes on after one of its own has obeyed an order', as
 })
 
 it.each([4000, 6000])(
-  'the last member, told to leave at %i ms, hands over although a newcomer has died',
+  'the last member, asked to leave at %i ms, hands over although a joiner has died',
   async (atMs) => {
     const faults = [
       { kind: 'crash', atMs: 3000, nodes: [2] },
@@ -35,7 +35,7 @@ it.each([4000, 6000])(
   },
 )
 
-it('a side whose loops are blocked again and again works on where it is enough', async () => {
+it('a side with a quorum keeps working although its event loops block repeatedly', async () => {
   const blocks = Array.from({ length: 8 }, (_, i) => ({
     kind: 'block',
     atMs: 3000 + i * 4050,
@@ -58,7 +58,7 @@ it('a side whose loops are blocked again and again works on where it is enough',
   expect(told).not.toContain('selfFenced')
 })
 
-it('a node that was late once does not hold its work the moment it gives a stalled member up', async () => {
+it('a node that lagged once does not fence itself when a stalled member becomes unreachable', async () => {
   const faults = [
     { kind: 'block', atMs: 3000, forMs: 22_000, nodes: [1] },
     { kind: 'clockJump', atMs: 7000, forMs: 3600, nodes: [2] },

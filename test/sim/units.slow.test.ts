@@ -1,4 +1,4 @@
-/** Units under random faults: of each there is one, and never two. */
+/** Checks exclusive ownership of units under faults. */
 import { spawnSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
@@ -19,14 +19,14 @@ it(`${SEEDS} seeds leave no unit with two owners, or without one`, () => {
   })
 })
 
-it('the directory names the owners that go on where two clusters have become one', async () => {
+it('the directory names the surviving owners after two clusters merge', async () => {
   const settings = { strategy: 'unsafeAutoDown', shards: 2 }
   const faults = [{ kind: 'cut', atMs: 10_000, forMs: 35_000, nodes: [3], others: [] }]
   const plan = readPlan(JSON.stringify({ seed: 1, nodes: 3, settings, faults, faultsMs: 45_000 }))
   expect((await runPlan(plan)).violation).toBeUndefined()
 })
 
-it('an owner whose loop is busy behind a cut has stopped when the next one begins', async () => {
+it('a partitioned owner with a busy event loop stops before its successor starts', async () => {
   const fault = (kind: string, atMs: number, forMs: number) => ({ kind, atMs, forMs, nodes: [3], others: [] })
   const faults = [
     fault('cut', 15_000, 50_000),

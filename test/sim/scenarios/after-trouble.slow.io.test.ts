@@ -1,4 +1,4 @@
-/** What a node tells when trouble on the network has ended, for it or with it. */
+/** Failure detection after a network fault. */
 import { describe, expect, it } from 'vitest'
 import { downAll } from '../../../src/core/downing/strategies/down-all.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
@@ -7,7 +7,7 @@ import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { ENGINES } from '../engines.js'
 
 describe.each(ENGINES)('half a minute after a switch has flapped, on the %s engine', (engine) => {
-  it('a dead host is found as soon as before', () => {
+  it('a dead host is detected as quickly as before', () => {
     const sim = new Simulation({ seed: 1, engine, downing: manual() })
     const nodes = sim.form(4)
     const [dead, ...others] = nodes as [SimNode, ...SimNode[]]
@@ -24,11 +24,11 @@ describe.each(ENGINES)('half a minute after a switch has flapped, on the %s engi
   })
 })
 
-describe('the side of a cut that ends, one member after the other', () => {
+describe('the losing side of a partition, while its members terminate', () => {
   it.each([
     ['keepMajority', keepMajority],
     ['downAll', downAll],
-  ])('calls nobody of the other side reachable under %s', (_, strategy) => {
+  ])('reports no member of the other side as reachable under %s', (_, strategy) => {
     const sim = new Simulation({ seed: 1, downing: strategy({ stableAfterMs: 4000 }) })
     const nodes = sim.form(5)
     const losers = nodes.slice(3)

@@ -1,24 +1,24 @@
-/** When a state is agreed on, and who leads: the rules alone, on views written down by hand. */
+/** Convergence and leader selection, on hand-written views. */
 import { expect, it } from 'vitest'
 import { compareAddress } from '../../../src/core/model/address.js'
 import { blockersOf, leaderOf } from './one-view.js'
 
-// Where Akka asks who has seen this version, skein asks who has reported the leader's newest epoch.
+// Akka tracks which members have seen a version; skein tracks acknowledgements of the leader's epoch.
 it('#1 a state has converged when all members have seen it', () => {
   const members = 'a:up b:up'
   expect(blockersOf({ members, self: 'a', seen: 'a' })).toBe('b:unseen')
   expect(blockersOf({ members, self: 'a', seen: 'ab' })).toBe('')
 })
 
-it('#2 newcomers and the down need not have seen it', () => {
+it('#2 joining and downed members need not have seen it', () => {
   const members = 'a:up b:up c:joining d:weaklyUp e:down'
   expect(blockersOf({ members, self: 'a', seen: 'ab' })).toBe('')
-  // Where nobody has come up yet, the newcomers themselves must agree.
+  // Before any member is up, the joiners must acknowledge.
   expect(blockersOf({ members: 'a:joining b:joining', self: 'a', seen: 'a' })).toBe('b:unseen')
 })
 
-// It counts for as long as it may act, and gives its word back by the last one that it says.
-it('#3 an exiting member is awaited until its last word, or until it cannot be reached', () => {
+// It votes for as long as it may act, which is until it confirms its exit.
+it('#3 an exiting member is awaited until it confirms its exit or is unreachable', () => {
   expect(blockersOf({ members: 'a:up b:leaving', self: 'a', seen: 'a' })).toBe('b:unseen')
   expect(blockersOf({ members: 'a:up b:exiting', self: 'a', seen: 'a' })).toBe('b:unseen')
   expect(blockersOf({ members: 'a:up b:exiting', self: 'a', seen: 'a', over: 'b' })).toBe('')
@@ -31,7 +31,7 @@ it('#4 an unreachable member keeps the others from converging, but not itself', 
   expect(blockersOf({ ...view, self: 'b' })).toBe('a:unreachable')
 })
 
-it('#5 the word of a member that is down does not count', () => {
+it('#5 the suspicions of a downed member do not count', () => {
   const view = { members: 'a:up b:up e:down', self: 'b', seen: 'ab' }
   expect(blockersOf({ ...view, rows: ['e>a'] })).toBe('')
   expect(blockersOf({ ...view, members: 'a:up b:up e:up', seen: 'abe', rows: ['e>a'] })).toBe('a:unreachable')
@@ -44,13 +44,13 @@ it.each([
   ['c:exiting', 'c'],
   ['c:down', undefined],
 ])(
-  '#9 the leader is the lowest address that is up or leaving, else who comes closest: %s',
+  '#9 the leader is the lowest address that is up or leaving, else the closest status: %s',
   (members, leader) => {
     expect(leaderOf({ members, self: members.charAt(0) })).toBe(leader)
   },
 )
 
-it('#10 a node skips whom it cannot reach, and never itself', () => {
+it('#10 leader selection skips unreachable members, but never the local node', () => {
   const view = { members: 'c:up e:up', rows: ['e>c'] }
   expect(leaderOf({ ...view, self: 'e' })).toBe('e')
   expect(leaderOf({ ...view, self: 'c' })).toBe('c')

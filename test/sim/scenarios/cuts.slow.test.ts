@@ -1,4 +1,4 @@
-/** Networks that fall apart and come together again. Nobody is downed here unless a person says so. */
+/** Partitions that heal, with manual downing. */
 import { expect, it } from 'vitest'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
@@ -12,7 +12,7 @@ function five(seed: number, settings: ConstructorParameters<typeof Simulation>[0
   return { sim, nodes: sim.form(5) as Five }
 }
 
-/** Healed, everybody is reachable again and nobody's membership has changed. */
+/** After healing, all members are reachable and membership is unchanged. */
 function heals(sim: Simulation, count: number): void {
   sim.network.healAll()
   sim.runUntil(() => sim.agree(count), 5000, 'all are reachable again')
@@ -22,7 +22,7 @@ function heals(sim: Simulation, count: number): void {
 }
 
 // Under `any`, as in the reference. Under `quorum` both ends stay reachable and the link is reported.
-it('#57 one broken link: each end sees the other unreachable, and everybody else sees both', () => {
+it('#57 one broken link: each end sees the other as unreachable, and the other members see both so', () => {
   const { sim, nodes } = five(57, { aggregation: 'any' })
   const [n1, n2, ...others] = nodes
   sim.network.cut(n1.address, n2.address)
@@ -52,7 +52,7 @@ it('#59 two islands see each other unreachable, and come together', () => {
   heals(sim, 5)
 })
 
-it('#60 two nodes join one side of a cut, and all seven are up when it has healed', () => {
+it('#60 two nodes join one side of a partition, and all seven are up after it heals', () => {
   const { sim, nodes } = five(60)
   const [left, right] = [nodes.slice(0, 2), nodes.slice(2)]
   sim.partition(left, right)
@@ -64,7 +64,7 @@ it('#60 two nodes join one side of a cut, and all seven are up when it has heale
   heals(sim, 7)
 })
 
-it('#62 a cluster is cut in half: one node joins, the other half is downed and removed, and the joiner is up', () => {
+it('#62 in an even partition, a joiner comes up once the other half is downed and removed', () => {
   const sim = new Simulation({ seed: 63, downing: manual() })
   const nodes = sim.form(6)
   const [left, right] = [nodes.slice(0, 3), nodes.slice(3)]
@@ -84,12 +84,12 @@ it('#62 a cluster is cut in half: one node joins, the other half is downed and r
   expect(joiner.state.self.status).toBe('up')
   sim.network.healAll()
   sim.runFor(10_000)
-  // The word that they are down is quicker here than that they are quarantined.
+  // Here they learn that they are down before they learn of their quarantine.
   expect(right.map((node) => node.ended)).toEqual(Array(3).fill('downed'))
   expect(sim.agree(4)).toBe(true)
 })
 
-it('#65 two halves that have downed each other do not end each other when they meet again: one joins the other', () => {
+it('#65 two halves that have downed each other merge when they reconnect', () => {
   const sim = new Simulation({ seed: 65, downing: manual() })
   const nodes = sim.form(4)
   const [left, right] = [nodes.slice(0, 2), nodes.slice(2)]

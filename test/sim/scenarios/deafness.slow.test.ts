@@ -1,4 +1,4 @@
-/** Nodes that send and do not hear: they go, and whoever hears each other stays, in one cluster. */
+/** One-way partitions: some nodes can send but not receive. One cluster must remain. */
 import { describe, expect, it } from 'vitest'
 import { type DowningName, strategyOf } from '../../../src/core/downing/by-name.js'
 import type { AggregationPolicy } from '../../../src/core/model/settings.js'
@@ -14,11 +14,11 @@ interface Situation {
   readonly latencyMs: number
   /** Numbers of nodes, from 0. */
   readonly deaf: readonly number[]
-  /** Whom they do not hear. */
+  /** The nodes whose traffic they lose. */
   readonly to: readonly number[]
 }
 
-/** Numbers of the nodes that run a minute later; of one cluster, or this throws. */
+/** Returns the nodes that run a minute later. Throws unless they form one cluster. */
 function survivorsOf(s: Situation): readonly number[] {
   const sim = new Simulation({
     seed: s.seed,
@@ -64,14 +64,14 @@ function draw(seed: number, random: Random): Situation {
   return { seed, size, strategy, aggregation, observersMax, latencyMs, deaf, to }
 }
 
-describe('a part of the cluster that hears nothing of the rest, and is heard by it', () => {
-  it('is cut off on both sides: the same one goes on as if nothing passed either way', () => {
+describe('a group that loses all inbound traffic from the rest', () => {
+  it('has the same outcome as in a two-way partition', () => {
     const random = createRandom(9)
     let judged = 0
     for (let seed = 1; judged < 40; seed++) {
       const situation = draw(seed, random)
       const isTie = situation.deaf.length === situation.to.length
-      // Who gets the lease at a tie is open.
+      // In a tie, either side may get the lease.
       if (situation.to.length === 0 || (isTie && situation.strategy === 'leaseMajority')) continue
       judged++
       expect(survivorsOf(situation), JSON.stringify(situation)).toEqual(winnerOf(situation))
@@ -85,12 +85,12 @@ describe('a part of the cluster that hears nothing of the rest, and is heard by 
     expect(survivorsOf({ ...one, strategy: 'leaseMajority' })).toEqual([0, 1, 2])
   })
 
-  it('does not stand between the others, where members watch two each', () => {
+  it('does not separate the other members, with two observers each', () => {
     const half = { ...defaults, observersMax: 2, latencyMs: 5, deaf: [0, 1, 2], to: [3, 4, 5, 6] }
     expect(survivorsOf({ ...half, seed: 1067, size: 7, strategy: 'keepMajority' })).toEqual([3, 4, 5, 6])
   })
 
-  it('goes alone where one word suffices, though somebody else hears both', () => {
+  it('is downed alone under aggregation any, although a third member reaches both ends', () => {
     const one = { ...defaults, aggregation: 'any', size: 6, strategy: 'keepMajority' } as const
     expect(survivorsOf({ ...one, seed: 2013, deaf: [5], to: [0, 2, 4] })).toEqual([0, 1, 2, 3, 4])
     expect(survivorsOf({ ...one, seed: 2014, deaf: [0, 2, 4], to: [5] })).toEqual([0, 1, 2, 3, 4])

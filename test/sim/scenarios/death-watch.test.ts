@@ -1,4 +1,4 @@
-/** Hearing of another node's end, and of nothing less. */
+/** Death watch reports termination, not unreachability. */
 import { describe, expect, it } from 'vitest'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import type { MachineSettings } from '../../../src/core/model/settings.js'
@@ -21,7 +21,7 @@ function ends(node: SimNode): [nodeId: string, cause: string][] {
 
 const quarantines = (node: SimNode) => node.state.quarantined.map((q) => [q.nodeId, q.reason])
 
-it('#63 a watch that was set while nothing got through holds when the network has healed', () => {
+it('#63 a watch that was set during a partition works after it heals', () => {
   const { sim, nodes } = three(63)
   const [n1, n2, n3] = nodes
   sim.partition([n1], [n3])
@@ -32,12 +32,12 @@ it('#63 a watch that was set while nothing got through holds when the network ha
   expect(ends(n1)).toEqual([])
   sim.command(n3, { type: 'leave', uid: n3.uid })
   sim.runFor(3000)
-  // Only a node that knows of the watch says goodbye.
+  // A node announces its exit only if it received the watch.
   expect(ends(n1)).toEqual([['n3', 'ended']])
   expect(ends(n2)).toEqual([])
 })
 
-it('#89 watches made across a cut quarantine nobody when it heals, and hold from then on', () => {
+it('#89 watches across a partition cause no quarantine, and work after it heals', () => {
   const sim = new Simulation({ seed: 89, downing: manual() })
   const nodes = sim.form(4) as [SimNode, SimNode, SimNode, SimNode]
   sim.partition(nodes.slice(0, 2), nodes.slice(2))
@@ -50,11 +50,11 @@ it('#89 watches made across a cut quarantine nobody when it heals, and hold from
   const [n1, n2, n3, n4] = nodes
   sim.command(n4, { type: 'leave', uid: n4.uid })
   sim.runFor(3000)
-  // Only a node that has heard of the watch says goodbye.
+  // A node announces its exit only if it received the watch.
   for (const node of [n1, n2, n3]) expect(ends(node)).toEqual([['n4', 'ended']])
 })
 
-describe('#90 a watch that says when silence is an end', () => {
+describe('#90 a watch with failAfterMs', () => {
   it('fires when a process has been gone for that long, and quarantines it', () => {
     const { sim, nodes } = three(90)
     const [n1, n2, n3] = nodes
@@ -65,12 +65,12 @@ describe('#90 a watch that says when silence is an end', () => {
     sim.runFor(400)
     expect(ends(n1)).toEqual([['n3', 'failed']])
     expect(quarantines(n1)).toEqual([['n3', 'deathWatch']])
-    // Only to the watcher: it is still a member, and nobody else has quarantined it.
+    // The quarantine is local to the watcher, and the node is still a member.
     expect(quarantines(n2)).toEqual([])
     expect(n2.state.members).toHaveLength(3)
   })
 
-  it('starts over when the node has been heard again', () => {
+  it('restarts its timer when the node is reachable again', () => {
     const { sim, nodes } = three(901)
     const [n1, , n3] = nodes
     watch(sim, n1, n3, 6000)
@@ -85,7 +85,7 @@ describe('#90 a watch that says when silence is an end', () => {
     expect(sim.agree(3)).toBe(true)
   })
 
-  it('does not count the time in which the watcher itself stood still', () => {
+  it('discounts a pause of the watcher', () => {
     const { sim, nodes } = three(902)
     const [n1, , n3] = nodes
     watch(sim, n1, n3, 6000)
@@ -114,7 +114,7 @@ describe('#90 a watch that says when silence is an end', () => {
   })
 })
 
-describe('#91 a watch without such a time', () => {
+describe('#91 a watch without failAfterMs', () => {
   it('fires only when the node has been removed, however long it cannot be reached', () => {
     const { sim, nodes } = three(91)
     const [n1, , n3] = nodes
@@ -138,7 +138,7 @@ describe('#91 a watch without such a time', () => {
     expect(ends(n1)).toEqual([['n3', 'left']])
   })
 
-  it('is given up by unwatch, on both sides', () => {
+  it('is cancelled on both sides by unwatch', () => {
     const { sim, nodes } = three(912)
     const [n1, , n3] = nodes
     watch(sim, n1, n3)

@@ -19,7 +19,7 @@ function formed(size: number, options: Omit<SimulationOptions, 'seed'>) {
   return { sim, nodes, group }
 }
 
-/** Cuts the first `left` of `size` nodes off and tells who runs when all has been decided. */
+/** Partitions the first `left` of `size` nodes from the rest, and returns the survivors. */
 function survivors(downing: DowningStrategy, left: number, size: number): string {
   const { sim, nodes } = formed(size, { downing })
   sim.partition(nodes.slice(0, left), nodes.slice(left))
@@ -29,7 +29,7 @@ function survivors(downing: DowningStrategy, left: number, size: number): string
 }
 
 describe('a bare timeout', () => {
-  it('#64 cuts one cluster into two, and each goes on', () => {
+  it('#64 splits a cluster into two that both survive', () => {
     const { sim, group } = formed(5, { downing: unsafeAutoDown({ afterMs: 1000 }) })
     const [left, right] = [group(1, 2), group(3, 4, 5)]
     sim.partition(left, right)
@@ -42,7 +42,7 @@ describe('a bare timeout', () => {
     expect(left[0]?.eventsOf('downingWarning')[0]?.warning).toMatch(/splits this cluster for good/)
   })
 
-  it('#73 downs each member after its own delay, by whoever leads then, and nobody who is back in time', () => {
+  it('#73 lets the current leader down each member after its own delay, unless it recovers', () => {
     const { sim, group } = formed(5, { downing: unsafeAutoDown({ afterMs: 8000 }) })
     const [n1, n3, n4, n5] = group(1, 3, 4, 5) as [SimNode, SimNode, SimNode, SimNode]
     const others = (node: SimNode) => sim.running.filter((n) => n !== node)
@@ -76,7 +76,7 @@ describe("bad links under aggregation 'any'", () => {
     expect(ids(sim.running)).toBe('n1')
   })
 
-  it('#68 three against two, with a bad link among the three: the one without it is not enough to go on', () => {
+  it('#68 three against two, with a bad link among the three: the remaining member has no quorum', () => {
     const { sim, group } = formed(5, { settings: any, downing: keepMajority({ stableAfterMs: 6000 }) })
     const [n2, n3] = group(2, 3) as [SimNode, SimNode]
     sim.partition(group(1, 2, 3), group(4, 5))
@@ -85,7 +85,7 @@ describe("bad links under aggregation 'any'", () => {
     expect(ids(sim.running)).toBe('')
   })
 
-  it('a one-way link: who is accused and alive through others goes down together with the accuser', () => {
+  it('a one-way link downs both the observer and its indirectly connected subject', () => {
     const { sim, group } = formed(5, { settings: any, downing: keepMajority({ stableAfterMs: 6000 }) })
     const [n4, n5] = group(4, 5) as [SimNode, SimNode]
     sim.network.cut(n4.address, n5.address, { oneWay: true })
@@ -95,7 +95,7 @@ describe("bad links under aggregation 'any'", () => {
     expect(ids(sim.running)).toBe('n1 n2 n3')
   })
 
-  it('two members that crash one after the other take nobody along', () => {
+  it('two members that crash in turn cause no other member to be downed', () => {
     const { sim, group } = formed(6, { settings: any, downing: keepMajority({ stableAfterMs: 6000 }) })
     for (const node of group(6, 5)) {
       sim.crash(node)
@@ -107,7 +107,7 @@ describe("bad links under aggregation 'any'", () => {
   })
 })
 
-describe('reachability that does not come to rest', () => {
+describe('unstable reachability', () => {
   function unstable(downAllWhenUnstableMs: number | false) {
     const downing = keepMajority({ stableAfterMs: 10_000, downAllWhenUnstableMs })
     const { sim, group } = formed(5, { downing })
@@ -124,14 +124,14 @@ describe('reachability that does not come to rest', () => {
     return sim
   }
 
-  it('#69 takes everybody down', () => {
+  it('#69 downs all members', () => {
     const sim = unstable(7000)
     expect(sim.running).toEqual([])
     const whys = sim.nodes.flatMap((n) => n.eventsOf('downingDecision')).map((e) => e.evidence['why'])
     expect(whys).toContainEqual(expect.stringMatching(/does not come to rest/))
   })
 
-  it('is waited for when that is wanted', () => {
+  it('only delays the decision if downAllWhenUnstableMs is off', () => {
     expect(ids(unstable(false).running)).toBe('n1 n2 n3')
   })
 })
@@ -149,7 +149,7 @@ describe('#70 leaseMajority', () => {
     expect(decision?.evidence['leaseToken']).toBe(1)
   })
 
-  it('also the smaller one, when only it reaches the lease; then again among those who are left', () => {
+  it('lets the minority survive if only it reaches the lease, also in a second partition', () => {
     const reached = new Set(['n4', 'n5'])
     const { sim, group } = formed(5, { downing, lease: { reaches: (node) => reached.has(node.nodeId) } })
     sim.partition(group(1, 2, 3), group(4, 5))
@@ -171,14 +171,14 @@ describe('#70 leaseMajority', () => {
     ])
   })
 
-  it('takes everybody down when nobody reaches it', () => {
+  it('downs all members if none reaches the lease', () => {
     const { sim, group } = formed(5, { downing, lease: { reaches: () => false } })
     sim.partition(group(1, 2, 3), group(4, 5))
     sim.runFor(40_000)
     expect(sim.running).toEqual([])
   })
 
-  it('is decided by who holds the lease, also when somebody else leads by then', () => {
+  it('lets the lease holder decide, even after a leader change', () => {
     const { sim, group } = formed(5, { downing })
     const [n1, n2, n4, n5] = group(1, 2, 4, 5) as [SimNode, SimNode, SimNode, SimNode]
     sim.blockLoop(n1)
@@ -205,7 +205,7 @@ describe('#70 leaseMajority', () => {
   })
 })
 
-describe('#71 who survives a clean cut', () => {
+describe('#71 the survivors of a clean partition', () => {
   const times = { stableAfterMs: 5000 }
   const quorum = staticQuorum({ ...times, quorumSize: 5 })
   const majority = keepMajority(times)
@@ -234,7 +234,7 @@ describe('#71 who survives a clean cut', () => {
     })
 })
 
-it('a removal by down says how long to wait for what ran there, and a departure does not', () => {
+it('a removal after downing carries a margin, and a graceful one does not', () => {
   const downing = keepMajority({ stableAfterMs: 5000, downRemovalMarginMs: 7000 })
   const { sim, group } = formed(4, { downing })
   const [n1, , n3, n4] = group(1, 2, 3, 4) as [SimNode, SimNode, SimNode, SimNode]

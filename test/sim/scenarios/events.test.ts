@@ -1,10 +1,10 @@
-/** What a node tells of the cluster: every change once, in an order that can be followed. */
+/** A node publishes every change once, in a consistent order. */
 import { describe, expect, it } from 'vitest'
 import type { ClusterEvent, ClusterState, Member } from '../../../src/core/model/model.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { pick, randomInteger } from '../../../src/time/random.js'
 
-/** What a reader knows who has only ever heard events. */
+/** The state that a listener reconstructs from events alone. */
 class Reader {
   readonly members = new Map<string, Member>()
   leader: string | undefined
@@ -67,7 +67,7 @@ function pictureOf({ members, leader, roleLeaders }: ClusterState): unknown {
   return { members: words(members), leader: leader?.uid, roleLeaders: leaders }
 }
 
-/** Whatever may happen to a cluster, except that all of it goes down. */
+/** Random faults that leave at least part of the cluster running. */
 function happen(sim: Simulation): void {
   const node = pick(sim.random, sim.running)
   const kind = randomInteger(sim.random, 0, 6)
@@ -86,20 +86,17 @@ function happen(sim: Simulation): void {
 }
 
 describe('#26 events lead from one state to the next', () => {
-  it.each([1, 2, 3, 4, 5, 6])(
-    'whoever follows them knows the state, and hears each change once: seed %i',
-    (seed) => {
-      const sim = new Simulation({ seed })
-      sim.form(5)
-      for (let i = 0; i < 12; i++) happen(sim)
-      sim.runFor(3000)
-      for (const node of sim.running) {
-        const reader = new Reader()
-        for (const { event } of node.events) reader.hear(event)
-        expect(reader.picture).toEqual(pictureOf(node.state))
-      }
-    },
-  )
+  it.each([1, 2, 3, 4, 5, 6])('replaying them yields the state, without duplicates: seed %i', (seed) => {
+    const sim = new Simulation({ seed })
+    sim.form(5)
+    for (let i = 0; i < 12; i++) happen(sim)
+    sim.runFor(3000)
+    for (const node of sim.running) {
+      const reader = new Reader()
+      for (const { event } of node.events) reader.hear(event)
+      expect(reader.picture).toEqual(pictureOf(node.state))
+    }
+  })
 
   it('a node never calls itself unreachable, stalled or reachable again', () => {
     const sim = new Simulation({ seed: 26 })
@@ -122,7 +119,7 @@ describe('#26 events lead from one state to the next', () => {
     }
   })
 
-  it('of a node that was removed and came back, the removal is told first', () => {
+  it('the removal of a node precedes the join of its successor', () => {
     const sim = new Simulation({ seed: 261 })
     const [n1, , old] = sim.form(3) as [SimNode, SimNode, SimNode]
     sim.crash(old)
@@ -139,7 +136,7 @@ describe('#26 events lead from one state to the next', () => {
     ])
   })
 
-  it('a cut is told once of each member, and removals come before what follows from them', () => {
+  it('a partition is reported once per member, and removals precede their consequences', () => {
     const sim = new Simulation({ seed: 262 })
     const nodes = sim.form(7)
     const [leader, n2, n3] = nodes as [SimNode, SimNode, SimNode]

@@ -1,12 +1,12 @@
-/** How the first members come up, and newcomers while somebody cannot be reached. */
+/** How the first members come up, and how joiners do during a partition. */
 import { describe, expect, it } from 'vitest'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
 const statuses = (node: SimNode): string => node.state.members.map((m) => m.status).join(' ')
 
-describe('#43 the first members come up together, once they are enough', () => {
-  it('in all', () => {
+describe('#43 the first members come up together once minMembers is reached', () => {
+  it('in total', () => {
     const sim = new Simulation({ seed: 43, settings: { minMembers: 3 } })
     const [n1, n2] = [sim.start(), sim.start()]
     sim.runFor(60_000)
@@ -36,7 +36,7 @@ describe('#43 the first members come up together, once they are enough', () => {
     sim.runUntil(() => sim.agree(4), 3000, 'all four are up')
   })
 
-  it('counting only who can be reached, and waiting for nobody who has died', () => {
+  it('counting only reachable nodes, without waiting for dead ones', () => {
     const sim = new Simulation({ seed: 432, settings: { minMembers: 3 }, downing: manual() })
     const [n1, n2] = [sim.start(), sim.start()]
     sim.runUntil(() => n1.state.members.length === 2, 10_000, 'two are there')
@@ -63,7 +63,7 @@ describe('#43 the first members come up together, once they are enough', () => {
   })
 })
 
-describe('#44 newcomers to both sides of a cut are weakly up', () => {
+describe('#44 joiners on both sides of a partition become weakly up', () => {
   const split = (weaklyUpAfterMs: number) => {
     const sim = new Simulation({ seed: 44, downing: manual(), settings: { weaklyUpAfterMs } })
     const [n1, n2, n3] = sim.form(3) as [SimNode, SimNode, SimNode]
@@ -77,7 +77,7 @@ describe('#44 newcomers to both sides of a cut are weakly up', () => {
     return { sim, n1, n2, n4, n5 }
   }
 
-  it('after their time, and all are up when the cut has healed', () => {
+  it('after weaklyUpAfterMs, and up once the partition heals', () => {
     const { sim, n1, n2, n4, n5 } = split(7000)
     sim.runFor(6500)
     expect([n4, n5].map((n) => n.state.self.status)).toEqual(['joining', 'joining'])
@@ -90,7 +90,7 @@ describe('#44 newcomers to both sides of a cut are weakly up', () => {
     expect(new Set(n1.state.members.map((m) => m.upNumber)).size).toBe(5)
   })
 
-  it('never, where that is not wanted', () => {
+  it('never, if that is disabled', () => {
     const { sim, n4 } = split(0)
     sim.runFor(25_000)
     expect(n4.state.self.status).toBe('joining')

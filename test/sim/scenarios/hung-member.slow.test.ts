@@ -1,11 +1,11 @@
-/** An operator ends a member that hangs: the others go on. */
+/** An operator downs a hung member, and the others survive. */
 import { describe, expect, it } from 'vitest'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
-describe('a member that answers no more, and is marked as down', () => {
+describe('a hung member that is downed', () => {
   for (const stableAfterMs of [1000, 5000, 20_000]) {
-    it(`takes nobody with it, nor does the next one, after ${stableAfterMs} ms of quiet`, () => {
+    it(`affects no other member, nor does a second one, with stableAfterMs ${stableAfterMs}`, () => {
       const sim = new Simulation({ seed: 1, downing: keepMajority({ stableAfterMs }) })
       const nodes = sim.form(6)
       for (const hung of [nodes[3] as SimNode, nodes[4] as SimNode]) {

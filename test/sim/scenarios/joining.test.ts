@@ -1,4 +1,4 @@
-/** Ways in: founding, joining, being refused. */
+/** Founding, joining and refused joins. */
 import { describe, expect, it } from 'vitest'
 import { Machine } from '../../../src/core/machine.js'
 import { type Address, makeUid } from '../../../src/core/model/address.js'
@@ -157,7 +157,7 @@ it('#38 nobody becomes a member through a node that is none, and joining again c
   expect(member.state).toBe(before)
 })
 
-it('#39 a node that no seed lets in gives up in time', () => {
+it('#39 a node that no seed admits gives up in time', () => {
   const sim = new Simulation({ seed: 39, settings: { joinTimeoutMs: 8000 } })
   const node = sim.start({ settings: { seeds: [at(7998), at(7999)] } })
   sim.runFor(7900)
@@ -166,7 +166,7 @@ it('#39 a node that no seed lets in gives up in time', () => {
   expect(node.ended).toBe('joinTimeout')
 })
 
-describe('#40 what all members must share is compared when a node joins', () => {
+describe('#40 shared configuration is compared when a node joins', () => {
   const ours = ['aggregation=quorum', 'downing=keepMajority']
   const theirs = ['aggregation=quorum', 'downing=manual']
   const world = () => {
@@ -175,13 +175,13 @@ describe('#40 what all members must share is compared when a node joins', () => 
     return { sim, n1 }
   }
 
-  it('the same: in', () => {
+  it('equal: admitted', () => {
     const { sim } = world()
     sim.start()
     sim.runUntil(() => sim.agree(3), 3000, 'in')
   })
 
-  it('different: refused, and out; the members are undisturbed', () => {
+  it('different: refused, without affecting the members', () => {
     const { sim, n1 } = world()
     const node = sim.start({ settings: { configuration: theirs } })
     sim.runUntil(() => node.ended !== undefined, 3000, 'refused')
@@ -194,7 +194,7 @@ describe('#40 what all members must share is compared when a node joins', () => 
     expect(n1.eventsOf('unreachable')).toEqual([])
   })
 
-  it('different and not enforced: in, and told what differs', () => {
+  it('different but not enforced: admitted, with the differences reported', () => {
     const { sim } = world()
     const node = sim.start({ settings: { configuration: theirs, enforceConfiguration: false } })
     sim.runUntil(() => sim.agree(3), 3000, 'in')

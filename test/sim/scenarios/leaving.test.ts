@@ -1,4 +1,4 @@
-/** Ways out: leaving, being downed, and what the others agree on meanwhile. */
+/** Leaving and downing, and convergence while they are in progress. */
 import { describe, expect, it } from 'vitest'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import type { ClusterEvent } from '../../../src/core/model/model.js'
@@ -16,7 +16,7 @@ function lifeOf(subject: SimNode, node: SimNode): ClusterEvent['type'][] {
     .map(({ event }) => event.type)
 }
 
-it('#45 a member that is dead keeps newcomers from coming up until it is downed', () => {
+it('#45 a dead member keeps joiners from coming up until it is downed', () => {
   const sim = new Simulation({ seed: 45, downing: manual() })
   const [n1, n2, dead] = sim.form(3) as Three
   sim.crash(dead)
@@ -62,7 +62,7 @@ describe('#46 when the leader goes, the next lowest address leads', () => {
   })
 })
 
-it('#47 a member that is asked to leave leaves, ends, and is missed by nobody', () => {
+it('#47 a member that is asked to leave terminates without becoming unreachable', () => {
   const sim = new Simulation({ seed: 47 })
   const [n1, leaver, n3] = sim.form(3) as Three
   sim.command(n3, { type: 'leave', uid: leaver.uid })
@@ -76,7 +76,7 @@ it('#47 a member that is asked to leave leaves, ends, and is missed by nobody', 
 })
 
 describe('#48 a member that is downed is removed everywhere, and ends', () => {
-  it('while it is well', () => {
+  it('while it is healthy', () => {
     const sim = new Simulation({ seed: 48, downing: manual() })
     const [n1, n2, third] = sim.form(3) as Three
     sim.command(n1, { type: 'down', uid: third.uid })
@@ -122,7 +122,7 @@ it('#50 the only member can leave', () => {
 })
 
 it('#51 short-lived nodes leave nothing behind that grows', () => {
-  // Short enough to be forgotten within the test.
+  // Short enough for tombstones to be pruned during the test.
   const sim = new Simulation({ seed: 51, settings: { tombstoneKeepMs: 60_000 } })
   sim.form(3)
   const settled = () => sim.runUntil(() => sim.agree(3), 30_000, 'only the three are left')

@@ -1,4 +1,4 @@
-/** Scenarios that only a whole node can play: through `joinCluster`, over real sockets where they matter. */
+/** Scenarios that need a whole node, through `joinCluster` and real sockets. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
@@ -12,20 +12,20 @@ afterEach(async () => {
 
 const SOCKETS = (['native', 'net'] as const).filter((transport) => transport === 'net' || !NATIVE_MISSING)
 
-it('#27 the last that a node tells is its own removal, and then that it is closed', async () => {
+it('#27 the last events of a node are its own removal and its closing', async () => {
   nodes = new Nodes('memory')
   const [, second] = (await nodes.form(2)) as [Membership, Membership]
   const seen = eventTypes(second)
   await second.leave()
   await waitFor(() => seen.includes('closed'))
   expect(seen.slice(-2)).toEqual(['memberRemoved', 'closed'])
-  // Whoever asks later is told how it ended, and nothing else.
+  // A late subscriber learns only how the node ended.
   const items = []
   for await (const item of second.events()) items.push(item.type)
   expect(items).toEqual(['snapshot'])
 })
 
-it('#41 a node that does not know its version yet does not join, and then everybody knows it', async () => {
+it('#41 a node joins only once its version is known, and then all members see it', async () => {
   nodes = new Nodes('memory')
   const first = await nodes.join({ nodeId: 'n1', appVersion: '1.0.0' })
   let tell: (version: string) => void = () => {}
@@ -33,7 +33,7 @@ it('#41 a node that does not know its version yet does not join, and then everyb
     tell = resolve
   })
   const joining = nodes.join({ nodeId: 'n2', appVersion }, [first])
-  // Whoever knows its own begins later, and is in before.
+  // A node that knows its version starts later and joins first.
   await nodes.join({ nodeId: 'n3', appVersion: '1.0.0' }, [first])
   expect(nodeIds(first.state)).toBe('n1,n3')
   tell('2.0.0-rc.1')
@@ -65,7 +65,7 @@ describe.each(SOCKETS)('over %s', (transport) => {
 })
 
 describe.each(SOCKETS)('#56 large messages over %s', (transport) => {
-  it('make nobody unreachable, however many', async () => {
+  it('make no member unreachable', async () => {
     nodes = new Nodes(transport)
     const all = (await nodes.form(3, { heartbeat: { intervalMs: 200 } })) as [
       Membership,

@@ -1,6 +1,6 @@
 /**
- * How two states become one. skein's state is a semilattice with a version vector over the authors of changes, so it needs no rule
- * for conflicts: what the reference decides by comparing versions is decided by each entry for itself.
+ * Merging of replicated state. The state is a semilattice with a version vector, so each entry resolves its
+ * own conflicts.
  */
 import { describe, expect, it } from 'vitest'
 import { makeUid, NO_UID } from '../../../src/core/model/address.js'
@@ -31,12 +31,12 @@ function accuse(state: ReplicatedState, ...names: string[]): void {
   state.putRows({ rows, rollCall: 0 })
 }
 
-/** As on a link: the one is told what the other knows, and sends the rest. */
+/** As on a link: one side receives the other's version vector, and sends what is missing. */
 function tell(from: ReplicatedState, to: ReplicatedState): void {
   to.merge(from.deltaFor(to.vector, to.floor), from.self)
 }
 
-/** `a:up b:leaving` of the living. */
+/** The members that are not removed, as in `a:up b:leaving`. */
 function members(state: ReplicatedState): string {
   const living = [...state.members.values()].filter((m) => m.status !== 'removed')
   return living
@@ -45,7 +45,7 @@ function members(state: ReplicatedState): string {
     .join(' ')
 }
 
-/** `b>ac`: whom each observer accuses. */
+/** `b>ac`: observer b suspects a and c. */
 function rows(state: ReplicatedState): string {
   const nameOf = (uid: string) => state.members.get(uid)?.nodeId ?? '?'
   return [...state.rows.values()]
@@ -55,12 +55,12 @@ function rows(state: ReplicatedState): string {
     .join(' ')
 }
 
-/** What concerns the cluster as a whole goes along with other news, and never alone. */
+/** Cluster-wide fields travel only with other updates. */
 function isEmpty({ members, rows, presences, metadata, broadcasts, vector }: Delta): boolean {
   return [members, rows, presences, metadata, broadcasts, vector].every((list) => list.length === 0)
 }
 
-it('#6 of two statuses the later one in a life wins, whoever merges', () => {
+it('#6 the later status wins, in either merge order', () => {
   const [a, b] = [stateOf('a'), stateOf('b')]
   for (const [name, here, there] of [
     ['x', 'up', 'joining'],
@@ -93,8 +93,8 @@ it('#7 a removed member is dropped with its rows where it was still exiting; one
   expect([members(a), rows(a)]).toEqual(['a:up', 'a>c'])
 })
 
-// Who has seen what is no set that a merge must empty: each node reports the newest epoch it knows, and a change needs a new epoch.
-it('#8 merging makes nobody a witness of what it has not seen', () => {
+// There is no seen set to reset: nodes acknowledge epochs, and a change needs a new epoch.
+it('#8 merging creates no acknowledgements', () => {
   const [a, b] = [stateOf('a'), stateOf('b')]
   add(a, 'a', 'up')
   add(a, 'b', 'up')
@@ -107,7 +107,7 @@ it('#8 merging makes nobody a witness of what it has not seen', () => {
   for (const state of [a, b]) expect(state.presences.get(b.self)?.reportNumber).toBe(4)
 })
 
-it('#13 a removed member is not brought back by who has not heard of it, and its next incarnation is another', () => {
+it('#13 stale gossip does not revive a removed member, and its next incarnation is distinct', () => {
   const [a, b] = [stateOf('a'), stateOf('b')]
   add(a, 'a', 'up')
   add(a, 'd', 'up')
@@ -126,7 +126,7 @@ it('#13 a removed member is not brought back by who has not heard of it, and its
   }
 })
 
-it('#14 a tombstone can be let go below the floor, and only there', () => {
+it('#14 a tombstone is pruned only below the watermark', () => {
   const a = stateOf('a')
   add(a, 'd', 'up')
   a.changeMember(uidOf('d'), { status: 'removed', cause: 'left' })
@@ -174,7 +174,7 @@ describe('#17 the rows of one observer are one entry, and its newest wins', () =
   })
 })
 
-it('#18 what an observer has taken back does not return with an older copy', () => {
+it('#18 an older copy does not restore a retracted suspicion', () => {
   const [a, b, c] = [stateOf('a'), stateOf('b'), stateOf('c')]
   for (const name of 'abc') add(a, name, 'up')
   tell(a, b)
@@ -188,7 +188,7 @@ it('#18 what an observer has taken back does not return with an older copy', () 
   for (const state of [a, c]) expect(rows(state)).toBe('')
 })
 
-describe('#19 version vectors tell who lacks what', () => {
+describe('#19 version vectors identify missing entries', () => {
   /** What each has that the other lacks. */
   const compare = (a: ReplicatedState, b: ReplicatedState): string => {
     const [ahead, behind] = [!isEmpty(a.deltaFor(b.vector)), !isEmpty(b.deltaFor(a.vector))]
@@ -211,7 +211,7 @@ describe('#19 version vectors tell who lacks what', () => {
     expect(compare(a, b)).toBe('same')
   })
 
-  it('and stay as short as the list of those who are or were lately members', () => {
+  it('and contain only current and recent members', () => {
     const [a, b] = [stateOf('a'), stateOf('b')]
     add(a, 'a', 'up')
     add(a, 'b', 'up')

@@ -1,4 +1,4 @@
-/** What a node says of those it watches, whom it watches, and whom it tells. */
+/** An observer's reachability records, its subjects and its gossip peers. */
 import { describe, expect, it } from 'vitest'
 import { Env } from '../../../src/core/context/context.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
@@ -47,8 +47,8 @@ function nameOf(uid: string): string {
   return [...'abcde'].find((name) => uidOf(name) === uid) ?? '?'
 }
 
-// The reference marks such a member as terminated. Here the row names the quarantine, which tells the others and the member itself.
-it('#15 a quarantined member stays unreachable, whatever is heard of it', () => {
+// Akka marks such a member as terminated. Here the record carries the quarantine, so gossip spreads it.
+it('#15 a quarantined member stays unreachable despite its heartbeats', () => {
   const { observation, quarantine, suspect, accused, entry } = observer()
   quarantine.add(identity('a'), 'operator')
   observation.updateRows()
@@ -60,7 +60,7 @@ it('#15 a quarantined member stays unreachable, whatever is heard of it', () => 
   expect(accused()).toBe('a')
 })
 
-it('#16 an observer that takes everything back has no rows left, and its next ones are newer', () => {
+it('#16 an observer that retracts all suspicions has no records, and its next ones are newer', () => {
   const { suspect, accused, entry } = observer()
   suspect('ac', true)
   const first = entry()?.seq ?? 0
@@ -72,8 +72,8 @@ it('#16 an observer that takes everything back has no rows left, and its next on
   expect([first > 0, second > first, (entry()?.seq ?? 0) > second]).toEqual([true, true, true])
 })
 
-// Not one ring with three neighbours each, but a ring for each observer that a member is to have.
-it('#21 six nodes with three observers each; unreachable ones are watched on and replaced by others', () => {
+// There is one ring per observer, instead of one ring with three neighbours.
+it('#21 with three observers each, unreachable subjects stay monitored and others are added', () => {
   const overlay = new Overlay(3)
   const all = [...'abcdef'].map(uidOf)
   overlay.update(all)
@@ -84,7 +84,7 @@ it('#21 six nodes with three observers each; unreachable ones are watched on and
   const lost = new Set(['d', 'e', 'f'].map(uidOf))
   for (const uid of ['a', 'b', 'c'].map(uidOf)) {
     const watched = overlay.watchedBy(uid, (other) => lost.has(other))
-    // Both others who can be reached, and whoever was met on the way.
+    // The two reachable members, plus the unreachable ones before them in the rings.
     expect(watched.filter((other) => !lost.has(other))).toHaveLength(2)
     expect(watched.filter((other) => lost.has(other))).toHaveLength(3)
   }
@@ -143,9 +143,9 @@ it('#23 after any number of joins, deaths and recoveries a node watches living m
   }
 })
 
-// Nobody is picked: news goes out on every open link at once.
-describe('#24 a node tells whom it can reach itself, whatever others say of them', () => {
-  it('a cannot reach b, and b cannot reach c: c is told directly, b through others', () => {
+// Gossip picks no random peer: updates go out on every open link.
+describe('#24 a node gossips to the members that it reaches, whatever others report', () => {
+  it('a cannot reach b, and b cannot reach c: c gets updates directly, b through others', () => {
     const sim = new Simulation({ seed: 24, latency: { minMs: 1, maxMs: 1 } })
     const [a, b, c] = sim.form(4) as [SimNode, SimNode, SimNode]
     sim.network.cut(a.address, b.address)

@@ -1,4 +1,4 @@
-/** What one node sees, written down by hand: members, who has seen the newest epoch, who accuses whom. */
+/** Builds one node's view by hand: members, epoch acks and suspicions. */
 
 import { Env } from '../../../src/core/context/context.js'
 import { Reports } from '../../../src/core/convergence/epoch-acks.js'
@@ -13,12 +13,12 @@ export interface OneView {
   /** `a:up b:joining`; addresses are in the order of the names. */
   readonly members: string
   readonly self: string
-  /** Members that have reported the newest epoch, as in `ab`; the first of them has cut it. */
+  /** Members that have acknowledged the newest epoch, as in `ab`. The first one started it. */
   readonly seen?: string
   /** `b>a`: b cannot reach a. */
   readonly rows?: readonly string[]
   readonly policy?: AggregationPolicy
-  /** Members that have said their last word. */
+  /** Members that have confirmed their exit. */
   readonly over?: string
 }
 
@@ -62,7 +62,7 @@ export function epochsOf(view: OneView): Epochs {
         seq: 3,
         rollCall: 0,
         cut: name === cutter ? 1 : 0,
-        // Who has cut reports it last.
+        // The node that started the epoch acknowledges it last.
         reportNumber: name !== cutter && seen.includes(name) ? 1 : 0,
         reportLeader: name !== cutter && seen.includes(name) ? uidOf(cutter) : NO_UID,
         exitConfirmed: over.includes(name),
@@ -88,7 +88,7 @@ export function epochsOf(view: OneView): Epochs {
   return new Epochs(env, new Reports(env, () => []))
 }
 
-/** Who stands in the way of convergence on the newest epoch: `b:unseen`. */
+/** The members that block convergence, as in `b:unseen`. */
 export function blockersOf(view: OneView): string {
   const epochs = epochsOf(view)
   return epochs

@@ -1,6 +1,6 @@
 /**
- * The scenarios are numbered as in the table of 105 that was drawn up from the tests of Akka's cluster and remoting. These
- * are played nowhere under their number, and why.
+ * Scenario numbers refer to a list of 105 cases derived from Akka's cluster and remoting tests. This file
+ * gives the reason for each number that has no test.
  */
 export const OUT_OF_SCOPE: Readonly<Record<number, string>> = {
   12: 'a new data centre is founded like a cluster, and waits for no other one',

@@ -1,4 +1,4 @@
-/** Incarnations that are never listened to again: by whom, why, and how each side hears of it. */
+/** When incarnations are quarantined, and how each side learns of it. */
 import { describe, expect, it } from 'vitest'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
@@ -12,7 +12,7 @@ function quarantined(node: SimNode): [nodeId: string, reason: QuarantineCause][]
   return node.state.quarantined.map((q) => [q.nodeId, q.reason])
 }
 
-it('#61 a member that takes no notices, however many, is quarantined by nobody, and is removed when it is downed', () => {
+it('#61 a member that acknowledges no notices is not quarantined, and is removed when downed', () => {
   const sim = new Simulation({ seed: 61, downing: manual() })
   const [n1, n2, deaf] = sim.form(3) as Three
   sim.partition([n1, n2], [deaf])
@@ -29,11 +29,11 @@ it('#61 a member that takes no notices, however many, is quarantined by nobody, 
   for (const node of [n1, n2]) expect(quarantined(node)).toEqual([['n3', 'removedAfterDown']])
 })
 
-describe('#66 whoever was downed and quarantined behind a cut ends when it hears of it', () => {
+describe('#66 a node that was downed behind a partition terminates when it learns of its quarantine', () => {
   const cutOff = () => {
     const sim = new Simulation({ seed: 66, downing: keepMajority({ stableAfterMs: 5000 }) })
     const first = sim.start()
-    // It would not have decided for itself for a long time.
+    // Its own strategy would decide much later.
     const second = sim.start({ settings: { downing: keepMajority({ stableAfterMs: 600_000 }) } })
     const third = sim.start()
     sim.runUntil(() => sim.agree(3), 20_000, 'three are up')
@@ -53,7 +53,7 @@ describe('#66 whoever was downed and quarantined behind a cut ends when it hears
     expect(sim.agree(2)).toBe(true)
   })
 
-  it('and nobody ends because another has left', () => {
+  it('and no node terminates because another has left', () => {
     const { sim, first, second, third } = cutOff()
     sim.command(third, { type: 'leave', uid: third.uid })
     sim.runFor(20_000)
@@ -65,7 +65,7 @@ describe('#66 whoever was downed and quarantined behind a cut ends when it hears
   })
 })
 
-it('nobody quarantines itself, or whom it does not know', () => {
+it('no node quarantines itself or an unknown node', () => {
   const sim = new Simulation({ seed: 1 })
   const [n1] = sim.form(3) as Three
   for (const uid of [n1.uid, 'ffffffffffffffff']) sim.command(n1, { type: 'quarantine', uid })
@@ -74,8 +74,8 @@ it('nobody quarantines itself, or whom it does not know', () => {
   expect(quarantined(n1)).toEqual([])
 })
 
-// There is no harmless quarantine to be kept apart from the others: whoever leaves is quarantined by nobody.
-it('#86 a node that has left may still be heard, and is told of no quarantine', () => {
+// A graceful leaver is never quarantined, so Akka's harmless quarantine is not needed.
+it('#86 late messages of a node that has left cause no quarantine', () => {
   const sim = new Simulation({ seed: 86 })
   const [n1, n2, leaver] = sim.form(3) as Three
   sim.command(leaver, { type: 'leave', uid: leaver.uid })
@@ -92,7 +92,7 @@ describe('#88 a member that one node has quarantined', () => {
     return { sim, n1, victim, others: nodes.slice(0, 4) }
   }
 
-  it('is told by it, and ends', () => {
+  it('learns of it from that node, and terminates', () => {
     const { sim, n1, victim } = world()
     sim.command(n1, { type: 'quarantine', uid: victim.uid })
     sim.runUntil(() => victim.ended !== undefined, 1000, 'it ends')
@@ -102,7 +102,7 @@ describe('#88 a member that one node has quarantined', () => {
     ])
   })
 
-  it('is told by others too, when it cannot be reached from there', () => {
+  it('learns of it from other members if that node cannot reach it', () => {
     const { sim, n1, victim } = world()
     sim.network.cut(n1.address, victim.address)
     sim.command(n1, { type: 'quarantine', uid: victim.uid })
@@ -112,7 +112,7 @@ describe('#88 a member that one node has quarantined', () => {
     ])
   })
 
-  it('gets in again as a new incarnation, and is listened to', () => {
+  it('can join again as a new incarnation', () => {
     const { sim, n1, victim, others } = world()
     sim.command(n1, { type: 'quarantine', uid: victim.uid })
     sim.runUntil(() => victim.ended !== undefined, 1000, 'it ends')

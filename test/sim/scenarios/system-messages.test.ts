@@ -1,4 +1,4 @@
-/** Notices that must arrive: production classes at both ends of a network that loses, repeats and delays what it likes. */
+/** Reliable system messages, over a network that loses, duplicates and delays them. */
 import { describe, expect, it } from 'vitest'
 import { Env } from '../../../src/core/context/context.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
@@ -46,7 +46,7 @@ class End {
     }
   }
 
-  /** Lets time pass and returns what it does. */
+  /** Advances time and returns the effects. */
   at(nowMs: number): readonly Effect[] {
     this.env.nowMs = nowMs
     this.system.settle()
@@ -72,7 +72,7 @@ function makeEnds(count = 2): End[] {
   return everybody.map((self) => new End(self, everybody))
 }
 
-/** Runs both ends until all is quiet; `loses` decides on each message, which are counted from 1. */
+/** Runs both ends until they are idle. `loses` selects the messages to drop, counted from 1. */
 function converse(a: End, b: End, loses: (count: number, message: Message) => boolean): void {
   let count = 0
   for (let nowMs = 1; nowMs < 200 * systemResendMs; nowMs += 10) {
@@ -143,8 +143,8 @@ it('#82 a stale acknowledgement changes nothing: of another incarnation, of what
   expect(owed()).toBe(1)
 })
 
-// There is no negative acknowledgement: a gap is answered by what has arrived, and before anything has, not at all.
-it('#83 the receiver answers each notice by what has arrived from that sender, and takes the next one only', () => {
+// There is no negative acknowledgement. A gap repeats the last acknowledgement, if there is one.
+it('#83 the receiver acknowledges cumulatively per sender, and accepts only the next notice', () => {
   const [a, b, c] = makeEnds(3) as [End, End, End]
   const answers = (from: End, number: number): Message[] => {
     b.system.receive(from.self.uid, number, 'watch')
@@ -172,15 +172,15 @@ it('#84 numbering starts anew with a new incarnation of the peer', () => {
   sim.runFor(1000)
   sim.command(again, { type: 'leave', uid: again.uid })
   sim.runUntil(() => n1.eventsOf('terminated').length === 2, 5000, 'both ends are told')
-  // Only a watched node that has taken the notice says goodbye.
+  // A watched node announces its exit only if it received the watch.
   expect(n1.eventsOf('terminated').map((e) => [e.node.uid, e.cause])).toEqual([
     [n3.uid, 'downed'],
     [again.uid, 'ended'],
   ])
 })
 
-describe('a peer that takes no system messages', () => {
-  it('is quarantined by nobody, however long it lasts', () => {
+describe('a peer that acknowledges no system messages', () => {
+  it('is never quarantined for that', () => {
     const [a, b] = makeEnds() as [End, End]
     a.system.send(b.self, 'watch')
     const again = sent(a.at(30 * 24 * 3_600_000))
@@ -189,7 +189,7 @@ describe('a peer that takes no system messages', () => {
     expect(b.delivered).toEqual([[a.self.uid, 'watch']])
   })
 
-  it('is owed as much as may be under way, and then the last word of each kind', () => {
+  it('is sent a full window, and then the latest notice of each kind', () => {
     const [a, b] = makeEnds() as [End, End]
     const { systemMessagesMax } = CORE_LIMITS
     for (let i = 0; i < systemMessagesMax; i++) a.system.send(b.self, i % 2 === 0 ? 'watch' : 'unwatch')
@@ -207,7 +207,7 @@ describe('a peer that takes no system messages', () => {
     expect(a.system.nextDeadline()).toBeUndefined()
   })
 
-  it('is told only what still holds, where nothing has left yet; numbers that have left are kept', () => {
+  it('is not sent superseded notices; sent notices keep their numbers', () => {
     const [a, b] = makeEnds() as [End, End]
     a.system.send(b.self, 'watch')
     a.env.takeEffects()
@@ -224,11 +224,11 @@ describe('a peer that takes no system messages', () => {
     ])
   })
 
-  it('is dialled while there is no link, and let go when all is acknowledged', () => {
+  it('is dialled if there is no link, and released once all is acknowledged', () => {
     const [a, b] = makeEnds() as [End, End]
     a.system.send(b.self, 'watch')
     expect(sent(a.env.takeEffects())).toHaveLength(1)
-    // The link falls before the acknowledgement comes, and nobody else wants one.
+    // The link fails before the acknowledgement, and no other component needs it.
     a.linked = false
     const { address, uid } = b.self
     expect(a.at(systemResendMs)).toEqual([{ type: 'connect', address, uid }])

@@ -19,7 +19,7 @@ function played(): number[] {
   )
 }
 
-it('every scenario of the table is played once, or has a reason not to be', () => {
+it('every numbered scenario has exactly one test, or a reason to have none', () => {
   const claimed = [...played(), ...Object.keys(OUT_OF_SCOPE).map(Number)].sort((a, b) => a - b)
   expect(claimed).toEqual(ROWS)
 })

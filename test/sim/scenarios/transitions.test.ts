@@ -1,10 +1,10 @@
-/** Steps that all members take together. */
+/** Status transitions that need convergence. */
 import { describe, expect, it } from 'vitest'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { TestMachines } from '../../core/machines.js'
 
-// The reference steps through gossip by hand. Here time is stepped, and nobody may be more than one status ahead of anybody else.
-it('#52 a member moves on only when everybody has seen where it is', () => {
+// Advances time in small steps. No view may be more than one status ahead of another.
+it('#52 a member advances only after all members have seen its status', () => {
   const net = new TestMachines()
   const nodes = net.form(4)
   const subject = net.start(5)
@@ -42,7 +42,7 @@ describe('#53 a whole cluster is shut down', () => {
     return { sim, nodes }
   }
 
-  it('everybody is told once, and all go on as members', () => {
+  it('each node publishes the event once and stays a member', () => {
     const { sim, nodes } = prepared()
     sim.runFor(20_000)
     expect(sim.agree(4)).toBe(true)
@@ -53,7 +53,7 @@ describe('#53 a whole cluster is shut down', () => {
     }
   })
 
-  it('nobody gets in any more', () => {
+  it('no further node is admitted', () => {
     const { sim } = prepared()
     const late = sim.start()
     sim.runUntil(() => late.ended !== undefined, 3000, 'it is refused')
@@ -64,7 +64,7 @@ describe('#53 a whole cluster is shut down', () => {
     expect(sim.agree(4)).toBe(true)
   })
 
-  it('a newcomer that was let in before never comes up', () => {
+  it('an already admitted joiner never comes up', () => {
     const sim = new Simulation({ seed: 531 })
     const [n1, , n3] = sim.form(3) as [SimNode, SimNode, SimNode]
     sim.pause(n3)
@@ -89,7 +89,7 @@ describe('#53 a whole cluster is shut down', () => {
   })
 })
 
-it('#54 a newcomer that falls silent before anybody has heard it is found unreachable', () => {
+it('#54 a joiner that falls silent before its first heartbeat becomes unreachable', () => {
   const sim = new Simulation({ seed: 54 })
   const [n1, n2, n3] = sim.form(3) as [SimNode, SimNode, SimNode]
   const newcomer = sim.start()
@@ -99,7 +99,7 @@ it('#54 a newcomer that falls silent before anybody has heard it is found unreac
   expect(n1.state.unreachable[0]?.nodeId).toBe('n4')
 })
 
-it('#55 a newcomer is never suspected for being new', () => {
+it('#55 a joiner is never suspected for being new', () => {
   const sim = new Simulation({ seed: 55, latency: { minMs: 0.1, maxMs: 200 } })
   sim.form(3)
   for (let i = 0; i < 5; i++) {
