@@ -62,7 +62,7 @@ function start(bundle: string): string {
 }
 
 describe('a bundled service runs on the native transport', () => {
-  test('by esbuild', ({ skip }) => {
+  test('with esbuild', ({ skip }) => {
     skip(!withNative, NO_BINARY)
     skip(tools.missing !== undefined, tools.missing)
     expect(start(esbuild('out/service.cjs'))).toBe(RUNS)
@@ -71,7 +71,7 @@ describe('a bundled service runs on the native transport', () => {
     expect(start(esbuild('out/small.mjs', '--format=esm', '--external:skein'))).toBe(RUNS)
   })
 
-  test.for(['esm', 'cjs'])('by rolldown, as %s', (format, { skip }) => {
+  test.for(['esm', 'cjs'])('with rolldown, as %s', (format, { skip }) => {
     skip(!withNative, NO_BINARY)
     const folder = `out/rolldown-${format}`
     mkdirSync(join(project, folder), { recursive: true })
@@ -83,7 +83,7 @@ describe('a bundled service runs on the native transport', () => {
     expect(start(`${folder}/service.js`)).toBe(RUNS)
   })
 
-  test('by webpack', ({ skip }) => {
+  test('with webpack', ({ skip }) => {
     skip(!withNative, NO_BINARY)
     skip(tools.missing !== undefined, tools.missing)
     writeFileSync(
@@ -99,7 +99,7 @@ describe('a bundled service runs on the native transport', () => {
   })
 })
 
-test('a bundle without its package takes `net`, and says what is missing', ({ skip }) => {
+test('a bundle without its package falls back to `net`, and says what is missing', ({ skip }) => {
   skip(tools.missing !== undefined, tools.missing)
   const alone = join(scratch, 'alone.cjs')
   copyFileSync(join(project, esbuild('out/service.cjs')), alone)

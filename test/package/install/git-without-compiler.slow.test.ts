@@ -25,7 +25,7 @@ beforeAll(() => {
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
-test('without a compiler it takes `net`, and names the command that brings the native transport', {
+test('without a compiler it falls back to `net`, and names the command that builds the addon', {
   timeout: 2 * COMMAND_TIMEOUT_MS,
 }, ({ skip }) => {
   const bare = bareEnvironment(scratch)

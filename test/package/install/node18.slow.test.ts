@@ -6,7 +6,7 @@ import manifest from '../../../package.json' with { type: 'json' }
 import { attempt, COMMAND_TIMEOUT_MS, INSTALL_FLAGS, makeProject, makeScratch, pack, run } from './support.js'
 import { getTools, type Tools } from './tools.js'
 
-const SENTENCE = `skein needs Node.js ${manifest.engines.node}, and this is v18.20.8: nothing was loaded`
+const MESSAGE = `skein needs Node.js ${manifest.engines.node}, and this is v18.20.8: nothing was loaded`
 const ENTRIES = Object.keys(manifest.exports).filter((path) => !path.endsWith('.json'))
 
 let scratch: string
@@ -33,7 +33,7 @@ beforeAll(() => {
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
 describe('Node.js 18', () => {
-  test.for(ENTRIES)('%s: whoever imports or requires it is told which versions will do', (path, { skip }) => {
+  test.for(ENTRIES)('%s: import and require name the supported versions', (path, { skip }) => {
     skip(tools.missing !== undefined, tools.missing)
     const name = join(manifest.name, path)
     for (const args of [
@@ -42,18 +42,18 @@ describe('Node.js 18', () => {
     ]) {
       const { status, stderr } = attempt(node18, args, project, {})
       expect(status).toBe(1)
-      expect(stderr).toContain(`Error: ${SENTENCE}`)
+      expect(stderr).toContain(`Error: ${MESSAGE}`)
       expect(stderr).not.toContain('SyntaxError')
     }
   })
 
-  test('the command says nothing else', ({ skip }) => {
+  test('the command prints only that message', ({ skip }) => {
     skip(tools.missing !== undefined, tools.missing)
     const { status, stdout, stderr } = attempt(
       node18,
       ['node_modules/skein/dist/cli/main.js', 'members'],
       project,
     )
-    expect({ status, stdout, stderr }).toEqual({ status: 1, stdout: '', stderr: `${SENTENCE}\n` })
+    expect({ status, stdout, stderr }).toEqual({ status: 1, stdout: '', stderr: `${MESSAGE}\n` })
   })
 })

@@ -10,14 +10,14 @@ import manifest from '../../../package.json' with { type: 'json' }
 import {
   bareEnvironment,
   COMMAND_TIMEOUT_MS,
-  FIFTEEN_LINES_PRINT,
-  fifteenLines,
   INSTALL_FLAGS,
   makeProject,
   makeScratch,
   NO_BINARY,
   type Packed,
   pack,
+  README_EXAMPLE_OUTPUT,
+  readmeExample,
   run,
   withNative,
 } from './support.js'
@@ -46,11 +46,11 @@ beforeAll(() => {
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
 describe('the tarball', () => {
-  test('has what runs, and nothing of how it is made', () => {
+  test('contains the runtime files and no development files, within its size limit', () => {
     const paths = packed.files.map(({ path }) => path)
     for (const path of [
-      'dist/index.js',
-      'dist/index.d.ts',
+      'dist/entries/index.js',
+      'dist/types/index.d.ts',
       'dist/cli/main.js',
       'README.md',
       'package.json',
@@ -60,7 +60,7 @@ describe('the tarball', () => {
     }
     expect(
       paths.filter((path) =>
-        /^(src|test|bench|scripts\/(?!build-native|native-paths)|\.)|\/\.|native\/test|\.test\./.test(path),
+        /^(src|test|bench|scripts\/(?!native\/(build|paths))|\.)|\/\.|native\/test|\.test\./.test(path),
       ),
     ).toEqual([])
     const binaryBytes = paths
@@ -70,6 +70,15 @@ describe('the tarball', () => {
         0,
       )
     expect(packed.size - binaryBytes).toBeLessThan(TARBALL_BYTES_MAX)
+  })
+
+  test('contains the library only as a bundle', () => {
+    const modules = packed.files.map(({ path }) => path).filter((path) => /^dist\/.*\.js$/.test(path))
+    expect(modules.filter((path) => !/\/(entries|page|dashboard)\//.test(path))).toEqual(['dist/cli/main.js'])
+  })
+
+  test('has no binding.gyp, which would make pnpm and yarn compile it', () => {
+    expect(packed.files.map(({ path }) => path)).not.toContain('binding.gyp')
   })
 
   test('has only names that Windows and macOS can unpack', () => {
@@ -110,8 +119,8 @@ describe('installed with scripts off and no compiler', () => {
     expect(script('native.mjs', joinTwo('native'))).toBe('a,b true\nleft left\n')
   })
 
-  test('the fifteen lines of the README run', () => {
-    expect(script('three-nodes.mjs', fifteenLines(27_360))).toMatch(FIFTEEN_LINES_PRINT)
+  test('the README example runs', () => {
+    expect(script('three-nodes.mjs', readmeExample(27_360))).toMatch(README_EXAMPLE_OUTPUT)
   })
 
   test("require('skein') works from CommonJS", () => {
@@ -137,7 +146,14 @@ describe('installed with scripts off and no compiler', () => {
     expect(script('sub-paths.mjs', text)).toBe('')
   })
 
-  test('the command is there', () => {
+  test.each([
+    'simulate --seeds 2 --nodes 3 --duration 10s',
+    'load --nodes 3 --scenario form --report load.html',
+  ])('`skein %s` finds its workers and pages', (command) => {
+    expect(run('npx', ['--no-install', 'skein', ...command.split(' ')], project, bare)).not.toBe('')
+  })
+
+  test('the command prints its version', () => {
     expect(run('npx', ['--no-install', 'skein', '--version'], project, bare)).toBe(`${manifest.version}\n`)
   })
 })

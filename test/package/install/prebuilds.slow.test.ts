@@ -39,7 +39,7 @@ function shipped(): string[] {
     .sort()
 }
 
-test('publishing takes all six, and packing does not put the build of this machine in their place', () => {
+test('publishing requires all six binaries, and packing does not replace one with the local build', () => {
   crossBuild(PLATFORMS.slice(1))
   const refused = prebuild()
   expect(refused.status).toBe(1)
@@ -53,7 +53,7 @@ test('publishing takes all six, and packing does not put the build of this machi
   expect(shipped()).toEqual(PLATFORMS)
 })
 
-test('binaries of other sources do not go along', () => {
+test('stale binaries are not packed', () => {
   crossBuild(PLATFORMS)
   prebuild()
   writeFileSync(join(tree, 'native/io/a.cc'), 'second')

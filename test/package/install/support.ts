@@ -68,20 +68,20 @@ export function makeProject(scratch: string, name = 'project'): string {
 }
 
 /** What git itself runs. */
-const OF_GIT = ['git', 'basename', 'sed', 'uname']
+const GIT_PROGRAMS = ['git', 'basename', 'sed', 'uname']
 
 /** A PATH on which there is Node, npm, git and a shell, and nothing that could compile. */
 export function bareEnvironment(scratch: string): NodeJS.ProcessEnv {
   const bin = join(scratch, 'bin')
   mkdirSync(bin)
-  const placeOf = (name: string) => realpathSync(run('sh', ['-c', `command -v ${name}`], scratch).trim())
-  const npmFolder = dirname(placeOf('npm'))
+  const pathOf = (name: string) => realpathSync(run('sh', ['-c', `command -v ${name}`], scratch).trim())
+  const npmFolder = dirname(pathOf('npm'))
   const programs = {
     node: process.execPath,
     npm: join(npmFolder, 'npm-cli.js'),
     npx: join(npmFolder, 'npx-cli.js'),
     sh: realpathSync('/bin/sh'),
-    ...Object.fromEntries(OF_GIT.map((name) => [name, placeOf(name)])),
+    ...Object.fromEntries(GIT_PROGRAMS.map((name) => [name, pathOf(name)])),
   }
   for (const [name, target] of Object.entries(programs)) symlinkSync(target, join(bin, name))
   const { HOME, npm_config_cache: cache } = process.env
@@ -97,14 +97,14 @@ let made: { readonly packed: Packed; readonly bytes: Buffer } | undefined
 /** Puts the tarball into `scratch`. A worker makes it once for all its files. */
 export function pack(scratch: string): Packed {
   if (made === undefined) {
-    const packed = packAnew(scratch)
+    const packed = runNpmPack(scratch)
     made = { packed, bytes: readFileSync(join(scratch, packed.filename)) }
   } else writeFileSync(join(scratch, made.packed.filename), made.bytes)
   return made.packed
 }
 
 /** With a binary this is `npm pack` as a maintainer runs it: `prepack` builds and puts the binary into its place. */
-function packAnew(scratch: string): Packed {
+function runNpmPack(scratch: string): Packed {
   const withoutBinary = withNative ? [] : ['--ignore-scripts']
   if (withoutBinary.length > 0) run(process.execPath, ['scripts/build.mjs', 'ts'], ROOT)
   const listing = run('npm', ['pack', '--json', '--pack-destination', scratch, ...withoutBinary], ROOT)
@@ -113,13 +113,13 @@ function packAnew(scratch: string): Packed {
 }
 
 /** The fifteen lines of the README. Whoever else runs them at this moment has other ports. */
-export function fifteenLines(firstPort: number): string {
+export function readmeExample(firstPort: number): string {
   const snippets = snippetsOf(readFileSync(join(ROOT, 'README.md'), 'utf8'))
   const { code } = snippets.find(({ file }) => file === 'three-nodes.mjs')!
   return code.replaceAll(/\b735(\d)\b/g, (_, last: string) => String(firstPort + Number(last)))
 }
 
-export const FIFTEEN_LINES_PRINT = /^(\S+ up reachable\n){3}unreachable, still a member: \S+\n$/
+export const README_EXAMPLE_OUTPUT = /^(\S+ up reachable\n){3}unreachable, still a member: \S+\n$/
 
 /** Prints `native`, or why `auto` took `net` instead. */
 export const WHICH_TRANSPORT = `

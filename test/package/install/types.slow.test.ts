@@ -15,10 +15,10 @@ const CONSUMER = `
   import { diskSnapshots } from 'skein/snapshots'
   import { memoryNetwork } from 'skein/testing'
   import type { TransportFactory } from 'skein/transport'
-  import type { ByteMessaging, Health, JoinOptions, TopicContext, Troubles as TroublesOfOld, UnitAnswer } from 'skein'
+  import type { ByteMessaging, Health, JoinOptions, TopicContext, Troubles as DeprecatedTroubles, UnitAnswer } from 'skein'
   export type Named = [ByteMessaging<string>, Health, TopicContext, UnitAnswer]
   export const operatorOf = (cluster: Cluster): Operator => cluster.operator
-  export const sameTroubles = (old: TroublesOfOld): Troubles => old
+  export const sameTroubles = (old: DeprecatedTroubles): Troubles => old
   export const over = (transport: TransportFactory): JoinOptions['transport'] => transport
   export async function watch(): Promise<string[]> {
     const seen: string[] = []
@@ -52,7 +52,8 @@ beforeAll(() => {
   tools = getTools(scratch, 'typescript', 'publint', '@arethetypeswrong/cli')
   tarball = join(scratch, pack(scratch).filename)
   run('npm', ['install', ...INSTALL_FLAGS, tarball], project)
-  for (const ending of ['ts', 'mts', 'cts']) writeFileSync(join(project, `consumer.${ending}`), CONSUMER)
+  for (const extension of ['ts', 'mts', 'cts'])
+    writeFileSync(join(project, `consumer.${extension}`), CONSUMER)
 }, COMMAND_TIMEOUT_MS)
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
@@ -75,25 +76,27 @@ function compile(folder: string, ...flags: string[]): string {
 }
 
 test.each([['node16'], ['nodenext'], ['esnext', '--moduleResolution', 'bundler']])(
-  'they hold for a strict consumer of TypeScript 7 with --module %s',
+  'the declarations compile for a strict consumer of TypeScript 7 with --module %s',
   (...flags) => {
     expect(compile(join(ROOT, 'node_modules/typescript-7'), '--module', ...flags)).toBe('')
   },
 )
 
-test('they hold with TypeScript 6', () => {
+test('the declarations compile with TypeScript 6', () => {
   expect(compile(join(ROOT, 'node_modules/typescript'), '--module', 'nodenext')).toBe('')
 })
 
-test('they hold with --module commonjs, and the resolution that TypeScript 5 has there', ({ skip }) => {
+test('the declarations compile with --module commonjs and the legacy resolution of TypeScript 5', ({
+  skip,
+}) => {
   skip(tools.missing !== undefined, tools.missing)
   expect(compile(join(tools.folder, 'node_modules/typescript'), '--module', 'commonjs')).toBe('')
 })
 
-describe.each(['mts', 'cts'])('an editor, in a file .%s', (ending) => {
-  const open = (text: string) => openEditor(join(project, `edited.${ending}`), text)
+describe.each(['mts', 'cts'])('an editor, in a .%s file', (extension) => {
+  const open = (text: string) => openEditor(join(project, `edited.${extension}`), text)
 
-  test('strikes a moved name through, says where it is now, and lists it last', () => {
+  test('marks a moved type as deprecated, names its new location, and lists it last', () => {
     using editor = open(`
       import type { Member, Transport, Troubles } from 'skein'
       import type { WhatIf } from 'skein/operator'

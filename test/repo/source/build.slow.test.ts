@@ -21,19 +21,8 @@ let tree: string
 
 beforeEach(() => {
   tree = mkdtempSync(join(tmpdir(), 'skein-build-'))
-  for (const path of [
-    'scripts/build.mjs',
-    'scripts/build/pages.mjs',
-    'scripts/build/dashboard.mjs',
-    'scripts/native/build.mjs',
-    'scripts/build/entries.mjs',
-    'scripts/drop-comments.mjs',
-    'scripts/native/paths.mjs',
-    'tsconfig.json',
-    'tsconfig.build.json',
-    'package.json',
-  ]) {
-    cpSync(join(ROOT, path), join(tree, path))
+  for (const path of ['scripts', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {
+    cpSync(join(ROOT, path), join(tree, path), { recursive: true })
   }
   symlinkSync(join(ROOT, 'node_modules'), join(tree, 'node_modules'))
   mkdirSync(join(tree, 'src/cli'), { recursive: true })
@@ -44,8 +33,8 @@ beforeEach(() => {
 
 afterEach(() => rmSync(tree, { recursive: true, force: true }))
 
-function build(half: string | undefined, environment: NodeJS.ProcessEnv = {}) {
-  const args = ['scripts/build.mjs', ...(half === undefined ? [] : [half])]
+function build(part: string | undefined, environment: NodeJS.ProcessEnv = {}) {
+  const args = ['scripts/build.mjs', ...(part === undefined ? [] : [part])]
   return spawnSync(process.execPath, args, {
     cwd: tree,
     encoding: 'utf8',
@@ -79,7 +68,7 @@ test('TypeScript: builds, does nothing when nothing is stale, and follows the so
   expect(['a.js', 'a.js.map', 'a.d.ts'].filter((path) => existsSync(dist(path)))).toEqual([])
 })
 
-test('comments: declarations keep them, modules keep their lines and what programs read', () => {
+test('comments: declarations keep TSDoc, and the bundle keeps only hints for bundlers', () => {
   const source = [
     '/**',
     ' * What a hover shows, é 😀.',
@@ -98,15 +87,19 @@ test('comments: declarations keep them, modules keep their lines and what progra
   ]
   writeFileSync(join(tree, 'src/a.ts'), source.join('\n'))
   expect(build('ts').status).toBe(0)
-  expect(readFileSync(dist('a.d.ts'), 'utf8')).toContain('What a hover shows')
-  const module = readFileSync(dist('a.js'), 'utf8')
-  expect(module).toMatch(/^\n{3}export function a\(name\) \{\n\n +const text/)
-  for (const kept of ['// no comment', 'webpackIgnore', '@vite-ignore', '//# sourceMappingURL=a.js.map'])
-    expect(module).toContain(kept)
+  expect(readFileSync(dist('types/a.d.ts'), 'utf8')).toContain('What a hover shows')
+  const module = readFileSync(dist('entries/shared-core.js'), 'utf8')
+  expect(module).not.toMatch(/What a hover shows|Why it is so/)
+  for (const kept of ['// no comment', 'webpackIgnore', '@vite-ignore']) expect(module).toContain(kept)
   expect(readFileSync(dist('cli/main.js'), 'utf8')).toMatch(/^#!\/usr\/bin\/env node\n/)
 })
 
-test('pages: one script with what it uses, the licences beside it, and styles as they are', () => {
+test('declarations: only those that an export reaches are shipped', () => {
+  expect(build('ts').status).toBe(0)
+  expect(readdirSync(dist('types')).sort()).toEqual(['a.d.ts', 'index.d.cts', 'index.d.ts'])
+})
+
+test('pages: bundles one script, lists its licences and copies the styles', () => {
   const page = join(tree, 'src/lab/report/page')
   mkdirSync(page, { recursive: true })
   writeFileSync(
@@ -146,7 +139,7 @@ test('dashboard: a page with its script and styles, built again when one of its 
   const assets = ['css', 'css.gz', 'js', 'js.gz', 'svg', 'svg.gz'].map((end) => `dashboard.${end}`)
   expect(readdirSync(dist('operate/management/dashboard/assets')).sort()).toEqual(assets)
   expect(readFileSync(dist('operate/management/dashboard/index.html'), 'utf8')).toContain(
-    './assets/dashboard.js',
+    '"./assets/dashboard.js"',
   )
 
   const before = statSync(script).mtimeMs
@@ -163,7 +156,7 @@ test('TypeScript: an error fails the build, and the next one too', () => {
   expect(build('ts').status).not.toBe(0)
 })
 
-test('native: without a compiler it is skipped, and says what serves instead', () => {
+test('native: without a compiler it is skipped, with a message about the fallback', () => {
   const { status, stderr } = build('native', {
     PATH: '',
     CXX: '',
@@ -173,11 +166,11 @@ test('native: without a compiler it is skipped, and says what serves instead', (
   })
   expect(status).toBe(0)
   expect(stderr).toMatch(
-    /skipped, not found: a C\+\+ compiler \(g\+\+\), make, python3; transport 'auto' will take 'net'/,
+    /skipped, not found: a C\+\+ compiler \(g\+\+\), make, python3; transport 'auto' will use 'net'/,
   )
 })
 
-test('native: without a compiler it is an error where it is required', () => {
+test('native: without a compiler it is an error if SKEIN_REQUIRE_NATIVE is set', () => {
   const { status, stderr } = build('native', {
     PATH: '',
     CXX: '',
@@ -189,20 +182,20 @@ test('native: without a compiler it is an error where it is required', () => {
   expect(stderr).toMatch(/cannot be built, not found: a C\+\+ compiler/)
 })
 
-test('native: on Windows it is skipped, whatever tools there are', () => {
-  const pretence = join(tree, 'windows.cjs')
+test('native: on Windows it is skipped, even with a compiler', () => {
+  const preload = join(tree, 'windows.cjs')
   writeFileSync(
-    pretence,
+    preload,
     `require('node:child_process')\nObject.defineProperty(process, 'platform', { value: 'win32' })`,
   )
   const { status, stderr } = build('native', {
-    NODE_OPTIONS: `--require ${pretence}`,
+    NODE_OPTIONS: `--require ${preload}`,
     SKEIN_REQUIRE_NATIVE: '',
   })
   expect(status).toBe(0)
-  expect(stderr).toMatch(/skipped, it is not made for Windows; transport 'auto' will take 'net'/)
+  expect(stderr).toMatch(/skipped, Windows is not supported; transport 'auto' will use 'net'/)
 })
 
-test('an unknown half is refused', () => {
+test('an unknown part is refused', () => {
   expect(build('rust').status).toBe(2)
 })

@@ -1,5 +1,5 @@
 /** What the package promises to those who install it: no scripts, no compiler, six dependencies. */
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ROOT } from './tree.js'
@@ -13,24 +13,23 @@ interface Manifest {
 
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest
 
-test('nothing runs at installation, but for `prepare` in a clone of a git URL', () => {
+test('no script runs on install, except `prepare` for a git URL', () => {
   const lifecycle = ['preinstall', 'install', 'postinstall', 'preprepare', 'postprepare', 'prepublish']
   expect(lifecycle.filter((name) => name in manifest.scripts)).toEqual([])
-  // npm, pnpm and yarn would run node-gyp for any package that has one.
-  expect(existsSync(join(ROOT, 'binding.gyp'))).toBe(false)
+  // Otherwise npm would run node-gyp in a checkout, which has a binding.gyp.
   expect(manifest.gypfile).toBe(false)
 })
 
-test('no script is run by another one that does not name it', () => {
-  // npm runs `pre<name>` and `post<name>` around any script. `prebuild` is known to: it is incremental and may find nothing to do.
+test('no script is an implicit pre or post hook of another', () => {
+  // npm runs `pre<name>` and `post<name>` around any script.
   const names = Object.keys(manifest.scripts)
   const implicit = names.filter((name) =>
     names.some((other) => name === `pre${other}` || name === `post${other}`),
   )
-  expect(implicit).toEqual(['prebuild'])
+  expect(implicit).toEqual([])
 })
 
-test('the dependencies are these, exactly', () => {
+test('there are six runtime dependencies, and all versions are pinned', () => {
   expect(Object.keys(manifest.dependencies).sort()).toEqual([
     '@bomb.sh/tab',
     'classic-level',

@@ -1,4 +1,5 @@
 /** A file stays under 600 lines, a function under 70. */
+import { dirname } from 'node:path'
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
 import { cppFunctions } from './cpp-functions.js'
@@ -6,6 +7,7 @@ import { lineCount, type SourceFile, sourceFiles } from './tree.js'
 
 const FILE_LINES_MAX = 600
 const FUNCTION_LINES_MAX = 70
+const FOLDER_FILES_MAX = 30
 
 const CODE = /\.(ts|mjs|js|cc|h|fbs)$/
 
@@ -55,6 +57,12 @@ test(`no file is longer than ${FILE_LINES_MAX} lines`, () => {
   expect(long.map(({ path, text }) => `${path}: ${lineCount(text)} lines`)).toEqual([])
 })
 
+test(`no folder of src directly contains more than ${FOLDER_FILES_MAX} files`, () => {
+  const counts = new Map<string, number>()
+  for (const { path } of sourceFiles('src')) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1)
+  expect([...counts].filter(([, count]) => count > FOLDER_FILES_MAX)).toEqual([])
+})
+
 describe(`no function is longer than ${FUNCTION_LINES_MAX} lines`, () => {
   test('in TypeScript and scripts', () => {
     const files = sourceFiles().filter(({ path }) => /\.(ts|mjs|js)$/.test(path))
@@ -73,7 +81,7 @@ describe(`no function is longer than ${FUNCTION_LINES_MAX} lines`, () => {
     expect(tooLong(functions)).toEqual([])
   })
 
-  test('a long one is seen, in both languages', () => {
+  test('a long function is detected in both languages', () => {
     const body = 'x()\n'.repeat(FUNCTION_LINES_MAX)
     const script = { path: 'a.ts', text: `class A { m() {\n${body}} }\n` }
     expect(tooLong(typescriptFunctions(script))).toEqual([`a.ts: m: ${FUNCTION_LINES_MAX + 2} lines`])

@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url'
 
 export const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
-const SKIPPED = new Set(['node_modules', 'dist', 'build', 'prebuilds', 'coverage', '.git'])
-const TEXT = /(\.(ts|mjs|js|json|cc|h|fbs|gyp|md|html|css|yml|yaml|sh)|\/run|\.gitignore)$/
+const SKIPPED = /(^|\/)node_modules$|^(dist|build|prebuilds|coverage|\.git|bench\/results)$/
+const TEXT = /(\.(ts|[cm]?js|json|cc|h|fbs|gypi?|md|html|css|yml|yaml|sh)|\/run|\/setup|\.gitignore)$/
 
 export interface SourceFile {
   /** From the root, with forward slashes. */
@@ -30,7 +30,7 @@ function walk(below: string): string[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap((entry) => {
       const path = join(below, entry.name).split(sep).join('/')
-      if (SKIPPED.has(entry.name)) return []
+      if (SKIPPED.test(path)) return []
       return entry.isDirectory() ? walk(path) : [path]
     })
 }

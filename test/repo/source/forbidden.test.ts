@@ -4,13 +4,13 @@ import { describe, expect, test } from 'vitest'
 import { type SourceFile, sourceFiles } from './tree.js'
 
 // Composed, so that this file does not contain what it forbids.
-const LATER = new RegExp(
+const UNFINISHED = new RegExp(
   `\\b(${['TO', 'FIX', 'XX', 'HA'].map((head, i) => head + ['DO', 'ME', 'X', 'CK'][i]).join('|')})\\b`,
 )
 const MACHINE_PATH = new RegExp(`(?<![\\w.])/(${['root', 'work', 'home/\\w+', 'Users/\\w+'].join('|')})/`)
 
 /** Time and chance are arguments in `src/core`, and in the detectors, which the benchmark replays. */
-const PURE = ['src/core', 'src/detectors']
+const PURE = ['src/core', 'src/detectors', 'src/services/units/allocation']
 const IMPURE_GLOBALS = new Set([
   'Date',
   'performance',
@@ -54,22 +54,22 @@ function impurities({ path, text }: SourceFile): string[] {
   return found
 }
 
-test('nothing is put off in a comment', () => {
-  expect(lines(sourceFiles(), LATER)).toEqual([])
+test('no file marks work as unfinished', () => {
+  expect(lines(sourceFiles(), UNFINISHED)).toEqual([])
 })
 
-test('no file names a place on one machine', () => {
+test('no file contains a machine-specific path', () => {
   expect(lines(sourceFiles(), MACHINE_PATH)).toEqual([])
 })
 
 describe('pure code', () => {
-  test.each(PURE)('%s takes time and chance as arguments', (folder) => {
+  test.each(PURE)('%s takes time and randomness as arguments', (folder) => {
     const files = sourceFiles(folder)
     expect(files.length).toBeGreaterThan(0)
     expect(files.flatMap(impurities)).toEqual([])
   })
 
-  test('the rule sees what it forbids, and nothing else', () => {
+  test('detects impure code, and ignores comments and property names', () => {
     const text = `
       // Date.now() in a comment
       const a = Math.random() + Date.now()
