@@ -43,7 +43,7 @@ function patchImports(text, flatcPath) {
   return text.replace(/from '(\.[^']*)'/g, (_, specifier) => {
     const imported = targetPath(posix.join(posix.dirname(flatcPath), specifier))
     const relative = posix.relative(fromDir, imported)
-    return `from '${relative.startsWith('.') ? relative : `../${relative}`}.js'`
+    return `from '${relative.startsWith('.') ? relative : `./${relative}`}.js'`
   })
 }
 
