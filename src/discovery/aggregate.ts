@@ -1,3 +1,4 @@
+/** Combines several discoveries into one. */
 import { integer, listOf } from '../options/checks.js'
 import { Reader } from '../options/reader.js'
 import { forgetAbort, sharedController, whenAborted } from '../options/signals.js'
@@ -6,36 +7,35 @@ import { aborted, type ContactPoint, type Discovery, discoveryOption } from './d
 import { DISCOVERY_LIMITS } from './limits.js'
 
 export interface AggregateDiscoveryOptions {
-  /** How long the last answer of a part stands in for it while it fails, 0 to 86_400_000. Default 60_000. */
+  /** How long a failing discovery's last result is reused, from 0 to 86,400,000 ms. Default: 60,000. */
   readonly keepMs?: number | undefined
 }
 
 /**
- * All that 1 to 16 discoveries find together.
+ * Returns the union of the results of 1 to 16 discoveries.
  *
- * While a part fails, its last answer counts, for `keepMs` from when it was given. After that, and when it never gave any, the
- * lookup rejects with the error of that part, whatever the others say: nodes that see only some of the others might form
- * a second cluster.
+ * If one fails, its last result is used until that is `keepMs` old. Without such a result the whole lookup
+ * rejects, because nodes with an incomplete list could form a second cluster.
  */
 export function aggregateDiscovery(
   parts: readonly Discovery[],
   options: AggregateDiscoveryOptions = {},
 ): Discovery {
   const check = listOf(discoveryOption, 1, DISCOVERY_LIMITS.aggregatePartsMax, (part) => part)
-  const remembered = check(parts, 'parts').map((part) => new Remembered(part))
+  const cached = check(parts, 'parts').map((part) => new CachedPart(part))
   const reader = new Reader(options, '', ['keepMs'], new Map())
   const keepMs = reader.optional('keepMs', integer(0, 86_400_000), DISCOVERY_LIMITS.aggregateKeepMs)
-  const name = remembered.map(({ part }) => part.name).join(' + ')
+  const name = cached.map(({ part }) => part.name).join(' + ')
   return {
     name,
     lookup: async (signal) => {
-      // Each part listens to it, and they may be more than the ten of which Node warns.
+      // Every part adds a listener, and Node.js warns about more than ten on an ordinary signal.
       const shared = sharedController()
       const abort = () => shared.abort(signal.reason)
       if (signal.aborted) abort()
       else whenAborted(signal, abort)
-      // Waits for all, so that no answer is forgotten because another part was faster to fail.
-      const answers = await Promise.allSettled(remembered.map((each) => each.lookup(shared.signal, keepMs)))
+      // Wait for all parts, so that each caches its result even if another fails first.
+      const answers = await Promise.allSettled(cached.map((each) => each.lookup(shared.signal, keepMs)))
       forgetAbort(signal, abort)
       if (signal.aborted) throw aborted(name, signal)
       return distinct(
@@ -47,7 +47,7 @@ export function aggregateDiscovery(
       )
     },
     watch: (changed) => {
-      const stops = remembered.map(({ part }) => part.watch?.(changed))
+      const stops = cached.map(({ part }) => part.watch?.(changed))
       return () => {
         for (const stop of stops) stop?.()
       }
@@ -55,8 +55,8 @@ export function aggregateDiscovery(
   }
 }
 
-/** A part, and what it said last. */
-class Remembered {
+/** A discovery with its last successful result. */
+class CachedPart {
   readonly part: Discovery
   #last: { readonly points: readonly ContactPoint[]; readonly atMs: number } | undefined
 

@@ -1,4 +1,4 @@
-/** Contact points as they are read, whatever they are read from. */
+/** Validates, formats and deduplicates contact points from any source. */
 import { formatAddress } from '../core/model/address.js'
 import { endpoint } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
@@ -10,7 +10,7 @@ export function formatContactPoint({ host, port }: ContactPoint): string {
   return port === undefined ? host : formatAddress({ host, port })
 }
 
-/** `where` is what an error calls the place of the value. */
+/** `where` names the value's position in an error, for example `line 3`. */
 export function readContactPoint(discovery: string, where: string, value: unknown): ContactPoint {
   try {
     return endpoint(value, where)
@@ -20,7 +20,7 @@ export function readContactPoint(discovery: string, where: string, value: unknow
   }
 }
 
-/** Each once, in the order of their first mention. More than anybody could need are refused, not cut off: any choice would be wrong. */
+/** Removes duplicates and keeps the order. Throws above the limit, because truncating would hide nodes. */
 export function distinct(discovery: string, points: Iterable<ContactPoint>): readonly ContactPoint[] {
   const { contactPointsMax } = DISCOVERY_LIMITS
   const found = new Map<string, ContactPoint>()

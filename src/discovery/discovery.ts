@@ -1,56 +1,71 @@
-/** What a discovery is: a place to ask where other nodes may be. Who asks decides how often, and whom to believe. */
+/**
+ * The interface and errors of discovery. A discovery only supplies addresses; bootstrap decides when to look.
+ */
 import { SkeinError } from '../errors.js'
 import type { Check } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 
-/** Where the management endpoint of some node may be. */
+/** A possible address of a node's management endpoint. */
 export interface ContactPoint {
-  /** A name, or an IPv4 or IPv6 literal without brackets. */
+  /** A host name, or an IP address without brackets. */
   readonly host: string
-  /** Undefined: the management port of who asks, 7626 by default. */
+  /** Default: this node's own management port, usually 7626. */
   readonly port?: number | undefined
 }
 
 export interface Discovery {
-  /** For logs and explanations, as in `dns _management._tcp.orders.local`. */
+  /** Identifies the discovery in logs and errors, for example `dns _management._tcp.orders.local`. */
   readonly name: string
   /**
-   * Looks once, afresh. An empty list says that nobody is there.
+   * Performs one lookup. An empty list means that there are no nodes.
    *
-   * Rejects with `ERR_SKEIN_DISCOVERY` when nothing can be said: keep what you knew and ask again later. Rejects with
-   * `ERR_SKEIN_ABORTED` once `signal` fires.
+   * Rejects with `ERR_SKEIN_DISCOVERY` if the lookup fails: keep the previous result and retry later. Rejects
+   * with `ERR_SKEIN_ABORTED` when `signal` fires.
    */
   lookup(signal: AbortSignal): Promise<readonly ContactPoint[]>
-  /** Calls `changed` when a new lookup is worth while, until the function that it returns is called. */
+  /** Calls `changed` when the result may have changed. Returns a function that stops watching. */
   watch?(changed: () => void): () => void
 }
 
 /**
- * - `unavailable`: the source is not there, does not answer, or fails.
- * - `refused`: it answers, but not to this process.
- * - `malformed`: what it says makes no sense.
- * - `tooMuch`: it says more than is read.
+ * - `unavailable`: the source is missing, unreachable or failing.
+ * - `refused`: the source denied access.
+ * - `malformed`: the response is invalid.
+ * - `tooMuch`: the response exceeds a limit.
  */
 export type DiscoveryFailure = 'unavailable' | 'refused' | 'malformed' | 'tooMuch'
 
-/** `ERR_SKEIN_DISCOVERY`: the message says which discovery, what happened, and what to put right. */
+/** A failed lookup, with the code `ERR_SKEIN_DISCOVERY`. */
 export class DiscoveryError extends SkeinError {
   readonly reason: DiscoveryFailure
 
-  /** `discovery` is its name. */
+  /** `discovery` is the name of the discovery that failed. */
   constructor(discovery: string, reason: DiscoveryFailure, message: string, cause?: unknown) {
     super('ERR_SKEIN_DISCOVERY', `discovery ${discovery}: ${message}`, { cause, retryable: true })
     this.reason = reason
   }
 }
 
-/** What a lookup rejects with once its signal has fired. */
+/** The error of a lookup whose signal has fired. */
 export function aborted(discovery: string, signal: AbortSignal): SkeinError {
-  const message = `discovery ${discovery}: the lookup was given up before there was an answer`
+  const message = `discovery ${discovery}: the lookup was aborted`
   return new SkeinError('ERR_SKEIN_ABORTED', message, { cause: signal.reason, retryable: true })
 }
 
-/** One of ours or of the user's making. */
+/** Lets code that discovery shares with the arbiters fail with its caller's kind of error. */
+export interface ErrorFactory {
+  failed(reason: DiscoveryFailure, message: string, cause?: unknown): SkeinError
+  aborted(signal: AbortSignal): SkeinError
+}
+
+export function discoveryErrors(discovery: string): ErrorFactory {
+  return {
+    failed: (reason, message, cause) => new DiscoveryError(discovery, reason, message, cause),
+    aborted: (signal) => aborted(discovery, signal),
+  }
+}
+
+/** Accepts a built-in or custom discovery. */
 export const discoveryOption: Check<Discovery> = (value, path) => {
   const { name, lookup } = (value ?? {}) as Partial<Discovery>
   if (typeof name === 'string' && typeof lookup === 'function') return value as Discovery

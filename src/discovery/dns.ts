@@ -1,3 +1,4 @@
+/** Discovery through DNS SRV, A or AAAA records. */
 import type { Resolver } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { type Check, endpoint, integer, listOf, oneOf } from '../options/checks.js'
@@ -15,27 +16,34 @@ import { DISCOVERY_LIMITS } from './limits.js'
 import { askInTurn, type ServerFault } from './name-servers.js'
 
 export interface DnsDiscoveryOptions {
-  /** In full: neither the search domains of this machine nor its hosts file are used. */
+  /** A fully qualified name. Search domains and the hosts file are not used. */
   readonly name: string
   /**
-   * `'SRV'` takes host names and ports from SRV records. `'A'` takes addresses from A records or, where there are none, from
-   * AAAA records: a node with both must not be found twice. Default: `'SRV'` for a name that begins with `_`, else `'A'`.
+   * `'SRV'` reads host names and ports from SRV records. `'A'` reads A records, and AAAA records only if
+   * there are none, so that a dual-stack node appears once. Default: `'SRV'` if the name starts with `_`,
+   * else `'A'`.
    */
   readonly type?: 'SRV' | 'A' | undefined
-  /** Of every address, with type `'A'` only. Default: the management port of who asks. */
+  /** The management port of all addresses, for type `'A'` only. Default: this node's management port. */
   readonly port?: number | undefined
-  /** Name servers as `'ip'`, `'ip:port'` or `'[v6]:port'`, up to 16, asked in this order until one answers. Default: those of this machine. */
+  /**
+   * Up to 16 name servers (`'ip'`, `'ip:port'` or `'[v6]:port'`), queried in order until one responds.
+   * Default: the system's name servers.
+   */
   readonly servers?: readonly string[] | undefined
-  /** How long a name server may be silent before the next one is asked, 20 to 60_000. Each is tried three times. Default 1000. */
+  /**
+   * How long to wait for a name server before querying the next, from 20 to 60,000 ms. Each server is tried
+   * three times. Default: 1,000.
+   */
   readonly timeoutMs?: number | undefined
 }
 
 /**
- * Contact points from DNS, asked for anew at each lookup. A name that does not exist, or has no such records, says that nobody is there;
- * a server that fails, refuses or is silent says nothing, and the next one is asked.
+ * Finds contact points in DNS, without caching. A name that does not exist or has no records gives an empty
+ * list. If a server fails, refuses or times out, the next one is queried.
  *
- * With a headless Kubernetes service: `{ name: '_management._tcp.orders.default.svc.cluster.local' }`. An answer of DNS has at most
- * 64 KiB, which is room for about 700 such records, or 4000 addresses.
+ * For a headless Kubernetes service, use `{ name: '_management._tcp.orders.default.svc.cluster.local' }`. A
+ * DNS response is limited to 64 KiB: about 700 such records, or 4,000 addresses.
  */
 export function dnsDiscovery(options: DnsDiscoveryOptions): Discovery {
   const reader = new Reader(
@@ -48,7 +56,7 @@ export function dnsDiscovery(options: DnsDiscoveryOptions): Discovery {
   const type = reader.optional('type', oneOf(['SRV', 'A']), domain.startsWith('_') ? 'SRV' : 'A')
   const port = reader.optional('port', integer(1, 65_535), undefined)
   if (type === 'SRV' && port !== undefined) {
-    throw new InvalidOptionError('port', port, "nothing with type 'SRV': those records have ports")
+    throw new InvalidOptionError('port', port, "no port with type 'SRV', because SRV records include one")
   }
   const { nameServersMax, nameServerTimeoutMs } = DISCOVERY_LIMITS
   const servers = reader.optional('servers', listOf(nameServer, 1, nameServersMax, String), undefined)
@@ -82,7 +90,7 @@ const domainName: Check<string> = (value, path) => {
 const nameServer: Check<string> = (value, path) => {
   const server = endpoint(value, path)
   if (isIP(server.host) !== 0) return formatContactPoint(server)
-  throw new InvalidOptionError(path, value, 'the literal address of a name server')
+  throw new InvalidOptionError(path, value, 'the IP address of a name server')
 }
 
 async function servicesOf(
@@ -91,7 +99,7 @@ async function servicesOf(
   domain: string,
 ): Promise<readonly ContactPoint[]> {
   const records = await orNone(resolver.resolveSrv(domain))
-  // The root as a target says that the service is decidedly not there.
+  // The target "." means that the service is not offered (RFC 2782).
   const offered = records.filter((record) => record.name !== '')
   return distinct(
     name,
@@ -116,21 +124,21 @@ async function orNone<T>(answer: Promise<T[]>): Promise<T[]> {
 
 const FAILURES: Readonly<Record<string, readonly [DiscoveryFailure, string]>> = {
   EREFUSED: ['refused', 'refuses to answer'],
-  EBADRESP: ['malformed', 'gives an answer that makes no sense'],
-  EFORMERR: ['malformed', 'does not understand the question'],
+  EBADRESP: ['malformed', 'sends a malformed response'],
+  EFORMERR: ['malformed', 'rejects the query as malformed'],
   ETIMEOUT: ['unavailable', 'does not answer'],
   ECONNREFUSED: ['unavailable', 'cannot be reached'],
 }
 
-/** Records that are of no use say more than any server that had none. Else the reason is that of the first server, and the text names all. */
+/** Reports invalid records first. Otherwise lists every server's failure, with the reason of the first. */
 function failure(name: string, faults: readonly ServerFault[]): unknown {
-  const useless = faults.find(({ error }) => error instanceof DiscoveryError)
-  if (useless !== undefined) return useless.error
-  const told = faults.map(({ server, error }) => {
+  const invalid = faults.find(({ error }) => error instanceof DiscoveryError)
+  if (invalid !== undefined) return invalid.error
+  const failures = faults.map(({ server, error }) => {
     const { code = '' } = error as NodeJS.ErrnoException
     const [reason, what] = FAILURES[code] ?? ['unavailable', 'fails']
     return { reason, error, text: `name server ${server} ${what} (${code})` }
   })
-  const { reason, error } = told[0]!
-  return new DiscoveryError(name, reason, told.map(({ text }) => text).join('; '), error)
+  const { reason, error } = failures[0]!
+  return new DiscoveryError(name, reason, failures.map(({ text }) => text).join('; '), error)
 }

@@ -1,25 +1,26 @@
+/** Discovery through a file of addresses. */
 import { type Stats, unwatchFile, watchFile } from 'node:fs'
 import { resolve } from 'node:path'
 import { integer, text } from '../options/checks.js'
 import { Reader } from '../options/reader.js'
 import { parseJson } from '../options/text-file.js'
 import { distinct, readContactPoint } from './contact-points.js'
-import { type ContactPoint, type Discovery, DiscoveryError } from './discovery.js'
+import { type ContactPoint, type Discovery, DiscoveryError, discoveryErrors } from './discovery.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 import { readWhole } from './read-whole.js'
 
 export interface FileDiscoveryOptions {
-  /** How often a watched file is looked at, 20 to 600_000. Default 1000. */
+  /** Polling interval for changes, from 20 to 600,000 ms. Default: 1,000. */
   readonly intervalMs?: number | undefined
 }
 
 /**
- * Contact points from a file: one `host`, `host:port` or `[v6]:port` a line, `#` begins a comment; or a JSON array of
- * such texts and of `{ "host", "port" }`. An empty file says that nobody is there; a missing one says nothing.
+ * Reads contact points from a file. Each line has one `host`, `host:port` or `[v6]:port`, and `#` starts a
+ * comment. A JSON array of such strings or of `{ "host", "port" }` also works. An empty file gives an empty
+ * list; a missing file is an error.
  *
- * A change of the file is noticed however it is made: written in place, replaced by another, or by turning a symbolic link, as
- * Kubernetes does with a mounted ConfigMap. Replace it as a whole (write another, then rename it): a reader may
- * see the half of what is written in place.
+ * Edits, renames and symbolic link changes (as in a mounted ConfigMap) are all detected. Update the file by
+ * renaming a new one over it, or a lookup may read a partial write.
  */
 export function fileDiscovery(path: string, options: FileDiscoveryOptions = {}): Discovery {
   const { pathBytesMax, fileBytesMax, fileIntervalMs } = DISCOVERY_LIMITS
@@ -29,9 +30,9 @@ export function fileDiscovery(path: string, options: FileDiscoveryOptions = {}):
   const name = `file ${file}`
   return {
     name,
-    lookup: async (signal) => parse(name, await readWhole(name, file, fileBytesMax, signal)),
+    lookup: async (signal) => parse(name, await readWhole(discoveryErrors(name), file, fileBytesMax, signal)),
     watch: (changed) => {
-      // Looking again and again sees what notifications miss: links that turn elsewhere, network file systems.
+      // Unlike change notifications, polling works for swapped symbolic links and network file systems.
       const listener = (now: Stats): void => {
         if (now.nlink > 0) changed()
       }
@@ -42,7 +43,7 @@ export function fileDiscovery(path: string, options: FileDiscoveryOptions = {}):
 }
 
 function parse(name: string, content: string): readonly ContactPoint[] {
-  // A line may begin with a bracket, too: that of an IPv6 address.
+  // A leading bracket alone does not imply JSON: it may start an IPv6 address.
   const entries = /^\s*\[\s*["{\]]/.test(content) ? ofJson(name, content) : ofLines(content)
   return distinct(
     name,
@@ -63,7 +64,7 @@ function ofJson(name: string, content: string): Entry[] {
   try {
     return (parseJson(content) as unknown[]).map((value, index): Entry => [`item ${index}`, value])
   } catch (error) {
-    const why = (error as Error).message.replace('it is not JSON', 'the file is no JSON')
+    const why = (error as Error).message.replace('it is not JSON', 'the file is not JSON')
     throw new DiscoveryError(name, 'malformed', why, error)
   }
 }

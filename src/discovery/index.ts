@@ -1,5 +1,5 @@
 /**
- * `skein/discovery`: where other nodes may be.
+ * `skein/discovery`: finds other nodes through DNS, Kubernetes, a file or a static list.
  * @module skein/discovery
  */
 import '../platform/node-version.js'

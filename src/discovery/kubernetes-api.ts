@@ -1,126 +1,162 @@
-/** One question to the Kubernetes API, and what its refusals mean. */
-import type { IncomingMessage } from 'node:http'
-import { type Agent, request } from 'node:https'
-import { aborted, DiscoveryError } from './discovery.js'
+/** A client of the Kubernetes API that authenticates as the pod's service account. */
+import type { Agent } from 'node:https'
+import { join } from 'node:path'
+import { type Check, type Endpoint, endpoint, text } from '../options/checks.js'
+import { InvalidOptionError } from '../options/invalid-option.js'
+import type { Reader } from '../options/reader.js'
+import type { ErrorFactory } from './discovery.js'
+import { exchange, type HttpResponse, statusText } from './http.js'
 import { DISCOVERY_LIMITS } from './limits.js'
+import { readWhole } from './read-whole.js'
 
-export interface Api {
-  /** Name of the discovery that asks, for errors. */
-  readonly discovery: string
-  readonly host: string
-  readonly port: number
-  /** Trusts who vouches for the server. */
-  readonly agent: Agent
-  readonly token: string
-  readonly namespace: string
-  readonly respite: Respite
+/** How to reach the Kubernetes API. Inside a pod, the defaults are sufficient. */
+export interface KubernetesApiOptions {
+  /** Default: the namespace of this pod. */
+  readonly namespace?: string | undefined
+  /** The API server as `'host:port'`. Default: `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`. */
+  readonly server?: string | undefined
+  /** Folder with the files `token`, `ca.crt` and `namespace`. Default: the pod's service account mount. */
+  readonly accountFolder?: string | undefined
 }
 
-/** The time for which the API has asked to be left alone. It outlasts a lookup, so that it holds for whoever makes the next one. */
-export class Respite {
-  #asked: { readonly untilMs: number; readonly refusal: DiscoveryError } | undefined
+export interface ApiSettings {
+  readonly namespace: string | undefined
+  readonly server: Endpoint | undefined
+  readonly folder: string
+}
 
-  begin(waitMs: number, refusal: DiscoveryError): DiscoveryError {
-    this.#asked = { untilMs: performance.now() + waitMs, refusal }
-    return refusal
-  }
+/** A namespaced v1 resource, and the RBAC verbs that the caller needs for it. */
+interface Resource {
+  readonly group: string
+  readonly name: string
+  readonly verbs: readonly string[]
+}
 
-  /** Throws the refusal that it came with, as long as it lasts. */
-  keep(): void {
-    if (this.#asked !== undefined && performance.now() < this.#asked.untilMs) throw this.#asked.refusal
+export interface ApiRequest {
+  readonly method: 'GET' | 'POST' | 'PUT'
+  /** Appended to the path of the resource: `/name`, `?query` or nothing. */
+  readonly suffix: string
+  readonly body?: object
+  /** The status codes that the caller handles. Any other status is an error. */
+  readonly accept: readonly number[]
+  /** Socket inactivity timeout. Omit it if the signal has a deadline. */
+  readonly silenceMs?: number
+}
+
+const ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount'
+
+/** An RFC 1123 label, as Kubernetes requires for most names. It is safe in a URL path. */
+export const label: Check<string> = (value, path) => {
+  if (typeof value === 'string' && /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(value)) return value
+  throw new InvalidOptionError(path, value, '1 to 63 lower-case letters, digits and inner hyphens')
+}
+
+export function readApiSettings(reader: Reader): ApiSettings {
+  return {
+    namespace: reader.optional('namespace', label, undefined),
+    server: reader.optional('server', endpoint, undefined),
+    folder: reader.optional('accountFolder', text(DISCOVERY_LIMITS.pathBytesMax), ACCOUNT_FOLDER),
   }
 }
 
-/** Rejects with `ERR_SKEIN_DISCOVERY` for anything but an answer with status 200 and a JSON body. */
-export async function getJson(api: Api, path: string, signal: AbortSignal): Promise<unknown> {
-  const { discovery } = api
-  api.respite.keep()
-  let response: IncomingMessage
-  let body: string | undefined
-  try {
-    response = await respond(api, path, signal)
-    body = await read(response)
-  } catch (error) {
-    if (signal.aborted) throw aborted(discovery, signal)
-    const { message } = error as Error
-    throw new DiscoveryError(
-      discovery,
+/** `namespace/name`, or only the name if the namespace is the pod's own. */
+export function qualifiedName({ namespace }: ApiSettings, name: string): string {
+  return namespace === undefined ? name : `${namespace}/${name}`
+}
+
+export class KubernetesClient {
+  readonly #settings: ApiSettings
+  readonly #resource: Resource
+  readonly #errors: ErrorFactory
+  /** After a `Retry-After`, requests fail locally with the same error until that time has passed. */
+  #backoff: { readonly untilMs: number; readonly error: Error } | undefined
+
+  constructor(settings: ApiSettings, resource: Resource, errors: ErrorFactory) {
+    this.#settings = settings
+    this.#resource = resource
+    this.#errors = errors
+  }
+
+  async request(
+    { method, suffix, body, accept, silenceMs: timeout }: ApiRequest,
+    agent: Agent,
+    signal: AbortSignal,
+  ): Promise<HttpResponse> {
+    const { pageBytesMax } = DISCOVERY_LIMITS
+    const { host, port = 443 } = this.#settings.server ?? this.#inClusterServer()
+    // The kubelet rotates the token while the pod runs, so each request reads it again.
+    const [token, ca] = await Promise.all([
+      this.#readMounted('token', signal),
+      this.#readMounted('ca.crt', signal),
+    ])
+    const namespace = this.#settings.namespace ?? (await this.#readMounted('namespace', signal))
+    if (this.#backoff !== undefined && performance.now() < this.#backoff.untilMs) throw this.#backoff.error
+    const { group, name } = this.#resource
+    const path = `/apis/${group}/v1/namespaces/${encodeURIComponent(namespace)}/${name}${suffix}`
+    const headers = { authorization: `Bearer ${token}` }
+    // Like kubectl, trust ca.crt even if it is an intermediate authority whose root is absent.
+    const trust = { ca, allowPartialTrustChain: true }
+    const options = { host, port, method, path, headers, agent, signal, timeout, ...trust }
+    const response = await exchange(options, body, pageBytesMax).catch((error) => {
+      if (signal.aborted) throw this.#errors.aborted(signal)
+      throw this.#errors.failed(
+        'unavailable',
+        `cannot reach the Kubernetes API (${error.message || error.code}). Check the API server, its certificate and the pod's network policy`,
+        error,
+      )
+    })
+    if (response === undefined)
+      throw this.#errors.failed('tooMuch', `a response of the Kubernetes API exceeds ${pageBytesMax} bytes`)
+    if (!accept.includes(response.status)) throw this.#statusError(response, namespace)
+    return response
+  }
+
+  #statusError(response: HttpResponse, namespace: string): Error {
+    const { status, headers } = response
+    const { failed } = this.#errors
+    const cause = `the Kubernetes API answers ${statusText(response)}`
+    if (status === 401)
+      return failed(
+        'refused',
+        `${cause}: check that this pod's service account exists and its token is mounted`,
+      )
+    if (status === 403) {
+      const { group, name, verbs } = this.#resource
+      const rule = `{ apiGroups: ["${group}"], resources: ["${name}"], verbs: ["${verbs.join('", "')}"] }`
+      return failed(
+        'refused',
+        `${cause}: bind a Role in namespace ${namespace} with the rule ${rule} to this pod's service account`,
+      )
+    }
+    const waitMs = status === 429 || status >= 500 ? retryAfterMs(headers['retry-after'] ?? '') : 0
+    if (waitMs === 0) return failed('unavailable', cause)
+    const error = failed(
       'unavailable',
-      `the Kubernetes API does not answer (${message})`,
-      error,
+      `${cause}: backing off for ${Math.ceil(waitMs / 1000)} s (Retry-After)`,
+    )
+    this.#backoff = { untilMs: performance.now() + waitMs, error }
+    return error
+  }
+
+  #inClusterServer(): Endpoint {
+    const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env
+    if (host !== undefined && port !== undefined) return { host, port: Number(port) }
+    throw this.#errors.failed(
+      'unavailable',
+      'KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set. Outside a pod, set the option `server`',
     )
   }
-  if (body === undefined) {
-    const message = `an answer of the Kubernetes API is longer than ${DISCOVERY_LIMITS.pageBytesMax} bytes`
-    throw new DiscoveryError(discovery, 'tooMuch', message)
-  }
-  if (response.statusCode !== 200) throw refusal(api, response, body)
-  try {
-    return JSON.parse(body)
-  } catch (error) {
-    const message = `the answer of the Kubernetes API is no JSON (${(error as Error).message})`
-    throw new DiscoveryError(discovery, 'malformed', message, error)
+
+  async #readMounted(name: string, signal: AbortSignal): Promise<string> {
+    const file = join(this.#settings.folder, name)
+    const content = (await readWhole(this.#errors, file, DISCOVERY_LIMITS.credentialBytesMax, signal)).trim()
+    if (content === '') throw this.#errors.failed('malformed', `${file} is empty`)
+    return content
   }
 }
 
-function respond(api: Api, path: string, signal: AbortSignal): Promise<IncomingMessage> {
-  const { host, port, agent, token } = api
-  const { apiSilenceMs: timeout } = DISCOVERY_LIMITS
-  return new Promise((resolve, reject) => {
-    const headers = { authorization: `Bearer ${token}`, accept: 'application/json' }
-    const asked = request({ host, port, path, agent, headers, signal, timeout }, resolve)
-    asked.on('timeout', () => asked.destroy(new Error(`silent for ${timeout} ms`)))
-    asked.on('error', reject)
-    asked.end()
-  })
-}
-
-/** Undefined when it is too long; the rest is not read then. */
-async function read(response: IncomingMessage): Promise<string | undefined> {
-  const chunks: Buffer[] = []
-  let length = 0
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    length += chunk.length
-    if (length > DISCOVERY_LIMITS.pageBytesMax) return undefined
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks).toString()
-}
-
-function refusal(
-  api: Api,
-  { statusCode: status = 0, headers }: IncomingMessage,
-  body: string,
-): DiscoveryError {
-  const { discovery, namespace } = api
-  const said = `the Kubernetes API answers ${status}${explanationIn(body)}`
-  if (status === 401) {
-    const message = `${said}: it does not know the token of this pod's service account; see that the account exists and its token is mounted`
-    return new DiscoveryError(discovery, 'refused', message)
-  }
-  if (status === 403) {
-    const rule = '{ apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"], verbs: ["list"] }'
-    const message = `${said}: bind a Role of namespace ${namespace} with the rule ${rule} to this pod's service account`
-    return new DiscoveryError(discovery, 'refused', message)
-  }
-  const waitMs = status === 429 || status >= 500 ? retryAfterMs(headers['retry-after'] ?? '') : 0
-  if (waitMs === 0) return new DiscoveryError(discovery, 'unavailable', said)
-  const message = `${said}: it asks for a pause (Retry-After), and is left alone for ${Math.ceil(waitMs / 1000)} s`
-  return api.respite.begin(waitMs, new DiscoveryError(discovery, 'unavailable', message))
-}
-
-/** The API says seconds; a proxy in front of it may say a date. 0 for anything else. */
+/** The API server sends seconds; a proxy in front of it may send a date. Returns 0 for anything else. */
 function retryAfterMs(header: string): number {
   const waitMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now()
   return waitMs > 0 ? Math.min(waitMs, DISCOVERY_LIMITS.apiRetryAfterMaxMs) : 0
-}
-
-/** Refusals come with a `Status` object, whose message is for people. */
-function explanationIn(body: string): string {
-  try {
-    const { message } = JSON.parse(body) as { message?: unknown }
-    return typeof message === 'string' ? ` (${message.slice(0, DISCOVERY_LIMITS.apiMessageMax)})` : ''
-  } catch {
-    return ''
-  }
 }

@@ -1,6 +1,6 @@
 /**
- * Where this pod runs. The control plane writes the name of a pod's node, and the node's label `topology.kubernetes.io/zone`, into the EndpointSlices of its
- * services: so the right that discovery needs will do, and none to read nodes, which no Role of a namespace can give.
+ * Looks up this pod's zone and host. Kubernetes copies the node name and its `topology.kubernetes.io/zone`
+ * label into EndpointSlices, so discovery's permission is sufficient. Reading Nodes would need a ClusterRole.
  */
 import { createHash } from 'node:crypto'
 import { hostname } from 'node:os'
@@ -14,13 +14,13 @@ import { DISCOVERY_LIMITS } from './limits.js'
 export interface KubernetesSiteOptions extends KubernetesServiceOptions {
   /** Name of this pod. Default: its host name. */
   readonly pod?: string | undefined
-  /** A pod is listed a moment after it has started: so long is it waited for. Default 30_000. */
+  /** How long to wait for the service to list this pod, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined
 }
 
 /** Options of `joinCluster`. */
 export interface KubernetesSite {
-  /** Undefined where the node has no such label. */
+  /** Undefined if the Kubernetes node has no zone label. */
   readonly zone: string | undefined
   readonly host: string | undefined
 }
@@ -34,12 +34,13 @@ const KNOWN = namesOf<KubernetesSiteOptions>({
   timeoutMs: true,
 })
 
-const ASK_AGAIN_MS = 500
-/** Of a longer name the end is replaced by so many digits of its hash. */
+const RETRY_MS = 500
+/** Length of the hash suffix of a shortened name. */
 const HASH_DIGITS = 12
 
 /**
- * The zone and the machine of this pod. Rejects with `ERR_SKEIN_DISCOVERY` where the API refuses, or does not list the pod in time.
+ * Returns the zone and host of this pod. Rejects with `ERR_SKEIN_DISCOVERY` if the API denies access, or does
+ * not list the pod within `timeoutMs`.
  *
  * ```ts
  * await joinCluster({ ...options, ...(await kubernetesSite({ service: 'orders' })) })
@@ -56,14 +57,13 @@ export async function kubernetesSite(options: KubernetesSiteOptions): Promise<Ku
     try {
       const site = await find(service, pod, signal)
       if (site !== undefined) return site
-      why =
-        "the service does not list it. See that the service selects it, or give the pod's name as option pod"
+      why = "the service does not list it. Check the service's selector, or set the option `pod`"
     } catch (error) {
       if (signal.aborted) break
       if (!(error instanceof DiscoveryError) || error.reason !== 'unavailable') throw error
       why = error.message
     }
-    await sleep(Math.min(ASK_AGAIN_MS, timeoutMs))
+    await sleep(Math.min(RETRY_MS, timeoutMs))
   }
   throw new DiscoveryError(
     service.name,
@@ -74,15 +74,15 @@ export async function kubernetesSite(options: KubernetesSiteOptions): Promise<Ku
 
 async function find(service: Service, pod: string, signal: AbortSignal): Promise<KubernetesSite | undefined> {
   const endpoints = (await service.slices(signal)).flatMap((slice) => slice.endpoints ?? [])
-  // A pod of a StatefulSet has the name of the one that it replaces, which may have run elsewhere.
+  // Skip a terminating predecessor: in a StatefulSet it has the same name, but may run on another host.
   const own = endpoints.find(
     ({ targetRef, conditions }) => targetRef?.name === pod && conditions?.terminating !== true,
   )
-  return own && { zone: fitted(own.zone), host: fitted(own.nodeName) }
+  return own && { zone: shorten(own.zone), host: shorten(own.nodeName) }
 }
 
-/** The name of a node may be four times as long as that of a site. */
-function fitted(name: unknown): string | undefined {
+/** Shortens a name to skein's limit of 63 bytes. Kubernetes allows node names of 253. */
+function shorten(name: unknown): string | undefined {
   const { siteNameBytesMax } = DISCOVERY_LIMITS
   if (typeof name !== 'string' || name === '') return undefined
   if (name.length <= siteNameBytesMax) return name

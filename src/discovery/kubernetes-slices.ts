@@ -1,8 +1,8 @@
-/** What EndpointSlices say, read with care: an old or broken server must not be taken for an empty service. */
+/** Turns EndpointSlices into contact points. An invalid response must never look like an empty service. */
 import { readContactPoint } from './contact-points.js'
 import { type ContactPoint, DiscoveryError } from './discovery.js'
 
-/** The parts of `discovery.k8s.io/v1` that matter here. Lists without items may be null. */
+/** The fields of `discovery.k8s.io/v1` that skein reads. An empty list may be null. */
 export interface EndpointSlice {
   readonly addressType: 'IPv4' | 'IPv6' | 'FQDN'
   readonly endpoints?: readonly SliceEndpoint[] | null
@@ -10,16 +10,16 @@ export interface EndpointSlice {
 }
 
 interface SliceEndpoint {
-  /** Any of them will do. */
+  /** The addresses are interchangeable. */
   readonly addresses: readonly string[]
   readonly conditions?: { readonly terminating?: boolean | null }
-  /** Slices that were written by hand may have none. */
+  /** May be absent in manually managed slices. */
   readonly targetRef?: { readonly kind?: string; readonly uid?: string; readonly name?: string } | null
   readonly nodeName?: unknown
   readonly zone?: unknown
 }
 
-/** `next` is what the next page is asked for with; undefined after the last one. */
+/** Validates one page. `next` is the continuation token, or undefined on the last page. */
 export function readPage(
   discovery: string,
   answer: unknown,
@@ -29,7 +29,7 @@ export function readPage(
     metadata?: { continue?: unknown } | null
   }
   if (!Array.isArray(items) || !items.every(isSlice)) {
-    const message = 'the answer of the Kubernetes API is no list of EndpointSlices'
+    const message = 'the response of the Kubernetes API is not a JSON list of EndpointSlices'
     throw new DiscoveryError(discovery, 'malformed', message)
   }
   const next = metadata?.continue
@@ -56,11 +56,11 @@ type AddressFamily = 'IPv4' | 'IPv6'
 
 export interface Wanted {
   readonly portName: string | undefined
-  /** Of a pod that has both. */
+  /** The preferred family of a dual-stack pod. */
   readonly family: AddressFamily
 }
 
-/** An endpoint, with what its slice says of it. */
+/** An endpoint, with the address type and ports of its slice. */
 interface Listed {
   readonly pod: string | undefined
   readonly host: string | undefined
@@ -69,14 +69,14 @@ interface Listed {
   readonly isTerminating: boolean
 }
 
-/** One for each pod that is not being terminated and, if it is named, has the port. */
+/** Returns one contact point per pod that is not terminating and, if `portName` is set, has that port. */
 export function contactPointsOf(
   discovery: string,
   slices: readonly EndpointSlice[],
   { portName, family }: Wanted,
 ): readonly ContactPoint[] {
   const listed = slices.flatMap(listedIn)
-  // Slices are written one by one: of two that have a pod, one may not know yet that it ends.
+  // Slices are updated separately, so a pod is terminating as soon as any slice says so.
   const ending = new Set(listed.flatMap(({ pod, isTerminating }) => (isTerminating ? (pod ?? []) : [])))
   const alive = listed.filter(
     ({ pod, isTerminating }) => !(pod === undefined ? isTerminating : ending.has(pod)),
@@ -105,7 +105,10 @@ function listedIn({ addressType, endpoints, ports }: EndpointSlice): Listed[] {
   }))
 }
 
-/** A pod is its uid, in however many slices it is. Of endpoints that name no pod nobody can tell which are one: there only one family counts. */
+/**
+ * Deduplicates endpoints by pod uid. Endpoints without a pod cannot be matched across address families, so
+ * only one family of them is used.
+ */
 function oncePerPod(listed: readonly Listed[], family: AddressFamily): readonly Listed[] {
   const chosen = new Map<string, Listed>()
   for (const each of listed) {

@@ -1,33 +1,33 @@
-/** Every bound of discovery, in one place. All times are in milliseconds. */
+/** The size, count and time limits of discovery. */
 export const DISCOVERY_LIMITS = {
-  /** Contact points of one answer: as many as a cluster may have members. */
+  /** Contact points per lookup. Equal to the maximum cluster size. */
   contactPointsMax: 12_288,
   pathBytesMax: 4096,
-  /** Of a file with contact points: enough for the most of them with the longest host names. */
+  /** Size of a discovery file. Fits `contactPointsMax` entries with the longest host names. */
   fileBytesMax: 4 * 1024 * 1024,
-  /** How often a watched file is looked at. */
+  /** Default polling interval of a watched file. */
   fileIntervalMs: 1000,
   nameServersMax: 16,
-  /** How long a name server may take for the first try, and how often it is tried. */
+  /** Default timeout of the first query to a name server. */
   nameServerTimeoutMs: 1000,
   nameServerTries: 3,
-  /** EndpointSlices asked for at once. Each has 100 endpoints unless the cluster is set up for more, 1000 at most. */
+  /** EndpointSlices per request. A slice has up to 100 endpoints by default, and 1,000 at most. */
   slicesPerPage: 20,
-  /** Of one page: twenty of the largest slices. */
+  /** Size of one API response. Fits a page of the largest slices. */
   pageBytesMax: 16 * 1024 * 1024,
-  /** Half-empty slices of the most contact points fit, in both address families. */
+  /** Fits `contactPointsMax` dual-stack pods in half-empty slices. */
   pagesMax: 64,
-  /** Of a token or a certificate mounted into a pod. */
+  /** Size of a mounted token or certificate file. */
   credentialBytesMax: 1024 * 1024,
-  /** How long the Kubernetes API may be silent. */
+  /** Socket inactivity timeout of a Kubernetes lookup. */
   apiSilenceMs: 10_000,
-  /** The longest `Retry-After` of the Kubernetes API that is kept to; after that it is asked whatever it said. */
+  /** A longer `Retry-After` is shortened to this. */
   apiRetryAfterMaxMs: 60_000,
-  /** What is quoted of an error that the Kubernetes API explains. */
+  /** Characters quoted from a server's error message. */
   apiMessageMax: 500,
   aggregatePartsMax: 16,
-  /** Default of `keepMs`: how long an answer stands in for those that fail after it. */
+  /** Default of `keepMs`. */
   aggregateKeepMs: 60_000,
-  /** Of a zone and of a machine, as members take them. */
+  /** Length of the options `zone` and `host` of a member. */
   siteNameBytesMax: 63,
 } as const

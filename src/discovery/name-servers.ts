@@ -1,15 +1,15 @@
 /**
- * Asks name servers one after another. Node's resolver goes on to the next one only after a silence: SERVFAIL or REFUSED of the first one is
- * its last word.
+ * Failover between name servers. The resolver of Node.js tries the next server only after a timeout, and
+ * treats SERVFAIL or REFUSED as final.
  */
 import { Resolver } from 'node:dns/promises'
 import { forgetAbort, whenAborted } from '../options/signals.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 
 export interface NameServers {
-  /** Undefined: those of this machine, as they are now. */
+  /** Undefined selects the system's current name servers. */
   readonly servers: readonly string[] | undefined
-  /** After which the next one is asked. */
+  /** Delay before the next server is queried. */
   readonly timeoutMs: number
 }
 
@@ -22,24 +22,24 @@ export interface ServerFault {
 export type Asked<T> = { readonly answer: T } | { readonly faults: readonly ServerFault[] }
 
 /**
- * The first answer counts. A silent server is still listened to while the next one is asked: all its tries would take longer than a lookup may.
- * Once `signal` fires nobody else is asked. Never rejects.
+ * Resolves with the first answer, and never rejects. A query to a slow server stays open while the next
+ * server is queried, because waiting for all its retries would take too long. Stops when `signal` fires.
  */
 export async function askInTurn<T>(
   nameServers: NameServers,
   signal: AbortSignal,
   ask: (resolver: Resolver) => Promise<T>,
 ): Promise<Asked<T>> {
-  const turns = turnsOf(nameServers)
+  const resolvers = resolversFor(nameServers)
   const cancel = (): void => {
-    for (const { resolver } of turns) resolver.cancel()
+    for (const { resolver } of resolvers) resolver.cancel()
   }
   const faults: ServerFault[] = []
-  const underWay = new Set<Promise<void>>()
+  const pending = new Set<Promise<void>>()
   let found: { readonly answer: T } | undefined
   const isOver = (): boolean => found !== undefined || signal.aborted
   whenAborted(signal, cancel)
-  for (const [at, { server, resolver }] of turns.entries()) {
+  for (const [at, { server, resolver }] of resolvers.entries()) {
     if (isOver()) break
     const asked = ask(resolver)
       .then((answer) => {
@@ -48,37 +48,38 @@ export async function askInTurn<T>(
       .catch((error) => {
         faults[at] = { server, error }
       })
-      .finally(() => underWay.delete(asked))
-    underWay.add(asked)
-    await firstOf(underWay, nameServers.timeoutMs)
+      .finally(() => pending.delete(asked))
+    pending.add(asked)
+    await firstOf(pending, nameServers.timeoutMs)
   }
-  while (!isOver() && underWay.size > 0) await Promise.race(underWay)
+  while (!isOver() && pending.size > 0) await Promise.race(pending)
   forgetAbort(signal, cancel)
   cancel()
   return found ?? { faults }
 }
 
-async function firstOf(underWay: Iterable<Promise<void>>, timeoutMs: number): Promise<void> {
+async function firstOf(pending: Iterable<Promise<void>>, timeoutMs: number): Promise<void> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise((done) => {
     timer = setTimeout(done, timeoutMs)
   })
-  await Promise.race([...underWay, late])
+  await Promise.race([...pending, late])
   clearTimeout(timer)
 }
 
-/** New resolvers each time: servers of this machine may change, and nothing is remembered. */
-function turnsOf({ servers, timeoutMs }: NameServers): { server: string; resolver: Resolver }[] {
+/** Creates new resolvers for each lookup, which avoids caching and picks up system changes. */
+function resolversFor({ servers, timeoutMs }: NameServers): { server: string; resolver: Resolver }[] {
   const { nameServerTries, nameServersMax } = DISCOVERY_LIMITS
   const options = { timeout: timeoutMs, tries: nameServerTries }
-  const turnOf = (server: string) => {
+  const resolverFor = (server: string) => {
     const resolver = new Resolver(options)
     resolver.setServers([server])
     return { server, resolver }
   }
-  if (servers !== undefined) return servers.map(turnOf)
-  // The first one is asked as the machine has it: `getServers` drops the interface of a link-local address.
+  if (servers !== undefined) return servers.map(resolverFor)
+  // Use the system's configuration for the first server: `getServers` drops the scope of a link-local
+  // address.
   const resolver = new Resolver(options)
   const [server = 'of this machine', ...others] = resolver.getServers().slice(0, nameServersMax)
-  return [{ server, resolver }, ...others.map(turnOf)]
+  return [{ server, resolver }, ...others.map(resolverFor)]
 }

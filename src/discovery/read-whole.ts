@@ -1,30 +1,30 @@
+/** Reads a text file of limited size. */
 import { createReadStream } from 'node:fs'
 import { BadText, textOf } from '../options/text-file.js'
-import { aborted, DiscoveryError } from './discovery.js'
+import type { ErrorFactory } from './discovery.js'
 
-/** A whole file as plain text, or a `DiscoveryError` for one that cannot be read, is no text or is longer than it may be. */
+/** Rejects if the file is unreadable, is not text, or exceeds `bytesMax`. */
 export async function readWhole(
-  discovery: string,
+  errors: ErrorFactory,
   file: string,
   bytesMax: number,
   signal: AbortSignal,
 ): Promise<string> {
   const chunks: Buffer[] = []
   try {
-    // `end` is the last byte to be read: one more than there may be.
+    // `end` is inclusive. The extra byte reveals a file that is too long.
     for await (const chunk of createReadStream(file, { end: bytesMax, signal })) chunks.push(chunk)
   } catch (error) {
-    if (signal.aborted) throw aborted(discovery, signal)
+    if (signal.aborted) throw errors.aborted(signal)
     const { message } = error as Error
-    throw new DiscoveryError(discovery, 'unavailable', `${file} cannot be read (${message})`, error)
+    throw errors.failed('unavailable', `${file} cannot be read (${message})`, error)
   }
   const bytes = Buffer.concat(chunks)
-  if (bytes.length > bytesMax)
-    throw new DiscoveryError(discovery, 'tooMuch', `${file} is longer than ${bytesMax} bytes`)
+  if (bytes.length > bytesMax) throw errors.failed('tooMuch', `${file} is longer than ${bytesMax} bytes`)
   try {
     return textOf(bytes)
   } catch (error) {
     if (!(error instanceof BadText)) throw error
-    throw new DiscoveryError(discovery, 'malformed', `${file} cannot be used: ${error.message}`, error)
+    throw errors.failed('malformed', `${file} cannot be used: ${error.message}`, error)
   }
 }

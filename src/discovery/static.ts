@@ -1,15 +1,15 @@
+/** Discovery through a fixed list of addresses. */
 import { type Endpoint, endpoint, listOf } from '../options/checks.js'
 import { formatContactPoint } from './contact-points.js'
 import { aborted, type Discovery } from './discovery.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 
-/** Contact points that a name shows. */
+/** How many contact points appear in the discovery's name. */
 const NAMED_MAX = 3
 
 /**
- * Contact points known beforehand: `'host'`, `'host:port'`, `'[v6]:port'` or `{ host, port }`, 1 to 12,288 of them.
- *
- * Throws `ERR_SKEIN_INVALID_OPTION` for anything else.
+ * Returns a fixed list of 1 to 12,288 contact points: `'host'`, `'host:port'`, `'[v6]:port'` or `{ host, port
+ * }`. Throws `ERR_SKEIN_INVALID_OPTION` for an invalid list.
  */
 export function staticDiscovery(addresses: readonly (string | Endpoint)[]): Discovery {
   const check = listOf(endpoint, 1, DISCOVERY_LIMITS.contactPointsMax, formatContactPoint)

@@ -1,17 +1,18 @@
+/** Combining discoveries: union, cached results, watching and aborting. */
 import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
 import { aggregateDiscovery, type Discovery, staticDiscovery } from '../../src/discovery/index.js'
 
 const forever = new AbortController().signal
 
-/** Answers the host that is set, and fails while there is none. */
+/** Returns `host`, or fails if it is undefined. */
 class Changing implements Discovery {
   readonly name = 'changing'
   host: string | undefined
   changed = (): void => {}
 
   async lookup(): Promise<readonly { host: string }[]> {
-    if (this.host === undefined) throw new Error('nothing can be said')
+    if (this.host === undefined) throw new Error('lookup failed')
     return [{ host: this.host }]
   }
 
@@ -23,23 +24,23 @@ class Changing implements Discovery {
   }
 }
 
-test('finds what any part finds, once', async () => {
+test('returns the union of all parts', async () => {
   const all = aggregateDiscovery([staticDiscovery(['a', 'b']), staticDiscovery(['b', 'c'])])
   expect(all.name).toBe('static a, b + static b, c')
   expect(await all.lookup(forever)).toEqual([{ host: 'a' }, { host: 'b' }, { host: 'c' }])
 })
 
-test('remembers what a failing part said last, and rejects while there is nothing to remember', async () => {
+test('reuses the last result of a failing part, and rejects if there is none', async () => {
   const part = new Changing()
   const all = aggregateDiscovery([staticDiscovery(['a']), part])
-  await expect(all.lookup(forever)).rejects.toThrow('nothing can be said')
+  await expect(all.lookup(forever)).rejects.toThrow('lookup failed')
   part.host = 'b'
   expect(await all.lookup(forever)).toEqual([{ host: 'a' }, { host: 'b' }])
   part.host = undefined
   expect(await all.lookup(forever)).toEqual([{ host: 'a' }, { host: 'b' }])
 })
 
-test('forgets it after a time', async () => {
+test('a cached result expires after keepMs', async () => {
   const part = new Changing()
   const all = aggregateDiscovery([part], { keepMs: 50 })
   part.host = 'a'
@@ -51,10 +52,10 @@ test('forgets it after a time', async () => {
       await new Promise((done) => setTimeout(done, 10))
     }
   }
-  await expect(answeredUntilForgotten()).rejects.toThrow('nothing can be said')
+  await expect(answeredUntilForgotten()).rejects.toThrow('lookup failed')
 })
 
-test('tells of the changes of all parts, until it is stopped', () => {
+test('reports changes of any part, until it is stopped', () => {
   const parts = [new Changing(), staticDiscovery(['a']), new Changing()] as const
   let changes = 0
   const stop = aggregateDiscovery(parts).watch?.(() => {
@@ -81,7 +82,7 @@ test.each([[[]], [[{ name: 'x' }]], [['static:a']]])('refuses %j', (parts) => {
   )
 })
 
-test('sixteen parts make one listener on the signal, and all hear it', async () => {
+test('sixteen parts share one listener on the signal, and all are aborted', async () => {
   const control = new AbortController()
   const parts = Array.from(
     { length: 16 },

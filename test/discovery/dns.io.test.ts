@@ -1,3 +1,4 @@
+/** DNS discovery against scripted name servers on loopback. */
 import type { Answer } from 'dns-packet'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type DnsDiscoveryOptions, dnsDiscovery } from '../../src/discovery/index.js'
@@ -36,12 +37,12 @@ describe('SRV records', () => {
     expect((await lookup('_management._tcp.orders')).map(({ host }) => host).sort()).toEqual(names.sort())
   })
 
-  test('may say that the service is not there', async () => {
+  test('with the target "." give an empty list', async () => {
     server.respond = () => ({ answers: [srv('.', 0)] })
     expect(await lookup('_management._tcp.orders')).toEqual([])
   })
 
-  test.each([srv('a b/c'), srv('a.orders', 0)])('that nobody could use are refused: %j', async (answer) => {
+  test.each([srv('a b/c'), srv('a.orders', 0)])('with an invalid target are rejected: %j', async (answer) => {
     server.respond = () => ({ answers: [srv('a.orders'), answer] })
     await expect(lookup('_management._tcp.orders')).rejects.toMatchObject({ reason: 'malformed' })
   })
@@ -57,14 +58,14 @@ describe('address records', () => {
     expect(await lookup('orders', { port: 80 })).toEqual([{ host: '10.0.0.1', port: 80 }])
   })
 
-  test('of IPv6 alone will do', async () => {
+  test('of IPv6 are used if there are no A records', async () => {
     server.respond = ({ type }) => ({ answers: type === 'AAAA' ? [v6] : [] })
     expect(await lookup('orders')).toEqual([{ host: 'fd00::1' }])
   })
 })
 
-describe('what is not an answer', () => {
-  test.each(['noSuchName', 'ok'] as const)('%s without records: nobody is there', async (code) => {
+describe('empty and failed responses', () => {
+  test.each(['noSuchName', 'ok'] as const)('%s without records gives an empty list', async (code) => {
     server.respond = () => ({ code })
     expect(await lookup('orders')).toEqual([])
     expect(await lookup('_management._tcp.orders')).toEqual([])
@@ -75,12 +76,12 @@ describe('what is not an answer', () => {
     ['a server that refuses', { code: 'refused' }, 'refused'],
     ['garbage', { garbage: 'no DNS at all' }, 'malformed'],
     ['silence', undefined, 'unavailable'],
-  ] as const)('%s says nothing', async (_, reply, reason) => {
+  ] as const)('%s is an error', async (_, reply, reason) => {
     server.respond = () => reply
     await expect(lookup('orders')).rejects.toMatchObject({ code: 'ERR_SKEIN_DISCOVERY', reason })
   })
 
-  test('IPv6 that fails where there is no IPv4 says nothing', async () => {
+  test('a failed AAAA query is an error if there are no A records', async () => {
     server.respond = ({ type }) => (type === 'A' ? {} : { code: 'serverFailure' })
     await expect(lookup('orders')).rejects.toMatchObject({ reason: 'unavailable' })
   })
@@ -95,14 +96,14 @@ describe('several name servers', () => {
     second.respond = knowing
   })
   afterEach(() => second.close())
-  /** Nobody is passed over for being slow, unless a test says so. */
+  /** The long default timeout prevents failover from a server that is merely slow. */
   const both = (timeoutMs = 60_000, signal = forever) =>
     dnsDiscovery({ name: 'orders', servers: [server.address, second.address], timeoutMs }).lookup(signal)
 
   test.each<[string, Respond]>([
     ['fails', () => ({ code: 'serverFailure' })],
     ['refuses', () => ({ code: 'refused' })],
-    ['talks nonsense', () => ({ garbage: 'no DNS at all' })],
+    ['sends a malformed response', () => ({ garbage: 'no DNS at all' })],
     ['fails for IPv6 alone', ({ type }) => (type === 'A' ? {} : { code: 'serverFailure' })],
   ])('the second is asked when the first %s', async (_, respond) => {
     server.respond = respond
@@ -114,13 +115,13 @@ describe('several name servers', () => {
     expect(await both(200)).toEqual(found)
   })
 
-  test('the first is still listened to when the second has failed', async () => {
+  test('a late answer from the first is accepted after the second has failed', async () => {
     second.respond = () => ({ code: 'refused' })
     server.respond = (...asked) => (second.questions.length === 0 ? undefined : knowing(...asked))
     expect(await both(200)).toEqual(found)
   })
 
-  test('the first is believed that nobody is there, and is first again after a failure', async () => {
+  test('each lookup starts with the first, whose NXDOMAIN is final', async () => {
     server.respond = () => ({ code: 'serverFailure' })
     const discovery = dnsDiscovery({
       name: 'orders',
@@ -142,7 +143,7 @@ describe('several name servers', () => {
     })
   })
 
-  test('nobody else is asked once the lookup is given up', async () => {
+  test('no further server is queried after an abort', async () => {
     const given = new AbortController()
     server.respond = () => void given.abort()
     await expect(both(60_000, given.signal)).rejects.toMatchObject({ code: 'ERR_SKEIN_ABORTED' })
@@ -150,7 +151,7 @@ describe('several name servers', () => {
   })
 })
 
-test('nothing is remembered', async () => {
+test('results are not cached', async () => {
   let host = 0
   server.respond = () => {
     host += 1

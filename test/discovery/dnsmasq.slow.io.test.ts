@@ -1,4 +1,4 @@
-/** Against real name servers on loopback, where `dnsmasq` is installed. */
+/** DNS discovery against real name servers on loopback. Skipped unless `dnsmasq` is installed. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { dnsDiscovery } from '../../src/discovery/index.js'
 import { freePorts } from '../../src/lab/live/free-ports.js'
@@ -7,7 +7,7 @@ import { areInstalled, Programs } from '../e2e/kubernetes/programs.js'
 const SERVICE = '_management._tcp.orders.test'
 /** More than a datagram holds. */
 const PODS = Array.from({ length: 200 }, (_, i) => `orders-${i}.orders.test`)
-/** Without servers of its own to ask, it refuses what it does not know. */
+/** Without upstream servers, dnsmasq refuses queries for unknown names. */
 const ALONE = ['keep-in-foreground', 'no-resolv', 'no-hosts', 'bind-interfaces', 'listen-address=127.0.0.1']
 const ZONE = [
   'local=/test/',

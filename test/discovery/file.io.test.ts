@@ -1,3 +1,4 @@
+/** File discovery: formats, limits and change detection. */
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -21,14 +22,14 @@ const lookup = (content: string) => {
 }
 
 describe('the content', () => {
-  test('is an address a line, with comments', async () => {
+  test('is one address per line, with comments', async () => {
     const content = '# the first rack\n10.0.0.1:7626\r\n\n  b.local   # by name\n[::1]:7626\n10.0.0.1:7626'
     expect(await lookup(content)).toEqual([
       { host: '10.0.0.1', port: 7626 },
       { host: 'b.local' },
       { host: '::1', port: 7626 },
     ])
-    // Only the first character is that of JSON.
+    // The leading bracket must not be mistaken for JSON.
     expect(await lookup('[::1]:7626')).toEqual([{ host: '::1', port: 7626 }])
   })
 
@@ -39,7 +40,7 @@ describe('the content', () => {
     ])
   })
 
-  test.each(['', ' \n# nobody yet\n', '[]'])('may say that nobody is there: %j', async (content) => {
+  test.each(['', ' \n# nobody yet\n', '[]'])('may be empty: %j', async (content) => {
     expect(await lookup(content)).toEqual([])
   })
 
@@ -47,7 +48,7 @@ describe('the content', () => {
     ['a.local\n10.0.0.1:99999', 'line 2'],
     ['{"a": 1}', 'line 1'],
     ['["a", 7]', 'item 1'],
-    ['["a"', 'no JSON'],
+    ['["a"', 'not JSON'],
   ])('is refused as a whole when a part is wrong: %j', async (content, where) => {
     const refusal = {
       code: 'ERR_SKEIN_DISCOVERY',
@@ -67,7 +68,7 @@ describe('the content', () => {
   })
 })
 
-test('a file that is not there says nothing, rather than that nobody is', async () => {
+test('a missing file is an error, not an empty list', async () => {
   const missing = fileDiscovery(file).lookup(forever)
   await expect(missing).rejects.toMatchObject({ code: 'ERR_SKEIN_DISCOVERY', reason: 'unavailable' })
 })
@@ -81,18 +82,18 @@ test('an aborted lookup rejects', async () => {
 describe('a change is noticed', () => {
   const watched = (): Discovery => fileDiscovery(file, { intervalMs: 20 })
 
-  /** Makes the change until it is told: the watch takes its first look when it can. */
+  /** Repeats the change until it is reported, because the watcher takes its baseline asynchronously. */
   async function noticed(discovery: Discovery, change: (round: number) => void): Promise<void> {
-    let told = false
+    let reported = false
     const stop = discovery.watch?.(() => {
-      told = true
+      reported = true
     })
-    for (let round = 0; round < 200 && !told; round += 1) {
+    for (let round = 0; round < 200 && !reported; round += 1) {
       change(round)
       await new Promise((done) => setTimeout(done, 50))
     }
     stop?.()
-    expect(told).toBe(true)
+    expect(reported).toBe(true)
   }
 
   test('when another file takes its place', async () => {
@@ -107,7 +108,7 @@ describe('a change is noticed', () => {
     await noticed(watched(), () => writeFileSync(file, 'a'))
   })
 
-  test('when a link on its way turns, as in a mounted ConfigMap', async () => {
+  test('when a symbolic link in its path changes, as in a mounted ConfigMap', async () => {
     const turn = (version: string): void => {
       mkdirSync(join(folder, version))
       writeFileSync(join(folder, version, 'nodes'), version)

@@ -1,4 +1,4 @@
-/** The Kubernetes API as a pod sees it: EndpointSlices over TLS, for who knows the token. */
+/** A fake Kubernetes API that serves EndpointSlices over TLS, with token authentication. */
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -11,7 +11,7 @@ import type { TlsOptions } from '../../src/transport/transport.js'
 
 export const NAMESPACE = 'shop'
 
-/** Containers often have none. */
+/** Containers often lack IPv6. */
 export const HAS_IPV6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
 )
@@ -19,11 +19,11 @@ export const HAS_IPV6 = Object.values(networkInterfaces()).some((all) =>
 export class KubernetesApi {
   /** The folder that a pod would have mounted. */
   readonly account = mkdtempSync(join(tmpdir(), 'skein-account-'))
-  /** By service. */
+  /** EndpointSlices by service name. */
   readonly slices = new Map<string, readonly object[]>()
-  /** What the service account may do, as verbs and resources. */
+  /** The service account's permissions, as `verb resource`. */
   readonly rights = new Set(['list endpointslices'])
-  /** Takes the place of every answer. */
+  /** Overrides the request handler. */
   instead: ((request: IncomingMessage, response: ServerResponse) => void) | undefined
   requests = 0
   connections = 0
@@ -44,7 +44,7 @@ export class KubernetesApi {
     this.rotate('first')
   }
 
-  /** `tls` for that host. */
+  /** `tls` must be valid for `host`. */
   static async start(tls: TlsOptions, host = '127.0.0.1'): Promise<KubernetesApi> {
     const api = new KubernetesApi(tls)
     api.#server.listen(0, host)
@@ -57,7 +57,7 @@ export class KubernetesApi {
     return formatAddress({ host, port })
   }
 
-  /** The old token is worth nothing from now on. */
+  /** Replaces the token, and invalidates the old one. */
   rotate(token: string): void {
     this.#token = token
     writeFileSync(join(this.account, 'token'), `${token}\n`)

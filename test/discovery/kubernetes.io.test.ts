@@ -1,3 +1,4 @@
+/** Kubernetes discovery and `kubernetesSite` against a fake API server. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -76,7 +77,7 @@ describe('the site of a pod', () => {
     expect(await found).toEqual({ zone: 'c', host: 'm2' })
   })
 
-  test('has no zone where its node has none, and a name that a member can have', async () => {
+  test('may lack a zone, and long host names are shortened to distinct ones', async () => {
     const hosts = new Set<string | undefined>()
     for (const end of ['1', '2']) {
       api.slices.set('orders', [slice([pod('orders-1', { nodeName: 'm'.repeat(200) + end })])])
@@ -122,7 +123,7 @@ describe('the pods of a service', () => {
     expect([api.requests, api.connections]).toEqual([3, 1])
   })
 
-  test('without the named port are no contact points, and none with it is an error', async () => {
+  test('without the named port are skipped, and the lookup fails if no pod has it', async () => {
     api.slices.set('orders', [slice([endpoint('10.0.0.1')]), slice([endpoint('10.0.0.2')], 'IPv4', null)])
     expect(await discovery({ portName: 'cluster' }).lookup(forever)).toEqual([
       { host: '10.0.0.1', port: 7355 },
@@ -132,7 +133,7 @@ describe('the pods of a service', () => {
   })
 })
 
-describe('a pod is its uid', () => {
+describe('a pod is identified by its uid', () => {
   const pod = (uid: string, address: string, conditions?: object) => ({
     ...endpoint(address, conditions),
     targetRef: { kind: 'Pod', name: 'orders', uid },
@@ -149,7 +150,7 @@ describe('a pod is its uid', () => {
     expect(await hosts({ family: 'IPv6' })).toEqual(['10.0.0.3', 'fd00::1', 'fd00::2'])
   })
 
-  test('it ends as soon as one slice says so, and its successor at that address counts', async () => {
+  test('it is excluded once any slice marks it as terminating, and its successor at that address counts', async () => {
     const old = [
       slice([pod('old', 'fd00::1')], 'IPv6'),
       slice([pod('old', '10.0.0.1', { terminating: true })]),
@@ -160,7 +161,7 @@ describe('a pod is its uid', () => {
     expect(await hosts()).toEqual(['10.0.0.1'])
   })
 
-  test('endpoints that refer to one thing which is no pod are several', async () => {
+  test('endpoints that refer to the same non-pod object stay distinct', async () => {
     const targetRef = { kind: 'Service', uid: 'one' }
     api.slices.set('orders', [
       slice(['10.0.0.1', '10.0.0.2'].map((host) => ({ ...endpoint(host), targetRef }))),
@@ -170,7 +171,7 @@ describe('a pod is its uid', () => {
 })
 
 test.skipIf(!HAS_IPV6)(
-  'an API at an IPv6 address is found as a pod is told, and its certificate checked',
+  'an API at an IPv6 address is found through the environment, and its certificate checked',
   async () => {
     const lookUp = async (hosts: readonly string[]) => {
       const six = await KubernetesApi.start(authority.issue({ hosts }), '::1')
@@ -184,9 +185,18 @@ test.skipIf(!HAS_IPV6)(
   },
 )
 
+test('an intermediate authority in ca.crt is trusted, and other children of its root are not', async () => {
+  const own = await KubernetesApi.start(new Authority('cluster', authority).issue({ hosts: ['127.0.0.1'] }))
+  onTestFinished(() => own.close())
+  const lookUp = (server: string) => discovery({ server, accountFolder: own.account }).lookup(forever)
+  expect(await lookUp(own.address)).toEqual([])
+  await expect(lookUp(api.address)).rejects.toThrow('cannot reach the Kubernetes API')
+  expect(api.requests).toBe(0)
+})
+
 describe('Retry-After', () => {
   const NOW = 'Sun, 01 Mar 2026 12:00:00 GMT'
-  /** Refuses one lookup, and returns what makes the next one after so many milliseconds. */
+  /** Fails one lookup. Returns a function that advances the clock and looks up again. */
   const refuse = async (status: number, after: string) => {
     vi.useFakeTimers({ toFake: ['performance', 'Date'], now: Date.parse(NOW) })
     const same = discovery()
@@ -204,11 +214,11 @@ describe('Retry-After', () => {
     [503, '1', 1],
     [429, 'Sun, 01 Mar 2026 12:00:20 GMT', 20],
     [429, '86400', 60],
-  ])('%i with %s: the API is left alone for %i s', async (status, after, seconds) => {
+  ])('%i with %s: lookups back off for %i s', async (status, after, seconds) => {
     const lookUpAfter = await refuse(status, after)
     await expect(lookUpAfter(seconds * 1000 - 1)).rejects.toMatchObject({
       reason: 'unavailable',
-      message: expect.stringContaining(`left alone for ${seconds} s`),
+      message: expect.stringContaining(`backing off for ${seconds} s`),
     })
     expect(api.requests).toBe(1)
     expect(await lookUpAfter(1)).toEqual([])
@@ -219,20 +229,20 @@ describe('Retry-After', () => {
     [429, '-5'],
     [429, '0'],
     [404, '8'],
-  ])('%i with %s holds nothing up', async (status, after) => {
+  ])('%i with %s causes no backoff', async (status, after) => {
     expect(await (await refuse(status, after))(0)).toEqual([])
   })
 })
 
 describe('the service account', () => {
-  test('is read anew each time: its token is replaced while the pod runs', async () => {
+  test('is read for every lookup, because its token rotates', async () => {
     const same = discovery()
     expect(await same.lookup(forever)).toEqual([])
     api.rotate('second')
     expect(await same.lookup(forever)).toEqual([])
   })
 
-  test('without the right is told which one', async () => {
+  test('without permission gets the missing RBAC rule in the error', async () => {
     api.rights.clear()
     const error = await discovery()
       .lookup(forever)
@@ -242,7 +252,7 @@ describe('the service account', () => {
     expect(error.message).toContain(`namespace ${NAMESPACE}`)
   })
 
-  test('that is not known is told so', async () => {
+  test('with an invalid token is refused', async () => {
     writeFileSync(join(api.account, 'token'), 'wrong')
     await expect(discovery().lookup(forever)).rejects.toMatchObject({
       reason: 'refused',
@@ -250,21 +260,21 @@ describe('the service account', () => {
     })
   })
 
-  test('that is not mounted says nothing', async () => {
+  test('with a missing or empty token is an error', async () => {
     rmSync(join(api.account, 'token'))
     await expect(discovery().lookup(forever)).rejects.toMatchObject({ reason: 'unavailable' })
     writeFileSync(join(api.account, 'token'), '\n')
     await expect(discovery().lookup(forever)).rejects.toMatchObject({ reason: 'malformed' })
   })
 
-  test('gives its token to no other server', async () => {
+  test('does not send its token to an untrusted server', async () => {
     writeFileSync(join(api.account, 'ca.crt'), new Authority('another').pem)
     await expect(discovery().lookup(forever)).rejects.toMatchObject({ reason: 'unavailable' })
     expect(api.requests).toBe(0)
   })
 })
 
-describe('a broken server says nothing', () => {
+describe('a lookup fails on a bad response', () => {
   test.each([
     ['no JSON', '<html>'],
     ['no list', '{}'],
@@ -272,13 +282,13 @@ describe('a broken server says nothing', () => {
     ['no slice', '{"items":[{}]}'],
     ['a broken endpoint', '{"items":[{"addressType":"IPv4","endpoints":[{"addresses":[]}]}]}'],
     ['broken ports', '{"items":[{"addressType":"IPv4","endpoints":[],"ports":[null]}]}'],
-    ['an address nobody could use', '{"items":[{"addressType":"IPv4","endpoints":[{"addresses":["a b"]}]}]}'],
+    ['an invalid address', '{"items":[{"addressType":"IPv4","endpoints":[{"addresses":["a b"]}]}]}'],
   ])('%s', async (_, body) => {
     api.instead = (_request, response) => response.end(body)
     await expect(discovery().lookup(forever)).rejects.toMatchObject({ reason: 'malformed' })
   })
 
-  test('an error that it does not explain', async () => {
+  test('an error status without a message', async () => {
     api.instead = (_request, response) => response.writeHead(503).end('overloaded')
     await expect(discovery().lookup(forever)).rejects.toMatchObject({
       reason: 'unavailable',
@@ -286,7 +296,7 @@ describe('a broken server says nothing', () => {
     })
   })
 
-  test('an answer cut short', async () => {
+  test('a truncated body', async () => {
     api.instead = (_request, response) => {
       response.writeHead(200, { 'content-length': 100 })
       response.write('{"items":', () => response.destroy())
@@ -294,10 +304,10 @@ describe('a broken server says nothing', () => {
     await expect(discovery().lookup(forever)).rejects.toMatchObject({ reason: 'unavailable' })
   })
 
-  test('an answer without end is not read to it', async () => {
+  test('an endless body', async () => {
     const chunk = Buffer.alloc(1024 * 1024, ' ')
     api.instead = (_request, response) => {
-      // Node 24 fails a write before the response counts as destroyed: writing on would never let the loop turn.
+      // Node.js 24 fails a write before it sets `destroyed`. Writing again would starve the event loop.
       const more = (error?: Error | null): void => {
         if (!error && !response.destroyed) response.write(chunk, more)
       }
@@ -306,7 +316,7 @@ describe('a broken server says nothing', () => {
     await expect(discovery().lookup(forever)).rejects.toMatchObject({ reason: 'tooMuch' })
   })
 
-  test('pages without end are not turned for ever', async () => {
+  test('endless pagination', async () => {
     api.instead = (_request, response) => response.end('{"items":[],"metadata":{"continue":"again"}}')
     await expect(discovery().lookup(forever)).rejects.toMatchObject({ reason: 'tooMuch' })
     expect(api.requests).toBe(DISCOVERY_LIMITS.pagesMax)
@@ -322,10 +332,10 @@ test.each(['before the answer', 'within it'])('an aborted lookup ends at once, %
   await expect(discovery().lookup(given.signal)).rejects.toMatchObject({ code: 'ERR_SKEIN_ABORTED' })
 })
 
-test('outside of a pod it says that it is none', async () => {
+test('outside a pod, the error names the option to set', async () => {
   vi.stubEnv('KUBERNETES_SERVICE_HOST', undefined)
   const nowhere = kubernetesDiscovery({ service: 'orders', accountFolder: api.account })
-  await expect(nowhere.lookup(forever)).rejects.toThrow('this is no pod')
+  await expect(nowhere.lookup(forever)).rejects.toThrow('Outside a pod, set the option `server`')
 })
 
 test.each([

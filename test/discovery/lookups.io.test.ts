@@ -1,4 +1,4 @@
-/** Lookups are made again and again: what each keeps for the next, and what it lets go. */
+/** Repeated lookups: which state is cached, and which resources are released. */
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { getEventListeners } from 'node:events'
@@ -28,7 +28,7 @@ afterEach(() => {
 describe('an aggregate', () => {
   it('keeps the newest answer of a part for a minute from when it was given', async () => {
     vi.useFakeTimers({ toFake: ['performance'] })
-    const lookup = vi.fn<Discovery['lookup']>().mockRejectedValue(new Error('no word'))
+    const lookup = vi.fn<Discovery['lookup']>().mockRejectedValue(new Error('lookup failed'))
     const all = aggregateDiscovery([{ name: 'part', lookup }])
     for (const host of ['a', 'b']) {
       lookup.mockResolvedValueOnce([{ host }])
@@ -41,7 +41,7 @@ describe('an aggregate', () => {
         retryable: true,
       })
       vi.advanceTimersByTime(1)
-      await expect(all.lookup(forever)).rejects.toThrow('no word')
+      await expect(all.lookup(forever)).rejects.toThrow('lookup failed')
     }
   })
 
@@ -58,7 +58,7 @@ describe('an aggregate', () => {
   })
 })
 
-it('a file that is gone is no news, and one watch of it ends without the others', () => {
+it('deleting the file reports no change, and watchers stop independently', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-discovery-'))
   const file = join(folder, 'nodes')
   onTestFinished(() => {
@@ -68,7 +68,7 @@ it('a file that is gone is no news, and one watch of it ends without the others'
   const [first, second] = [vi.fn(), vi.fn()]
   const stop = fileDiscovery(file).watch?.(first)
   fileDiscovery(file).watch?.(second)
-  // Node has one watcher for all who watch a path.
+  // Node.js shares one watcher per path.
   const watcher = watchFile(file, () => {})
   const look = (nlink: number) => watcher.emit('change', { ...statSync(folder), nlink })
   look(0)
@@ -119,7 +119,7 @@ describe('Kubernetes', () => {
     }
   }
 
-  it('is asked where the pod is told, in the namespace that is given, over a connection that ends', async () => {
+  it('uses the in-cluster address and the given namespace, and closes the connection', async () => {
     const { api, discovery, requests } = await rig()
     api.instead = (_, response) => response.end('{"items":[],"metadata":{"continue":""}}')
     expect([await discovery.lookup(forever), discovery.name]).toEqual([[], 'kubernetes other/orders'])
@@ -128,13 +128,13 @@ describe('Kubernetes', () => {
     ])
   })
 
-  it('is quoted in part', async () => {
+  it('truncates a long error message', async () => {
     const { api, discovery } = await rig()
     api.instead = (_, response) => response.writeHead(500).end(JSON.stringify({ message: 'x'.repeat(501) }))
     await expect(discovery.lookup(forever)).rejects.toThrow(/\(x{500}\)$/)
   })
 
-  it('is given up after ten seconds of silence', async () => {
+  it('times out after ten seconds of silence', async () => {
     const { api, discovery, requests } = await rig()
     api.instead = () => requests[0]?.socket?.emit('timeout')
     await expect(discovery.lookup(forever)).rejects.toThrow('silent for 10000 ms')
@@ -147,10 +147,10 @@ describe('Kubernetes', () => {
     { endpoints: [{ addresses: 'a' }] },
     { ports: {} },
     { ports: [1] },
-  ])('has no slice with %j', (change) => {
+  ])('rejects a slice with %j', (change) => {
     expect(() =>
       readPage('k', { items: [{ addressType: 'IPv4' }, { addressType: 'IPv4', ...change }] }),
-    ).toThrow('no list')
+    ).toThrow('not a JSON list')
   })
 
   it('gives the first address of a pod, and no port that was not asked for', () => {

@@ -9,13 +9,13 @@ const RESPONSE_CODE = { ok: 0, serverFailure: 2, noSuchName: 3, refused: 5 } as 
 export interface Reply {
   readonly code?: keyof typeof RESPONSE_CODE
   readonly answers?: Answer[]
-  /** Over UDP only a note that it would not fit; all of it over TCP. */
+  /** Sets the truncation flag over UDP, and sends the full response over TCP. */
   readonly truncated?: boolean
-  /** Bytes after the header that are no DNS. */
+  /** Invalid bytes to send after the header. */
   readonly garbage?: string
 }
 
-/** Undefined: silence. */
+/** Return undefined to send no response. */
 export type Respond = (question: Question, transport: 'udp' | 'tcp') => Reply | undefined
 
 export class NameServer {
@@ -46,7 +46,7 @@ export class NameServer {
     })
   }
 
-  /** TCP first: a port free there is nearly always free for UDP, too. */
+  /** Binds TCP first. The same port is almost always free for UDP. */
   static async start(): Promise<NameServer> {
     for (;;) {
       const tcp = createServer().listen(0, '127.0.0.1')

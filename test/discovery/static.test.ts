@@ -1,3 +1,4 @@
+/** Static discovery: accepted address formats and limits. */
 import { describe, expect, test } from 'vitest'
 import { staticDiscovery } from '../../src/discovery/index.js'
 import { DISCOVERY_LIMITS } from '../../src/discovery/limits.js'
@@ -5,7 +6,7 @@ import { DISCOVERY_LIMITS } from '../../src/discovery/limits.js'
 const forever = new AbortController().signal
 
 describe('staticDiscovery', () => {
-  test('answers what it was given, each once', async () => {
+  test('returns its addresses without duplicates', async () => {
     const given = ['a.local', 'a.local:80', '10.0.0.1:80', '[::1]:80', '::1', '[::1]', { host: 'a.local' }]
     expect(await staticDiscovery(given).lookup(forever)).toEqual([
       { host: 'a.local' },
@@ -33,7 +34,7 @@ describe('staticDiscovery', () => {
     )
   })
 
-  test('takes as many as it says, and not none', () => {
+  test('accepts 1 to 12,288 addresses', () => {
     const hosts = Array.from({ length: DISCOVERY_LIMITS.contactPointsMax }, (_, i) => `h${i}`)
     expect(staticDiscovery(hosts).name).toBe('static h0, h1, h2 and 12285 more')
     expect(() => staticDiscovery([...hosts, 'one-more'])).toThrow('a list of 1 to 12288 items')

@@ -47,11 +47,12 @@ export class Authority {
   private readonly keys = newKey()
   private readonly certificate: forge.pki.Certificate
 
-  constructor(name: string) {
+  /** With a `parent`, this is an intermediate authority. */
+  constructor(name: string, parent?: Authority) {
     this.certificate = newCertificate(name, this.keys.publicKey)
-    this.certificate.setIssuer(this.certificate.subject.attributes)
+    this.certificate.setIssuer((parent ?? this).certificate.subject.attributes)
     this.certificate.setExtensions([{ name: 'basicConstraints', cA: true, critical: true }])
-    this.certificate.sign(this.keys.privateKey, forge.md.sha256.create())
+    this.certificate.sign((parent ?? this).keys.privateKey, forge.md.sha256.create())
     this.pem = forge.pki.certificateToPem(this.certificate)
   }
 
