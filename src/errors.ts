@@ -59,8 +59,10 @@ export type SkeinErrorCode =
   | 'ERR_SKEIN_BROADCASTS_FULL'
   /** `leave` was not completed in time. The node is still leaving. */
   | 'ERR_SKEIN_LEAVE_TIMEOUT'
-  /** The file of a `fileLease` is corrupt or is not a lease file. No node can acquire the lease. */
+  /** The file or object that stores a lease is corrupt, or has other content. No node can acquire the lease. */
   | 'ERR_SKEIN_LEASE_DAMAGED'
+  /** A request to an arbiter's store (Kubernetes, etcd) failed. A write may still have been applied. */
+  | 'ERR_SKEIN_ARBITER'
   /** A heartbeat trace is invalid, truncated or cannot be written. The message gives the position. */
   | 'ERR_SKEIN_TRACE'
   /** An event or topic iterator overflowed its buffer and was ended. The cluster is unaffected. */

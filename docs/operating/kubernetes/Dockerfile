@@ -1,8 +1,8 @@
-# An image with the command `skein`, from the sources of this repository:
+# Builds an image with the `skein` command from this repository:
 #
-#   docker build --file docs/operating/kubernetes/Dockerfile --tag skein:0.1.0 .
+#   docker build --file docs/operating/kubernetes/Dockerfile --tag skein:0.3.0 .
 #
-# For a service of your own: replace the two lines of the first stage that pack by your `npm ci`, and ENTRYPOINT by
+# For your own service, replace `npm pack` and `npm install` with your `npm ci`, and set ENTRYPOINT to
 # ["node", "service.mjs"].
 
 FROM node:22-bookworm AS build
@@ -10,7 +10,7 @@ WORKDIR /source
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
 COPY . .
-# With the native binary or not at all.
+# Fail the build if the native addon cannot be compiled.
 ENV SKEIN_REQUIRE_NATIVE=1
 RUN npm pack --pack-destination /tmp
 WORKDIR /app
@@ -20,9 +20,9 @@ FROM node:22-bookworm-slim
 ENV NODE_ENV=production PATH=/app/node_modules/.bin:$PATH
 COPY --from=build /app /app
 WORKDIR /app
-# A number, so that Kubernetes can tell that it is not root.
+# A numeric ID lets Kubernetes verify runAsNonRoot.
 USER 1000:1000
-# As a list: a shell in between would keep SIGTERM to itself. Node is process 1 and needs no init: `skein agent` handles the
-# signals, and starts no processes whose ends somebody would have to wait for.
+# Exec form, because a shell would not forward SIGTERM. No init process is needed: `skein agent` handles
+# signals, and starts no child processes.
 ENTRYPOINT ["skein"]
 CMD ["--help"]

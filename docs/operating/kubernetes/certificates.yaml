@@ -1,4 +1,4 @@
-# For cert-manager: an authority for the cluster "orders" alone, and a certificate for its pods in the namespace "default".
+# For cert-manager: a dedicated CA for "orders", and a certificate for its pods in the namespace "default".
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata: { name: orders-self-signed }
@@ -13,7 +13,7 @@ spec:
   commonName: orders-authority
   secretName: orders-authority
   duration: 87600h
-  # With the same key, a renewed authority still vouches for the certificates that pods have.
+  # Keep the key, so that existing pod certificates stay valid when the CA is renewed.
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Never }
   issuerRef: { name: orders-self-signed }
 ---
@@ -30,7 +30,7 @@ spec:
   secretName: orders-tls
   # localhost is for "kubectl port-forward".
   dnsNames: ['*.orders.default.svc', localhost]
-  # A node both accepts and dials.
+  # Each node is both a TLS server and a TLS client.
   usages: [digital signature, server auth, client auth]
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   issuerRef: { name: orders }

@@ -1,6 +1,10 @@
-# A cluster of three nodes named "orders". Change the name everywhere, the image, and the numbers that belong together:
-# replicas and --required-contact-points.
+# A three-node cluster for the service "orders". Replace that name and the image with your own.
+# Keep --required-contact-points equal to the initial number of replicas.
 #
+# Create a different secret in each namespace. Pod addresses are reused, and the secret and the cluster name
+# keep a pod of another namespace from joining. Pods do not start until the secret exists.
+#
+#   kubectl create secret generic orders-cluster --from-literal=secret=$(openssl rand -hex 32)
 #   kubectl apply -f cluster.yaml
 #   kubectl exec orders-0 -- skein members
 apiVersion: v1
@@ -9,7 +13,7 @@ metadata:
   name: orders
   labels: { app.kubernetes.io/name: orders }
 ---
-# The one right that a node needs: to see which pods there are.
+# Permissions for discovery and for the Lease arbiter.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -19,6 +23,14 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # For a service that uses kubernetesLease({ name: 'orders' }). RBAC cannot restrict "create" by name.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [orders, orders.downing]
+    verbs: [get, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -33,7 +45,7 @@ subjects:
   - kind: ServiceAccount
     name: orders
 ---
-# Headless: nodes talk to each other, never to "one of them". Give your users a second service, for the ports of your application.
+# A headless service for discovery. Create a second service for your application's traffic.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,7 +53,7 @@ metadata:
   labels: { app.kubernetes.io/name: orders }
 spec:
   clusterIP: None
-  # A node is ready once it has joined, and joins by finding others that are not ready yet.
+  # A node becomes ready only after it has joined, so unready pods must be discoverable.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: orders }
   ports:
@@ -52,7 +64,7 @@ spec:
       port: 7626
       targetPort: management
 ---
-# Whoever drains machines takes one node at a time.
+# A drain evicts one pod at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -71,7 +83,7 @@ metadata:
 spec:
   serviceName: orders
   replicas: 3
-  # All at once: the first would otherwise wait to be ready before there is a second, and is ready only with it.
+  # An ordered start would deadlock: the first pod cannot become ready without the others.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app.kubernetes.io/name: orders }
@@ -80,9 +92,9 @@ spec:
       labels: { app.kubernetes.io/name: orders }
     spec:
       serviceAccountName: orders
-      # Longer than preStop and the departure together, which takes 30 s at most.
+      # Covers preStop plus a graceful leave, which takes at most 30 s.
       terminationGracePeriodSeconds: 45
-      # A machine that is lost should not take the majority with it.
+      # Spread the pods, so that a majority survives the loss of one machine.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -96,35 +108,38 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: node
-          image: skein:0.1.0
+          image: skein:0.3.0
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
-            # Where a node remembers the others, for a restart of its container.
+            # The node stores its last known members here, for a container restart.
             - name: XDG_STATE_HOME
               value: /tmp
           args:
             - agent
-            - --cluster=orders
-            # The name stays when the pod is replaced, so the node takes its own place again; the address may change.
+            - --cluster=orders.$(POD_NAMESPACE)
+            # A replacement pod has the same name, so it replaces the old member even at a new address.
             - --node-id=$(POD_NAME)
-            # For IPv4 and IPv6 alike. Where the kernel is started without IPv6, write 0.0.0.0 for [::].
+            # Listens on IPv4 and IPv6. If the kernel has IPv6 disabled, replace [::] with 0.0.0.0.
             - --listen=[::]:7355
             - --advertise=[$(POD_IP)]:7355
             - --management=[::]:7626
             - --discovery=kubernetes:orders
             - --required-contact-points=3
             - --downing=keepMajority
+            - --secret-file=/etc/skein/cluster/secret
             - --json
           ports:
             - name: cluster
               containerPort: 7355
             - name: management
               containerPort: 7626
-          # Restarting a node never brings back others that it cannot reach, so these two ask only whether the process is
-          # alive, and only the third one whether it is a member.
+          # Startup and liveness check only the process, because a restart cannot fix unreachable peers.
+          # Readiness checks cluster membership.
           startupProbe:
             httpGet: { path: /health/alive, port: management }
             periodSeconds: 1
@@ -139,11 +154,11 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # Proxies learn only after a while that a pod ends, and send it requests until then. Needs Kubernetes 1.30.
+          # Keep serving until proxies have stopped routing to this pod. Requires Kubernetes 1.30.
           lifecycle:
             preStop:
               sleep: { seconds: 5 }
-          # No limit of CPU: a process that is throttled stands still, and looks to the others as if it had failed.
+          # No CPU limit: throttling pauses the process, which its peers may mistake for a failure.
           resources:
             requests: { cpu: 100m, memory: 128Mi }
             limits: { memory: 512Mi }
@@ -154,7 +169,12 @@ spec:
           volumeMounts:
             - name: tmp
               mountPath: /tmp
+            - name: secret
+              mountPath: /etc/skein/cluster
+              readOnly: true
       volumes:
-        # For what a node remembers, and the control socket, by which "skein members" and the other commands reach it.
+        # Holds the last known members, and the control socket that commands such as "skein members" use.
         - name: tmp
           emptyDir: { medium: Memory, sizeLimit: 16Mi }
+        - name: secret
+          secret: { secretName: orders-cluster }

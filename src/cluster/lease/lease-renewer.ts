@@ -80,7 +80,7 @@ export class LeaseKeeper {
         if (request !== this.#request) return giveBack()
         this.#timer?.cancel()
         this.#token = reply.token
-        this.#renewUntil(askedAtMs + this.#lease.ttlMs)
+        this.#renewUntil(askedAtMs + (reply.waitedMs ?? 0) + this.#lease.ttlMs)
         this.#answer({ outcome: 'granted', token: reply.token, removed })
       },
       (error) => refuse(`the lease cannot be asked for: ${textOf(error)}`),

@@ -9,7 +9,7 @@ export interface Grant {
 }
 
 /** Exceeds the maximum cluster size, so only long-gone incarnations are dropped from `removed`. */
-const NOTED_MAX = 16_384
+export const NOTED_MAX = 16_384
 
 export class LeaseState {
   /** The latest grant, which may have expired. */

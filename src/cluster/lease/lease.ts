@@ -2,7 +2,12 @@
 
 export type LeaseReply =
   /** `token` is a fencing token: it increases with every grant, so a resource can reject stale holders. */
-  | { readonly granted: true; readonly token: number }
+  | {
+      readonly granted: true
+      readonly token: number
+      /** How long after the call of `acquire` the `ttlMs` of this grant began, at the earliest. Default: 0. */
+      readonly waitedMs?: number | undefined
+    }
   /** `holder` identifies the current holder, if known. */
   | { readonly granted: false; readonly holder?: string | undefined }
 
@@ -14,7 +19,8 @@ export interface Lease {
    */
   readonly ttlMs: number
   /**
-   * Tries once, without waiting. An implementation may call `onLost` if it detects a loss between renewals.
+   * Tries once. It may wait to find out whether the holder has crashed, but does not wait for a release.
+   * An implementation may call `onLost` if it detects a loss between renewals.
    */
   acquire(holder: string, onLost: (detail: string) => void): Promise<LeaseReply>
   /** Resolves with false if the grant has ended. */

@@ -1,9 +1,18 @@
-/** The manifests and the discovery against a real Kubernetes API, where `kube-apiserver` and `etcd` are installed. No pod runs. */
+/**
+ * The manifests, discovery and the Lease arbiter against a real Kubernetes API. No pod runs. Skipped unless
+ * `kube-apiserver` and `etcd` are installed.
+ */
+import type { ChildProcess } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import { request } from 'node:https'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { kubernetesLease } from '../../../src/arbiters/index.js'
 import { kubernetesDiscovery } from '../../../src/discovery/index.js'
 import { freePorts } from '../../../src/lab/live/free-ports.js'
+import { arbiterContract } from '../../arbiters/contract.js'
+import { type Etcd, startEtcd } from '../../arbiters/etcd.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { documents, type Manifest, one } from './manifests.js'
 import { areInstalled, Programs } from './programs.js'
@@ -13,10 +22,16 @@ const START_MS = 240_000
 
 describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', () => {
   let programs: Programs
+  let etcd: Etcd
+  let server: ChildProcess
   let port = 0
   let ca = ''
 
-  function ask(path: string, body?: object): Promise<{ status: number | undefined; said: string }> {
+  function ask(
+    path: string,
+    body?: object,
+    method = body ? 'POST' : 'GET',
+  ): Promise<{ status: number | undefined; reply: string }> {
     const headers = { authorization: `Bearer ${ADMIN}`, 'content-type': 'application/json' }
     const options = {
       host: '127.0.0.1',
@@ -24,12 +39,12 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
       ca,
       path,
       headers,
-      method: body ? 'POST' : 'GET',
+      method,
       agent: false,
     }
     return new Promise((resolve, reject) => {
       request(options, (response) =>
-        resolve(text(response).then((said) => ({ status: response.statusCode, said }))),
+        resolve(text(response).then((reply) => ({ status: response.statusCode, reply }))),
       )
         .on('error', reject)
         .end(JSON.stringify(body))
@@ -43,27 +58,22 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
   }
 
   async function expectCreated(manifest: Manifest, query?: string): Promise<void> {
-    const { status, said } = await create(manifest, query)
-    expect(status, said).toBe(201)
+    const { status, reply } = await create(manifest, query)
+    expect(status, reply).toBe(201)
   }
 
   beforeAll(async () => {
     programs = new Programs()
-    const [api, ...others] = await freePorts(3)
-    const [store, peers] = others.map((free) => `http://127.0.0.1:${free}`)
-    const tls = new Authority('kubernetes').issue({ hosts: ['127.0.0.1'] })
+    etcd = await startEtcd()
+    const [api] = await freePorts(1)
+    const tls = new Authority('kubernetes', new Authority('root')).issue({ hosts: ['127.0.0.1'] })
     const key = programs.write('key.pem', tls.key)
     port = api!
     ca = tls.ca
     programs.write('ca.crt', ca)
     programs.write('namespace', 'default')
-    programs.start('etcd', [
-      ...['--data-dir=etcd', '--unsafe-no-fsync', '--log-level=error', `--initial-cluster=default=${peers}`],
-      ...[`--listen-client-urls=${store}`, `--advertise-client-urls=${store}`],
-      ...[`--listen-peer-urls=${peers}`, `--initial-advertise-peer-urls=${peers}`],
-    ])
-    programs.start('kube-apiserver', [
-      ...[`--etcd-servers=${store}`, '--bind-address=127.0.0.1', `--secure-port=${port}`],
+    server = programs.start('kube-apiserver', [
+      ...[`--etcd-servers=${etcd.endpoints[0]}`, '--bind-address=127.0.0.1', `--secure-port=${port}`],
       ...['--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'],
       ...[`--tls-cert-file=${programs.write('cert.pem', tls.cert)}`, `--tls-private-key-file=${key}`],
       ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
@@ -79,25 +89,25 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
       expect((await ask('/api/v1/namespaces/default')).status).toBe(200)
     }, START_MS)
   }, START_MS + 20_000)
-  afterAll(() => programs.end())
+  afterAll(() => Promise.all([programs.end(), etcd.end()]))
 
-  test('takes every manifest as it is, and would not take a misspelt one', async () => {
+  test('accepts every manifest, and rejects a misspelt field', async () => {
     for (const document of documents) await expectCreated(document.toJS(), '&dryRun=All')
     const wrong = one('StatefulSet')
     wrong.spec.template.spec.containers[0].lifecycle = { prestop: {} }
     expect(await create(wrong, '&dryRun=All')).toEqual({
       status: 400,
-      said: expect.stringContaining('prestop'),
+      reply: expect.stringContaining('prestop'),
     })
   })
 
   test('lets the service account find pods, page by page, once it has the role', async () => {
     await expectCreated(one('ServiceAccount'))
-    // Of the pod, too: a StatefulSet is taken with faults for which each of its pods is refused.
+    // Validate the pod too: the API accepts some StatefulSets whose pods it would reject.
     const { metadata, spec } = one('StatefulSet').spec.template
     await expectCreated({ apiVersion: 'v1', kind: 'Pod', metadata: { ...metadata, name: 'orders-0' }, spec })
-    const { said } = await ask('/api/v1/namespaces/default/serviceaccounts/orders/token', { spec: {} })
-    programs.write('token', JSON.parse(said).status.token)
+    const { reply } = await ask('/api/v1/namespaces/default/serviceaccounts/orders/token', { spec: {} })
+    programs.write('token', JSON.parse(reply).status.token)
     const discovery = kubernetesDiscovery({
       service: 'orders',
       portName: 'management',
@@ -114,6 +124,58 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
     for (const [i, addresses] of pods.entries())
       for (const address of addresses) await expectCreated(sliceOf(`orders-${i}`, address))
     expect(new Set(await lookUp())).toEqual(new Set(pods.map(([host]) => ({ host, port: 7626 }))))
+  })
+
+  // These use the service account and the Role that the previous test created from the manifest.
+  describe('the Lease arbiter', () => {
+    const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases'
+    const open = (options = {}) =>
+      kubernetesLease({
+        name: 'orders',
+        server: `127.0.0.1:${port}`,
+        accountFolder: programs.folder,
+        timeoutMs: 30_000,
+        ...options,
+      })
+    const erase = async () => expect((await ask(LEASES, undefined, 'DELETE')).status).toBe(200)
+    beforeEach(erase)
+
+    arbiterContract(open, erase)
+
+    test('names the missing RBAC rule', async () => {
+      await expect(open({ name: 'other' }).read()).rejects.toMatchObject({
+        code: 'ERR_SKEIN_ARBITER',
+        retryable: false,
+        message: expect.stringContaining('resources: ["leases"], verbs: ["get", "create", "update"]'),
+      })
+    })
+
+    test('does not take over the Lease of another program', async () => {
+      await expectCreated({
+        apiVersion: 'coordination.k8s.io/v1',
+        kind: 'Lease',
+        metadata: { name: 'orders' },
+      })
+      await expect(open().read()).rejects.toThrow('skein did not create it')
+    })
+
+    test('stores values up to the annotation limit, and refuses larger ones', async () => {
+      const write = (bytes: number) => open().compareAndSwap(undefined, randomBytes(bytes).toString('base64'))
+      await expect(write(200_000)).rejects.toThrow('Nothing was written. Use etcdLease()')
+      expect(await write(190_000)).toBeDefined()
+    })
+
+    test('fails while the server is silent, recovers, and fails when it is down', async () => {
+      const arbiter = open({ timeoutMs: 500 })
+      server.kill('SIGSTOP')
+      await expect(arbiter.read()).rejects.toThrow('no response within 500 ms')
+      await expect(arbiter.compareAndSwap(undefined, '1')).rejects.toMatchObject({ retryable: true })
+      server.kill('SIGCONT')
+      await programs.until(() => arbiter.read())
+      server.kill('SIGKILL')
+      await once(server, 'exit')
+      await expect(open().read()).rejects.toThrow(/cannot reach the Kubernetes API .*ECONNREFUSED/)
+    })
   })
 })
 

@@ -1,5 +1,6 @@
-/** The files for Kubernetes, held against what they talk about: the command line, the management server, the discovery. */
-import { existsSync, readFileSync } from 'node:fs'
+/** Checks the Kubernetes manifests against the CLI, the management server and discovery. */
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type AgentFlags, agentCommand } from '../../../src/cli/agent-command.js'
@@ -13,19 +14,27 @@ import { ROOT } from '../../repo/source/tree.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { documents, FOLDER, type Manifest, one } from './manifests.js'
 
+const SECRET = 'the secret of this namespace'
 const WAIT = { timeout: 30_000, interval: 50 }
 
 const [service, set, budget] = ['Service', 'StatefulSet', 'PodDisruptionBudget'].map(one)
 const pod = set.spec.template
 const [container] = pod.spec.containers
 
-/** The arguments as the kubelet fills them in, read as the command reads them. */
+/** Expands the container's arguments like the kubelet, and parses them like `skein agent`. */
 function flags(ip = '10.0.0.1'): AgentFlags {
-  const values: Readonly<Record<string, string>> = { POD_NAME: 'orders-0', POD_IP: ip }
+  const values: Readonly<Record<string, string>> = { POD_NAME: 'orders-0', POD_NAMESPACE: 'shop', POD_IP: ip }
+  const mount = mkdtempSync(join(tmpdir(), 'skein-secret-'))
+  onTestFinished(() => rmSync(mount, { recursive: true }))
+  writeFileSync(join(mount, 'secret'), SECRET)
+  const volume = pod.spec.volumes.find(({ secret }: Manifest) => secret !== undefined)
+  const { mountPath } = container.volumeMounts.find(({ name }: Manifest) => name === volume.name)
   const [command, ...args] = container.args.map((arg: string) =>
-    arg.replace(/\$\((\w+)\)/g, (whole, name) =>
-      container.env.some((variable: Manifest) => variable.name === name) ? (values[name] ?? whole) : whole,
-    ),
+    arg
+      .replace(mountPath, mount)
+      .replace(/\$\((\w+)\)/g, (whole, name) =>
+        container.env.some((variable: Manifest) => variable.name === name) ? (values[name] ?? whole) : whole,
+      ),
   )
   expect(command).toBe('agent')
   let read: AgentFlags | undefined
@@ -38,18 +47,22 @@ function flags(ip = '10.0.0.1'): AgentFlags {
   return read as unknown as AgentFlags
 }
 
-test('the manifests are sound YAML', () => {
+test('the manifests are valid YAML', () => {
   expect(documents.flatMap(({ errors, warnings }) => [...errors, ...warnings])).toEqual([])
 })
 
 describe('the parts fit together', () => {
-  test('whoever selects pods selects these', () => {
+  test('all selectors match the pod labels', () => {
     const { labels } = pod.metadata
     expect(service.spec.selector).toEqual(labels)
     expect(set.spec.selector.matchLabels).toEqual(labels)
     expect(budget.spec.selector.matchLabels).toEqual(labels)
     expect(pod.spec.topologySpreadConstraints[0].labelSelector.matchLabels).toEqual(labels)
     expect(set.spec.serviceName).toBe(service.metadata.name)
+  })
+
+  test('each namespace has its own cluster name and secret', () => {
+    expect(flags()).toMatchObject({ cluster: 'orders.shop', secretFile: [SECRET] })
   })
 
   test('the ports are those that the node listens on', () => {
@@ -66,7 +79,7 @@ describe('the parts fit together', () => {
       expect([port, targetPort]).toEqual([ports[name], name])
   })
 
-  test('a cluster forms: all pods start at once, see each other before they are ready, and are as many as must be', () => {
+  test('all required pods start in parallel, and are discoverable before they are ready', () => {
     expect(set.spec.podManagementPolicy).toBe('Parallel')
     expect(service.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true })
     const { nodeId, discovery, requiredContactPoints } = flags()
@@ -77,7 +90,7 @@ describe('the parts fit together', () => {
 
   test('it keeps a majority while machines are drained, and a node has time to leave', () => {
     expect(set.spec.replicas - budget.spec.maxUnavailable).toBeGreaterThan(set.spec.replicas / 2)
-    // The grace period runs from before the hook.
+    // The grace period includes the preStop hook.
     const leftSeconds = pod.spec.terminationGracePeriodSeconds - container.lifecycle.preStop.sleep.seconds
     expect(leftSeconds * 1000).toBeGreaterThan(SHELL_LIMITS.leaveTimeoutMs)
   })
@@ -94,7 +107,7 @@ describe('the discovery', () => {
     return kubernetesDiscovery({ service: name, portName, server: api.address, accountFolder: api.account })
   }
 
-  test('may do what it has to, and nothing else', async () => {
+  test('has exactly the permission that it needs', async () => {
     const { rules, metadata } = one('Role')
     const rights = rules.flatMap(({ apiGroups, resources, verbs }: Manifest) =>
       apiGroups.includes('discovery.k8s.io')
@@ -115,38 +128,35 @@ describe('the discovery', () => {
   test.skipIf(!HAS_IPV6).each([
     ['IPv4', '127.0.0.1'],
     ['IPv6', '::1'],
-  ])(
-    'brings pods of %s together, which listen and advertise as the manifest has it',
-    async (addressType, ip) => {
-      const { listen, advertise, management } = flags(ip)
-      const on = (address: string | undefined, port: number) => address!.replace(/\d+$/, String(port))
-      const ports = await freePorts(2)
-      const slices = ports.map((port) => ({
-        addressType,
-        endpoints: [{ addresses: [ip], targetRef: { kind: 'Pod', uid: String(port) } }],
-        ports: [{ name: 'management', port }],
-      }))
-      api.slices.set(service.metadata.name, slices)
-      const search = { requiredContactPoints: 2, stableMarginMs: 0, probeIntervalMs: 100 }
-      const joining = ports.map(async (port) => {
-        const node = await joinCluster({
-          name: 'orders',
-          listen: on(listen, 0),
-          advertise: on(advertise, 0),
-          management: { listen: on(management, port) },
-          bootstrap: { discovery: discovery('management'), ...search },
-          downing: keepMajority(),
-        })
-        onTestFinished(() => node.close())
-        return node
+  ])('forms a cluster of %s pods with the addresses of the manifest', async (addressType, ip) => {
+    const { listen, advertise, management } = flags(ip)
+    const on = (address: string | undefined, port: number) => address!.replace(/\d+$/, String(port))
+    const ports = await freePorts(2)
+    const slices = ports.map((port) => ({
+      addressType,
+      endpoints: [{ addresses: [ip], targetRef: { kind: 'Pod', uid: String(port) } }],
+      ports: [{ name: 'management', port }],
+    }))
+    api.slices.set(service.metadata.name, slices)
+    const search = { requiredContactPoints: 2, stableMarginMs: 0, probeIntervalMs: 100 }
+    const joining = ports.map(async (port) => {
+      const node = await joinCluster({
+        name: 'orders',
+        listen: on(listen, 0),
+        advertise: on(advertise, 0),
+        management: { listen: on(management, port) },
+        bootstrap: { discovery: discovery('management'), ...search },
+        downing: keepMajority(),
       })
-      const [, node] = await Promise.all(joining)
-      const { members } = await node!.until((state) => state.members.length === 2)
-      expect(members.map(({ address }) => address.host)).toEqual([ip, ip])
-    },
-  )
+      onTestFinished(() => node.close())
+      return node
+    })
+    const [, node] = await Promise.all(joining)
+    const { members } = await node!.until((state) => state.members.length === 2)
+    expect(members.map(({ address }) => address.host)).toEqual([ip, ip])
+  })
 
-  test('brings pods together that appear one by one and are not ready', async () => {
+  test('forms a cluster of pods that appear one by one and are not ready', async () => {
     const ports = await freePorts(set.spec.replicas)
     const appear = (count: number) => {
       const slices = ports.slice(0, count).map((port) => ({
@@ -208,7 +218,7 @@ describe('the image', () => {
       .map((line) => line.slice(instruction.length + 1))
   const { version, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest
 
-  test('is built from what is there, under the name that the manifest has', () => {
+  test('is built from existing files, with the tag that the manifest uses', () => {
     const copied = argumentsOf('COPY').filter((line) => !line.startsWith('--from'))
     const sources = copied.flatMap((line) => line.split(' ').slice(0, -1))
     expect(sources.length).toBeGreaterThan(0)

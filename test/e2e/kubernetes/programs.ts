@@ -1,5 +1,5 @@
-/** Real programs that a test runs beside itself, where they are installed. */
-import { spawn, spawnSync } from 'node:child_process'
+/** Starts and stops external programs for tests. */
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -10,23 +10,23 @@ export function areInstalled(...programs: readonly string[]): boolean {
   return programs.every((program) => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0)
 }
 
-/** Of what the programs have printed. */
+/** How much of the programs' stderr is kept for error messages. */
 const PRINTED_CHARACTERS_MAX = 4000
 
-/** Programs with a folder in common. */
+/** A group of processes that share a temporary working directory. */
 export class Programs {
   readonly folder = mkdtempSync(join(tmpdir(), 'skein-programs-'))
   readonly #ends: (() => Promise<unknown>)[] = []
   #printed = ''
 
-  /** Returns its path. */
+  /** Writes a file in the working directory, and returns its path. */
   write(name: string, content: string): string {
     const path = join(this.folder, name)
     writeFileSync(path, content)
     return path
   }
 
-  start(program: string, flags: readonly string[]): void {
+  start(program: string, flags: readonly string[]): ChildProcess {
     const child = spawn(program, flags, { cwd: this.folder, stdio: ['ignore', 'ignore', 'pipe'] })
     child.stderr.on('data', (chunk) => {
       this.#printed = `${this.#printed}${chunk}`.slice(-PRINTED_CHARACTERS_MAX)
@@ -36,9 +36,10 @@ export class Programs {
       child.kill('SIGKILL')
       return ended
     })
+    return child
   }
 
-  /** Waits until `check` throws no more. If it never comes to that, the error has the last words of the programs. */
+  /** Polls until `check` succeeds. On timeout, the error includes the programs' latest stderr. */
   async until<T>(check: () => Promise<T>, timeoutMs = 50_000): Promise<T> {
     try {
       return await vi.waitFor(check, { timeout: timeoutMs, interval: 200 })

@@ -1,4 +1,4 @@
-/** Pods are replaced while requests come, with the hooks and probes that the manifest has. */
+/** A rolling update under load, with the hooks and probes of the manifest. */
 import { expect, onTestFinished, test } from 'vitest'
 import { KubernetesApi } from '../../discovery/kubernetes-api.js'
 import { Authority } from '../../transport/tls-certificates.js'
@@ -31,7 +31,7 @@ test('a rollout loses no request, and every node leaves', async () => {
 test.each([
   ['lifecycle', 'no connection'],
   ['readinessProbe', 'Error: no member yet'],
-])('without %s it does: %s', async (part, fault) => {
+])('without %s, requests fail: %s', async (part, fault) => {
   const set = await running({ [part]: undefined })
   await set.replace(replicas - 1)
   expect([...set.lost.keys()]).toContain(fault)

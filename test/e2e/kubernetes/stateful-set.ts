@@ -1,9 +1,9 @@
 /**
- * What Kubernetes does with the pods of the manifest, a second at a time, around real nodes. A second passes when its requests are answered, so
- * nothing depends on how quick this machine is.
+ * Simulates a StatefulSet rollout around real nodes. A simulated second ends when its requests are answered,
+ * so the result does not depend on the speed of the machine.
  *
- * A pod that is deleted is marked in its slices, and at the same moment its `preStop` begins; then comes SIGTERM. Proxies learn of it later. The next pod
- * is deleted when the successor of the last one is ready.
+ * Deleting a pod marks it as terminating and starts `preStop`; SIGTERM follows. Proxies see the change later.
+ * The next pod is deleted when the previous replacement is ready.
  */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
@@ -15,9 +15,9 @@ import { freePorts } from '../../../src/lab/live/free-ports.js'
 import type { KubernetesApi } from '../../discovery/kubernetes-api.js'
 import type { Manifest } from './manifests.js'
 
-/** How much later than the API a proxy knows. */
+/** Delay until proxies see an endpoint change. */
 const PROXY_LAG_SECONDS = 3
-/** How much later than its port is open a new node begins to join: it looks for the others, or loads what it needs. */
+/** Delay between a new pod opening its port and starting to join. */
 const STARTING_SECONDS = 5
 
 /** A service that passes each request on to some member. */
@@ -67,7 +67,7 @@ class ServicePod {
     this.cluster = cluster
   }
 
-  /** Resolves with what went wrong; empty for nothing. */
+  /** Resolves with the error message, or an empty string on success. */
   request(): Promise<string> {
     return fetch(`http://127.0.0.1:${this.#port}`).then(
       (response) => response.text(),
@@ -93,13 +93,13 @@ class ServicePod {
 }
 
 export class StatefulSet {
-  /** How often each fault has befallen a request. */
+  /** Failed requests, counted by error message. */
   readonly lost = new Map<string, number>()
   answered = 0
-  /** Why each deleted pod has ended. */
+  /** The close reason of each deleted pod's node. */
   readonly ends: string[] = []
   readonly #pods: ServicePod[] = []
-  /** Those that were ready, second by second. */
+  /** The ready pods in each simulated second. */
   readonly #ready: ServicePod[][] = []
 
   constructor(
@@ -119,7 +119,7 @@ export class StatefulSet {
     old.isTerminating = true
     this.#publish()
     await this.#pass(this.container.lifecycle?.preStop?.sleep.seconds ?? 0)
-    // At worst the process ends before the proxies have learnt anything more.
+    // Worst case: the process exits before the proxies get another update.
     await this.#serveDuring(old.cluster!.shutdown())
     this.ends.push((await old.cluster!.closed).reason)
     await old.end()
@@ -142,7 +142,10 @@ export class StatefulSet {
     return pod
   }
 
-  /** The headless service. It publishes what is not ready, so all are called ready there. Pods with other ports are in other slices. */
+  /**
+   * Updates the headless service. With `publishNotReadyAddresses`, every endpoint is marked ready. Each pod
+   * has its own slice, because the ports differ.
+   */
   #publish(): void {
     const slices = this.#pods.map(({ name, managementPort: port, isReady, isTerminating }) => ({
       addressType: 'IPv4',
@@ -168,7 +171,7 @@ export class StatefulSet {
     }
   }
 
-  /** A request to each pod that the proxies take for ready. */
+  /** Sends one request to each pod that the proxies consider ready. */
   async #serve(): Promise<void> {
     const known = this.#ready.at(-1 - PROXY_LAG_SECONDS) ?? []
     for (const fault of await Promise.all(known.map((pod) => pod.request()))) {
@@ -179,7 +182,7 @@ export class StatefulSet {
 
   async #serveDuring(change: Promise<unknown>): Promise<void> {
     const over = change.then(() => true)
-    // The pause only spares the processor.
+    // The pause only limits CPU use.
     do await this.#serve()
     while (!(await Promise.race([over, sleep(20, false)])))
   }

@@ -1,0 +1,60 @@
+/** Starts a real etcd cluster on loopback. Guard tests with `describe.skipIf(!HAS_ETCD)`. */
+import type { ChildProcess } from 'node:child_process'
+import { etcdLease } from '../../src/arbiters/index.js'
+import { freePorts } from '../../src/lab/live/free-ports.js'
+import type { TlsOptions } from '../../src/transport/transport.js'
+import { areInstalled, Programs } from '../e2e/kubernetes/programs.js'
+
+export const HAS_ETCD = areInstalled('etcd')
+
+export interface Etcd {
+  readonly endpoints: readonly string[]
+  /** In the order of `endpoints`. SIGSTOP makes a member silent; SIGKILL takes it down. */
+  readonly processes: readonly ChildProcess[]
+  end(): Promise<void>
+}
+
+/** Resolves when every member serves reads. With `tls`, etcd requires a client certificate. */
+export async function startEtcd({
+  members = 1,
+  tls,
+}: {
+  members?: number
+  tls?: TlsOptions
+} = {}): Promise<Etcd> {
+  const programs = new Programs()
+  const ports = await freePorts(2 * members)
+  const endpoints = ports.slice(members).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`)
+  const peers = ports.slice(0, members).map((port) => `http://127.0.0.1:${port}`)
+  const flags = [
+    '--unsafe-no-fsync',
+    '--bcrypt-cost=4',
+    '--log-level=error',
+    `--initial-cluster=${peers.map((peer, i) => `m${i}=${peer}`)}`,
+  ]
+  if (tls !== undefined)
+    flags.push(
+      '--client-cert-auth',
+      `--cert-file=${programs.write('cert.pem', tls.cert)}`,
+      `--key-file=${programs.write('key.pem', tls.key)}`,
+      `--trusted-ca-file=${programs.write('ca.pem', tls.ca)}`,
+    )
+  const processes = endpoints.map((url, i) =>
+    programs.start('etcd', [
+      ...flags,
+      `--name=m${i}`,
+      `--listen-client-urls=${url}`,
+      `--advertise-client-urls=${url}`,
+      `--listen-peer-urls=${peers[i]}`,
+      `--initial-advertise-peer-urls=${peers[i]}`,
+    ]),
+  )
+  try {
+    for (const url of endpoints)
+      await programs.until(() => etcdLease({ endpoints: [url], key: 'ready', tls }).read())
+  } catch (error) {
+    await programs.end()
+    throw error
+  }
+  return { endpoints, processes, end: () => programs.end() }
+}

@@ -1,0 +1,86 @@
+/** The lease on top of compare-and-swap, in virtual time. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { leaseOn } from '../../src/arbiters/lease.js'
+import type { Lease } from '../../src/cluster/lease/lease.js'
+import { LeaseKeeper } from '../../src/cluster/lease/lease-renewer.js'
+import { memoryArbiter } from '../../src/cluster/lease/memory-arbiter.js'
+import { RealClock } from '../../src/time/virtual-clock.js'
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+const acquire = (lease: Lease, holder: string) => lease.acquire(holder, () => {})
+
+/** Node a holds token 1. Node b is configured with a shorter `ttlMs`. */
+async function held() {
+  const store = memoryArbiter()
+  const [a, b] = [leaseOn(store, 3000), leaseOn(store, 300)]
+  await acquire(a, 'a')
+  return { store, a, b }
+}
+
+test('one of two concurrent requests is granted', async () => {
+  const store = memoryArbiter()
+  const replies = await Promise.all(['a', 'b'].map((holder) => acquire(leaseOn(store, 3000), holder)))
+  expect(replies).toMatchObject([
+    { granted: true, token: 1 },
+    { granted: false, holder: 'a' },
+  ])
+})
+
+test.each([1, 3059])(
+  'a renewal after %i ms prevents a takeover, whatever the wall clock says',
+  async (ms) => {
+    const { a, b } = await held()
+    const reply = acquire(b, 'b')
+    await vi.advanceTimersByTimeAsync(0)
+    vi.setSystemTime(Date.now() + 86_400_000)
+    await vi.advanceTimersByTimeAsync(ms)
+    expect(await a.renew(1)).toBe(true)
+    await vi.advanceTimersByTimeAsync(500)
+    expect(await reply).toEqual({ granted: false, holder: 'a' })
+  },
+)
+
+test('an abandoned lease is taken over with its notes, and the old token stops working', async () => {
+  const { a, b } = await held()
+  await Promise.all([a.note(1, ['x']), a.renew(1), a.note(1, ['y', 'x'])])
+  const reply = acquire(b, 'b')
+  await vi.advanceTimersByTimeAsync(3060)
+  expect(await reply).toMatchObject({ granted: true, token: 2 })
+  await a.release(1)
+  expect([await a.renew(1), await a.note(1, ['z'])]).toEqual([false, undefined])
+  expect(await b.note(2, [])).toEqual(['x', 'y'])
+})
+
+test('the wait for a takeover does not count against the new grant', async () => {
+  const { b } = await held()
+  const outcomes: string[] = []
+  const renewer = new LeaseKeeper(b, 'b', new RealClock(), ({ outcome }) => outcomes.push(outcome))
+  renewer.acquire()
+  await vi.advanceTimersByTimeAsync(10_000)
+  renewer.stop()
+  expect(outcomes).toEqual(['granted'])
+})
+
+test('a released lease is granted without a wait', async () => {
+  const { a, b } = await held()
+  await a.release(1)
+  expect(await a.renew(1)).toBe(false)
+  expect(await acquire(b, 'b')).toMatchObject({ granted: true, token: 2 })
+})
+
+test('an equal token of another client does not renew the lease', async () => {
+  expect(await (await held()).b.renew(1)).toBe(false)
+})
+
+test.each(['', 'null', '{"lease":1}'])('the foreign value %j is not overwritten', async (value) => {
+  const store = memoryArbiter()
+  await store.compareAndSwap(undefined, value)
+  await expect(acquire(leaseOn(store, 300), 'a')).rejects.toMatchObject({ code: 'ERR_SKEIN_LEASE_DAMAGED' })
+})
+
+test('endless conflicts end in an error', async () => {
+  const store = { ...memoryArbiter(), compareAndSwap: async () => undefined }
+  await expect(acquire(leaseOn(store, 300), 'a')).rejects.toThrow('8 writes in a row conflicted')
+})
