@@ -50,5 +50,5 @@ it('unsafeAutoDown says what will go wrong as soon as a node joins with it', asy
   const warnings: string[] = []
   const logger = { debug() {}, info() {}, error() {}, warn: (_: object, text: string) => warnings.push(text) }
   await nodes.join({ downing: unsafeAutoDown({ afterMs: 5000 }), logger })
-  expect(warnings).toEqual([expect.stringMatching(/more than 5000 ms splits this cluster for good/)])
+  expect(warnings).toEqual([expect.stringMatching(/more than 5000 ms causes permanent split brain/)])
 })

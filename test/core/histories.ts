@@ -1,4 +1,4 @@
-/** Random histories of four nodes that each change a copy of the state and tell each other, in any order. */
+/** Random histories in which four nodes change their replicas and gossip to each other, in any order. */
 import fc from 'fast-check'
 import { makeUid, NO_UID } from '../../src/core/model/address.js'
 import type { Delta, MemberStatus } from '../../src/core/model/model.js'
@@ -7,7 +7,7 @@ import { ReplicatedState } from '../../src/core/state/replicated-state.js'
 export const UIDS = [1, 2, 3, 4].map((n) => makeUid(1_700_000_000_000 + n, n))
 const STATUSES: readonly MemberStatus[] = ['weaklyUp', 'up', 'leaving', 'exiting', 'down', 'removed']
 
-/** One thing a node may do to its own copy. */
+/** An operation of one node on its own replica. */
 export type Action =
   | { do: 'add'; subject: number }
   | { do: 'move'; subject: number; status: MemberStatus; upNumber: number }
@@ -53,7 +53,7 @@ export function act(states: readonly ReplicatedState[], at: number, what: Action
   } else if (state.living(state.self) !== undefined) speak(state, what)
 }
 
-/** As an admission does: never an incarnation that has been, or may have been, removed. */
+/** Like an admission, never adds an incarnation that was or may have been removed. */
 function addMember(state: ReplicatedState, subject: number): void {
   if (state.members.has(uid(subject)) || state.isForgotten(uid(subject))) return
   state.addMember({
@@ -69,7 +69,7 @@ function addMember(state: ReplicatedState, subject: number): void {
   })
 }
 
-/** What only members say, each of itself. */
+/** Writes one of the entries that a member owns. */
 function speak(
   state: ReplicatedState,
   what: Extract<Action, { do: 'rows' | 'presence' | 'metadata' | 'broadcast' }>,
@@ -106,20 +106,20 @@ export function play(actions: History): ReplicatedState[] {
   return states
 }
 
-/** What `from` sends when it has been told what `to` knows. */
+/** Returns the delta with which `from` answers the version vector of `to`. */
 export function answer(from: ReplicatedState, to: ReplicatedState): Delta {
   from.buryForgotten(to.vector, to.floor)
   return from.deltaFor(to.vector, to.floor)
 }
 
-/** Everybody tells everybody what they lack, until nobody lacks anything. */
+/** Syncs all pairs of replicas until they have converged. */
 export function exchange(states: readonly ReplicatedState[]): void {
   for (let round = 0; round < states.length; round++) {
     for (const a of states) for (const b of states) b.merge(answer(a, b), a.self)
   }
 }
 
-/** All that a state holds, in a defined order. */
+/** Returns the whole state in a comparable form. */
 export function picture(state: ReplicatedState): unknown {
   const sorted = <T>(map: Iterable<readonly [string, T]>) => [...map].sort(([a], [b]) => (a < b ? -1 : 1))
   return {

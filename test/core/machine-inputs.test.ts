@@ -19,7 +19,7 @@ const silence = (n: number): Input => ({ type: 'suspicion', uid: uid(n), suspect
 const changed = (n: number, more: Partial<MemberEntry>): Input =>
   gossip({ members: [entry(n, { ...more, seq: 9 })] })
 
-/** Node 1, welcomed by node 2 among so many; outside where there are none. */
+/** Creates node 1, welcomed by node 2 into a cluster of `count`. With 0, it has not joined. */
 function setUp(count = 3, setup: Setup = {}, words: Partial<Delta> = {}) {
   const machine = new Machine(settingsOf(peer(1), { seeds: [at(2)], ...setup }))
   let nowMs = 0
@@ -53,7 +53,7 @@ it.each<Message>([
   { type: 'gossip', delta: delta() },
   { type: 'report', number: 1, leader: uid(1), members: [] },
   { type: 'system', number: 1, notice: 'down' },
-])('says why it drops $type', (message) => {
+])('publishes the reason for dropping $type', (message) => {
   const { did, events } = setUp()
   const reasons = (...inputs: Input[]) =>
     events(...inputs).flatMap((e) => (e.type === 'messageDropped' ? `${numberOf(e.from)} ${e.reason}` : []))
@@ -73,7 +73,7 @@ it.each<Message>([
   expect(reasons(from(2, message), link(2))).toEqual(['2 removedIncarnation', '2 removedIncarnation'])
 })
 
-it('takes nothing implausible, no notice of who has left, and no word of who is forgotten', () => {
+it('rejects invalid deltas, notices from members that left, and messages from pruned members', () => {
   const { did, events } = setUp()
   const members = [entry(5, { seq: 0 })]
   expect(events(gossip({ members }), from(2, { type: 'welcome', state: delta({ members }) }))).toMatchObject([
@@ -89,7 +89,7 @@ it('takes nothing implausible, no notice of who has left, and no word of who is 
   ).toEqual([{ type: 'quarantined', node: { ...peer(7), reason: 'removedAfterDown' } }])
 })
 
-it('obeys notices, says its last word, and then does nothing at all', () => {
+it('obeys system notices, confirms its exit, and then ignores all input', () => {
   const { machine, run, did } = setUp()
   did(from(2, { type: 'system', number: 1, notice: 'leave' }))
   expect(machine.self().status).toBe('leaving')
@@ -100,7 +100,7 @@ it('obeys notices, says its last word, and then does nothing at all', () => {
   expect([machine.nextDeadline(), did({ type: 'paused', gapMs: 9000 })]).toEqual([undefined, []])
 })
 
-it('ends by the quarantine of a member, whatever follows in the batch', () => {
+it('terminates when a member quarantines it, and ignores the rest of the batch', () => {
   const { did } = setUp()
   const by = (n: number): Input => ({ type: 'quarantinedBy', ...peer(n), reason: 'operator' })
   expect(did(changed(3, { status: 'down' }), by(3))).not.toContain('thisNodeQuarantined')
@@ -120,7 +120,7 @@ it('ends by the quarantine of a member, whatever follows in the batch', () => {
   })
 })
 
-it('tells an order to the one concerned until it is acknowledged, and warns where too few can agree', () => {
+it('resends a command to its target until acknowledged, and warns if there is no quorum', () => {
   const { run, did, events } = setUp()
   expect(did({ type: 'leave', uid: uid(1) })).not.toContain('connect 1')
   expect(did({ type: 'leave', uid: uid(3) })).toContain('system 3')
@@ -135,7 +135,7 @@ it('tells an order to the one concerned until it is acknowledged, and warns wher
   })
 })
 
-it('says goodbye to its watchers when its work is done, and goes five seconds later', () => {
+it('notifies its watchers when its work is done, and terminates five seconds later', () => {
   const { run, did } = setUp(3, { holdExit: true })
   expect(
     did(from(3, { type: 'system', number: 1, notice: 'watch' }), changed(1, { status: 'exiting' })),
@@ -144,21 +144,21 @@ it('says goodbye to its watchers when its work is done, and goes five seconds la
   expect(run(1).map(inShort)).toContain('terminate left')
 })
 
-it('quarantines whom a watch finds failed, unless that was taken back', () => {
+it('quarantines a member whose death watch times out, unless the watch was cancelled', () => {
   const { machine, run, did } = setUp()
   for (const n of [2, 3]) did({ type: 'watchDeath', uid: uid(n), failAfterMs: 100 })
   run(2000, { type: 'unwatchDeath', uid: uid(2) }, silence(2), silence(3))
   expect(machine.state().quarantined).toEqual([{ ...peer(3), reason: 'deathWatch' }])
 })
 
-it('lets go of its seeds, in a large cluster after the time for reports', () => {
+it('releases its seeds after joining, in a large cluster after the ack timeout', () => {
   expect(setUp(31).first).toContain('disconnect 2')
   const { run } = setUp(32)
   run(1149)
   expect(run(1).map(inShort)).toContain('disconnect 2')
 })
 
-it('joins where it is told to, and calls in who has asked meanwhile', () => {
+it('joins through the given seeds, and then offers admission to waiting peers', () => {
   const { machine, did } = setUp(0, { metadata: [['a', 'b']] })
   expect(did({ type: 'setMetadata', metadata: [] }, { type: 'join', seeds: [at(5)] })).toEqual(['connect 5'])
   did(link(8), from(8, { type: 'initJoin' }))
@@ -166,7 +166,7 @@ it('joins where it is told to, and calls in who has asked meanwhile', () => {
   expect(machine.self().metadata).toEqual({ a: 'b' })
 })
 
-it('forgets a newcomer and another cluster with their links', () => {
+it('forgets a joiner and another cluster when their links close', () => {
   const { machine, did } = setUp(3, { yieldsToOthers: false })
   did(link(8, 3), from(8, JOIN), link(9), from(9, { type: 'initJoinAck' }))
   expect(machine.explain(100)).toMatchObject({
@@ -177,19 +177,22 @@ it('forgets a newcomer and another cluster with their links', () => {
   expect(machine.explain(100)).toMatchObject({ admissions: [], otherClusters: [] })
 })
 
-it.each<Input>([unlink(2), { type: 'sendFailed', to: uid(2) }])('reports again after $type', (input) => {
-  const { did } = setUp(
-    32,
-    {},
-    {
-      members: [entry(1, { status: 'joining', upNumber: 0 }), ...range(2, 32).map((n) => entry(n))],
-      presences: [presence(2, { cut: 1 })],
-    },
-  )
-  expect(did(input).join()).toContain('report')
-})
+it.each<Input>([unlink(2), { type: 'sendFailed', to: uid(2) }])(
+  'resends its epoch ack after $type',
+  (input) => {
+    const { did } = setUp(
+      32,
+      {},
+      {
+        members: [entry(1, { status: 'joining', upNumber: 0 }), ...range(2, 32).map((n) => entry(n))],
+        presences: [presence(2, { cut: 1 })],
+      },
+    )
+    expect(did(input).join()).toContain('report')
+  },
+)
 
-it('pushes nothing more to a peer that has not taken something', () => {
+it('stops pushing to a peer after a failed send', () => {
   const { did } = setUp()
   const news: Input = { type: 'setMetadata', metadata: [] }
   did(from(2, { type: 'vector', vector: [[uid(2), 2]], floor: NO_UID, reply: false }))
@@ -197,7 +200,7 @@ it('pushes nothing more to a peer that has not taken something', () => {
   expect(did({ type: 'sendFailed', to: uid(2) }, news)).not.toContain('gossip 2')
 })
 
-it('invites whoever answers in the place of a member, and greets whom it looks for', () => {
+it("invites a new incarnation at a member's address, and greets the seeds that it searches for", () => {
   const { did } = setUp(3, { seeds: [at(2), at(7)] })
   expect(did({ type: 'identityChanged', expected: uid(3), actual: peer(9, 3) })).toContain('connect 3')
   expect(did(link(9, 3), link(7), link(6))).toEqual(['initJoinAck 9', 'initJoinAck 7'])
@@ -215,18 +218,21 @@ it.each<[Input, boolean]>([
   expect(machine.downingObservation().members.some((m) => m.uid === uid(2))).toBe(!isProven)
 })
 
-it.each([true, false])('has proof by its own call unless that was refused: %s', (isRefused) => {
-  const { machine, did } = setUp()
-  did(changed(3, { status: 'down', downReason: 'replaced' }))
-  did({ type: 'dialFailed', address: at(3), isRefused }, { type: 'probed', uid: uid(3), outcome: 'gone' })
-  expect(machine.downingObservation().members).toHaveLength(isRefused ? 3 : 2)
-})
+it.each([true, false])(
+  'treats its own probe as proof of a restart unless it was refused: %s',
+  (isRefused) => {
+    const { machine, did } = setUp()
+    did(changed(3, { status: 'down', downReason: 'replaced' }))
+    did({ type: 'dialFailed', address: at(3), isRefused }, { type: 'probed', uid: uid(3), outcome: 'gone' })
+    expect(machine.downingObservation().members).toHaveLength(isRefused ? 3 : 2)
+  },
+)
 
 it.each([
   [499, 0],
   [500, 500],
   [5000, 5000],
-])('late by %i, puts its decision off by %i', (lateMs, excusedMs) => {
+])('with a timer %i ms late, postpones downing by %i ms', (lateMs, excusedMs) => {
   const { machine, run } = setUp(2)
   const decidesMs = () => machine.explain(0).downing.decidesInMs ?? 0
   run(2000, silence(2))
@@ -241,7 +247,7 @@ it.each([
   expect(decidesMs()).toBe(nowMs + 5000)
 })
 
-it('does not count a pause against its time to join, nor as lateness of its loop', () => {
+it('counts a process pause neither against the join timeout nor as event loop lag', () => {
   const outside = setUp(0)
   outside.run(20_000, { type: 'join' })
   expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(inShort)).toEqual(['selfPaused', 'probe 2'])
@@ -256,7 +262,7 @@ it('does not count a pause against its time to join, nor as lateness of its loop
   expect(machine.state().stalled).toHaveLength(1)
 })
 
-it('lets gossip gather for a moment, and no word of its user', () => {
+it('batches evaluation after gossip, but not after a command', () => {
   const { machine } = setUp(20)
   machine.handle([{ type: 'exitReady' }], 10)
   machine.handle([changed(21, {})], 10)
@@ -265,7 +271,7 @@ it('lets gossip gather for a moment, and no word of its user', () => {
   expect(machine.memberCount()).toBe(21)
 })
 
-it('puts a roll call to whoever owes an answer as soon as it is linked, and to whom it has sought', () => {
+it('asks a member that owes a roll call answer, or was probed, as soon as it is linked', () => {
   const { run } = setUp(5)
   run(600, gossip({ presences: [presence(2, { rollCall: 1 })] }))
   expect(run(0, link(4)).map(inShort)).toContain('digest 4')
@@ -276,7 +282,7 @@ it('puts a roll call to whoever owes an answer as soon as it is linked, and to w
   expect(cut.run(0, link(4)).map(inShort)).toContain('digest 4')
 })
 
-it('names whoever asks in its first answer, and stays with a member that is verifying', () => {
+it('nominates the asking peer in its first answer, and waits for a member that is verifying', () => {
   const { run } = setUp(0)
   expect(run(0, { type: 'join' }, link(2), from(2, { type: 'initJoin' })).at(-1)).toMatchObject({
     message: { named: uid(2) },
@@ -287,7 +293,7 @@ it('names whoever asks in its first answer, and stays with a member that is veri
   )
 })
 
-it('reminds whom it looks for, and calls again where a quarantined node has answered', () => {
+it('greets searched seeds again, and redials an address where a quarantined node answered', () => {
   const { run, did } = setUp(3, { seeds: [2, 7, 8].map(at) })
   run(2000)
   did(link(7))
@@ -295,7 +301,7 @@ it('reminds whom it looks for, and calls again where a quarantined node has answ
   expect(run(10_000, { type: 'quarantinedAnswers', address: at(8) }).map(inShort)).toContain('probe 8')
 })
 
-it('replaces whom it sees gone itself, and not whom it hears', () => {
+it('replaces a member that it sees gone, but not one that it still hears', () => {
   const { run, did } = setUp(3, { aggregation: 'any' })
   run(
     100,
@@ -320,7 +326,7 @@ it('replaces whom it sees gone itself, and not whom it hears', () => {
   ).toContain('memberDowned')
 })
 
-it('goes on in the step in which it is confirmed, and lets in nobody when it is left over', () => {
+it('resumes in the step that confirms it, and admits no joiner when left without a quorum', () => {
   const { run, did } = setUp(2, { downing: keepReferee({ address: at(2) }) })
   const paused: Input = { type: 'paused', gapMs: 5000 }
   did(paused)
@@ -332,7 +338,7 @@ it('goes on in the step in which it is confirmed, and lets in nobody when it is 
   )
 })
 
-it('passes on a report that comes with its epoch, and the next one in time', () => {
+it('forwards an ack that arrives with its epoch at once, and the next after the rate limit', () => {
   const { machine, run, did } = setUp(32)
   const report = (n: number) => from(3, { type: 'report', number: 9, leader: uid(2), members: [uid(n)] })
   did(changed(1, { status: 'exiting' }))

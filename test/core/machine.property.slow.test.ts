@@ -5,7 +5,10 @@ import type { Message } from '../../src/core/model/model.js'
 import { messages } from '../wire/message-arbitraries.js'
 import { TestMachines } from './machines.js'
 
-/** The same message about nodes that exist: each uid in it becomes, by turns, one of `uids` or stays a stranger. */
+/**
+ * Rewrites a message to refer to real nodes: its uids are replaced by those of `uids` in turn, and some stay
+ * unknown.
+ */
 function about(message: Message, uids: readonly Uid[], turn: number): Message {
   let text = JSON.stringify(message)
   const found = [...new Set(text.match(/"[0-9a-f]{16}"/g) ?? [])]
@@ -17,7 +20,7 @@ function about(message: Message, uids: readonly Uid[], turn: number): Message {
 }
 
 describe('membership machine under hostile peers', () => {
-  it('never throws, loses no member to a stranger, and is a member or has ended whatever a member says', () => {
+  it('never throws, loses no member to an unknown peer, and either stays a member or terminates', () => {
     fc.assert(
       fc.property(fc.array(messages, { maxLength: 20 }), fc.boolean(), fc.nat(4), (list, asMember, turn) => {
         const net = new TestMachines()
@@ -40,7 +43,7 @@ describe('membership machine under hostile peers', () => {
         net.run(3000)
         const { members } = victim.machine.state()
         if (!asMember) expect(members.length).toBeGreaterThanOrEqual(3)
-        // A member may have it removed: then it ends. It is never one that goes on without itself.
+        // A member can get it removed. It must then terminate, never run on as a non-member.
         else if (victim.terminated === undefined) expect(members.map((m) => m.uid)).toContain(victim.self.uid)
         else expect(victim.alive).toBe(false)
       }),

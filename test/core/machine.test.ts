@@ -5,7 +5,7 @@ import { makeUid } from '../../src/core/model/address.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 describe('membership machine', () => {
-  it('founds a cluster alone and is up at once', () => {
+  it('forms a cluster alone and is up at once', () => {
     const net = new TestMachines()
     const node = net.start(1)
     expect(node.machine.state().members.map((m) => m.status)).toEqual(['up'])
@@ -43,7 +43,7 @@ describe('membership machine', () => {
     expect(rest.flatMap((n) => n.events).filter((e) => e.type === 'downingDecision')).toHaveLength(1)
   })
 
-  it('keeps an unreachable member a member under manual downing, and removes it on an operator word', () => {
+  it("keeps an unreachable member under manual downing, and removes it on an operator's command", () => {
     const net = new TestMachines({ downing: manual() })
     const nodes = net.form(3)
     const [first, second, victim] = nodes as [(typeof nodes)[0], (typeof nodes)[0], (typeof nodes)[0]]
@@ -55,7 +55,7 @@ describe('membership machine', () => {
     net.runUntil(() => net.member(first, victim) === undefined, 2000)
   })
 
-  it('lets a member leave through leaving and exiting, and quarantines nobody', () => {
+  it('lets a member leave through leaving and exiting, without a quarantine', () => {
     const net = new TestMachines()
     const nodes = net.form(4)
     const leaver = nodes[3] as (typeof nodes)[0]
@@ -94,7 +94,7 @@ describe('membership machine', () => {
     expect(nodes[0]?.events.some((e) => e.type === 'memberDowned' && e.reason === 'replaced')).toBe(true)
   })
 
-  it('refuses a second node with the nodeId of a living member, and leaves that one alone', () => {
+  it("refuses a second node with a live member's nodeId, and keeps that member", () => {
     const net = new TestMachines()
     const nodes = net.form(3)
     const copy = net.start(9, { nodeId: 'n2' })
@@ -105,7 +105,7 @@ describe('membership machine', () => {
     expect(nodes.every((n) => n.machine.state().unreachable.length === 0)).toBe(true)
   })
 
-  it('refuses a copy of itself at once: it need not ask whether it lives', () => {
+  it('refuses a node with its own nodeId at once, without a probe', () => {
     const net = new TestMachines()
     const [only] = net.form(1) as [(typeof net.nodes)[0]]
     const copy = net.start(9, { nodeId: 'n1' })
@@ -117,7 +117,7 @@ describe('membership machine', () => {
     expect(only.probed).toEqual([])
   })
 
-  it('cuts 3|2: the larger side stays, the smaller side goes down', () => {
+  it('keeps the majority of a 3|2 partition and downs the minority', () => {
     const net = new TestMachines()
     const nodes = net.form(5)
     const [a, b] = [nodes.slice(0, 3), nodes.slice(3)]
@@ -139,7 +139,7 @@ describe('membership machine', () => {
     expect(nodes[0]?.events.some((e) => e.type === 'linkDegraded')).toBe(true)
   })
 
-  it('ends when a member says that this incarnation is quarantined there, and ignores strangers who say so', () => {
+  it('terminates when a member quarantines it, but not when an unknown peer does', () => {
     const net = new TestMachines({ downing: manual() })
     const nodes = net.form(3)
     const [first, second, lost] = nodes as [(typeof nodes)[0], (typeof nodes)[0], (typeof nodes)[0]]
@@ -157,7 +157,7 @@ describe('membership machine', () => {
     expect(lost.events.filter((e) => e.type === 'thisNodeQuarantined')).toHaveLength(1)
   })
 
-  it('skips a stalled leader, names it as a blocker, and takes it back', () => {
+  it('skips a stalled leader, and restores it when it recovers', () => {
     const net = new TestMachines()
     const nodes = net.form(3)
     const [leader, second, third] = nodes as [(typeof nodes)[0], (typeof nodes)[0], (typeof nodes)[0]]
@@ -173,7 +173,7 @@ describe('membership machine', () => {
     expect(second.machine.state().leader?.nodeId).toBe('n1')
   })
 
-  it('holds a late loop against nobody while its own turns come later', () => {
+  it("does not report a peer's stall while its own event loop lags more", () => {
     const net = new TestMachines()
     const [leader, second] = net.form(3) as [TestNode, TestNode]
     net.run(2000)
@@ -185,7 +185,7 @@ describe('membership machine', () => {
     net.runUntil(() => second.machine.state().stalled.length === 1, 15_000)
   })
 
-  it('takes no welcome that it has not asked for', () => {
+  it('ignores an unsolicited welcome', () => {
     const net = new TestMachines()
     const nodes = net.form(3)
     const [first, second] = nodes as [(typeof nodes)[0], (typeof nodes)[0]]
@@ -216,7 +216,7 @@ describe('membership machine', () => {
     expect(first.events).toContainEqual({ type: 'messageDropped', from: stranger.uid, reason: 'unexpected' })
   })
 
-  it('takes no report of an epoch from a stranger', () => {
+  it('ignores an epoch ack from a non-member', () => {
     const net = new TestMachines()
     const [first] = net.form(3) as [ReturnType<typeof net.start>]
     const stranger = { uid: 'ffffffffffffff00', nodeId: 'x', address: { host: '10.6.6.6', port: 6 } }
@@ -227,7 +227,7 @@ describe('membership machine', () => {
     expect(first.events).toContainEqual({ type: 'messageDropped', from: stranger.uid, reason: 'notMember' })
   })
 
-  it('never founds a second cluster once a member has spoken, not even one that is closing', () => {
+  it('never forms a second cluster after a member has answered, even one that is closing', () => {
     const net = new TestMachines({ seeds: [1001, 1002].map((port) => ({ host: '10.0.0.1', port })) })
     const closing = { uid: 'ffffffffffffff01', nodeId: 'n2', address: { host: '10.0.0.1', port: 1002 } }
     const first = net.start(1)
@@ -240,7 +240,7 @@ describe('membership machine', () => {
     expect(first.terminated).toBe('joinTimeout')
   })
 
-  it('comes to a decision though its loop is late again and again', () => {
+  it('reaches a downing decision despite repeated event loop lag', () => {
     const net = new TestMachines({ downing: keepMajority({ stableAfterMs: 20_000 }) })
     const nodes = net.form(3)
     const victim = nodes[2] as (typeof nodes)[0]
@@ -248,13 +248,13 @@ describe('membership machine', () => {
     net.run(1000)
     for (let i = 0; i < 12; i++) {
       net.run(3000)
-      // Nobody's loop turns for two seconds.
+      // All event loops are blocked for two seconds.
       net.nowMs += 2000
     }
     expect(nodes[0]?.machine.state().members).toHaveLength(2)
   })
 
-  it('believes nothing of a member that it holds down', () => {
+  it('ignores gossip from a member that it has downed', () => {
     const net = new TestMachines({ downing: manual() })
     const nodes = net.form(5)
     const [left, right] = [nodes.slice(0, 3), nodes.slice(3)]
@@ -269,7 +269,7 @@ describe('membership machine', () => {
     expect(left.map((n) => n.terminated)).toEqual([undefined, undefined, undefined])
   })
 
-  it('keeps its leader while a roll call is open: nobody is deposed for not having answered yet', () => {
+  it("keeps its leader while the leader's roll call answer is pending", () => {
     const net = new TestMachines({ observersMax: 1 })
     const nodes = net.form(5)
     const leader = nodes[0]?.self.uid
@@ -277,7 +277,7 @@ describe('membership machine', () => {
     const before = observer.events.length
     const [subject] = observer.watching
     net.input(observer, { type: 'suspicion', uid: subject ?? '', suspected: true, cause: 'silence' })
-    // One word alone, and the roll call that it opens: by the time that the others have answered there is nothing to tell.
+    // A single suspicion opens a roll call. Once all have answered, there is nothing to publish.
     net.run(2000)
     expect(new Set(observer.events.slice(before).map((e) => e.type))).toEqual(new Set(['convergenceReached']))
     expect(observer.machine.state().leader?.uid).toBe(leader)

@@ -1,6 +1,6 @@
 /**
- * Several machines wired directly to each other, without a transport: links open at once, messages arrive in
- * order after one millisecond, and the test itself plays the detector. For rules of the core; whole-node behaviour is tested in the simulator.
+ * Several machines wired directly together, for testing the core's rules. Links open at once, messages arrive
+ * in order after 1 ms, and the test acts as the failure detector. The simulator tests whole nodes.
  */
 
 import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
@@ -18,7 +18,7 @@ export interface TestNode {
   readonly watching: Set<Uid>
   readonly quarantined: Set<Uid>
   readonly probed: Uid[]
-  /** What was asked of the lease; a test answers with a `lease` input. */
+  /** The lease effects emitted so far. A test answers them with a `lease` input. */
   readonly leaseRequests: ('acquireLease' | 'releaseLease' | 'noteLease')[]
   readonly linked: Map<Uid, number>
   alive: boolean
@@ -131,7 +131,7 @@ export class TestMachines {
     this.step(node, inputs)
   }
 
-  /** The process dies: links fall, and whoever watches it learns that it is gone. */
+  /** Crashes the process: its links close, and its observers learn that it is gone. */
   kill(node: TestNode): void {
     node.alive = false
     for (const other of this.nodes) {
@@ -144,7 +144,7 @@ export class TestMachines {
     }
   }
 
-  /** Cuts one pair: links fall, and both ends hear nothing any more. */
+  /** Partitions one pair: their link closes, and each suspects the other. */
   cut(a: TestNode, b: TestNode): void {
     this.cuts.add(pairOf(a, b))
     for (const [x, y] of [
@@ -203,7 +203,7 @@ export class TestMachines {
 
   private stillValid(to: TestNode, input: Input): boolean {
     if (input.type !== 'message' || to.linked.get(input.from) === input.session) return true
-    // A node that ends by itself closes its links in an orderly way: what it has sent arrives.
+    // A node that terminates closes its links gracefully, so its last messages arrive.
     return this.byUid(input.from)?.terminated !== undefined && !to.linked.has(input.from)
   }
 
@@ -233,7 +233,7 @@ export class TestMachines {
       case 'connect': {
         const peer = this.nodes.find((n) => n.alive && sameAddress(n.self.address, effect.address))
         if (peer !== undefined && !this.cuts.has(pairOf(node, peer))) this.link(node, peer)
-        // Its host answers for a process that is not there; behind a cut nobody does.
+        // A host without the process refuses the dial. Behind a partition there is no answer.
         else if (peer === undefined)
           this.post(node, { type: 'dialFailed', address: effect.address, isRefused: true }, 2)
         return

@@ -1,4 +1,7 @@
-/** One node's surroundings, set by hand: for the parts of a machine, each by itself. Nodes go by numbers, which order uids and addresses alike. */
+/**
+ * A hand-built context for testing one component at a time. Nodes are identified by numbers, which order both
+ * their uids and their addresses.
+ */
 
 import { Env } from '../../src/core/context/context.js'
 import {
@@ -75,7 +78,7 @@ export function presence(n: number, more: Partial<PresenceEntry> = {}): Presence
   }
 }
 
-/** The kind of an effect, of its message or of its event, and whom it is for. */
+/** Summarises an effect as its type (or that of its message or event) and its target. */
 export function inShort(effect: Effect): string {
   if (effect.type === 'send') return `${effect.message.type} ${numberOf(effect.to)}`
   if (effect.type === 'publish') return effect.event.type
@@ -88,7 +91,7 @@ export class Scene {
   readonly env: Env
   readonly state: ReplicatedState
 
-  /** Nodes 1 to `count` are up and settled. This one is the first, unless `setup` says otherwise. */
+  /** Nodes 1 to `count` are up and committed. This node is number 1 unless `setup` says otherwise. */
   constructor(count: number, setup: Setup = {}) {
     this.env = new Env(settingsOf(setup.self ?? peer(1), { seeds: [at(1)], ...setup }))
     this.state = this.env.state
@@ -130,13 +133,13 @@ export class Scene {
     return this.state.members.get(uid(n))?.status
   }
 
-  /** Another member, of itself. */
+  /** Merges a presence update from member `n`. */
   says(n: number, words: Partial<PresenceEntry>): void {
     const said = presence(n, { ...this.state.presences.get(uid(n)), ...words, seq: this.nextSeq(n) })
     this.state.merge(delta({ presences: [said] }), uid(n))
   }
 
-  /** These report the newest epoch, in this node's view. */
+  /** Makes these members acknowledge the newest epoch, in this node's view. */
   report(...members: number[]): void {
     const { number, leader } = this.state.newest.cut
     for (const n of members)
@@ -153,7 +156,7 @@ export class Scene {
       )
   }
 
-  /** The verdicts from now on. */
+  /** Sets the reachability verdicts. */
   misses(unreachable: readonly number[], stalled: readonly number[] = [], unconfirmed = unreachable): void {
     const status = new Map<Uid, Row['status']>(unreachable.map((n) => [uid(n), 'unreachable']))
     for (const n of stalled) status.set(uid(n), 'stalled')
@@ -170,7 +173,7 @@ export class Scene {
     return member && memberView(member, this.env)
   }
 
-  /** Takes all effects since the last look, as do `sent` and `events`. */
+  /** Drains the pending effects, as `sent` and `events` also do. */
   did(): string[] {
     return this.env.takeEffects().map(inShort)
   }

@@ -206,7 +206,7 @@ export class DataCenters {
     env.end(
       'joinRefused',
       `the seed ${formatAddress(peer.address)} is in data centre ${name}, and this node in ${this.name}. ` +
-        'List seeds of the own centre only, and those of others as dataCenterContacts',
+        'List only nodes of this data centre in seeds, and those of other centres in dataCenterContacts',
     )
   }
 

@@ -25,7 +25,7 @@ export function decideAll(observation: Observation, own: DowningStrategy): reado
   const isWhole = observation.members.every((m) => m.reachable)
   return [own, ...others].map((strategy) => {
     const decided: Decided = isWhole
-      ? { decision: 'downNothing', down: [], evidence: { why: 'nobody is unreachable' } }
+      ? { decision: 'downNothing', down: [], evidence: { why: 'no member is unreachable' } }
       : decide(strategy, observation)
     return { ...decided, strategy: strategy.name, settings: strategy.settings ?? {} }
   })

@@ -33,7 +33,7 @@ export function reverse(decided: Decided, observation: Observation): Decided {
 
 /** Returns the decision for reachability that has been unstable for too long. */
 export function decideDownAll(observation: Observation): Decided {
-  const why = 'reachability does not come to rest, and views that differ allow no decision'
+  const why = 'reachability has been unstable for too long to decide safely, so all members go down'
   return { decision: 'downAll', evidence: { why }, down: simpleTargets('downAll', observation) }
 }
 
@@ -46,7 +46,7 @@ export function cautionOf(
   try {
     return strategy.caution(members())
   } catch (error) {
-    return `the strategy failed to judge its members: ${String(error)}`
+    return `the strategy failed in caution(): ${String(error)}`
   }
 }
 
@@ -57,7 +57,10 @@ function ask(strategy: DowningStrategy, observation: Observation): Verdict {
     if (DOWNING_DECISIONS.includes(decision)) {
       return { decision, evidence: evidence ?? {}, ...(lease === undefined ? {} : { lease }) }
     }
-    return { decision: 'downNothing', evidence: { why: `the strategy returned "${decision}", no decision` } }
+    return {
+      decision: 'downNothing',
+      evidence: { why: `the strategy returned "${decision}", which is not a decision` },
+    }
   } catch (error) {
     return { decision: 'downNothing', evidence: { why: `the strategy failed: ${String(error)}` } }
   }
@@ -82,8 +85,7 @@ function targetsOf(
   const rest = withoutIndirect(observation, indirect, downable)
   const again = ask(strategy, rest)
   if (again.decision === 'downIndirectlyConnected') {
-    const why =
-      'whom to count on cannot be told even without the indirectly connected members: everybody goes down'
+    const why = 'the sides are unclear even without the indirectly connected members, so all members go down'
     return { down: simpleTargets('downAll', observation), evidence: { effective: 'downAll', why } }
   }
   const hit = new Set<Uid>([...aside, ...simpleTargets(again.decision, rest)].map((m) => m.uid))

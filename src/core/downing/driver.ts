@@ -271,7 +271,7 @@ export class DowningDriver {
    */
   private forgoLease(): void {
     if (this.ownStatus === 'joining') return this.timing.asked(this.env.nowMs, false)
-    const why = 'only newcomers are on this side, and the lease is for members that are up'
+    const why = 'this side has only joining members, and only members that are up may use the lease'
     this.endOneself({ decision: 'downReachable', evidence: { why } })
   }
 
@@ -373,13 +373,13 @@ export class DowningDriver {
   private heedNote(removed: readonly Uid[]): void {
     const { env } = this
     if (removed.includes(env.self)) {
-      const why = 'others have removed this node, by the note that the lease keeps'
+      const why = 'the lease records that another side has removed this node'
       return this.endOneself({ decision: 'downReachable', evidence: { lease: 'removed', why } })
     }
     // An earlier holder may have failed before it gossiped its decision.
     const unmarked = removed.filter((uid) => (env.state.living(uid)?.status ?? 'down') !== 'down')
     this.ruleOut(removed)
-    const why = 'an earlier holder has removed them, by the note that the lease keeps'
+    const why = 'the lease records that an earlier holder has removed these members'
     if (unmarked.length > 0)
       this.tell({ decision: 'downUnreachable', evidence: { lease: 'removed', why } }, unmarked)
   }

@@ -37,7 +37,7 @@ export function judge(
 ): SideVerdict {
   const gone = silent.map((m): ObservedMember => ({ ...m, reachable: false }))
   if (observation.members.every((m) => m.reachable)) {
-    const evidence = { why: 'only newcomers are missing, and they do not count' }
+    const evidence = { why: 'only joining members are unreachable, and they do not count towards the quorum' }
     return { decision: 'downUnreachable', evidence, down: gone, isOver: false }
   }
   const { downing } = env.settings
@@ -53,7 +53,7 @@ export function judge(
   if (!isAllowed(env, observation, decided)) {
     const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
     const { reached, counted } = env.agreement.tally((uid) => here.has(uid))
-    const why = `${reached} of ${counted} members are not enough to go on without the others`
+    const why = `${reached} of ${counted} members are reachable, which is not a quorum`
     const isWin = decided.decision === 'downUnreachable'
     const evidence = isWin ? { ...decided.evidence, why } : decided.evidence
     return { decision: isWin ? 'downReachable' : decided.decision, evidence, down, isOver: true }

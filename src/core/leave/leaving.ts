@@ -90,7 +90,9 @@ export class Departure {
     if (entry.status === 'removed') return { reason: 'left', detail: 'left the cluster gracefully' }
     const waitedOut =
       this.exitingSinceMs !== undefined && this.env.nowMs >= this.exitingSinceMs + EXIT_WAIT_MS
-    return waitedOut ? { reason: 'left', detail: 'left; the removal was not seen from here' } : undefined
+    return waitedOut
+      ? { reason: 'left', detail: 'left, but timed out waiting to see its own removal' }
+      : undefined
   }
 
   nextDeadline(): number | undefined {

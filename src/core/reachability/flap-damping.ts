@@ -3,6 +3,8 @@
  * minute. The higher the penalty, the longer the peer must be heard before the suspicion is withdrawn. A node
  * behind a flapping link thus stays unreachable, and the downing strategy can decide on it once.
  */
+
+/** Half-life of a peer's flap penalty. */
 const HALF_LIFE_MS = 60_000
 /** How long a suspicion is held at a flap penalty of 2. Grows exponentially, up to the maximum. */
 const HOLD_MS = 5000

@@ -8,14 +8,14 @@ import { VersionVector } from '../../../src/core/state/version-vector.js'
 
 const uidOf = (number: number): Uid => makeUid(1_700_000_000_000 + number, 0)
 
-/** `put` gives a uid an entry, `drop` takes its place away. */
+/** `put` stores an entry for a uid, `delete` removes the entry, and `drop` releases the slot. */
 const steps = fc.array(
   fc.record({ does: fc.constantFrom('put', 'put', 'put', 'delete', 'drop'), uid: fc.nat(40) }),
   { maxLength: 200 },
 )
 
-describe('columns by places', () => {
-  it('hold what a map would, in the order of uids, whoever comes and goes', () => {
+describe('columns indexed by slot', () => {
+  it('behave like a map in uid order while slots are allocated and released', () => {
     fc.assert(
       fc.property(steps, (all) => {
         const seats = new Seats()
@@ -49,7 +49,7 @@ describe('columns by places', () => {
     )
   })
 
-  it('find all news since any position, however many there are and wherever their members have moved', () => {
+  it('find all changes since any log position, even after slots have moved', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(400), { maxLength: 600 }), fc.nat(600), (learned, from) => {
         const seats = new Seats()

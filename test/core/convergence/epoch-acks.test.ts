@@ -15,7 +15,7 @@ function setUp() {
   return { s, reports, hear, step: s.stepper(() => reports.flush()) }
 }
 
-it('passes on each member of this epoch once, at its pace', () => {
+it('forwards each ack of the current epoch once, subject to a rate limit', () => {
   const { s, reports, hear, step } = setUp()
   expect(step().sent()).toEqual([
     { type: 'report', ...FIRST, members: [uid(1)], view: s.env.agreement.view() },
@@ -32,7 +32,7 @@ it('passes on each member of this epoch once, at its pace', () => {
   expect([reports.isOverdue, reports.nextDeadline()]).toEqual([true, undefined])
 })
 
-it('tells all again to a neighbour that does not report here, when the way up is lost', () => {
+it('resends all acks to a neighbour other than its children when the parent is lost', () => {
   const { reports, hear, step } = setUp()
   hear([3])
   step().did()
@@ -42,7 +42,7 @@ it('tells all again to a neighbour that does not report here, when the way up is
   expect(step().did()).toEqual(['report 4', 'report 4'])
 })
 
-it('tells nothing again that the leader no longer waits for', () => {
+it('does not resend acks that the leader no longer needs', () => {
   const { reports, hear, step } = setUp()
   hear([3])
   step().did()
@@ -50,7 +50,7 @@ it('tells nothing again that the leader no longer waits for', () => {
   expect(step(10).did()).toEqual([])
 })
 
-it('begins each epoch with nothing of the last one', () => {
+it('starts each epoch without the previous acks', () => {
   const { reports, hear, step } = setUp()
   hear([3])
   step(2000).did()
@@ -63,7 +63,7 @@ it('begins each epoch with nothing of the last one', () => {
   expect(step().did()).toEqual(['report 3'])
 })
 
-it('keeps eight views apart', () => {
+it('tracks up to eight distinct views', () => {
   const { reports, hear } = setUp()
   for (const n of range(2, 9)) hear([n], { high: 0, low: n })
   hear([10], { high: 0, low: 8 })
@@ -78,7 +78,7 @@ it('keeps eight views apart', () => {
   ).toEqual([8, 10])
 })
 
-it('says nothing as the leader, nor where it reports by gossip', () => {
+it('sends nothing as the leader, or when it acknowledges by gossip', () => {
   const { reports, hear, step } = setUp()
   const own = { number: 3, leader: uid(1) }
   reports.begin(SECOND, uid(2), false)

@@ -11,7 +11,7 @@ function setUp(count = 3, setup: Setup = {}) {
   return { s, epochs, reports, cut: (ms?: number) => step(ms).state.ownPresence.cut }
 }
 
-it('gives the lead by standing, then to the founder, then by address and age', () => {
+it('selects the leader by status, then founder, then address and uid', () => {
   const { s, epochs } = setUp(0, { self: peer(5) })
   s.add(1, { status: 'exiting' })
   s.admit(2, { status: 'leaving' })
@@ -27,7 +27,7 @@ it('gives the lead by standing, then to the founder, then by address and age', (
   expect(epochs.leader()).toBeUndefined()
 })
 
-it('cuts anew when the last cut is done and stale, at its pace', () => {
+it('starts a new epoch when the last has converged and is stale, subject to a rate limit', () => {
   const { s, epochs, cut } = setUp()
   cut()
   s.admit(4)
@@ -46,7 +46,7 @@ it('cuts anew when the last cut is done and stale, at its pace', () => {
   expect(cut(52)).toBe(3)
 })
 
-it('takes no report in a view that it never had, and cuts anew when its own has changed', () => {
+it('ignores an ack in a view that it never had, and starts a new epoch if its view changed', () => {
   const { s, epochs, cut } = setUp(4)
   cut()
   s.report(2, 3, 4)
@@ -56,7 +56,7 @@ it('takes no report in a view that it never had, and cuts anew when its own has 
   expect([102, 103].map(cut)).toEqual([1, 2])
 })
 
-it('asks again for a report in another view, though its own has not changed, and not for one that is missing', () => {
+it('starts a new epoch for an ack in another view, but not for a missing ack', () => {
   const { s, epochs, cut } = setUp()
   cut()
   s.report(2)
@@ -71,7 +71,7 @@ it('asks again for a report in another view, though its own has not changed, and
   expect([epochs.hasConverged, cut(9000)]).toEqual([true, 3])
 })
 
-it('asks the oldest member again as well, but nobody while one is missing', () => {
+it('does so for the oldest member too, but not while a member is unreachable', () => {
   const { s, epochs, cut } = setUp(0, { self: peer(2) })
   s.add(1, { address: at(9) })
   s.add(2)
@@ -90,7 +90,7 @@ it('asks the oldest member again as well, but nobody while one is missing', () =
 it.each([
   [31, true],
   [32, false],
-])('after %i changes of its view takes a report in the last: %s', (changes, expected) => {
+])('after %i view changes, accepts an ack in the last view: %s', (changes, expected) => {
   const { s, epochs, cut } = setUp(2)
   cut()
   for (const n of range(3, changes + 2)) {
@@ -104,7 +104,7 @@ it.each([
 it.each([
   ['any', 2],
   ['quorum', 1],
-] as const)('under %s has cut %i after an accusation', (aggregation, expected) => {
+] as const)('under %s, is at epoch %i after a suspicion', (aggregation, expected) => {
   const { s, cut } = setUp(3, { aggregation })
   cut()
   s.report(2, 3)
@@ -112,7 +112,7 @@ it.each([
   expect(cut(50)).toBe(expected)
 })
 
-it('outbids what was cut or reported, ten times a second', () => {
+it('outbids any started or acknowledged epoch, at most ten times a second', () => {
   const { s, epochs, cut } = setUp()
   cut()
   s.says(2, { reportNumber: 5, reportLeader: uid(9) })
@@ -123,7 +123,7 @@ it('outbids what was cut or reported, ten times a second', () => {
   expect([epochs.hasConverged, cut(99), epochs.nextDeadline(), cut(100)]).toEqual([false, 6, 100, 7])
 })
 
-it('says who stands in the way, and why', () => {
+it('lists the members that block convergence, with reasons', () => {
   const { s, epochs, cut } = setUp(9)
   s.move(6, 'down')
   s.move(7, 'exiting')
@@ -142,7 +142,7 @@ it('says who stands in the way, and why', () => {
   ])
 })
 
-it('has converged only while all are there, and enough', () => {
+it('converges only while all voters are reachable and form a quorum', () => {
   const { s, epochs, reports, cut } = setUp()
   cut()
   epochs.heed()
@@ -157,7 +157,7 @@ it('has converged only while all are there, and enough', () => {
   expect(epochs.hasConverged).toBe(false)
 })
 
-it('settles, once, those that its cut covers and that are not down', () => {
+it('commits, once, the covered members that are not down', () => {
   const { s, epochs, cut } = setUp()
   s.add(4)
   s.add(5, { status: 'down' })
@@ -174,7 +174,7 @@ it('settles, once, those that its cut covers and that are not down', () => {
   expect(epochs.isClear(epochs.highest())).toBe(false)
 })
 
-it('knows who was heard since a moment by one cut after it', () => {
+it('finds the members alive since a given time with a single epoch', () => {
   const { s, epochs, cut } = setUp()
   cut()
   s.report(2, 3)
@@ -195,11 +195,14 @@ it.each([
   [32, 'quorum', '', 1160],
   [32, 'quorum', 'concluded', undefined],
   [32, 'quorum', 'missing', undefined],
-] as const)('among %i under %s %s reports by gossip at %s', (count, aggregation, how, expected) => {
-  const { s, epochs } = setUp(count, { aggregation })
-  const step = s.stepper(() => epochs.report())
-  s.says(2, { cut: 1 })
-  if (how === 'concluded') s.report(2)
-  if (how === 'missing') s.misses([3])
-  expect([0, 1159, 1160].find((ms) => step(ms).state.ownPresence.reportNumber === 1)).toBe(expected)
-})
+] as const)(
+  'among %i members under %s %s, acknowledges by gossip at %s',
+  (count, aggregation, how, expected) => {
+    const { s, epochs } = setUp(count, { aggregation })
+    const step = s.stepper(() => epochs.report())
+    s.says(2, { cut: 1 })
+    if (how === 'concluded') s.report(2)
+    if (how === 'missing') s.misses([3])
+    expect([0, 1159, 1160].find((ms) => step(ms).state.ownPresence.reportNumber === 1)).toBe(expected)
+  },
+)

@@ -33,7 +33,7 @@ function setUp(count = 3, setup: Setup = {}) {
   }
 }
 
-it('brings up by address whom the cut covers and who can be reached, and no copy', () => {
+it('promotes covered, reachable joiners in address order, and downs duplicates', () => {
   const { s, agree, act } = setUp()
   s.move(3, 'down')
   for (const who of [peer(4, 4, 50), peer(5), peer(6, 2, 6), peer(7, 4, 7), peer(8, 5, 8), peer(9, 3, 9)])
@@ -57,25 +57,22 @@ it('brings up by address whom the cut covers and who can be reached, and no copy
   ])
 })
 
-it.each([3, 40])(
-  'of %i members brings up nobody by the epoch of a removal, however often it acts',
-  (count) => {
-    const { s, agree, act } = setUp(count, { downing: keepMajority() })
-    const others = range(2, count - 1)
-    const newcomer = count + 1
-    s.env.agreement.noteConverged()
-    s.admit(newcomer)
-    s.move(count, 'down', { downReason: 'strategy' })
-    s.misses([count])
-    agree(...others, newcomer)
-    expect([act().status(count), s.env.isLarge]).toEqual(['removed', count === 40])
-    expect([act().status(newcomer), act().status(newcomer)]).toEqual(['joining', 'joining'])
-    agree(...others, newcomer)
-    expect(act().status(newcomer)).toBe('up')
-  },
-)
+it.each([3, 40])('among %i members, promotes no joiner in the epoch of a removal', (count) => {
+  const { s, agree, act } = setUp(count, { downing: keepMajority() })
+  const others = range(2, count - 1)
+  const newcomer = count + 1
+  s.env.agreement.noteConverged()
+  s.admit(newcomer)
+  s.move(count, 'down', { downReason: 'strategy' })
+  s.misses([count])
+  agree(...others, newcomer)
+  expect([act().status(count), s.env.isLarge]).toEqual(['removed', count === 40])
+  expect([act().status(newcomer), act().status(newcomer)]).toEqual(['joining', 'joining'])
+  agree(...others, newcomer)
+  expect(act().status(newcomer)).toBe('up')
+})
 
-it('brings up weakly those that are well, when it has been stuck for long, each time', () => {
+it('makes healthy joiners weakly up each time convergence stays blocked', () => {
   const { s, leader, agree, act } = setUp()
   act()
   for (const n of range(4, 6)) s.admit(n)
@@ -99,7 +96,7 @@ it('brings up weakly those that are well, when it has been stuck for long, each 
   expect(act().status(7)).toBe('joining')
 })
 
-it('brings up nobody weakly where that is switched off, or nobody is up', () => {
+it('makes no joiner weakly up if that is disabled or the cluster has not formed', () => {
   for (const { s, act } of [setUp(3, { weaklyUpAfterMs: 0 }), setUp(0, { self: peer(4) })]) {
     s.admit(4)
     act()
@@ -107,7 +104,7 @@ it('brings up nobody weakly where that is switched off, or nobody is up', () => 
   }
 })
 
-it('removes who has ended or cannot be reached, and who is down after ten seconds', () => {
+it('removes exited and unreachable members, and other downed ones after ten seconds', () => {
   const { s, leader, agree, act } = setUp(9)
   const causes = () => range(4, 9).map((n) => s.state.members.get(uid(n))?.cause)
   for (const n of range(4, 9)) s.move(n, n < 7 ? 'down' : 'exiting')
@@ -117,7 +114,7 @@ it('removes who has ended or cannot be reached, and who is down after ten second
   act(100)
   act(10_099)
   expect(causes()).toEqual(['downed', 'downed', 'none', 'left', 'left', 'none'])
-  // Of those that have left, the one that has not said so may work on.
+  // The leaver that did not confirm its exit may still be running.
   expect([7, 8].map((n) => s.state.members.get(uid(n))?.downReason)).toEqual(['none', 'strategy'])
   expect([leader.nextDeadline(), act(10_100).status(6)]).toEqual([10_100, 'removed'])
 })
@@ -126,19 +123,22 @@ it.each([
   [manual(), false, 2],
   [manual(), true, 1],
   [keepMajority(), false, 1],
-])('begins a new lineage only where the removed one may go on: %#', (downing, exitConfirmed, generation) => {
-  const { s, leader, agree, act } = setUp(3, { downing })
-  s.state.lineage = begunAnew(undefined, uid(1), 2)
-  s.move(3, 'down')
-  s.says(3, { exitConfirmed })
-  s.misses([3])
-  agree(2)
-  act()
-  expect(act().state.lineage).toEqual({ generation, founder: uid(1), peak: 2 })
-  expect(leader.nextDeadline()).toBeUndefined()
-})
+])(
+  'starts a new lineage only if the removed member may continue: %#',
+  (downing, exitConfirmed, generation) => {
+    const { s, leader, agree, act } = setUp(3, { downing })
+    s.state.lineage = begunAnew(undefined, uid(1), 2)
+    s.move(3, 'down')
+    s.says(3, { exitConfirmed })
+    s.misses([3])
+    agree(2)
+    act()
+    expect(act().state.lineage).toEqual({ generation, founder: uid(1), peak: 2 })
+    expect(leader.nextDeadline()).toBeUndefined()
+  },
+)
 
-it('counts the first members by their reports, and waits while the silent could found a cluster', () => {
+it('counts initial members by their acks, and waits while the silent ones could form a cluster', () => {
   const { s, agree, act } = setUp(0, { minMembers: 3 })
   for (const n of range(1, 5)) s.admit(n)
   agree(2)
@@ -150,7 +150,7 @@ it('counts the first members by their reports, and waits while the silent could 
   expect(act().status(1)).toBe('up')
 })
 
-it('removes an early newcomer that has been silent for the whole quiet time', () => {
+it('removes an initial joiner that has been unreachable for stableAfterMs', () => {
   const { s, formation, agree, form } = setUp(0)
   for (const n of range(1, 3)) s.admit(n)
   s.misses([2])
@@ -178,7 +178,7 @@ it('removes an early newcomer that has been silent for the whole quiet time', ()
 })
 
 it.each(['silent', 'down'])(
-  'starts over without a founder that is %s, and removes nobody under manual downing',
+  'starts over if the founder is %s, and removes no joiner under manual downing',
   (how) => {
     const { s, agree, form } = setUp(0, { downing: manual() })
     s.admit(1)
@@ -201,15 +201,18 @@ it.each([
   [2, 3, 2, false],
   [4, 4, 2, false],
   [5, 4, 3, false],
-])('waiting for %i, with %i of which %i are silent, starts over: %s', (minMembers, count, silent, ends) => {
-  const { s, form } = setUp(0, { minMembers })
-  for (const n of range(1, count)) s.admit(n)
-  s.misses(range(2, silent + 1))
-  form()
-  expect(form(5000).env.ended).toBe(ends)
-})
+])(
+  'with minMembers %i and %i joiners of which %i are silent, starts over: %s',
+  (minMembers, count, silent, ends) => {
+    const { s, form } = setUp(0, { minMembers })
+    for (const n of range(1, count)) s.admit(n)
+    s.misses(range(2, silent + 1))
+    form()
+    expect(form(5000).env.ended).toBe(ends)
+  },
+)
 
-it('raises the floor up to the first tombstone that has to stay, when all know', () => {
+it('raises the floor up to the first tombstone that must stay, once all have acknowledged', () => {
   const { s, pruning, agree, prune } = setUp(6, { self: peer(6), tombstoneKeepMs: 8000 })
   s.move(5, 'down')
   s.add(7)
@@ -236,7 +239,7 @@ it('raises the floor up to the first tombstone that has to stay, when all know',
   expect(prune(21_000).state.floor).toBe(uid(3))
 })
 
-it('forgets nobody who was removed by a strategy, and still counts in a quorum', () => {
+it('does not prune a removed member that still counts in the quorum', () => {
   const { s, agree, prune } = setUp(3, { self: peer(2), tombstoneKeepMs: 8000 })
   s.env.agreement.noteConverged()
   s.move(1, 'removed', { cause: 'downed', downReason: 'strategy' })
@@ -247,7 +250,7 @@ it('forgets nobody who was removed by a strategy, and still counts in a quorum',
   expect(prune(21_000).state.floor).toBe(uid(1))
 })
 
-it('forgets below the floor of another what is half as old, and what lies at it', () => {
+it("under another leader's floor, prunes half-aged tombstones and the one at the floor", () => {
   const { s, prune } = setUp(5, { tombstoneKeepMs: 8000 })
   s.remove(2)
   s.remove(5)
@@ -264,15 +267,12 @@ it('forgets below the floor of another what is half as old, and what lies at it'
 it.each([
   [30, 7100],
   [31, 9100],
-])(
-  'of %i members and a newcomer, a leader that was late by 2 s brings it up weakly at %i ms',
-  (count, atMs) => {
-    const { s, leader, act } = setUp(count)
-    s.admit(40)
-    s.misses([3])
-    act(100)
-    s.time(3000)
-    leader.excuse(2000)
-    expect(leader.nextDeadline()).toBe(atMs)
-  },
-)
+])('with %i members, a leader that lagged 2 s makes a joiner weakly up at %i ms', (count, atMs) => {
+  const { s, leader, act } = setUp(count)
+  s.admit(40)
+  s.misses([3])
+  act(100)
+  s.time(3000)
+  leader.excuse(2000)
+  expect(leader.nextDeadline()).toBe(atMs)
+})

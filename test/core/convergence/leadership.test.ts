@@ -1,4 +1,4 @@
-/** What two leaders do to each other, and one for whoever is down and stays. */
+/** Competing leaders, and the removal of downed members that keep running. */
 import { expect, it } from 'vitest'
 import { Env } from '../../../src/core/context/context.js'
 import { Reports } from '../../../src/core/convergence/epoch-acks.js'
@@ -7,7 +7,7 @@ import { keepMajority } from '../../../src/core/downing/strategies/keep-majority
 import { act, answer, play, putPresence, UIDS, uid } from '../histories.js'
 import { settingsOf, TestMachines, type TestNode } from '../machines.js'
 
-it('two that take themselves for the leader outbid each other a few times a second', () => {
+it('two competing leaders outbid each other only a few times a second', () => {
   const env = new Env(settingsOf({ uid: uid(0), nodeId: 'n0', address: { host: 'h', port: 1 } }))
   const epochs = new Epochs(env, new Reports(env, () => []))
   const [, other] = play([])
@@ -24,7 +24,7 @@ it('two that take themselves for the leader outbid each other a few times a seco
     const { cut } = env.state.ownPresence
     if (cut === before) continue
     cuts += 1
-    // The other one answers at the speed of the network.
+    // The other leader responds at network speed.
     putPresence(other!, 0, cut + 1)
     env.state.merge(answer(other!, env.state), other!.self)
   }
@@ -32,11 +32,11 @@ it('two that take themselves for the leader outbid each other a few times a seco
   expect(cuts).toBeLessThanOrEqual(21)
 })
 
-it('who is down, can be reached and does not end is removed all the same, and so is the next one', () => {
+it('a downed member that stays reachable is removed anyway, each time', () => {
   const net = new TestMachines({ downing: keepMajority({ stableAfterMs: 20_000 }) })
   const [leader, ...others] = net.form(5) as [TestNode, ...TestNode[]]
   for (const stuck of others.slice(2)) {
-    // It answers beats, and nothing else.
+    // It sends heartbeats and nothing else.
     stuck.machine.handle = () => []
     stuck.machine.nextDeadline = () => undefined
     net.input(leader, { type: 'down', uid: stuck.self.uid })

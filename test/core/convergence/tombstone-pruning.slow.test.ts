@@ -7,12 +7,12 @@ import { EPOCH_MS, type SimNode, Simulation } from '../../../src/lab/sim/simulat
 const KEEP_MS = 120_000
 const settings = { tombstoneKeepMs: KEEP_MS }
 
-/** Quarantines end with what they remember. */
+/** A quarantine lasts exactly as long as the tombstone. */
 const remembers = (node: SimNode, gone: SimNode): boolean =>
   node.state.quarantined.some((q) => q.uid === gone.uid)
 
-describe('forgetting removed incarnations', () => {
-  it('happens after their time, everywhere, and only then', () => {
+describe('tombstone pruning', () => {
+  it('happens on every member after tombstoneKeepMs, and not before', () => {
     const sim = new Simulation({ seed: 1, settings })
     const [, , , n4, n5] = sim.form(5) as SimNode[]
     sim.crash(n4!)
@@ -29,7 +29,7 @@ describe('forgetting removed incarnations', () => {
     expect(sim.running.some((n) => remembers(n, n5!))).toBe(false)
   })
 
-  it('waits for the clock that the dead had: whoever is let in now may have a lower uid', () => {
+  it("waits for a removed member's fast clock, since joiners may still have lower uids", () => {
     const aheadMs = 5 * KEEP_MS
     const sim = new Simulation({ seed: 5, settings })
     sim.form(3)
@@ -45,7 +45,7 @@ describe('forgetting removed incarnations', () => {
     }
   })
 
-  it('has a newcomer keep a fresh removal below the floor, until the floor rises', () => {
+  it('lets a joiner keep a recent tombstone below the floor until the floor rises', () => {
     const sim = new Simulation({ seed: 2, settings })
     const old = sim.form(5)
     const comeAndGo = (count: number) => {
@@ -70,7 +70,7 @@ describe('forgetting removed incarnations', () => {
     }
   })
 
-  it('lets newcomers in as before', () => {
+  it('does not affect joining', () => {
     const sim = new Simulation({ seed: 2, settings })
     const nodes = sim.form(5)
     sim.crash(nodes[1]!)
@@ -80,7 +80,7 @@ describe('forgetting removed incarnations', () => {
     sim.runUntil(() => sim.agree(6), 5000, 'both are up')
   })
 
-  it('waits for members that cannot be reached: they may still believe in the dead', () => {
+  it('waits for unreachable members, which may not know of the removal', () => {
     const sim = new Simulation({ seed: 3, settings, downing: manual() })
     const nodes = sim.form(5)
     const [n1, n2, n3, n4, n5] = nodes as [SimNode, SimNode, SimNode, SimNode, SimNode]
@@ -101,7 +101,7 @@ describe('forgetting removed incarnations', () => {
     expect(sim.running.some((n) => remembers(n, n4))).toBe(false)
   })
 
-  it('keeps them out when somebody whom they let in returns first, after a cut that was longer than that', () => {
+  it('keeps pruned members out if a node that they admitted returns first from a long partition', () => {
     const sim = new Simulation({ seed: 4, settings, downing: manual() })
     const [n1, n2, n3, n4, n5] = sim.form(5) as [SimNode, SimNode, SimNode, SimNode, SimNode]
     sim.partition([n1, n2, n3], [n4, n5])

@@ -1,4 +1,4 @@
-/** Whatever the members: of a clean cut at most one side goes on. */
+/** For any membership, at most one side of a clean partition survives. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decide, reverse } from '../../../src/core/downing/decide.js'
@@ -15,11 +15,11 @@ import { cleanCut } from './cuts.js'
 
 interface Drawn {
   readonly status: MemberStatus
-  /** On which side of the cut. */
+  /** The member's side of the partition. */
   readonly left: boolean
   readonly core: boolean
   readonly age: number
-  /** One side has not heard yet that it has moved on towards its exit. */
+  /** One side has not yet seen the member's next step towards its exit. */
   readonly late: boolean
 }
 
@@ -63,7 +63,7 @@ function seenFrom(left: boolean, members: readonly Drawn[], informed = false): O
   )
 }
 
-/** Whether somebody who is up on this side is still there after this side has decided. */
+/** Whether a counted member of this side survives this side's decision. */
 function goesOn(strategy: DowningStrategy, observation: Observation, hasLease: boolean): boolean {
   const decided = decide(strategy, observation)
   const { down } = decided.lease === undefined || hasLease ? decided : reverse(decided, observation)
@@ -79,7 +79,7 @@ function holds(strategy: DowningStrategy, differing: boolean): void {
   fc.assert(runs, { numRuns: 5000 })
 }
 
-describe('at most one side of a clean cut goes on', () => {
+describe('at most one side of a clean partition survives', () => {
   const strategies = {
     'staticQuorum of 3': staticQuorum({ quorumSize: 3 }),
     'staticQuorum of 2 with a role': staticQuorum({ quorumSize: 2, role: 'core' }),
@@ -95,12 +95,12 @@ describe('at most one side of a clean cut goes on', () => {
   for (const [name, strategy] of Object.entries(strategies)) it(name, () => holds(strategy, false))
 })
 
-describe('also where one side has not heard yet who is on the way out', () => {
+describe('at most one side survives even if one has not yet seen which members are leaving', () => {
   for (const strategy of [staticQuorum({ quorumSize: 3 }), keepMajority(), keepReferee({ address: 'h:1' })])
     it(strategy.name, () => holds(strategy, true))
 })
 
-it('keepMajority decides for one side at least, or for neither: two sides never give up for each other', () => {
+it('under keepMajority, two sides never both down themselves in favour of the other', () => {
   fc.assert(
     fc.property(memberships, (members) => {
       const decisions = [true, false].map((left) => keepMajority().decide(seenFrom(left, members)).decision)

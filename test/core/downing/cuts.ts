@@ -1,4 +1,7 @@
-/** Clean cuts as short texts: `A B* C? | D`, this side left of the bar. `?` joining, `*` leaving, `!` exiting, `-` down. */
+/**
+ * A notation for clean partitions: `A B* C? | D`, with this side left of the bar. `?` is joining, `*`
+ * leaving, `!` exiting and `-` down.
+ */
 import type { Observation, ObservedMember } from '../../../src/core/downing/strategy.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 
@@ -9,7 +12,7 @@ const STATUSES: Readonly<Record<string, MemberStatus>> = {
   '-': 'down',
 }
 
-/** Ages go with the alphabet, and A to C have the role `core`. */
+/** Parses the notation. A is the oldest member, and A to C have the role `core`. */
 export function observe(partition: string): Observation {
   const [here = '', there = ''] = partition.split('|')
   const parse = (side: string, reachable: boolean): ObservedMember[] =>
@@ -25,7 +28,7 @@ export function observe(partition: string): Observation {
   return cleanCut([...parse(here, true), ...parse(there, false)].sort((a, b) => (a.uid < b.uid ? -1 : 1)))
 }
 
-/** Everybody on this side accuses everybody on the other, and has been heard of since. */
+/** Builds an observation in which each member of this side is alive and suspects all of the other side. */
 export function cleanCut(members: readonly ObservedMember[]): Observation {
   const here = members.filter((m) => m.reachable).map((m) => m.uid)
   const there = members.filter((m) => !m.reachable).map((m) => m.uid)
@@ -37,7 +40,7 @@ export function cleanCut(members: readonly ObservedMember[]): Observation {
   }
 }
 
-/** The same cut as the other side sees it. */
+/** Returns the same partition as the other side sees it. */
 export function mirrored(partition: string): string {
   return partition.split('|').reverse().join('|')
 }

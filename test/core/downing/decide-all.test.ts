@@ -4,7 +4,7 @@ import { keepMajority } from '../../../src/core/downing/strategies/keep-majority
 import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
-it('asks every strategy about what a node sees now, the one in force first', () => {
+it('runs every strategy on the current observation, the active one first', () => {
   const machines = new TestMachines({ downing: manual() })
   const nodes = machines.form(5)
   const [first] = nodes as [TestNode]

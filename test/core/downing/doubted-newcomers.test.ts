@@ -1,4 +1,4 @@
-/** Node 3 was a member, and may have brought up newcomer 4. */
+/** Node 3 was a member, and may have promoted joiner 4. */
 import { expect, it } from 'vitest'
 import { DoubtedNewcomers } from '../../../src/core/downing/lease/possibly-up-joiners.js'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
@@ -15,7 +15,7 @@ function setUp(cause: 'downed' | 'left', hasSeenItGo: boolean) {
 }
 
 it.each([true, false])(
-  'doubts it until it is up, and no later one; the removal was seen: %s',
+  'tracks the joiner until it is up, but no later joiner; removal observed: %s',
   (hasSeenItGo) => {
     const { s, doubted } = setUp('downed', hasSeenItGo)
     s.admit(5)
@@ -27,13 +27,16 @@ it.each([true, false])(
   },
 )
 
-it.each([true, false])('doubts nobody where the member has left; that was seen: %s', (hasSeenItGo) => {
-  const { s, doubted } = setUp('left', hasSeenItGo)
-  s.misses([4])
-  expect([uid(4), undefined].filter((holder) => doubted.mayInclude(holder))).toEqual([])
-})
+it.each([true, false])(
+  'tracks no joiner if the member left gracefully; removal observed: %s',
+  (hasSeenItGo) => {
+    const { s, doubted } = setUp('left', hasSeenItGo)
+    s.misses([4])
+    expect([uid(4), undefined].filter((holder) => doubted.mayInclude(holder))).toEqual([])
+  },
+)
 
-it('takes a holder that the lease does not name for it, while it is silent', () => {
+it('assumes that an unnamed lease holder may be the joiner while that is unreachable', () => {
   const { s, doubted } = setUp('downed', true)
   expect(doubted.mayInclude(undefined)).toBe(false)
   s.misses([4])

@@ -29,7 +29,7 @@ function setUp(setup: Setup = {}, isFenced = false) {
     return step()
   }
   const down = () => range(1, 9).filter((n) => s.status(n) === 'down')
-  /** Marks the last member as down, and these hear of it. */
+  /** Downs the last member by command. The `knowing` members acknowledge it. */
   const order = (knowing = [2, 3, 4]) => {
     s.move(5, 'down', { downReason: 'operator' })
     epochs.cutIfNeeded()
@@ -39,7 +39,7 @@ function setUp(setup: Setup = {}, isFenced = false) {
   return { s, driver, step, miss, down, order }
 }
 
-it('tells of a decision to do nothing once for each cut', () => {
+it('publishes a decision to do nothing once per partition', () => {
   const { step, miss } = setUp({ downing: { ...manual(), stableAfterMs: 5000 } })
   for (const ms of [0, 20_000]) {
     miss(5)
@@ -48,7 +48,7 @@ it('tells of a decision to do nothing once for each cut', () => {
   }
 })
 
-it('warns once each time that there is cause', () => {
+it('warns once each time the cause appears', () => {
   const { s, step, miss } = setUp({ downing: staticQuorum({ quorumSize: 3 }) })
   for (const n of [6, 7]) {
     s.add(n)
@@ -59,7 +59,7 @@ it('warns once each time that there is cause', () => {
   }
 })
 
-it('moves the quiet time on for a late loop, and starts it over after a pause', () => {
+it('extends stableAfterMs by event loop lag, and restarts it after a pause', () => {
   const { s, driver, miss } = setUp()
   miss(5)
   s.time(1000)
@@ -69,7 +69,7 @@ it('moves the quiet time on for a late loop, and starts it over after a pause', 
   expect(driver.nextDeadline()).toBe(6001)
 })
 
-it('leaves it to the leader on the right side, and judges anew when that shrinks', () => {
+it('leaves the decision to the leader on the winning side, and decides again if that side shrinks', () => {
   const { s, step, miss, down } = setUp({
     self: peer(2),
     downing: keepMajority({ stableAfterMs: 5000, downAllWhenUnstableMs: false }),
@@ -83,7 +83,7 @@ it('leaves it to the leader on the right side, and judges anew when that shrinks
 })
 
 it.each(['operator', 'strategy', 'replaced'] as const)(
-  'takes a new mark for a decision, unless it is a replacement: %s',
+  'treats a newly downed member as a decision, unless it was replaced: %s',
   (downReason) => {
     const { s, driver, step, miss } = setUp({ self: peer(2) })
     for (const n of [5, 4]) {
@@ -98,7 +98,7 @@ it.each(['operator', 'strategy', 'replaced'] as const)(
   },
 )
 
-it('takes no member that ends by itself for a decision', () => {
+it('does not treat a member that downs itself as a decision', () => {
   const { s, driver, step } = setUp()
   s.state.merge(delta({ members: [entry(2, { status: 'down', downReason: 'strategy' })] }), uid(2))
   step()
@@ -111,7 +111,7 @@ it('takes no member that ends by itself for a decision', () => {
 it.each([
   ['quorum', [1]],
   ['any', [2, 3, 4, 5, 1]],
-] as const)('under %s downs %j where nothing comes to rest', (aggregation, all) => {
+] as const)('under %s, downs %j if reachability stays unstable', (aggregation, all) => {
   const { s, step, miss } = setUp({ aggregation })
   miss(5)
   s.time(4500)
@@ -120,7 +120,7 @@ it.each([
 })
 
 it.each(['quorum', 'any'] as const)(
-  'under %s marks once, with the newcomers that have been silent for long',
+  'under %s, downs once, including joiners unreachable for stableAfterMs',
   (aggregation) => {
     const { s, step, miss, down } = setUp({ aggregation })
     s.admit(6)
@@ -135,7 +135,7 @@ it.each(['quorum', 'any'] as const)(
   },
 )
 
-it('ends as a newcomer on the wrong side', () => {
+it('downs itself as a joiner on the losing side', () => {
   const { s, step, miss } = setUp({ self: peer(6) })
   s.state.merge(delta({ members: [entry(6, { status: 'joining', upNumber: 0 })] }), uid(2))
   miss(1, 2, 3)
@@ -145,7 +145,7 @@ it('ends as a newcomer on the wrong side', () => {
 it.each([
   ['quorum', [1]],
   ['any', [1, 2, 6, 7]],
-] as const)('under %s does not go on by members that are not settled', (aggregation, expected) => {
+] as const)('under %s, does not win with uncommitted members', (aggregation, expected) => {
   const { s, step, miss, down } = setUp({ aggregation })
   s.add(6)
   s.add(7)
@@ -154,7 +154,7 @@ it.each([
   expect(down()).toEqual(expected)
 })
 
-it('under any has everybody report at half of the quiet time', () => {
+it('under any, starts an epoch halfway through stableAfterMs', () => {
   const { driver, step, miss } = setUp({ aggregation: 'any' })
   miss(5)
   expect(driver.nextDeadline()).toBe(2500)
@@ -168,7 +168,7 @@ it.each([
   ['restart', 4999, true, false],
   ['restart', 5000, false, false],
 ] as const)(
-  'after %s by %i, under a lease that forgets (%s), ends: %s',
+  'after %s of %i ms, with forgetsRemoved %s, downs itself: %s',
   (how, gapMs, forgetsRemoved, ends) => {
     const { driver, step, miss } = setUp({ downing: { ...LEASE, forgetsRemoved } })
     miss(5)
@@ -177,7 +177,7 @@ it.each([
   },
 )
 
-it.each([true, false])('minds a pause outside this cut only while it is fenced: %s', (isFenced) => {
+it.each([true, false])('considers a pause from before this partition only while fenced: %s', (isFenced) => {
   const { driver, step, miss } = setUp({ downing: { ...LEASE, forgetsRemoved: true } }, isFenced)
   miss(5)
   driver.restart(5000)
@@ -187,7 +187,7 @@ it.each([true, false])('minds a pause outside this cut only while it is fenced: 
   expect(step(5001).did()).toEqual([isFenced ? 'downingDecision' : 'acquireLease'])
 })
 
-it('acts once on what the lease has noted, and leaves the lease to the larger side of the next cut', () => {
+it("acts once the lease has recorded the targets, and releases it to the next partition's majority", () => {
   const { s, driver, step, miss } = setUp({ downing: LEASE })
   miss(5)
   step(5001).did()
@@ -206,7 +206,7 @@ it('acts once on what the lease has noted, and leaves the lease to the larger si
   expect(miss(2, 3, 4).did()).toEqual(['releaseLease'])
 })
 
-/** Of the four that it takes for its side, two are there. */
+/** Only two of the four members that the leader counts on its side acknowledge. */
 function giveBack() {
   const all = setUp({ downing: LEASE })
   const { s, driver, step, miss } = all
@@ -220,7 +220,7 @@ function giveBack() {
   return all
 }
 
-it('gives the lease back where too few answer, and asks again when they do', () => {
+it('releases the lease if too few acknowledge, and requests it again when more do', () => {
   const { s, step } = giveBack()
   expect(step(10_000).did()).toEqual([])
   s.report(3)
@@ -230,7 +230,7 @@ it('gives the lease back where too few answer, and asks again when they do', () 
 it.each([
   [{ outcome: 'granted', token: 8, removed: [] }, []],
   [REFUSED, [1]],
-] as const)('asks for the lease that it gave back before it loses patience: %o', (answer, ended) => {
+] as const)('requests a released lease again at the down-all deadline: %o', (answer, ended) => {
   const { driver, step, miss, down } = giveBack()
   miss(3, 4, 5)
   expect(step(13_001).did()).toEqual(['acquireLease'])
@@ -239,7 +239,7 @@ it.each([
   expect(down()).toEqual(ended)
 })
 
-it('keeps a lease without a note, and decides with it whoever leads', () => {
+it('keeps a lease without a record, and decides with it even if another node leads', () => {
   const { s, driver, step, miss, down } = setUp({ downing: LEASE, self: peer(2) })
   miss(1, 5)
   step(5001)
@@ -250,7 +250,7 @@ it('keeps a lease without a note, and decides with it whoever leads', () => {
   expect(down()).toEqual([3, 4, 5])
 })
 
-it('drops a verdict whose lease is lost before it is noted', () => {
+it('drops a decision if the lease is lost before recording it', () => {
   const { s, driver, step, miss, down } = setUp({ downing: LEASE })
   miss(5)
   step(5001)
@@ -267,7 +267,7 @@ it('drops a verdict whose lease is lost before it is noted', () => {
   expect(down()).toEqual([4])
 })
 
-it('asks for the lease once each time that somebody marked by order is out of reach', () => {
+it('requests the lease once each time a member downed by command becomes unreachable', () => {
   const { s, driver, step, miss, order } = setUp({ downing: LEASE })
   order()
   expect(miss(4).did()).toEqual([])
@@ -282,7 +282,7 @@ it('asks for the lease once each time that somebody marked by order is out of re
   expect([step().status(5), driver.nextDeadline()]).toEqual(['removed', 40_000])
 })
 
-it('serves an order with a lease that it still has, though another one leads', () => {
+it('removes a member downed by command with a lease that it holds, even if another node leads', () => {
   const { s, driver, step, miss, order } = setUp({ downing: LEASE, self: peer(2) })
   s.misses([5], [1])
   order([1, 3, 4])
@@ -292,7 +292,7 @@ it('serves an order with a lease that it still has, though another one leads', (
   expect(miss(4, 5).status(4)).toBe('removed')
 })
 
-it('takes no lease for an order of which somebody has not heard', () => {
+it('does not request the lease for a down command until all have acknowledged it', () => {
   const { s, step, miss, order } = setUp({ downing: LEASE })
   order([2, 3])
   expect(miss(5).did()).toEqual([])
@@ -301,7 +301,7 @@ it('takes no lease for an order of which somebody has not heard', () => {
 })
 
 it.each<Setup>([{}, { downing: LEASE, self: peer(2) }])(
-  'serves orders only as the leader under a lease: %#',
+  'requests the lease for a down command only as the leader under a lease strategy: %#',
   (setup) => {
     const { s, miss } = setUp(setup)
     s.move(5, 'down', { downReason: 'operator' })
@@ -309,7 +309,7 @@ it.each<Setup>([{}, { downing: LEASE, self: peer(2) }])(
   },
 )
 
-it('under any marks nobody but itself without the lease', () => {
+it('under any, downs only itself if the lease is refused', () => {
   const { s, driver, step, miss, down } = setUp({ downing: LEASE, aggregation: 'any' })
   miss(4, 5)
   step(2500).report(4)
@@ -319,7 +319,7 @@ it('under any marks nobody but itself without the lease', () => {
   expect(s.events()).toMatchObject([{ evidence: { lease: 'refused', why: 'without the lease: taken' } }])
 })
 
-it('does not keep a new lease for those that the last one was used against', () => {
+it("does not hold a new lease for the previous lease's targets", () => {
   const s = new Scene(3)
   const hold = new LeaseHold(s.env)
   hold.used([uid(2)])
@@ -335,7 +335,7 @@ it('does not keep a new lease for those that the last one was used against', () 
 it.each([
   ['quorum', ['1 4']],
   ['any', ['1 2', '1 4', '5 3']],
-] as const)('under %s shows the accusations %j', (aggregation, expected) => {
+] as const)('under %s, passes the suspicions %j to the strategy', (aggregation, expected) => {
   const { s, driver } = setUp({ aggregation })
   s.accuses(5, [4, 3])
   s.accuses(1, [4, 2])
@@ -346,7 +346,7 @@ it.each([
   ).toEqual(expected)
 })
 
-it('shows all that count as up, and newcomers that are heard as joining', () => {
+it('shows all voters as up, and reachable joiners as joining', () => {
   const { s, driver } = setUp()
   s.move(2, 'leaving')
   s.move(3, 'down')
@@ -366,7 +366,7 @@ it('shows all that count as up, and newcomers that are heard as joining', () => 
   expect(shownMembers(s.env).silent).toEqual([])
 })
 
-it('decides nothing, and holds no work, before anybody is up', () => {
+it('neither decides nor fences before the cluster has formed', () => {
   const s = new Scene(0)
   const driver = new DowningDriver(s.env, new Epochs(s.env, new Reports(s.env, () => [])), () => false)
   const minority = new Minority(s.env, { owed: () => [] })
@@ -381,7 +381,7 @@ it('decides nothing, and holds no work, before anybody is up', () => {
   expect([s.did(), minority.overdueMs()]).toEqual([[], undefined])
 })
 
-it('waits a whole quiet time for a holder on its own side', () => {
+it('waits another stableAfterMs if the lease holder is on its own side', () => {
   const { driver, step, miss } = setUp({ downing: LEASE })
   miss(5)
   step(5001)
@@ -389,7 +389,7 @@ it('waits a whole quiet time for a holder on its own side', () => {
   expect(driver.waitsFor()).toEqual({ decideAtMs: 10_001, downAllAtMs: 13_000, lease: false })
 })
 
-it('removes whom an order has marked at once under a lease without a note', () => {
+it('removes a member downed by command at once under a lease without a record', () => {
   const { driver, step, miss, order } = setUp({ downing: LEASE })
   order()
   miss(5)
@@ -397,7 +397,7 @@ it('removes whom an order has marked at once under a lease without a note', () =
   expect(step().status(5)).toBe('removed')
 })
 
-it('ends when the lease is refused for a verdict, after it was refused for an order', () => {
+it('downs itself if the lease is refused for a decision, after a refusal for a command', () => {
   const { s, driver, step, miss, order } = setUp({ downing: LEASE })
   order()
   miss(5)
@@ -413,7 +413,7 @@ it.each([
   { missed: [3, 4, 5], lateMs: 19_001, forgetsRemoved: false, ends: false },
   { missed: [4, 5], lateMs: 30_000, forgetsRemoved: true, ends: false },
   { missed: [3, 4, 5], lateMs: 1, forgetsRemoved: true, releaseAfterMs: 1000, ends: false },
-])('asks late on the smaller side only for a lease with a note: %j', (given) => {
+])('as a late minority, requests only a lease that records removals: %j', (given) => {
   const { missed, lateMs, forgetsRemoved, releaseAfterMs, ends } = given
   const rule = leaseMajorityRule({ stableAfterMs: 5000, downAllWhenUnstableMs: false, releaseAfterMs })
   const { driver, step, miss, down } = setUp({ downing: { ...rule, forgetsRemoved } })

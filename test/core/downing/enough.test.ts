@@ -28,12 +28,12 @@ it.each<[DowningStrategy, string[], string[]]>([
     ['B C | A D E'],
     ['B | A', 'A C | B', 'A C | D'],
   ],
-])('says which side is enough: %#', (strategy, enough, tooFew) => {
+])('determines which side has a quorum: %#', (strategy, enough, tooFew) => {
   const isEnough = (cut: string) => strategy.isEnough?.(observe(cut).members, observe(cut).seenBy)
   expect([...enough, ...tooFew].filter(isEnough)).toEqual(enough)
 })
 
-it('takes the youngest at its address for the referee, and for the oldest the first that has a number', () => {
+it("uses the referee's newest incarnation, and the first numbered member as the oldest", () => {
   const members = observe('A B C |').members.map((m) => ({
     ...m,
     address: { host: 'a', port: 1 },
@@ -51,7 +51,7 @@ it.each([
   [keepOldest(), { oldest: 'A', alone: true }],
   [keepReferee({ address: 'b:1' }), { referee: 'b:1' }],
   [staticQuorum({ quorumSize: 2 }), { quorumSize: 2 }],
-])('shows what it has counted: %#', (strategy, more) => {
+])('reports its counts as evidence: %#', (strategy, more) => {
   expect(decide(strategy, observe('B C D? | A')).evidence).toMatchObject({
     reachable: 2,
     unreachable: 1,
@@ -59,7 +59,7 @@ it.each([
   })
 })
 
-it('reverses only what would let this side go on', () => {
+it('reverses only decisions that would let this side survive', () => {
   expect(
     DOWNING_DECISIONS.map((decision) =>
       reverse({ decision, evidence: {}, down: [] }, observe('A B! | C'))
@@ -69,14 +69,14 @@ it('reverses only what would let this side go on', () => {
   ).toEqual(['', 'A', 'A', 'AC', 'A', 'A'])
 })
 
-it('asks for the lease at once where members are indirectly connected, and leaves it time to answer', () => {
+it('requests the lease at once for indirectly connected members, and allows time for the answer', () => {
   const rule = leaseMajorityRule({ stableAfterMs: 1000, releaseAfterMs: 7, role: 'core' })
   for (const seen of [{ ...observe('A | B C'), seenBy: new Set('AB') }, observe('A B | C D E')])
     expect(decide(rule, seen).lease).toEqual({ acquireDelayMs: 0, releaseAfterMs: 7 })
   expect(rule.downAllWhenUnstableMs).toBe(8000)
 })
 
-it('hands each strategy its options', () => {
+it('passes each strategy its options', () => {
   const options = {
     stableAfterMs: 1234,
     role: 'r',
@@ -110,7 +110,7 @@ it('hands each strategy its options', () => {
   ])
 })
 
-it('warns of a strategy that fails to judge its members', () => {
+it("warns if a strategy's caution() throws", () => {
   const caution = (): string => {
     throw new Error('broken')
   }
@@ -122,7 +122,7 @@ it.each([
   ['downUnreachable', [4, 5], false, 'n4'],
   ['downNothing', [3, 4, 5], false, ''],
   ['downAll', [], false, ''],
-] as const)('by %s without %j this side is over: %s', (decision, missing, isOver, down) => {
+] as const)('with decision %s and %j unreachable, this side loses: %s', (decision, missing, isOver, down) => {
   const s = new Scene(5, { downing: { ...keepMajority(), decide: () => ({ decision, evidence: {} }) } })
   s.move(5, 'exiting')
   s.misses(missing)
@@ -130,7 +130,7 @@ it.each([
   expect([verdict.isOver, verdict.down.map((m) => m.nodeId).join()]).toEqual([isOver, down])
 })
 
-it('does not count against a newcomer time that was not ours', () => {
+it('does not count a local pause against a joiner', () => {
   const timing = new DowningTiming({ stableAfterMs: 1000 })
   timing.observe([{ uid: 'A', status: 'joining' }], () => false, 100)
   timing.excuse(300, 500)

@@ -1,9 +1,12 @@
-/** A member lets a newcomer in behind a cut, and dies. The others never hear of the newcomer, and so the lease does not note it. */
+/**
+ * A member admits a joiner behind a partition and crashes. The others never learn of the joiner, so the lease
+ * does not record it.
+ */
 import { expect, it } from 'vitest'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { Simulation } from '../../../src/lab/sim/simulation.js'
 
-it.each([1, 2, 3])('the newcomer does not take the lease, and remove all others (seed %i)', (seed) => {
+it.each([1, 2, 3])('the joiner does not acquire the lease and remove the others (seed %i)', (seed) => {
   const downing = leaseMajorityRule({
     stableAfterMs: 5000,
     downAllWhenUnstableMs: 0,

@@ -4,7 +4,7 @@ import { LeaseHold } from '../../../src/core/downing/lease/holder.js'
 import { makeUid } from '../../../src/core/model/address.js'
 import { settingsOf } from '../machines.js'
 
-it('waits for the answer while the lease notes somebody, and for the time to give it back before and after', () => {
+it('suspends the release timer while the lease records a removal', () => {
   const self = { uid: makeUid(1000, 1), nodeId: 'a', address: { host: 'h', port: 1 } }
   const env = new Env(settingsOf(self))
   const lease = new LeaseHold(env)
@@ -17,7 +17,7 @@ it('waits for the answer while the lease notes somebody, and for the time to giv
   expect(lease.notes([gone])).toBe(false)
   env.nowMs = 50_000
   lease.tick()
-  // A moment that has passed would be asked for again and again, without time passing.
+  // A deadline in the past would make the machine spin without time passing.
   expect(lease.nextDeadline()).toBeUndefined()
   lease.answered({ outcome: 'noted', removed: [gone] })
   expect(lease.nextDeadline()).toBe(40_000)
@@ -25,7 +25,7 @@ it('waits for the answer while the lease notes somebody, and for the time to giv
   expect(env.takeEffects().map(({ type }) => type)).toEqual(['acquireLease', 'noteLease', 'releaseLease'])
 })
 
-it('is kept for its whole time after those it was last used against, not the first', () => {
+it('holds the lease for releaseAfterMs after its last target is removed', () => {
   const self = { uid: makeUid(1000, 1), nodeId: 'a', address: { host: 'h', port: 1 } }
   const env = new Env(settingsOf(self))
   const lease = new LeaseHold(env)

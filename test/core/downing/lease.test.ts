@@ -1,4 +1,4 @@
-/** The machine and the lease: when it is asked for, and what each answer leads to. */
+/** When the machine requests the downing lease, and how it handles each answer. */
 import { describe, expect, it } from 'vitest'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import type { LeaseAnswer } from '../../../src/core/model/machine-io.js'
@@ -25,8 +25,8 @@ function cluster(acquireDelayMs = 1000) {
 const decisions = (node: TestNode) =>
   node.events.flatMap((e) => (e.type === 'downingDecision' ? [[e.decision, e.down.length]] : []))
 
-describe('a decision that takes a lease', () => {
-  it('waits for the answer, is taken with it, and gives the lease back after the removal', () => {
+describe('a decision that needs the lease', () => {
+  it('waits for the grant, and releases the lease after the removal', () => {
     const { machines, n1, n5, answer, asked } = cluster()
     machines.kill(n5)
     asked(n1)
@@ -40,7 +40,7 @@ describe('a decision that takes a lease', () => {
     expect(n1.leaseRequests).toEqual(['acquireLease', 'releaseLease'])
   })
 
-  it('keeps a lease that was taken ahead until it has decided, and gives it back then', () => {
+  it('holds a lease acquired early until it has decided', () => {
     const { machines, n1, n4, n5, answer, asked } = cluster()
     machines.kill(n5)
     machines.run(4700)
@@ -55,7 +55,7 @@ describe('a decision that takes a lease', () => {
     expect(n1.leaseRequests).toEqual(['acquireLease', 'releaseLease'])
   })
 
-  it('ends this node when a stranger has the lease, or nobody can be asked', () => {
+  it('downs this node if the holder is unknown or the lease is unavailable', () => {
     const { machines, n1, n5, answer, refused, asked } = cluster()
     machines.kill(n5)
     asked(n1)
@@ -73,7 +73,7 @@ describe('a decision that takes a lease', () => {
     expect(n1.leaseRequests).toEqual(['acquireLease', 'acquireLease'])
   })
 
-  it('is dropped when everybody is back', () => {
+  it('is dropped if all members recover', () => {
     const { machines, nodes, n1, n5, answer, refused, asked } = cluster()
     for (const node of nodes) if (node !== n5) machines.cut(node, n5)
     asked(n1)
@@ -84,7 +84,7 @@ describe('a decision that takes a lease', () => {
     expect(nodes.flatMap(decisions)).toEqual([])
   })
 
-  it('is no longer this node’s when another one leads by the time of the answer', () => {
+  it('is abandoned if another node leads when the answer arrives', () => {
     const { machines, nodes, n1, n2, n5, answer, refused, asked } = cluster()
     machines.kill(n5)
     for (const node of nodes) if (node !== n1 && node !== n5) machines.cut(node, n1)
@@ -95,7 +95,7 @@ describe('a decision that takes a lease', () => {
     expect(decisions(n2)).toEqual([])
   })
 
-  it('takes a new request once the lease was lost', () => {
+  it('needs a new request after the lease was lost', () => {
     const { machines, n1, n4, n5, answer, asked } = cluster()
     machines.kill(n5)
     asked(n1)
@@ -111,7 +111,7 @@ describe('a decision that takes a lease', () => {
   })
 })
 
-it('the smaller side asks later', () => {
+it('the minority requests the lease later', () => {
   const { machines, nodes, n1, n2, n3 } = cluster(2000)
   const [left, right] = [nodes.slice(0, 2), nodes.slice(2)]
   for (const a of left) for (const b of right) machines.cut(a, b)
@@ -123,8 +123,8 @@ it('the smaller side asks later', () => {
   expect(n1.leaseRequests).toEqual(['acquireLease'])
 })
 
-describe('a side that misses the others one by one', () => {
-  /** Until the first has been missed for the quiet time, and the last not yet. */
+describe('a side that detects failures one by one', () => {
+  /** Runs until the first member has been unreachable for `stableAfterMs`, but the last has not. */
   function losing(lost: number) {
     const made = cluster()
     const { machines, nodes } = made
@@ -135,7 +135,7 @@ describe('a side that misses the others one by one', () => {
     return made
   }
 
-  it('takes the lease ahead where it is the larger one, and decides when it is quiet', () => {
+  it('acquires the lease early as the majority, and decides once stable', () => {
     const { machines, n1, answer } = losing(2)
     expect(n1.leaseRequests).toEqual(['acquireLease'])
     answer(n1, GRANTED)
@@ -145,7 +145,7 @@ describe('a side that misses the others one by one', () => {
     expect([decisions(n1), n1.leaseRequests]).toEqual([[['downUnreachable', 2]], ['acquireLease']])
   })
 
-  it('asks again when it is quiet, where it was refused ahead', () => {
+  it('requests the lease again once stable if the early request was refused', () => {
     const { machines, n1, answer, refused } = losing(2)
     answer(n1, refused())
     machines.run(2000)
@@ -154,12 +154,12 @@ describe('a side that misses the others one by one', () => {
     expect(n1.leaseRequests).toEqual(['acquireLease', 'acquireLease'])
   })
 
-  it('does not ask ahead where it is the smaller one', () => {
+  it('does not request the lease early as the minority', () => {
     expect(losing(3).n1.leaseRequests).toEqual([])
   })
 })
 
-describe('a silent newcomer that a downed member may have brought up', () => {
+describe('an unreachable joiner that a downed member may have promoted', () => {
   function asksForNewcomer() {
     const all = cluster()
     const { machines, nodes, n1, n5, answer, asked } = all
@@ -177,7 +177,7 @@ describe('a silent newcomer that a downed member may have brought up', () => {
     return { ...all, newcomer }
   }
 
-  it('ends nobody where this side has the lease, and is removed when it can be had', () => {
+  it('downs no member while this side holds the lease, and is removed after the grant', () => {
     const { machines, n1, n2, newcomer, answer } = asksForNewcomer()
     answer(n1, { outcome: 'refused', holder: n2.self.uid, detail: 'taken' })
     machines.runUntil(() => n1.leaseRequests.length === 3, 5100)
@@ -186,7 +186,7 @@ describe('a silent newcomer that a downed member may have brought up', () => {
     expect([n1.terminated, machines.member(n1, newcomer)]).toEqual([undefined, undefined])
   })
 
-  it.each(['it', 'a stranger', 'somebody unnamed'])('ends this side where %s holds the lease', (who) => {
+  it.each(['it', 'a stranger', 'an unnamed node'])('downs this side if %s holds the lease', (who) => {
     const { n1, n2, n3, n4, newcomer, answer, asked } = asksForNewcomer()
     const holder = { it: newcomer.self.uid, 'a stranger': '7fffffffffffffff' }[who]
     for (const node of [n1, n2, n3, n4]) {

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
 import { TestMachines, type TestNode } from '../machines.js'
 
-/** Under `any` the leader of a side decides for it; under `quorum` each node decides whether it ends. */
+/** Under `any`, a side's leader decides for it. Under `quorum`, each node decides whether to down itself. */
 const DECIDES = { any: [], quorum: [['n4']] }
 
 for (const [aggregation, decides] of Object.entries(DECIDES)) {
-  it(`a newcomer that leaves decides for no side, though nobody else runs, under ${aggregation}`, () => {
+  it(`a leaving joiner never decides for a side, even as the last node, under ${aggregation}`, () => {
     const cluster = new TestMachines({ aggregation: aggregation as 'any' | 'quorum', weaklyUpAfterMs: 0 })
     const [first, second, third] = cluster.form(3) as [TestNode, TestNode, TestNode]
-    // Nobody comes up while two do not see each other.
+    // No joiner is promoted while two members cannot reach each other.
     cluster.cut(second, third)
     cluster.run(500)
     const newcomer = cluster.start(4)

@@ -29,9 +29,9 @@ describe('keepMajority', () => {
     ['A B | C D', 'downUnreachable', 'downReachable'],
     ['B D | A C', 'downReachable', 'downUnreachable'],
     ['A | B C D E', 'downReachable', 'downUnreachable'],
-    // The other side's newcomers may be up there: this side is not sure to be the larger one.
+    // The other side may have promoted its joiners, so this side may not be the majority.
     ['A B | C D? E?', 'downAll', 'downReachable'],
-    // The lowest is leaving: it may be gone on its own side.
+    // The member with the lowest address is leaving, and may already be removed.
     ['A* B | C D', 'downAll', 'downReachable'],
     ['C D E* | A B', 'downAll', 'downReachable'],
     ['A B C! | D', 'downUnreachable', 'downReachable'],
@@ -45,7 +45,7 @@ describe('keepMajority', () => {
     expect(keepMajority().decide(observe('A B | C D E')).decision).toBe('downReachable')
   })
 
-  it('shows what it counted', () => {
+  it('reports its counts as evidence', () => {
     expect(keepMajority().decide(observe('A B | C D')).evidence).toEqual({
       reachable: 2,
       unreachable: 2,
@@ -91,7 +91,7 @@ describe('keepReferee', () => {
     ['A | C', 'downReachable', 'downReachable'],
   ])
 
-  it('gives up a side that is too small', () => {
+  it("downs all if the referee's side is too small", () => {
     const strategy = keepReferee({ address: 'b:1', downAllIfLessThanNodes: 3 })
     expect(strategy.decide(observe('A B | C D E')).decision).toBe('downAll')
     expect(strategy.decide(observe('A B C | D E')).decision).toBe('downUnreachable')
@@ -101,12 +101,12 @@ describe('keepReferee', () => {
 describe('downAll, manual and unsafeAutoDown', () => {
   agrees(downAll(), [['A B | C', 'downAll', 'downAll']])
   agrees(manual(), [['A B | C', 'downNothing', 'downNothing']])
-  // This is what is unsafe about it.
+  // Both sides survive: split brain.
   agrees(unsafeAutoDown({ afterMs: 1000 }), [['A B | C', 'downUnreachable', 'downUnreachable']])
 })
 
 describe('leaseMajority', () => {
-  it('lets the larger side ask first', () => {
+  it('lets the majority request the lease first', () => {
     const rule = leaseMajorityRule({ acquireDelayMs: 3000, releaseAfterMs: 9000 })
     const ask = (partition: string) => rule.decide(observe(partition)).lease
     expect(ask('A B C | D E')).toEqual({ acquireDelayMs: 0, releaseAfterMs: 9000 })
@@ -115,7 +115,7 @@ describe('leaseMajority', () => {
 })
 
 describe('times', () => {
-  it('follow stableAfterMs, and can be switched off', () => {
+  it('derive from stableAfterMs, and can be disabled', () => {
     const { stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs } = keepMajority()
     expect({ stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs }).toEqual({
       stableAfterMs: 20_000,
@@ -128,7 +128,7 @@ describe('times', () => {
     expect(keepMajority({ downRemovalMarginMs: 0 }).downRemovalMarginMs).toBe(0)
   })
 
-  it('are no settings: members may differ in them', () => {
+  it('are not among the settings that members must share', () => {
     expect(staticQuorum({ quorumSize: 3, role: 'core', stableAfterMs: 7000 }).settings).toEqual({
       quorumSize: 3,
       role: 'core',
@@ -142,7 +142,7 @@ describe('times', () => {
 })
 
 describe('indirectly connected members', () => {
-  it('takes everybody down when what is left is no clearer', () => {
+  it('downs all if the remaining members are indirectly connected too', () => {
     const chain = [
       { observer: 'A', subject: 'B' },
       { observer: 'B', subject: 'C' },
@@ -153,14 +153,14 @@ describe('indirectly connected members', () => {
   })
 })
 
-describe('a strategy of one’s own', () => {
+describe('a custom strategy', () => {
   const own = (decideOwn: () => unknown): DowningStrategy => ({
     name: 'own',
     stableAfterMs: 1000,
     decide: decideOwn as () => Verdict,
   })
 
-  it('downs nobody when it fails or says what is no decision', () => {
+  it('downs no member if it throws or returns an invalid decision', () => {
     const faults = [
       own(() => {
         throw new Error('oops')
@@ -175,7 +175,7 @@ describe('a strategy of one’s own', () => {
     }
   })
 
-  it('can leave the indirectly connected to the rule that all have', () => {
+  it('can delegate indirectly connected members to indirectVerdict', () => {
     const observation = {
       ...observe('A B C |'),
       accusations: [

@@ -5,7 +5,7 @@ import type { MemberStatus } from '../../../src/core/model/model.js'
 
 type Times = Pick<DowningStrategy, 'stableAfterMs' | 'downAllWhenUnstableMs' | 'perMember'>
 
-/** `A B- C?`: a minus is unreachable, a question mark joining, an exclamation mark exiting, a full stop over. */
+/** Parses `A B- C?`: `-` is unreachable, `?` joining, `!` exiting, and `.` has confirmed its exit. */
 function members(text: string): (TimedMember & { reachable: boolean })[] {
   return text.split(' ').map((word) => {
     const status: MemberStatus = word.includes('?') ? 'joining' : word.includes('!') ? 'exiting' : 'up'
@@ -13,7 +13,7 @@ function members(text: string): (TimedMember & { reachable: boolean })[] {
   })
 }
 
-/** Observations at their times, then what is due at others, for the one who leads. */
+/** Replays timed observations. `due` then returns what is due at a given time. */
 function play(times: Times, seen: readonly (readonly [atMs: number, members: string])[]) {
   const timing = new DowningTiming(times)
   for (const [atMs, text] of seen) {
@@ -26,15 +26,15 @@ function play(times: Times, seen: readonly (readonly [atMs: number, members: str
 
 const TIMES = { stableAfterMs: 1000 }
 
-describe('quiet time', () => {
-  it('ends after stableAfterMs, only for the leader, and only when somebody is unreachable', () => {
+describe('the stable-after timer', () => {
+  it('expires after stableAfterMs, only for the leader, and only if a member is unreachable', () => {
     const { due, timing } = play(TIMES, [[100, 'A B-']])
     expect([due(1100), due(1101), due(1101, false)]).toEqual([undefined, 'decide', undefined])
     expect(timing.nextDeadline(100)).toBe(1101)
     expect(play(TIMES, [[100, 'A B']]).due(9000)).toBeUndefined()
   })
 
-  it('starts over when reachability changes, or somebody comes up, exits or goes down', () => {
+  it('restarts when reachability changes, or a member comes up or exits', () => {
     for (const change of ['A B- C-', 'A B- C', 'A B- C!']) {
       const { due } = play(TIMES, [
         [0, 'A B- C?'],
@@ -44,7 +44,7 @@ describe('quiet time', () => {
     }
   })
 
-  it('does not care for newcomers, nor for those who are gone', () => {
+  it('ignores new joiners and removed members', () => {
     for (const change of ['A B- C D?', 'A B-']) {
       expect(
         play(TIMES, [
@@ -56,7 +56,7 @@ describe('quiet time', () => {
     }
   })
 
-  it('is not put off by members that have ended and still count, or count again', () => {
+  it('is not restarted by exited members that still count', () => {
     for (const before of ['A B- C', 'A B-']) {
       const { timing } = play(TIMES, [
         [0, before],
@@ -66,7 +66,7 @@ describe('quiet time', () => {
     }
   })
 
-  it('begins with such a member where nobody who counts was missed', () => {
+  it('starts with such a member if no voter was unreachable before', () => {
     for (const before of ['A B C', 'A B?- C']) {
       const { timing } = play(TIMES, [
         [0, before],
@@ -76,7 +76,7 @@ describe('quiet time', () => {
     }
   })
 
-  it('begins anew where the one that was missed goes in the same step', () => {
+  it('restarts if the unreachable member is removed in the same step', () => {
     const { timing } = play(TIMES, [
       [0, 'A B- C'],
       [600, 'A C-.'],
@@ -84,7 +84,7 @@ describe('quiet time', () => {
     expect(timing.decideAtMs()).toBe(1600)
   })
 
-  it('is not put off by a newcomer that comes and goes', () => {
+  it('is not restarted by a flapping joiner', () => {
     const { due, timing } = play(TIMES, [
       [0, 'A B- C?'],
       [400, 'A B- C?-'],
@@ -92,12 +92,12 @@ describe('quiet time', () => {
       [900, 'A B- C?-'],
     ])
     expect([due(1000), due(1001), due(1601)]).toEqual([undefined, 'decide', 'decide'])
-    // It was silent for a moment only.
+    // The joiner has only just become unreachable.
     expect([timing.isOverdue('B', 1001), timing.isOverdue('C', 1001)]).toEqual([true, false])
     expect(timing.isOverdue('C', 1901)).toBe(true)
   })
 
-  it('begins anew for newcomers when only these are silent', () => {
+  it('restarts for joiners if only joiners are unreachable', () => {
     const { due } = play(TIMES, [
       [0, 'A B C?-'],
       [600, 'A B C?'],
@@ -106,25 +106,25 @@ describe('quiet time', () => {
     expect([due(1900), due(1901)]).toEqual([undefined, 'decide'])
   })
 
-  it('is nobody’s who may not decide', () => {
+  it('never expires on a node that may not decide', () => {
     const { timing } = play({ ...TIMES, downAllWhenUnstableMs: 1000 }, [[0, 'A B-']])
     for (const status of ['joining', 'exiting', 'down', undefined] as const)
       expect(timing.due(99_000, status, true)).toBeUndefined()
   })
 
-  it('is not wanted for those who go anyway', () => {
+  it('does not run for exiting members', () => {
     expect(play(TIMES, [[0, 'A B-!']]).due(9000)).toBeUndefined()
   })
 
-  it('starts over after a decision', () => {
+  it('restarts after a decision', () => {
     const { timing, due } = play(TIMES, [[0, 'A B-']])
     timing.asked(1500, false)
     expect([due(2500), due(2501)]).toEqual([undefined, 'decide'])
   })
 })
 
-describe('time that was not ours', () => {
-  it('moves the quiet time on when the loop was late, and starts it over after a pause', () => {
+describe('local lag and pauses', () => {
+  it('extend the timer after lag, and restart it after a pause', () => {
     const late = play(TIMES, [[0, 'A B-']])
     late.timing.excuse(400, 900)
     expect([late.due(1400), late.due(1401)]).toEqual([undefined, 'decide'])
@@ -133,13 +133,13 @@ describe('time that was not ours', () => {
     expect([paused.due(1900), paused.due(1901)]).toEqual([undefined, 'decide'])
   })
 
-  it('never moves anything into the future', () => {
+  it('never move a start time into the future', () => {
     const { timing, due } = play(TIMES, [[0, 'A B-']])
     timing.excuse(60_000, 500)
     expect(due(1501)).toBe('decide')
   })
 
-  it('is not unstable time either', () => {
+  it('extend the down-all timer too', () => {
     const { timing, due } = play({ ...TIMES, downAllWhenUnstableMs: 500 }, [
       [0, 'A B-'],
       [900, 'A B- C-'],
@@ -152,7 +152,7 @@ describe('time that was not ours', () => {
 describe('instability', () => {
   const unstable = { ...TIMES, downAllWhenUnstableMs: 500 }
 
-  it('takes everybody down, led or not, when the changes do not end', () => {
+  it('downs every node, leader or not, if the changes continue', () => {
     const { due, timing } = play(unstable, [
       [0, 'A B-'],
       [700, 'A B- C-'],
@@ -162,7 +162,7 @@ describe('instability', () => {
     expect(timing.nextDeadline(1400)).toBe(1501)
   })
 
-  it('is over when all who count are reachable, or somebody was downed', () => {
+  it('ends when all voters are reachable or a member was downed', () => {
     expect(
       play(unstable, [
         [0, 'A B- C-?'],
@@ -178,7 +178,7 @@ describe('instability', () => {
     expect(due(2400)).toBeUndefined()
   })
 
-  it('is ignored unless wanted', () => {
+  it('is ignored without downAllWhenUnstableMs', () => {
     expect(
       play(TIMES, [
         [0, 'A B-'],
@@ -188,8 +188,8 @@ describe('instability', () => {
   })
 })
 
-describe('a strategy that judges each member', () => {
-  it('is asked about whoever has been away for long, however much changes', () => {
+describe('a perMember strategy', () => {
+  it('decides on each member unreachable for stableAfterMs, regardless of other changes', () => {
     const { timing, due } = play({ ...TIMES, perMember: true }, [
       [0, 'A B-'],
       [900, 'A B- C-'],

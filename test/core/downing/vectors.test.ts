@@ -1,4 +1,4 @@
-/** Every situation and timeline of `vectors.json`, each from the side it is seen from, through the code that `skein decide` runs. */
+/** Runs every situation and timeline of `vectors.json` through the code behind `skein decide`. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { type DecideLine, decideFile } from '../../../src/cli/decide/decide-file.js'
@@ -27,20 +27,20 @@ const TEXT = readFileSync(new URL('./vectors.json', import.meta.url), 'utf8')
 const FILE = JSON.parse(TEXT) as { vectors: readonly Vector[]; timelines: readonly Timeline[] }
 const LINES = [...decideFile(TEXT)]
 
-/** Where the source does what nobody can want, and what is done instead. */
+/** The vectors whose expected result is harmful, with what skein does instead. */
 const DEVIATIONS: Readonly<Record<string, { why: string; decision: string | null; down: string[] }>> = {
   'KM-42b': {
-    why: 'a member that is down accuses a healthy one: its word no longer counts, and nobody is taken along',
+    why: 'the suspicion of a downed member is ignored, so no healthy member is downed',
     decision: 'DownUnreachable',
     down: [],
   },
   'KR-06': {
-    why: 'nobody is unreachable: a referee that has left must not end the cluster',
+    why: 'all members are reachable: a referee that has left must not end the cluster',
     decision: null,
     down: [],
   },
   'KR-07': {
-    why: 'nobody is unreachable: a cluster that is only starting is not too small to live',
+    why: 'all members are reachable: a cluster that is only starting is not too small to live',
     decision: null,
     down: [],
   },
@@ -60,12 +60,12 @@ function answerTo({ id, expected }: Vector) {
 }
 
 describe('#72 situations', () => {
-  it('are all here', () => {
+  it('are all loaded', () => {
     expect(FILE.vectors.length).toBe(127)
     expect(LINES.filter((line) => 'error' in line)).toEqual([])
   })
 
-  it('are decided otherwise only where the source is marked as doing something odd', () => {
+  it('deviate only for vectors marked as quirks', () => {
     const odd = FILE.vectors.filter((v) => v.quirk).map((v) => v.id)
     expect(Object.keys(DEVIATIONS).filter((id) => !odd.includes(id))).toEqual([])
   })
@@ -89,7 +89,7 @@ describe('#72 situations', () => {
 })
 
 describe('timelines', () => {
-  it('are all here', () => {
+  it('are all loaded', () => {
     expect(FILE.timelines.length).toBe(8)
   })
 

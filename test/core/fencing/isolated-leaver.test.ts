@@ -4,7 +4,7 @@ import { manual } from '../../../src/core/downing/strategies/manual.js'
 import { LeftBehind } from '../../../src/core/fencing/isolated-leaver.js'
 import { peer, Scene, type Setup } from '../scene.js'
 
-/** The third of three has begun to leave; the first leads. */
+/** Node 3 of three has begun to leave, and node 1 leads. */
 function leaving(setup: Setup = {}) {
   const s = new Scene(3, { self: peer(3), ...setup })
   const leftBehind = new LeftBehind(s.env)
@@ -20,7 +20,7 @@ function leaving(setup: Setup = {}) {
 }
 
 it.each<Setup>([{}, { downing: manual() }])(
-  'holds work 2 s after all that stay are missed, each time: %#',
+  'fences 2 s after all staying members become unreachable, each time: %#',
   (setup) => {
     const { s, leftBehind, at } = leaving(setup)
     s.says(1, { cut: 2 })
@@ -34,7 +34,7 @@ it.each<Setup>([{}, { downing: manual() }])(
   },
 )
 
-it('holds none where no other leader can have had its report', () => {
+it('does not fence if no other leader can have received its ack', () => {
   const { s, at } = leaving()
   s.misses([1, 2])
   s.state.putPresence({ ...s.state.ownPresence, cut: 2 })
@@ -42,10 +42,10 @@ it('holds none where no other leader can have had its report', () => {
 })
 
 it.each<[string, Setup, number, 'leaving' | 'exiting', number[]]>([
-  ['its own side is enough', {}, 2, 'leaving', [1]],
+  ['its own side has a quorum', {}, 2, 'leaving', [1]],
   ['a lease decides', { downing: leaseMajorityRule() }, 3, 'leaving', [1, 2]],
   ['it knows that it exits', {}, 3, 'exiting', [1, 2]],
-])('holds none where %s', (_, setup, member, status, missed) => {
+])('does not fence if %s', (_, setup, member, status, missed) => {
   const { s, at } = leaving(setup)
   s.says(1, { cut: 2 })
   at(0)

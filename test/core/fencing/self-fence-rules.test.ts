@@ -25,7 +25,7 @@ function setUp(count = 3, setup: Setup = {}) {
   return { s, fence, calls, answer, questions, step: s.stepper(() => fence.settle()) }
 }
 
-it('goes up, asks and comes down, each time alike', () => {
+it('fences, checks its membership and resumes, after each pause', () => {
   const { s, fence, answer, questions, step } = setUp()
   s.move(2, 'leaving')
   for (const n of [1, 2]) {
@@ -45,7 +45,7 @@ it('goes up, asks and comes down, each time alike', () => {
   }
 })
 
-it('takes no answer of before the last pause, nor of who is not up; and asks again when members change', () => {
+it('ignores stale answers and those of members that are not up, and asks again when members change', () => {
   const { s, fence, answer, questions, step } = setUp()
   s.admit(4)
   s.move(3, 'down')
@@ -66,7 +66,7 @@ it('takes no answer of before the last pause, nor of who is not up; and asks aga
   expect(questions()).toEqual([3])
 })
 
-it('needs enough answers to a new roll call after each long pause, and not after the next short one', () => {
+it('needs a quorum in a new roll call after each long pause, but not after a later short one', () => {
   const { s, fence, answer, questions, step } = setUp()
   for (const n of [1, 2]) {
     fence.paused(10_000)
@@ -83,30 +83,27 @@ it('needs enough answers to a new roll call after each long pause, and not after
   expect(fence.isUrgent).toBe(true)
 })
 
-it.each([true, false])(
-  'waits for its turn to call the roll, and takes the call of another: %s',
-  (isOthers) => {
-    const { s, fence, calls, answer, step } = setUp()
-    calls.putOffMs = 2000
-    fence.paused(10_000)
-    answer(2, 1)
-    expect([step().did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([['selfFenced'], 0, 2000])
-    if (isOthers) s.says(3, { rollCall: 1 })
-    else calls.putOffMs = undefined
-    expect([step(2000).did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([[], 1, undefined])
-    s.says(2, { rollCall: 1 })
-    expect(step().did()).toEqual(['selfConfirmed'])
-  },
-)
+it.each([true, false])('defers its roll call, and reuses that of another member: %s', (isOthers) => {
+  const { s, fence, calls, answer, step } = setUp()
+  calls.putOffMs = 2000
+  fence.paused(10_000)
+  answer(2, 1)
+  expect([step().did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([['selfFenced'], 0, 2000])
+  if (isOthers) s.says(3, { rollCall: 1 })
+  else calls.putOffMs = undefined
+  expect([step(2000).did(), s.state.newest.rollCall, fence.nextDeadline()]).toEqual([[], 1, undefined])
+  s.says(2, { rollCall: 1 })
+  expect(step().did()).toEqual(['selfConfirmed'])
+})
 
-it('needs no roll call under a strategy that does not say who is enough', () => {
+it('needs no roll call under a strategy without a quorum rule', () => {
   const { fence, answer, step } = setUp(3, { downing: downAll() })
   fence.paused(99_000)
   answer(2, 1)
   expect(step().state.newest.rollCall).toBe(0)
 })
 
-it('takes the word of a newcomer before anybody is up', () => {
+it("accepts a joiner's answer before the cluster has formed", () => {
   const { s, fence, answer, step } = setUp(0)
   s.admit(2)
   s.admit(3, { status: 'down' })
@@ -121,7 +118,7 @@ it('takes the word of a newcomer before anybody is up', () => {
   expect(s.state.newest.rollCall).toBe(0)
 })
 
-it('asks an older release by one new stamp for each pause', () => {
+it('checks with an older release by one new stamp per pause', () => {
   const { s, fence, step } = setUp()
   const hear = (seq: number) =>
     fence.hear(uid(2), { type: 'vector', vector: [[uid(1), seq]], floor: NO_UID, reply: false })
@@ -139,7 +136,7 @@ it('asks an older release by one new stamp for each pause', () => {
 })
 
 it.each<Setup>([{ seeds: [at(2)] }, { lastMembers: [peer(2)] }])(
-  'alone looks for others for two seconds after the last pause: %#',
+  'as the sole member, searches for others for two seconds after the last pause: %#',
   (setup) => {
     const { fence, step } = setUp(1, setup)
     fence.paused(5000)
@@ -157,15 +154,18 @@ it.each([
   ['down', false],
   ['exiting', true],
   ['exiting', false],
-] as const)('beside a member that is %s goes up unless that has ended: %s', (status, exitConfirmed) => {
-  const { s, fence } = setUp(2, { lastMembers: [peer(1)] })
-  s.move(2, status)
-  s.says(2, { exitConfirmed })
-  fence.paused(5000)
-  expect(fence.isUp).toBe(!exitConfirmed)
-})
+] as const)(
+  'with one other member that is %s, fences unless it has confirmed its exit: %s',
+  (status, exitConfirmed) => {
+    const { s, fence } = setUp(2, { lastMembers: [peer(1)] })
+    s.move(2, status)
+    s.says(2, { exitConfirmed })
+    fence.paused(5000)
+    expect(fence.isUp).toBe(!exitConfirmed)
+  },
+)
 
-it('confirms no node that is down', () => {
+it('never resumes once it is down', () => {
   const { s, fence, answer, step } = setUp()
   fence.paused(5000)
   answer(2, 1)
@@ -173,7 +173,7 @@ it('confirms no node that is down', () => {
   expect(step().did()).toEqual(['selfFenced'])
 })
 
-it('holds work while too few are in reach, each time for itself', () => {
+it('suspends work each time it lacks a quorum for too long', () => {
   const { s, fence, answer, step } = setUp()
   s.misses([2, 3])
   step()
@@ -200,7 +200,7 @@ it.each([
   [4000, 9, 0, 15_000],
   [4000, 1, 9000, 30_000],
   [5000, 1, 0, 30_000],
-])('late by %i for %i turns until %i ago, holds its work after %i', (lateMs, turns, agoMs, ms) => {
+])('after lagging %i ms in %i steps until %i ms ago, fences after %i ms', (lateMs, turns, agoMs, ms) => {
   const { s, fence, step } = setUp()
   for (const n of range(1, turns)) {
     s.time(n * lateMs)
@@ -216,7 +216,7 @@ it.each([
   [[2, 3], 9, 15_000, true],
   [[3], 9, 15_000, false],
   [[2, 3], 0, 30_000, false],
-])('not answered by %j after %i late turns, holds its work after %i: %s', (owing, turns, ms, holds) => {
+])('without answers from %j after %i late steps, fences after %i ms: %s', (owing, turns, ms, holds) => {
   const { s, fence, calls, answer, step } = setUp()
   for (const round of [1, 2]) {
     for (const _ of range(1, turns)) {
@@ -241,7 +241,7 @@ it.each([
   [keepMajority({ downRemovalMarginMs: 0 }), 23_000],
   [leaseMajorityRule({ downRemovalMarginMs: 0 }), 25_000],
   [keepMajority({ stableAfterMs: 0 }), undefined],
-])('leaves a decision its time: %#', (downing, ms) => {
+])('leaves time for a downing decision before it fences: %#', (downing, ms) => {
   const { s, fence, step } = setUp(3, { downing })
   s.misses([2, 3])
   step()

@@ -7,15 +7,18 @@ import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
 const FENCE_MS = 5000
-/** No standstill of these tests is long enough for a removal: one neighbour's word will do. */
+/**
+ * With this strategy no pause in these tests is long enough for a removal, so one neighbour's answer
+ * suffices.
+ */
 const PATIENT = { downing: keepMajority({ stableAfterMs: 120_000 }) }
 const told = (node: SimNode) =>
   node.events
     .map(({ event }) => event.type)
     .filter((type) => type === 'selfFenced' || type === 'selfConfirmed')
 
-describe('a node that stood still', () => {
-  it('for long holds its work until others have confirmed that it is still a member', () => {
+describe('a paused node', () => {
+  it('suspends its work after a long pause until its membership is confirmed', () => {
     const sim = new Simulation({ seed: 1, downing: manual() })
     const [, sleeper] = sim.form(3) as [SimNode, SimNode]
     sim.pause(sleeper)
@@ -28,10 +31,10 @@ describe('a node that stood still', () => {
     sim.runUntil(() => sim.agree(3), 3000, 'all is well')
   })
 
-  it('learns nothing from what was said before it went on', () => {
+  it('ignores answers from before the pause', () => {
     const net = new TestMachines(PATIENT)
     const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
-    // They say only what is put in their mouths.
+    // The peers send only what the test injects.
     for (const node of [peer, other]) node.alive = false
     const session = sleeper.linked.get(peer.self.uid) ?? 0
     const say = (answers: number) => {
@@ -49,7 +52,7 @@ describe('a node that stood still', () => {
     expect(sleeper.machine.state().fenced).toBe(false)
   })
 
-  it('asks two others by a few bytes, and tells nobody else', () => {
+  it('sends a small question to two neighbours, and nothing else', () => {
     const net = new TestMachines()
     const [sleeper] = net.form(9) as [TestNode]
     net.run(1000)
@@ -64,7 +67,7 @@ describe('a node that stood still', () => {
     ])
   })
 
-  it('beside a node of 9bb8f11 asks by a stamp that is new', () => {
+  it('checks with a new stamp if a member runs 0.1.0', () => {
     const net = new TestMachines(PATIENT)
     const [sleeper, peer, other] = net.form(3) as [TestNode, TestNode, TestNode]
     for (const node of [peer, other]) node.alive = false
@@ -89,13 +92,13 @@ describe('a node that stood still', () => {
     }
     net.input(sleeper, { type: 'paused', gapMs: 60_000 })
     const stamp = sleeper.machine['env'].state.ownPresence
-    // Whoever comes or goes meanwhile makes no new stamp necessary.
+    // A membership change meanwhile needs no new stamp.
     net.input(sleeper, { type: 'down', uid: other.self.uid })
     net.run(20)
     expect(sleeper.machine['env'].state.ownPresence).toBe(stamp)
   })
 
-  it('for longer than the quiet time is not confirmed by another that was removed with it', () => {
+  it('is not confirmed by a node removed with it, after a pause longer than stableAfterMs', () => {
     const sim = new Simulation({ seed: 1 })
     const nodes = sim.form(5)
     const sleepers = nodes.slice(3)
@@ -107,7 +110,7 @@ describe('a node that stood still', () => {
     expect(sleepers.map(told)).toEqual([['selfFenced'], ['selfFenced']])
   })
 
-  it('together with all others goes on with them, each time', () => {
+  it('resumes each time all members were paused together', () => {
     const sim = new Simulation({ seed: 1 })
     const nodes = sim.form(5)
     for (const times of [1, 2]) {
@@ -119,7 +122,7 @@ describe('a node that stood still', () => {
     }
   })
 
-  it('for a moment does not', () => {
+  it('does not fence after a short pause', () => {
     const sim = new Simulation({ seed: 2 })
     const [, sleeper] = sim.form(3) as [SimNode, SimNode]
     sim.pause(sleeper)
@@ -130,7 +133,7 @@ describe('a node that stood still', () => {
     expect(told(sleeper)).toEqual([])
   })
 
-  it('and was removed meanwhile never goes on', () => {
+  it('never resumes if it was removed meanwhile', () => {
     const sim = new Simulation({ seed: 3, downing: keepMajority({ stableAfterMs: 5000 }) })
     const [n1, sleeper] = sim.form(3) as [SimNode, SimNode]
     sim.pause(sleeper)
@@ -141,7 +144,7 @@ describe('a node that stood still', () => {
     expect(told(sleeper)).toEqual(['selfFenced'])
   })
 
-  it('waits for as long as nobody can be reached', () => {
+  it('stays fenced while no member is reachable', () => {
     const sim = new Simulation({ seed: 4, downing: manual() })
     const [n1, sleeper, n3] = sim.form(3) as [SimNode, SimNode, SimNode]
     sim.pause(sleeper)
@@ -154,7 +157,7 @@ describe('a node that stood still', () => {
     sim.runUntil(() => !sleeper.state.fenced, 10_000, 'one of them suffices')
   })
 
-  it('alone looks whether others have founded a cluster meanwhile, and goes on', () => {
+  it('as the sole member, searches for a newer cluster and then resumes', () => {
     const sim = new Simulation({ seed: 5 })
     const node = sim.start()
     sim.runUntil(() => sim.agree(1), 10_000, 'it is up')
@@ -168,8 +171,8 @@ describe('a node that stood still', () => {
   })
 })
 
-describe('the smaller side of a cut', () => {
-  it('holds its work where it is never quiet enough to decide', () => {
+describe('the minority side of a partition', () => {
+  it('suspends its work if reachability never stabilises', () => {
     const downing = keepMajority({ stableAfterMs: 10_000, downAllWhenUnstableMs: false })
     const sim = new Simulation({ seed: 1, downing })
     const nodes = sim.form(5)
@@ -184,7 +187,7 @@ describe('the smaller side of a cut', () => {
     expect(nodes.slice(0, 3).flatMap(told)).toEqual([])
   })
 
-  it('calls nobody reachable again as it ends', () => {
+  it('publishes no reachable event as it terminates', () => {
     const sim = new Simulation({ seed: 1 })
     const [lone, ...others] = sim.form(3) as [SimNode, SimNode, SimNode]
     sim.partition([lone], others)

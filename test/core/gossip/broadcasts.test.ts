@@ -21,7 +21,7 @@ function missed(node: SimNode): number[] {
 }
 
 describe('broadcasts', () => {
-  it('arrive everywhere once and in order, at their sender too, and where it has no link', () => {
+  it('reach every member once and in order, including the sender and unlinked members', () => {
     const sim = new Simulation({ seed: 1, settings: { observersMax: 3 } })
     const nodes = sim.form(12)
     const [first, , third] = nodes as [SimNode, SimNode, SimNode]
@@ -37,7 +37,7 @@ describe('broadcasts', () => {
     }
   })
 
-  it('of before a newcomer came are not for it, and it has missed none of them', () => {
+  it('sent before a node joined are neither delivered to it nor reported as missed', () => {
     const sim = new Simulation({ seed: 2 })
     const [first] = sim.form(3) as [SimNode]
     say(sim, first, 1, 2, 3)
@@ -55,7 +55,7 @@ describe('broadcasts', () => {
     }
   })
 
-  it('that went by while a member was cut off are counted there; the later ones arrive', () => {
+  it('that expire during a partition are reported as missed, and later ones arrive', () => {
     const net = new TestMachines({ downing: manual() })
     const [first, second, lost] = net.form(3) as [TestNode, TestNode, TestNode]
     const speak = (n: number) =>
@@ -79,7 +79,7 @@ describe('broadcasts', () => {
     expect(told(lost)).toEqual([1, 'missed', 2, 4])
   })
 
-  it('have room for so many at once, and again when the first have had their time', () => {
+  it('are limited in number until the oldest expire', () => {
     const sim = new Simulation({ seed: 4 })
     const [first, second] = sim.form(2) as [SimNode, SimNode]
     const numbers = Array.from({ length: broadcastsMax }, (_, i) => i)

@@ -1,4 +1,6 @@
-/** Long lists of settled members are told in a few bytes; where that is not understood, nothing is lost. */
+/**
+ * Long lists of committed members are sent as a summary. Nothing is lost if the receiver cannot expand it.
+ */
 import { describe, expect, it } from 'vitest'
 import { Shorthand } from '../../../src/core/gossip/committed-summary.js'
 import { makeUid, type Uid } from '../../../src/core/model/address.js'
@@ -8,7 +10,7 @@ import { TestMachines, type TestNode } from '../machines.js'
 
 const uid = (number: number): Uid => makeUid(1_700_000_000_000 + number, number)
 
-/** The leader of a cluster of `size`, and what it tells once all are settled. */
+/** Returns the leader of a cluster of `size`, and the delta in which it commits all members. */
 function settledCluster(size: number): { readonly leader: ReplicatedState; readonly word: Delta } {
   const leader = new ReplicatedState(uid(1))
   for (let number = 1; number <= size; number++) addUp(leader, number, number)
@@ -32,8 +34,8 @@ function addUp(state: ReplicatedState, number: number, upNumber: number): void {
   })
 }
 
-describe('the shorthand for settled members', () => {
-  it('says the same as the list to whoever knows the same members', () => {
+describe('the summary of committed members', () => {
+  it('expands to the original list on a node that knows the same members', () => {
     const { leader, word } = settledCluster(9)
     const short = new Shorthand(leader).shorten(word)
     expect(short.settled).toBeUndefined()
@@ -45,7 +47,7 @@ describe('the shorthand for settled members', () => {
     )
   })
 
-  it('counts the members that come with it', () => {
+  it('includes the members that arrive in the same delta', () => {
     const { leader } = settledCluster(9)
     const all = leader.whole()
     const { settled: _, ...rest } = all
@@ -55,7 +57,7 @@ describe('the shorthand for settled members', () => {
     )
   })
 
-  it('is not understood by whoever knows one more, or one less', () => {
+  it('cannot be expanded by a node that knows one member more or fewer', () => {
     const { leader, word } = settledCluster(9)
     const short = new Shorthand(leader).shorten(word)
     const more = new ReplicatedState(uid(2))
@@ -68,7 +70,7 @@ describe('the shorthand for settled members', () => {
     expect(new Shorthand(less).expand(uid(1), short)).toBeUndefined()
   })
 
-  it('is not used while some of them are not settled, nor for a few', () => {
+  it('is not used if the range has uncommitted members or the list is short', () => {
     const { leader, word } = settledCluster(9)
     addUp(leader, 10, 5)
     expect(new Shorthand(leader).shorten(word)).toBe(word)
@@ -77,7 +79,7 @@ describe('the shorthand for settled members', () => {
   })
 })
 
-describe('a member that does not understand it', () => {
+describe('a member that cannot expand the summary', () => {
   const sentTo = (node: TestNode, from: TestNode, net: TestMachines, message: Message): Message[] => {
     const session = node.linked.get(from.self.uid) as number
     const input = { type: 'message', from: from.self.uid, session, message } as const
@@ -86,7 +88,7 @@ describe('a member that does not understand it', () => {
       .flatMap((effect) => (effect.type === 'send' && effect.to === from.self.uid ? [effect.message] : []))
   }
 
-  it('takes nothing more before the answer to its vector, which comes though there is nothing to tell', () => {
+  it('ignores gossip until its vector is answered, even if the answer is empty', () => {
     const net = new TestMachines()
     net.form(3)
     net.run(5000)

@@ -7,7 +7,7 @@ import type { Message } from '../../../src/core/model/model.js'
 import { begunAnew } from '../../../src/core/state/lineage.js'
 import { delta, numberOf, peer, range, Scene, uid } from '../scene.js'
 
-/** Linked to node 2, which knows all. Digests are compared at each full second. */
+/** Links this node to node 2, which is up to date. Digests are compared at each full second. */
 function setUp(count = 3) {
   const s = new Scene(count, { random: () => 0.5 })
   const greeted: Uid[] = []
@@ -34,7 +34,7 @@ function setUp(count = 3) {
   return { s, links, greeted, step, vector, digest, news: () => s.state.putMetadata([]) }
 }
 
-it('closes a link by its own session, or when its peer is removed as down', () => {
+it('closes a link only for the matching session, or when its peer is downed and removed', () => {
   const { s, links, step } = setUp()
   links.up(peer(3), 2)
   links.up(peer(9), 3)
@@ -48,7 +48,7 @@ it('closes a link by its own session, or when its peer is removed as down', () =
   expect(links.version).toBeGreaterThan(version)
 })
 
-it('pushes news at its pace, answers later, and the lineage once', () => {
+it('rate-limits pushes, delays answers longer, and sends the lineage once', () => {
   const { s, links, step, news } = setUp(50)
   const lineage = begunAnew(undefined, uid(1), 3)
   s.state.lineage = lineage
@@ -65,7 +65,7 @@ it('pushes news at its pace, answers later, and the lineage once', () => {
   expect(links.nextDeadline()).toBe(1000)
 })
 
-it('pushes nothing after a failed send until vectors are exchanged, which it asks for with patience', () => {
+it('stops pushing after a failed send, and retries the vector exchange at intervals', () => {
   const { links, step, news } = setUp(150)
   links.sendFailed(uid(2))
   news()
@@ -78,7 +78,7 @@ it('pushes nothing after a failed send until vectors are exchanged, which it ask
   ])
 })
 
-it('begins the exchange anew whenever a link carries gossip again', () => {
+it('repeats the initial sync whenever a link carries gossip again', () => {
   const { s, links, step, vector, digest } = setUp()
   s.accuses(1, [2])
   step(50).did()
@@ -95,7 +95,7 @@ it('begins the exchange anew whenever a link carries gossip again', () => {
   expect(vector(2).sent()).toMatchObject([{ type: 'vector', reply: false }])
 })
 
-it('follows another at once when it has nobody, and an unreachable one only for want of better', () => {
+it('replaces its last gossip peer at once, and follows an unreachable one only as a last resort', () => {
   const { s, links, step } = setUp(4)
   s.move(4, 'down')
   s.misses([3])
@@ -111,7 +111,7 @@ it('follows another at once when it has nobody, and an unreachable one only for 
   expect(step(300).did()).toContain('follow 3')
 })
 
-it('answers a vector by what is asked for', () => {
+it('answers a vector according to its flags', () => {
   const { s, vector } = setUp()
   expect(vector(2).did()).toEqual([])
   expect(vector(2, { reply: true }).did()).toEqual(['vector 2'])
@@ -125,7 +125,7 @@ it('answers a vector by what is asked for', () => {
   expect(vector(2, { reply: true }).did()).toEqual(['vector 2'])
 })
 
-it('insists until it has understood', () => {
+it('keeps requesting a resync until it gets the answer', () => {
   const { links, step } = setUp()
   links.understand(uid(2), {
     type: 'gossip',
@@ -139,7 +139,7 @@ it('insists until it has understood', () => {
   expect(step(2000).did()).not.toContain('vector 2')
 })
 
-it('greets a stranger two seconds after its first vector, and asks for another when it is a member', () => {
+it('offers admission to an unknown peer after two seconds, and syncs with it once it is a member', () => {
   const { s, links, greeted, step, vector } = setUp()
   links.up(peer(8), 2)
   links.up(peer(9), 3)
@@ -162,7 +162,7 @@ it('greets a stranger two seconds after its first vector, and asks for another w
   expect(step().sent()).toMatchObject([{ reply: false }])
 })
 
-it('exchanges vectors where a member has another digest, with a pause', () => {
+it('exchanges vectors on a digest mismatch, subject to a rate limit', () => {
   const { s, links, digest } = setUp()
   links.up(peer(9), 2)
   digest(9, { high: 0 })
@@ -174,7 +174,7 @@ it('exchanges vectors where a member has another digest, with a pause', () => {
   expect(digest(2, { low: 0 }).did()).toEqual(['vector 2'])
 })
 
-it('says yes to a question after all news, and not to who is down', () => {
+it('confirms a membership check after pushing all changes, but not to a downed member', () => {
   const { s, digest, news } = setUp()
   news()
   expect(digest(2, { asks: 7 }).sent()).toMatchObject([{ type: 'gossip' }, { answers: 7 }])
@@ -182,7 +182,7 @@ it('says yes to a question after all news, and not to who is down', () => {
   expect(digest(2, { asks: 8 }).did()).toEqual(['gossip 2'])
 })
 
-it('compares digests when all is quiet, and else every eleventh time', () => {
+it('compares digests when idle, and otherwise every eleventh interval', () => {
   const { step, news } = setUp()
   expect(
     range(1, 25).filter((n) => {
@@ -194,7 +194,7 @@ it('compares digests when all is quiet, and else every eleventh time', () => {
   ).toEqual([11, 22, 25])
 })
 
-it('says its last news at once, or everything to three', () => {
+it('pushes at once before terminating, or sends the full state to three peers', () => {
   const { s, links, news } = setUp(6)
   for (const n of [9, 3, 4, 5, 6]) links.up(peer(n), n)
   news()
@@ -205,7 +205,7 @@ it('says its last news at once, or everything to three', () => {
   expect(s.did()).toEqual(['gossip 3', 'gossip 4', 'gossip 5'])
 })
 
-it('writes out who is settled in its last news', () => {
+it('lists committed members explicitly in its last push', () => {
   const { s, links } = setUp()
   for (const n of [4, 5, 6]) s.add(n)
   s.state.settle([4, 5, 6].map(uid))
@@ -213,7 +213,7 @@ it('writes out who is settled in its last news', () => {
   expect(s.sent()).toMatchObject([{ delta: { settled: [4, 5, 6].map(uid) } }])
 })
 
-it('asks by vector only whom it has told everything, and asks again', () => {
+it('checks membership by vector only with up-to-date peers, and retries', () => {
   const { links, step, news } = setUp()
   news()
   links.inquire({ number: 1, byVector: true })
@@ -223,7 +223,7 @@ it('asks by vector only whom it has told everything, and asks again', () => {
   expect(step(100).did()).toEqual(['vector 2'])
 })
 
-it('asks two at a time, and waits longer after each round, up to ten seconds', () => {
+it('asks two neighbours at a time, and backs off up to ten seconds', () => {
   const s = new Scene(3)
   const inquiry = new Inquiry(s.env)
   const step = s.stepper(() => inquiry.tick())
@@ -241,7 +241,7 @@ it('asks two at a time, and waits longer after each round, up to ten seconds', (
   expect([asked(), inquiry.nextDeadline()]).toEqual([[2, 3], s.env.nowMs + 120])
 })
 
-it('lets go the order of news when all is quiet, and its view and all links have been told', () => {
+it('truncates the change log when idle, once the view and all links have consumed it', () => {
   const { step, news } = setUp()
   for (const _ of range(1, 300)) news()
   step(1000)
@@ -249,7 +249,7 @@ it('lets go the order of news when all is quiet, and its view and all links have
   expect(step(3000).state.changedSince(0)).toEqual([])
 })
 
-it('follows the nearest on both sides of each ring', () => {
+it('follows the nearest peer in both directions on each ring', () => {
   const peers = [
     [50, 50, 50],
     [11, 60, 60],
@@ -261,7 +261,7 @@ it('follows the nearest on both sides of each ring', () => {
   expect([...neighboursOf([10, 10, 10], peers)].map(numberOf)).toEqual([1, 2, 3, 5, 4])
 })
 
-it('among many sends words against members as one message, to the neighbours that lack any', () => {
+it('in a large cluster, sends suspicions as one shared message to the neighbours that lack any', () => {
   const { s, links, step, vector } = setUp(50)
   links.up(peer(3), 2)
   links.receiveFollow(uid(3), true)
@@ -279,21 +279,24 @@ it('among many sends words against members as one message, to the neighbours tha
 })
 
 it.each<[string, number, (s: Scene) => void]>([
-  ['a further word against it', 200, (s) => s.accuses(9, [20])],
-  ['a word against another', 110, (s) => s.accuses(9, [20, 21])],
-  ['a word that is taken back', 110, (s) => s.accuses(3, [])],
+  ['another suspicion of it', 200, (s) => s.accuses(9, [20])],
+  ['a suspicion of another member', 110, (s) => s.accuses(9, [20, 21])],
+  ['a withdrawn suspicion', 110, (s) => s.accuses(3, [])],
   ['a stall', 110, (s) => s.accuses(9, [20], 'stalled')],
-  ['other news', 110, (s) => s.state.putMetadata([])],
-])('after it has told of a convicted member at 100 pushes %s at %i', (_, expected, change) => {
-  const { s, step } = setUp(50)
-  for (const n of range(3, 8)) s.accuses(n, [20])
-  s.misses([20])
-  expect(step(100).did()).toEqual(['gossip 2'])
-  change(s)
-  expect([110, 199, 200].filter((ms) => step(ms).did().includes('gossip 2'))).toEqual([expected])
-})
+  ['another change', 110, (s) => s.state.putMetadata([])],
+])(
+  "after pushing an unreachable member's suspicions at 100 ms, pushes %s at %i ms",
+  (_, expected, change) => {
+    const { s, step } = setUp(50)
+    for (const n of range(3, 8)) s.accuses(n, [20])
+    s.misses([20])
+    expect(step(100).did()).toEqual(['gossip 2'])
+    change(s)
+    expect([110, 199, 200].filter((ms) => step(ms).did().includes('gossip 2'))).toEqual([expected])
+  },
+)
 
-it('keeps the order of words that wait to be pushed, though all neighbours have asked for them', () => {
+it('keeps pending suspicions in the change log even if all neighbours have synced them', () => {
   const { s, step, vector } = setUp(1200)
   for (const n of range(3, 8)) s.accuses(n, [20])
   s.misses([20])

@@ -8,7 +8,7 @@ import { TestMachines, type TestNode } from '../machines.js'
 
 const FOLLOWED_MAX = 6
 
-/** Each node's peers by the overlay's links, and among them those that it follows. */
+/** Returns the peers that each node follows among its overlay links. */
 function followed(members: readonly Uid[], observersMax: number): Map<Uid, ReadonlySet<Uid>> {
   const overlay = new Overlay(observersMax)
   overlay.update(members)
@@ -27,7 +27,7 @@ function reachedFrom(start: Uid, edges: ReadonlyMap<Uid, ReadonlySet<Uid>>): Set
   return reached
 }
 
-/** How often `status` of `subject` is sent from node to node while `run` lasts. */
+/** Counts how often the subject's `status` is sent between nodes during `run`. */
 function countCopies(net: TestMachines, subject: TestNode, status: MemberStatus, run: () => void): number {
   let copies = 0
   for (const { machine } of net.nodes) {
@@ -46,8 +46,8 @@ function countCopies(net: TestMachines, subject: TestNode, status: MemberStatus,
   return copies
 }
 
-describe('following', () => {
-  it('joins all members by few links, whatever the size of the cluster', () => {
+describe('gossip peers', () => {
+  it('connect all members with a few links each, at any cluster size', () => {
     fc.assert(
       fc.property(fc.integer({ min: 2, max: 80 }), fc.constantFrom(4, 10), fc.nat(), (count, k, seed) => {
         const members = Array.from({ length: count }, (_, i) =>
@@ -60,7 +60,7 @@ describe('following', () => {
     )
   })
 
-  it('tells everybody of a change without telling each of them over every link', () => {
+  it('spread a change to all members without using every link', () => {
     const net = new TestMachines()
     const nodes = net.form(30)
     net.run(5000)
@@ -75,7 +75,7 @@ describe('following', () => {
     expect(copies).toBeLessThan(links)
   })
 
-  it('goes on telling when all whom a node follows stop at once', () => {
+  it('are replaced when all of them crash at once', () => {
     const net = new TestMachines({ observersMax: 8 })
     const nodes = net.form(30)
     net.run(2000)

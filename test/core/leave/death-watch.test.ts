@@ -20,7 +20,7 @@ function setUp() {
   }
 }
 
-it('fires once, with the cause, and never for itself or a stranger', () => {
+it('fires once, with the cause, and never for this node or an unknown one', () => {
   const { s, watch, told, step } = setUp()
   s.remove(2, 'left')
   for (const n of [1, 2, 3, 3, 4, 5, 9]) watch.watch(uid(n), undefined)
@@ -38,7 +38,7 @@ it('fires once, with the cause, and never for itself or a stranger', () => {
   expect(told).toEqual(['watch n3', 'watch n4', 'watch n5'])
 })
 
-it('keeps the time across new terms, without that in which this node stood still', () => {
+it('keeps the unreachable time when failAfterMs changes, and excludes local pauses', () => {
   const { s, watch, told, step } = setUp()
   watch.watch(uid(2), 5000)
   watch.watch(uid(3), 9000)
@@ -55,7 +55,7 @@ it('keeps the time across new terms, without that in which this node stood still
   expect(told.at(-1)).toBe('failed n2')
 })
 
-it('says goodbye once, to those that still watch', () => {
+it('announces the exit once, to the remaining watchers', () => {
   const { s, watch, told } = setUp()
   for (const n of [5, 4, 3, 2]) watch.hear(uid(n), 'watch')
   watch.hear(uid(3), 'unwatch')

@@ -30,7 +30,7 @@ it.each([
   [31, true],
   [32, false],
   [33, false],
-])('takes a last word after %i others, with all of them: %s', (count, expected) => {
+])('merges an exit confirmation together with %i buffered deltas: %s', (count, expected) => {
   const { s, words, isTaken } = lastWords()
   for (const n of range(1, count))
     words.hear(
@@ -51,13 +51,13 @@ it.each<[number, Partial<MemberEntry>, boolean]>([
   [4, { status: 'down' }, true],
   [5, { status: 'down' }, true],
   [9, { status: 'down' }, true],
-])('takes the last word of one that holds %i for %o: %s', (n, more, expected) => {
+])('accepts the exit confirmation of a member that sees %i as %o: %s', (n, more, expected) => {
   const { words, isTaken } = lastWords()
   words.hear(uid(2), delta({ members: [entry(n, more)] }))
   expect(isTaken()).toBe(expected)
 })
 
-it('keeps nothing of what a removed member has said', () => {
+it('drops the buffered deltas of a removed member', () => {
   const { s, words, isTaken } = lastWords()
   words.hear(uid(2), delta({ members: [entry(9)] }))
   s.remove(2)
@@ -65,7 +65,7 @@ it('keeps nothing of what a removed member has said', () => {
   expect(s.status(9)).toBeUndefined()
 })
 
-it('lets go, once, each link to one that has left, two seconds after it knows of both', () => {
+it('closes each link to a member that left once, after two seconds', () => {
   const s = new Scene(5)
   const links = new Links(s.env, () => {})
   const departure = new Departure(s.env, links)
@@ -85,7 +85,7 @@ it('lets go, once, each link to one that has left, two seconds after it knows of
   ])
 })
 
-it.each(['left', 'downed'] as const)('confirms its exit once, and ends as it is removed: %s', (cause) => {
+it.each(['left', 'downed'] as const)('confirms its exit once, and terminates when removed: %s', (cause) => {
   const s = new Scene(2)
   const departure = new Departure(s.env, new Links(s.env, () => {}))
   departure.sayLastWord()
@@ -103,7 +103,7 @@ it.each(['left', 'downed'] as const)('confirms its exit once, and ends as it is 
   expect(s.did()).toEqual([`terminate ${cause}`])
 })
 
-it('quarantines for the first reason, never itself, and until the floor takes over', () => {
+it('quarantines with the first reason, never itself, and until the tombstone is pruned', () => {
   const s = new Scene(4)
   const quarantine = new Quarantine(s.env)
   const all = () => {
@@ -122,7 +122,7 @@ it('quarantines for the first reason, never itself, and until the floor takes ov
   ])
 })
 
-it('calls for whoever is there once the caller that named an incarnation has gone', () => {
+it('dials any incarnation once the requester that named one has released the address', () => {
   const { env } = new Scene(0)
   const { calls } = env
   const address = at(2)
@@ -140,7 +140,7 @@ it('calls for whoever is there once the caller that named an incarnation has gon
   )
 })
 
-it('takes broadcasts back when the last has had its time, and keeps no more than there is room for', () => {
+it('expires broadcasts with the last one, and keeps no more than the limit', () => {
   const s = new Scene(2)
   const all = new Broadcasts(s.env)
   const bytes = Uint8Array.of(1)
@@ -170,7 +170,7 @@ it.each([
   [1000, 5000, 200],
   [1001, 300, 870],
 ])(
-  'a pause that comes to light %i after a late turn, of %i, leaves a lag of %i, once',
+  'a pause reported %i ms after a late step, lasting %i ms, leaves a lag of %i ms',
   (afterMs, gapMs, lagMs) => {
     const { env } = new Scene(1)
     env.beginStep(400, 0)
@@ -182,7 +182,7 @@ it.each([
   },
 )
 
-it('hands on each broadcast of others once, and counts a single one that went by', () => {
+it('delivers each broadcast once, and reports a single missed one', () => {
   const s = new Scene(3)
   const all = new Broadcasts(s.env)
   const step = s.stepper(() => all.settle(s.viewOf))

@@ -1,4 +1,4 @@
-/** Uids only have to rise for each nodeId; the clock is a first guess. */
+/** Uids need only increase per nodeId. The clock provides a first guess. */
 import { expect, it } from 'vitest'
 import { Machine } from '../../../src/core/machine.js'
 import { makeUid, type Uid } from '../../../src/core/model/address.js'
@@ -27,7 +27,7 @@ function member(): {
       ],
       nowMs,
     )
-    // Newcomers are welcomed a moment later, with whoever else has come.
+    // Joiners are welcomed in a batch, a moment later.
     const later = machine.handle([{ type: 'deadline' }], nowMs + 10)
     const answers = [...effects, ...later].flatMap((effect) =>
       effect.type === 'send' && effect.to === uid ? [effect.message] : [],
@@ -37,7 +37,7 @@ function member(): {
   return { ask, machine }
 }
 
-it('tells whoever comes with too low a uid above which one it is let in, and lets it in then', () => {
+it('gives a joiner with too low a uid the bound to exceed, and then admits it', () => {
   const { ask, machine } = member()
   // Its clock was an hour ahead.
   const ahead = makeUid(3_600_000 + 2000, 7)
@@ -50,7 +50,7 @@ it('tells whoever comes with too low a uid above which one it is let in, and let
   expect(ask(higher)?.type).toMatch(/welcome|joinPending/)
 })
 
-it('tells a copy of a living member nothing of the kind', () => {
+it('gives no such bound to a duplicate of a live member', () => {
   const { ask } = member()
   expect(ask(makeUid(3000, 8), 'n1')).toEqual({
     type: 'joinRefused',

@@ -1,9 +1,9 @@
-/** Whoever has left may go on answering: its links end all the same. */
+/** Links to a member that has left are closed even if its process keeps running. */
 import { expect, it } from 'vitest'
 import type { Effect } from '../../../src/core/model/machine-io.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
-it('a link to a member that has left is let go after a while, and so is the next one', () => {
+it('closes the link to each member that has left, after a delay', () => {
   const net = new TestMachines()
   const [member, ...leavers] = net.form(4) as [TestNode, TestNode, TestNode, TestNode]
   const disconnected: { readonly port: number; readonly atMs: number }[] = []
@@ -17,7 +17,7 @@ it('a link to a member that has left is let go after a while, and so is the next
   for (const leaver of leavers.slice(0, 2)) {
     const { machine, self } = leaver
     const end = machine.handle.bind(machine)
-    // Its process forgets to end.
+    // Its process does not terminate.
     machine.handle = (inputs, nowMs) =>
       end(inputs, nowMs).filter((effect: Effect) => effect.type !== 'terminate')
     net.input(leaver, { type: 'leave', uid: self.uid })

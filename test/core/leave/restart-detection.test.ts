@@ -23,7 +23,7 @@ it.each([
   [peer(9, 9, 2), 0, true, false],
   [peer(9, 2, 9), 0, true, false],
 ])(
-  'takes for proof only the same node at the same address, soon after it was heard: %#',
+  'accepts as proof only the same nodeId at the same address, soon after it was heard: %#',
   (actual, ms, isWatched, expected) => {
     const { s, restarts, hasEnded } = setUp([], isWatched)
     restarts.suspicion(uid(2), true)
@@ -34,7 +34,7 @@ it.each([
   },
 )
 
-it('calls again a second after a call that said nothing, and no more with a proof', () => {
+it('probes again a second after an inconclusive probe, and stops once it has proof', () => {
   const { restarts, step, hasEnded } = setUp()
   expect(step().did()).toEqual(['probe 2'])
   expect(step(2000).did()).toEqual([])
@@ -56,7 +56,7 @@ it.each([
   [peer(9, 2, 9), true],
   [peer(9), false],
   [{ ...peer(9, 2), address: { host: 'far', port: 2 } }, false],
-])('takes a refusal for proof only with a successor on that host: %#', (newcomer, expected) => {
+])('accepts a refused connection as proof only with a successor on that host: %#', (newcomer, expected) => {
   const { restarts, step, hasEnded } = setUp([newcomer])
   step()
   restarts.refused(at(2))
@@ -64,7 +64,7 @@ it.each([
   expect(hasEnded()).toBe(expected)
 })
 
-it('calls whom an operator has marked only when its successor waits', () => {
+it('probes a member downed by an operator only if its successor is waiting', () => {
   expect(setUp([], true, 'operator').step().did()).toEqual([])
   expect(
     setUp([peer(9, 2), peer(8, 3)], true, 'operator')
@@ -73,7 +73,7 @@ it('calls whom an operator has marked only when its successor waits', () => {
   ).toEqual(['probe 2'])
 })
 
-it('keeps a proof until the member is replaced, beside an earlier one', () => {
+it('keeps each proof until its member is replaced', () => {
   const { s, restarts, hasEnded } = setUp()
   restarts.answered(uid(2), peer(8, 2))
   restarts.answered(uid(3), peer(9, 3))
@@ -82,7 +82,7 @@ it('keeps a proof until the member is replaced, beside an earlier one', () => {
   expect([hasEnded(3), hasEnded(2)]).toEqual([true, true])
 })
 
-it('has no proof, and gets none, after it stood still', () => {
+it('discards its proof after a process pause, and accepts no new one', () => {
   const { s, restarts, hasEnded } = setUp()
   restarts.answered(uid(2), peer(9, 2))
   restarts.forget()
@@ -94,7 +94,7 @@ it('has no proof, and gets none, after it stood still', () => {
 it.each([
   [9999, false],
   [10_000, true],
-])('has proof again of a member that it has not missed for %i ms after a standstill: %s', (ms, expected) => {
+])('accepts proof again for a member unsuspected for %i ms after a pause: %s', (ms, expected) => {
   const { s, restarts, hasEnded } = setUp()
   restarts.forget()
   s.time(ms)

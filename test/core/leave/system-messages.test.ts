@@ -16,14 +16,14 @@ function setUp() {
   return { s, post, quarantine, linked, delivered, step: s.stepper(() => post.settle()) }
 }
 
-it('delivers once and in order, and answers by what has arrived', () => {
+it('delivers once and in order, with cumulative acks', () => {
   const { s, post, delivered } = setUp()
   for (const number of [2, 1, 1, 3, 2, 1]) post.receive(uid(2), number, number === 1 ? 'watch' : 'leave')
   expect(delivered).toEqual(['watch', 'leave'])
   expect(s.sent()).toEqual([1, 1, 1, 2, 2].map((number) => ({ type: 'systemAck', number })))
 })
 
-it('repeats what is not acknowledged, and takes no acknowledgement of what has not left', () => {
+it('resends unacknowledged notices, and ignores acks of unsent ones', () => {
   const { s, post, step } = setUp()
   post.send(peer(2), 'watch')
   s.time(500)
@@ -39,7 +39,7 @@ it('repeats what is not acknowledged, and takes no acknowledgement of what has n
   expect(post.nextDeadline()).toBeUndefined()
 })
 
-it('keeps the last word of each kind until there is a link', () => {
+it('keeps only the last notice of each kind until there is a link', () => {
   const { s, post, linked } = setUp()
   for (const notice of ['watch', 'leave', 'leave', 'unwatch', 'down'] as const) post.send(peer(3), notice)
   expect(s.did()).toEqual(['connect 3'])
@@ -48,7 +48,7 @@ it('keeps the last word of each kind until there is a link', () => {
   expect(s.sent()).toMatchObject([{ notice: 'leave' }, { notice: 'unwatch' }, { notice: 'down' }])
 })
 
-it('has a thousand under way at most', () => {
+it('has at most a thousand notices in flight', () => {
   const { s, post } = setUp()
   for (const _ of range(0, 1000)) post.send(peer(2), 'watch')
   expect(s.sent()).toHaveLength(1000)
@@ -70,7 +70,7 @@ it.each(['removed', 'quarantined'])('forgets a peer that is %s', (how) => {
   expect(s.did()).toEqual([])
 })
 
-it('tells nothing to whom it has quarantined', () => {
+it('sends nothing to a quarantined peer', () => {
   const { s, post, quarantine } = setUp()
   quarantine.add(peer(2), 'operator')
   post.send(peer(2), 'down')

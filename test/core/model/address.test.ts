@@ -10,7 +10,7 @@ const isSame = (a: string, b: string, port = 7000) =>
   sameAddress({ host: a, port: 7000 }, { host: b, port }) &&
   sameAddress({ host: b, port }, { host: a, port: 7000 })
 
-/** As the platform writes it, which knows nothing of ours. */
+/** The platform's canonical form, as an independent oracle. */
 const canonical = (host: string) => new URL(`http://[${host}]`).hostname
 
 const group = fc.oneof(fc.constant(0), fc.constant(0xffff), fc.nat(0xffff))
@@ -18,7 +18,7 @@ const hex = (value: number, digits: number, isUpper: boolean) => {
   const text = value.toString(16).padStart(digits, '0')
   return isUpper ? text.toUpperCase() : text
 }
-/** One IPv6 literal, with the run of groups from `from` on left out where they are zeros. */
+/** IPv6 literals in varied notation. The zero groups starting at `from` are compressed. */
 const literals = fc
   .tuple(fc.array(group, { minLength: 8, maxLength: 8 }), fc.nat(7), fc.nat(4), fc.boolean(), fc.boolean())
   .map(([groups, from, digits, isUpper, isDotted]) => {
@@ -60,7 +60,7 @@ describe('sameAddress', () => {
     expect(isSame(a, b)).toBe(false)
   })
 
-  it('takes IPv6 literals for one exactly where the platform does', () => {
+  it('treats IPv6 literals as equal exactly if the platform does', () => {
     fc.assert(
       fc.property(literals, literals, (a, b) => {
         expect([isIPv6(a), isIPv6(b)]).toEqual([true, true])
@@ -70,7 +70,7 @@ describe('sameAddress', () => {
     )
   })
 
-  it('takes any text, since addresses come in with gossip', () => {
+  it('accepts any string, since addresses arrive by gossip', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...':.%0f1gX') }), (text) => {
         expect(isSame(text, text)).toBe(true)
@@ -80,7 +80,7 @@ describe('sameAddress', () => {
   })
 })
 
-it('the key of an IPv6 address is as the platform writes it', () => {
+it("the key of an IPv6 address matches the platform's canonical form", () => {
   fc.assert(
     fc.property(literals, (host) => {
       fc.pre(!canonical(host).startsWith('[::ffff:'))
@@ -104,11 +104,11 @@ it.each([
   expect(parsed && formatAddress(parsed)).toBe(meant)
 })
 
-it('an IPv6 address without a port is told how to have one', () => {
+it('the error for an IPv6 address without a port shows how to add one', () => {
   expect(() => address(1)('fd00::1:2', 'seeds[0]')).toThrow("'[fd00::1:2]:7355'")
 })
 
-it('hosts of this machine only, and of every interface, are known in each spelling', () => {
+it('loopback and unspecified hosts are recognised in every notation', () => {
   expect(['LocalHost', '0:0:0:0:0:0:0:1', '::ffff:127.0.0.1', '::2'].map(isLoopback)).toEqual([
     true,
     true,
@@ -118,7 +118,7 @@ it('hosts of this machine only, and of every interface, are known in each spelli
   expect(['0::0', '::ffff:0.0.0.0', '::0.0.0.0', '::1'].map(isUnspecified)).toEqual([true, true, true, false])
 })
 
-it('a referee is known though its address is written otherwise', () => {
+it('a referee is recognised when its address uses another notation', () => {
   const referee = { uid: '1', address: { host: 'fd00::1', port: 1 } } as ObservedMember
   expect(keepReferee({ address: '[FD00:0::1]:1' }).isEnough?.([referee], new Set(['1']))).toBe(true)
 })

@@ -3,7 +3,7 @@ import { Env } from '../../../src/core/context/context.js'
 import { makeUid } from '../../../src/core/model/address.js'
 import { settingsOf } from '../machines.js'
 
-it('what concerns everybody waits longer while turns come late, and no longer once they do not', () => {
+it('size-dependent delays grow with event loop lag, and recover afterwards', () => {
   const uid = makeUid(1_700_000_000_000, 1)
   const address = { host: '10.0.0.1', port: 1001 }
   const env = new Env(settingsOf({ uid, nodeId: 'n1', address }))

@@ -14,7 +14,7 @@ describe('overlay', () => {
     for (const uid of members) expect(overlay.subjectsOf(uid)).toEqual(members.filter((m) => m !== uid))
   })
 
-  it('gives everybody K distinct subjects above that, whatever the order of arrival', () => {
+  it('gives each member of a larger cluster K distinct subjects, regardless of join order', () => {
     fc.assert(
       fc.property(fc.integer({ min: 12, max: 60 }), fc.integer(), (count, seed) => {
         const members = uids(count)
@@ -60,7 +60,7 @@ describe('overlay', () => {
       expect(living.some((l) => overlay.watchedBy(l, unreachable).includes(uid))).toBe(true)
   })
 
-  it('is connected: news reaches 200 nodes in few steps', () => {
+  it('is connected: an update reaches 200 nodes in a few hops', () => {
     const members = uids(200)
     const overlay = new Overlay(10)
     overlay.update(members)

@@ -12,13 +12,13 @@ const nameOf = (uid: string): string => NAMES.find((n) => uidOf(n) === uid) ?? '
 interface Situation {
   readonly size: number
   readonly self?: Name
-  /** `A>B` accuses; `A~B` calls stalled. */
+  /** `A>B`: A reports B unreachable. `A~B`: A reports B stalled. */
   readonly rows: readonly string[]
   readonly rollCall?: number
-  /** Who has answered the roll call. */
+  /** The members that have answered the roll call. */
   readonly answered?: string
   readonly down?: string
-  /** Who was away until a moment ago. */
+  /** The observers that have only just become reachable again. */
   readonly unsettled?: string
   readonly policy?: 'quorum' | 'any'
   readonly over?: boolean
@@ -99,9 +99,9 @@ function links(verdicts: Judgement): string {
 
 describe('verdicts under quorum', () => {
   it.each<[string, Situation, string, string]>([
-    ['nobody is accused', { size: 5, rows: [] }, '', ''],
+    ['no member is suspected', { size: 5, rows: [] }, '', ''],
     [
-      '{A,B,C,D} | {E}: all four accuse',
+      '{A,B,C,D} | {E}: all four suspect E',
       { size: 5, rows: ['A>E', 'B>E', 'C>E', 'D>E'], answered: 'ABCD' },
       'E:unreachable',
       '',
@@ -121,18 +121,18 @@ describe('verdicts under quorum', () => {
     ],
     ['one bad link among three', { size: 3, rows: ['A>B', 'B>A'], answered: 'ABC' }, '', 'A>B B>A'],
     [
-      'a deaf node that still speaks convicts nobody',
+      'a node without inbound traffic causes no verdict',
       { size: 5, rows: ['E>A', 'E>B', 'E>C', 'E>D'], answered: 'ABCDE' },
       '',
       'E>A E>B E>C E>D',
     ],
     [
-      'a deaf node among three convicts nobody',
+      'a node without inbound traffic causes no verdict among three',
       { size: 3, rows: ['C>A', 'C>B'], answered: 'ABC' },
       '',
       'C>A C>B',
     ],
-    ['two nodes cut: the only observer decides', { size: 2, rows: ['A>B'] }, 'B:unreachable', ''],
+    ['two partitioned nodes: the only observer decides', { size: 2, rows: ['A>B'] }, 'B:unreachable', ''],
     [
       '{A,B,C} | {D,E} as A sees it',
       { size: 5, rows: ['A>D', 'A>E', 'B>D', 'B>E', 'C>D', 'C>E'], answered: 'ABC' },
@@ -152,25 +152,25 @@ describe('verdicts under quorum', () => {
       'A>B B>A',
     ],
     ['stalled by all', { size: 5, rows: ['A~E', 'B~E', 'C~E', 'D~E'], answered: 'ABCDE' }, 'E:stalled', ''],
-    ['a word of the down does not count', { size: 3, rows: ['B>C'], down: 'B', answered: 'ABC' }, '', ''],
+    ['a downed observer does not count', { size: 3, rows: ['B>C'], down: 'B', answered: 'ABC' }, '', ''],
   ])('%s', (_, situation, expected, degraded) => {
     const verdicts = judge(situation)
     expect(words(verdicts)).toBe(expected)
     expect(links(verdicts)).toBe(degraded)
   })
 
-  it('takes a stalled observer for no witness: among three the other one decides alone', () => {
+  it('ignores a stalled observer, so that of three members the other one decides alone', () => {
     expect(words(judge({ size: 3, rows: ['A~B', 'A>C'], answered: 'A' }))).toBe('B:stalled C:unreachable')
   })
 
-  it('lets a stalled member vouch for nobody behind a cut', () => {
+  it('does not let a stalled member vouch for members behind a partition', () => {
     const rows = ['A~C', 'B~C', 'A>D', 'A>E', 'B>D', 'B>E']
     const verdicts = judge({ size: 5, rows, answered: 'ABC' })
     expect([...verdicts.confirmed].map(nameOf).sort().join('')).toBe('ABC')
     expect(words(verdicts)).toBe('C:stalled D:unreachable E:unreachable')
   })
 
-  it('takes a single word for a bad link when the subject has answered the roll call', () => {
+  it('treats a single suspicion as a bad link if the subject has answered the roll call', () => {
     expect(words(judge({ size: 3, rows: ['A>B', 'A~C', 'B~C'], answered: 'AB' }))).toBe('C:stalled')
     expect(words(judge({ size: 3, rows: ['A>B', 'A~C', 'B~C'], answered: 'A' }))).toBe(
       'B:unreachable C:stalled',
@@ -183,15 +183,15 @@ describe('verdicts under quorum', () => {
     expect([...verdicts.confirmed].map(nameOf).sort().join('')).toBe('ABCD')
   })
 
-  it('counts as unheard, once the roll call is over, whom no confirmed member hears', () => {
+  it('after the roll call times out, marks members unreachable that no confirmed member hears', () => {
     const rows = ['A>D', 'A>E', 'B>D', 'B>E', 'C>D', 'C>E']
     const verdicts = judge({ size: 5, rows, answered: 'ABC', over: true })
     expect([...verdicts.confirmed].map(nameOf).sort().join('')).toBe('ABC')
     expect(words(verdicts)).toBe('D:unreachable E:unreachable')
   })
 
-  it('does not believe what observers held against others while they were away', () => {
-    // {A,B} | {C,D,E} has healed: those over there have answered, and have still to hear B.
+  it('ignores the suspicions of stale observers', () => {
+    // {A,B} | {C,D,E} has healed. C, D and E have answered, but have not heard B yet.
     const healed = { size: 5, rows: ['C>B', 'D>B', 'E>B'], answered: 'ABCDE' }
     expect(words(judge(healed))).toBe('B:unreachable')
     expect(words(judge({ ...healed, unsettled: 'CDE' }))).toBe('')
@@ -199,18 +199,18 @@ describe('verdicts under quorum', () => {
     expect(words(judge({ ...dead, unsettled: 'CDE' }))).toBe('B:unreachable')
   })
 
-  it('takes for deaf whoever accuses the living and answers no call, and with it all others that do not', () => {
-    // {D,E} do not hear {A,B,C}, which hear them; E watches nobody over here.
+  it('marks all timed-out members unreachable if one of them has lost inbound traffic', () => {
+    // {D,E} do not hear {A,B,C}, which hear them. E watches none of the three.
     const deaf = { size: 5, rows: ['D>A', 'D>B', 'D>C'], answered: 'ABC' }
     expect(words(judge(deaf))).toBe('')
     expect(words(judge({ ...deaf, over: true }))).toBe('D:unreachable E:unreachable')
-    // Nobody speaks against the living: who is slow is still heard.
+    // No live member is suspected, so the slow member D stays reachable.
     expect(words(judge({ size: 5, rows: ['A>E', 'B>E', 'C>E', 'D>E'], answered: 'ABC', over: true }))).toBe(
       'E:unreachable',
     )
   })
 
-  it('never counts itself unreachable, whoever says so', () => {
+  it('never marks itself unreachable', () => {
     expect(judge({ size: 3, rows: ['B>A', 'C>A'], answered: 'ABC' }).status.has(uidOf('A'))).toBe(false)
   })
 })
@@ -220,26 +220,30 @@ describe('verdicts under any', () => {
     ['one observer suffices', { size: 5, rows: ['B>E'], answered: 'ABCDE', policy: 'any' }, 'E:unreachable'],
     ['unless it is down', { size: 5, rows: ['B>E'], down: 'B', answered: 'ABCDE', policy: 'any' }, ''],
     [
-      'who does not hear two that live is deaf',
+      'an observer that suspects two live members is at fault',
       { size: 5, rows: ['B>E', 'B>D'], answered: 'ABCDE', policy: 'any' },
       'B:unreachable',
     ],
     [
-      'whom two do not hear is at fault itself',
+      'a member that two observers suspect is at fault',
       { size: 5, rows: ['B>E', 'C>E'], answered: 'ABCDE', policy: 'any' },
       'E:unreachable',
     ],
     [
-      'unless they are not heard either',
+      'unless the suspicions are mutual',
       { size: 5, rows: ['B>E', 'B>D', 'E>B', 'D>B'], answered: 'ABCDE', policy: 'any' },
       'B:unreachable D:unreachable E:unreachable',
     ],
     [
-      'this node goes by what it sees, though it is called stalled',
+      'this node trusts its own rows even if reported stalled',
       { size: 3, rows: ['B~A', 'A>B'], answered: 'ABC', policy: 'any' },
       'B:unreachable',
     ],
-    ['a stall is a stall', { size: 5, rows: ['B~E'], answered: 'ABCDE', policy: 'any' }, 'E:stalled'],
+    [
+      'one report of a stall suffices',
+      { size: 5, rows: ['B~E'], answered: 'ABCDE', policy: 'any' },
+      'E:stalled',
+    ],
   ])('%s', (_, situation, expected) => {
     expect(words(judge(situation))).toBe(expected)
   })

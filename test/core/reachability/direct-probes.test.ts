@@ -4,7 +4,7 @@ import { RollCall } from '../../../src/core/reachability/roll-call.js'
 import { Returns } from '../../../src/core/reachability/stale-observers.js'
 import { range, Scene, uid } from '../scene.js'
 
-/** All but the first two have left a call unanswered. */
+/** All members but the first two have missed a roll call. */
 function setUp(count: number) {
   const s = new Scene(count, { observersMax: 2 })
   const calls = new RollCall(s.env, { isLinked: () => false, returns: new Returns(s.env) })
@@ -23,7 +23,7 @@ function setUp(count: number) {
   }
 }
 
-it('calls a few in turn, for longer each time, and briefly again in the next cut', () => {
+it('dials a few members in turn with back-off, and resets it for the next partition', () => {
   const { s, seeking, step } = setUp(6)
   expect(step().did()).toEqual(['connect 3', 'connect 4'])
   s.misses([3])
@@ -46,7 +46,7 @@ it('calls a few in turn, for longer each time, and briefly again in the next cut
   expect(seeking.nextDeadline()).toBeUndefined()
 })
 
-it('calls nobody who is down or accused, and keeps whom it has found until all is well', () => {
+it('skips downed and suspected members, and keeps found ones linked until all is healthy', () => {
   const { s, seeking, step } = setUp(7)
   s.move(3, 'down')
   s.accuses(2, [4])

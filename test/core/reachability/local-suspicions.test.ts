@@ -29,7 +29,7 @@ function setUp(count = 5, setup: Setup = {}) {
   return { s, eyes, quarantine, step, rows, flap }
 }
 
-it('holds the gravest against a peer, and nothing once it is heard', () => {
+it('reports the most severe suspicion of a peer, and none once it recovers', () => {
   const { eyes } = setUp()
   const sights = []
   eyes.stalled(uid(2), true, 0)
@@ -46,7 +46,7 @@ it('holds the gravest against a peer, and nothing once it is heard', () => {
   expect(eyes.sees(uid(2))).toBeUndefined()
 })
 
-it('holds back a peer that flaps, and not for a process that was gone', () => {
+it('damps a flapping peer, but not one whose process was reported gone', () => {
   const { eyes, rows, flap } = setUp()
   flap(2)
   expect([rows(4999), eyes.sees(uid(2)), eyes.nextDeadline()]).toEqual(['2 unreachable', 'flapping', 5000])
@@ -56,7 +56,7 @@ it('holds back a peer that flaps, and not for a process that was gone', () => {
   expect(rows()).toBe('')
   flap(2)
   flap(2)
-  expect(eyes.nextDeadline(), 'falls during a hold add nothing').toBe(18_503)
+  expect(eyes.nextDeadline(), 'flaps during a hold add nothing').toBe(18_503)
   for (const atMs of [19_000, 49_000, 72_000, 102_000]) {
     expect(rows(atMs)).toBe('')
     flap(2)
@@ -69,19 +69,19 @@ it('holds back a peer that flaps, and not for a process that was gone', () => {
 it.each([
   [4, true],
   [5, false],
-])('holds back nobody among %i where damping is %s', (count, dampsFlapping) => {
+])('does not damp among %i members with dampsFlapping %s', (count, dampsFlapping) => {
   const { rows, flap } = setUp(count, { dampsFlapping })
   flap(2)
   expect(rows()).toBe('')
 })
 
-it('halves the penalty each minute after the last fall', () => {
+it('halves the penalty every minute after the last flap', () => {
   const damping = new FlapDamping()
   for (const _ of range(1, 4)) damping.fall(600_000)
   expect([660_000, 720_000, 780_000].map((ms) => damping.holdMs(ms))).toEqual([5000, 0, 0])
 })
 
-it.each(['leaving', 'exiting'] as const)('misses a member that is %s by its silence only', (status) => {
+it.each(['leaving', 'exiting'] as const)('suspects a member that is %s only for silence', (status) => {
   const { s, eyes, rows } = setUp()
   s.move(2, status)
   eyes.suspicion(uid(2), true, 'gone')
@@ -94,7 +94,7 @@ it.each([
   [0, 50],
   [100, 500],
   [9000, 10_100],
-])('late by %i itself, tells of a stall after %i, and gives it up in the end', (lagMs, ms) => {
+])('with %i ms of local lag, reports a stall after %i ms, and finally unreachability', (lagMs, ms) => {
   const { s, eyes, rows } = setUp()
   s.env.worstLagMs = lagMs
   s.time(10)
@@ -104,7 +104,7 @@ it.each([
   expect([eyes.nextDeadline(), rows(30_000)]).toEqual([30_000, '2 unreachable'])
 })
 
-it('tells of stalls in lots, and of recoveries at once', () => {
+it('batches stalls, and reports recoveries at once', () => {
   const { eyes, rows } = setUp()
   eyes.stalled(uid(3), true, 50)
   rows()
@@ -114,7 +114,7 @@ it('tells of stalls in lots, and of recoveries at once', () => {
   expect(rows()).toBe('3 stalled')
 })
 
-it('tells of silence in lots where there are many, and of dead processes at once', () => {
+it('batches silent peers in a large cluster, and reports crashed processes at once', () => {
   const { eyes, rows } = setUp(40, { observersMax: 40 })
   const count = (n: number, cause: 'gone' | 'silence') => {
     eyes.suspicion(uid(n), true, cause)
@@ -125,7 +125,7 @@ it('tells of silence in lots where there are many, and of dead processes at once
   expect(rows(20)).toContain('5 unreachable')
 })
 
-it('opens a call for what is worse only', () => {
+it('opens a roll call only if a row gets worse', () => {
   const { s, eyes, rows } = setUp()
   eyes.suspicion(uid(2), true, 'silence')
   rows()
@@ -134,7 +134,7 @@ it('opens a call for what is worse only', () => {
   expect([rows(), s.state.rows.get(uid(1))?.rollCall]).toEqual(['2 stalled', 1])
 })
 
-it('says whom it has quarantined, and watches neither those nor the removed', () => {
+it('writes quarantines to its rows, and stops watching quarantined and removed members', () => {
   const { s, eyes, quarantine, step, rows } = setUp()
   for (const n of [2, 3]) eyes.suspicion(uid(n), true, 'gone')
   step()
@@ -151,7 +151,7 @@ it('says whom it has quarantined, and watches neither those nor the removed', ()
   ])
 })
 
-it('goes on watching whom it accuses, though the overlay does not ask for it', () => {
+it('keeps watching a suspect that the overlay no longer assigns to it', () => {
   const { s, eyes, step, flap } = setUp(6)
   flap(2)
   eyes.suspicion(uid(3), true, 'gone')
@@ -175,7 +175,7 @@ it('watches past stalled members while they are few', () => {
   expect(watched()).toEqual(first)
 })
 
-it('tells among many of those that it hears again in one word, or after a pause', () => {
+it('batches recoveries in a large cluster until all are back or a delay has passed', () => {
   const { s, eyes, rows, step } = setUp(100)
   const [a, b, c] = s.env.overlay.subjectsOf(uid(1)).toSorted() as [string, string, string]
   for (const subject of [a, b, c]) eyes.suspicion(subject, true, 'silence')
@@ -189,7 +189,7 @@ it('tells among many of those that it hears again in one word, or after a pause'
   expect(step().state.rowCount).toBe(0)
 })
 
-it('forgives the falls before a first verdict, and not those before a second one', () => {
+it('forgives the flaps before a first verdict, but not before a second one', () => {
   const damping = new FlapDamping()
   const holdAfterVerdict = (atMs: number) => {
     for (const _ of range(1, 4)) damping.fall(atMs)
@@ -207,7 +207,7 @@ it('forgives the falls before a first verdict, and not those before a second one
 it.each([
   [2, 5000],
   [8, 0],
-])('with %i observers goes on watching whom a newcomer takes over for %i ms', (observersMax, forMs) => {
+])('with %i observers, keeps watching a reassigned subject for %i ms', (observersMax, forMs) => {
   const { s, eyes, step } = setUp(6, { observersMax })
   const before = s.env.overlay.subjectsOf(uid(1))
   for (const n of range(7, 20)) s.add(n)
@@ -218,7 +218,7 @@ it.each([
   expect([isWatching(4999), isWatching(5000)]).toEqual([forMs > 0, false])
 })
 
-it('takes no verdict for a first one that follows a long one at once', () => {
+it('does not treat a verdict right after a long one as a first verdict', () => {
   const damping = new FlapDamping()
   damping.told(true, 0)
   damping.told(false, 600_000)

@@ -22,7 +22,7 @@ function setUp(setup: Setup = {}) {
   return { s, cuts, quiet, told, convict }
 }
 
-it('gathers those that are convicted together, each time', () => {
+it('batches verdicts that arrive together, each time', () => {
   const { cuts, told, convict } = setUp()
   convict(5)
   told(100)
@@ -38,7 +38,7 @@ it('gathers those that are convicted together, each time', () => {
   ])
 })
 
-it('tells of stalls and returns meanwhile, and forgets news that is over', () => {
+it('publishes stalls and recoveries during a batch, and drops withdrawn verdicts', () => {
   const { s, cuts, told } = setUp()
   s.misses([], [5, 6])
   told(0)
@@ -50,7 +50,7 @@ it('tells of stalls and returns meanwhile, and forgets news that is over', () =>
   expect(cuts.nextDeadline()).toBeUndefined()
 })
 
-it.each([[[]], [[5, 6]]])('waits longer where those that are accused are %j', (accused) => {
+it.each([[[]], [[5, 6]]])('waits longer if the suspects are %j', (accused) => {
   const { s, cuts, told } = setUp()
   s.accuses(2, accused)
   s.misses([5])
@@ -58,7 +58,7 @@ it.each([[[]], [[5, 6]]])('waits longer where those that are accused are %j', (a
   expect([cuts.nextDeadline(), told(250)]).toEqual([250, [5]])
 })
 
-it('holds back for a second whoever has just come back', () => {
+it('holds a verdict for a second if the member has just recovered', () => {
   const { s, told, convict } = setUp()
   convict(5)
   told(0)
@@ -75,21 +75,24 @@ it.each([
   [[5], [], 1250],
   [[5], [5], 900],
   [[5, 6], [5, 6], 1250],
-])('with a call open tells of %j, where a second one accuses %j, at %i', (all, seconded, ms) => {
-  const { s, told, convict } = setUp()
-  convict(...all)
-  s.accuses(3, seconded)
-  told(0)
-  s.says(2, { rollCall: 1 })
-  expect([900, 1249, 1250].find((nowMs) => told(nowMs).length > 0)).toBe(ms)
-})
+])(
+  'during a roll call, publishes %j, with a second observer suspecting %j, at %i ms',
+  (all, seconded, ms) => {
+    const { s, told, convict } = setUp()
+    convict(...all)
+    s.accuses(3, seconded)
+    told(0)
+    s.says(2, { rollCall: 1 })
+    expect([900, 1249, 1250].find((nowMs) => told(nowMs).length > 0)).toBe(ms)
+  },
+)
 
 it.each([
   [undefined, 5250],
   [-1000, 1900],
   [0, 1900],
   [1000, 2900],
-])('where a strategy has had quiet since %s, waits for slow answers until %i', (sinceMs, ms) => {
+])('with stableAfterMs running since %s, waits for slow answers until %i ms', (sinceMs, ms) => {
   const { s, cuts, quiet, told, convict } = setUp({ rollCallTimeoutMs: 5000 })
   if (sinceMs !== undefined) quiet.sinceMs = sinceMs
   convict(5, 6)

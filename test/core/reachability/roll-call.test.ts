@@ -17,7 +17,7 @@ function setUp(count = 5, setup: Setup = {}) {
   return { s, calls, step, unheard, newest: (ms?: number) => step(ms).state.ownPresence.rollCall }
 }
 
-it('counts the time from the oldest call that is owed, three times as long for whom nobody accuses', () => {
+it('times out from the oldest unanswered roll call, three times later for unsuspected members', () => {
   const { s, calls, step, unheard } = setUp()
   s.says(2, { rollCall: 1 })
   s.accuses(2, [3])
@@ -41,15 +41,18 @@ it.each([
   [3, 4, 'unreachable', 1],
   [3, 2, 'stalled', 0],
   [1, 3, 'stalled', 0],
-] as const)('where %i holds %i for %s, %i are unheard after one time', (by, subject, status, count) => {
-  const { s, step, unheard } = setUp()
-  s.says(2, { rollCall: 1 })
-  s.accuses(by, [subject], status)
-  step()
-  expect(unheard(1000)).toHaveLength(count)
-})
+] as const)(
+  'if %i reports %i as %s, %i members time out after the base timeout',
+  (by, subject, status, count) => {
+    const { s, step, unheard } = setUp()
+    s.says(2, { rollCall: 1 })
+    s.accuses(by, [subject], status)
+    step()
+    expect(unheard(1000)).toHaveLength(count)
+  },
+)
 
-it('puts a call once to those that are linked, at half of its time', () => {
+it('asks linked members directly, once, at half the timeout', () => {
   const { s, calls, step } = setUp()
   s.env.told = new Map([[uid(4), 'unreachable']])
   s.says(2, { rollCall: 1 })
@@ -75,7 +78,7 @@ it.each([
   ['silence', 20],
   ['stall', 100],
   ['gone', 200],
-] as const)('after a call waits for %s until %i, and calls once', (cause, ms) => {
+] as const)('defers the next roll call for %s until %i ms, and opens only one', (cause, ms) => {
   const { s, calls, step, newest } = setUp()
   expect(calls.open('silence', 1)).toBe(1)
   s.says(2, { rollCall: 1 })
@@ -92,7 +95,7 @@ it.each([
 it.each([
   [99, 2],
   [100, 1],
-])('takes a call of another for its own unless it comes too soon: %i', (ms, expected) => {
+])("reuses another member's roll call unless it arrives too soon: %i ms", (ms, expected) => {
   const { s, calls, step, newest } = setUp()
   calls.open('gone', 1)
   s.says(2, { rollCall: 1 })
@@ -100,7 +103,7 @@ it.each([
   expect([199, 200].map(newest)).toEqual([1, expected])
 })
 
-it('keeps its distance from a call that comes while it waits', () => {
+it('applies the rate limit to a roll call that arrives while its own is deferred', () => {
   const { s, calls, step } = setUp()
   s.says(2, { rollCall: 1 })
   step()
@@ -110,7 +113,7 @@ it('keeps its distance from a call that comes while it waits', () => {
   expect(calls.nextDeadline()).toBe(30)
 })
 
-it('does not wait where a second one is suspected', () => {
+it('does not wait if a second member is suspected', () => {
   const { s, calls, newest } = setUp()
   s.accuses(2, [3])
   expect([calls.open('gone', 1), newest()]).toEqual([0, 0])
@@ -121,7 +124,7 @@ it('does not wait where a second one is suspected', () => {
   expect([...calls.suspects()]).toEqual([[uid(3), 2]])
 })
 
-it('calls in a large cluster only where somebody may be hidden', () => {
+it('opens a roll call in a large cluster only if a failure may be undetected', () => {
   const { s, calls, step, newest } = setUp(40)
   expect(setUp(11).calls.open('silence', 1)).toBe(1)
   step(399)
@@ -139,7 +142,7 @@ it('calls in a large cluster only where somebody may be hidden', () => {
   expect(calls.open('silence', 1)).toBe(1)
 })
 
-it('challenges an accuser once for each accusation that is not taken back at once', () => {
+it('challenges an observer once for each suspicion that is not promptly withdrawn', () => {
   const { s, calls, step, newest } = setUp()
   s.accuses(2, [1])
   step()
@@ -158,7 +161,7 @@ it('challenges an accuser once for each accusation that is not taken back at onc
   expect([3000, 3200].map(newest)).toEqual([512, 768])
 })
 
-it('challenges nobody who is down, or not heard', () => {
+it('does not challenge downed or unreachable observers', () => {
   const { s, newest } = setUp()
   s.move(2, 'down')
   s.accuses(1, [3])
@@ -169,7 +172,7 @@ it('challenges nobody who is down, or not heard', () => {
   expect([200, 400].map(newest)).toEqual([0, 256])
 })
 
-it('doubts whom it does not hear less and less often, and anew for another one or another time', () => {
+it('rechecks its suspects with back-off, which a new suspect resets', () => {
   const { s, calls, step, newest } = setUp()
   s.accuses(1, [2])
   step()
@@ -183,7 +186,7 @@ it('doubts whom it does not hear less and less often, and anew for another one o
   expect([newest(200_000), calls.nextDeadline()]).toEqual([8, undefined])
 })
 
-it('doubts nobody under any', () => {
+it('does not recheck a single suspect under any', () => {
   const { s, newest } = setUp(5, { aggregation: 'any' })
   s.accuses(1, [2])
   expect([0, 2000].map(newest)).toEqual([0, 0])
@@ -193,15 +196,18 @@ it.each([
   [20, [3], 1],
   [20, [3, 4], 18],
   [31, [3], 1],
-])('among %i, missing %j itself, has %i unheard after one time', (count, missed, expected) => {
-  const { s, step, unheard } = setUp(count)
-  s.says(2, { rollCall: 1 })
-  s.accuses(1, missed)
-  step()
-  expect(unheard(1000)).toHaveLength(expected)
-})
+])(
+  'among %i members, suspecting %j itself, times out %i after the base timeout',
+  (count, missed, expected) => {
+    const { s, step, unheard } = setUp(count)
+    s.says(2, { rollCall: 1 })
+    s.accuses(1, missed)
+    step()
+    expect(unheard(1000)).toHaveLength(expected)
+  },
+)
 
-it('asks a member again in the next call', () => {
+it('asks a member directly again in the next roll call', () => {
   const { s, step } = setUp(3)
   for (const rollCall of [1, 2]) {
     s.says(2, { rollCall })
@@ -214,7 +220,7 @@ it('asks a member again in the next call', () => {
 it.each([
   [31, 1],
   [32, 0],
-])('among %i members stalled loops open %i calls', (count, opened) => {
+])('among %i members, stalls open %i roll calls', (count, opened) => {
   const { calls, step } = setUp(count)
   step(60_000)
   expect([calls.open('stall', 10), calls.open('silence', 10)]).toEqual([opened, 1])
@@ -224,7 +230,7 @@ it.each([
   [31, 1000, 3000],
   [32, 7000, 11_000],
 ])(
-  'among %i members a node that is late by a second waits %i ms for the accused, and %i ms for others',
+  'among %i members, with a second of lag, waits %i ms for suspects and %i ms for others',
   (count, accusedMs, ms) => {
     const { s, step, unheard } = setUp(count, { downing: manual() })
     s.says(2, { rollCall: 1 })
@@ -236,7 +242,7 @@ it.each([
   },
 )
 
-/** Of forty all have answered but 3, whose observers miss it, and the `late` ones. */
+/** Of 40 members, all have answered except the `late` ones and member 3, which all its observers suspect. */
 function setUpAnswered(late: readonly number[], setup: Setup = { downing: manual() }) {
   const scene = setUp(40, setup)
   const { s, step } = scene
@@ -246,7 +252,7 @@ function setUpAnswered(late: readonly number[], setup: Setup = { downing: manual
   return scene
 }
 
-it('gives up among many whom nobody hears, and does not take it back when its own turns come late', () => {
+it('in a large cluster, keeps a member timed out when local lag grows later', () => {
   const { s, calls, unheard } = setUpAnswered([])
   expect(calls.nextPulseMs()).toBe(250)
   expect([1040, 1042].map(unheard)).toEqual([[], [3]])
@@ -255,19 +261,19 @@ it('gives up among many whom nobody hears, and does not take it back when its ow
   expect(calls.nextPulseMs()).toBeUndefined()
 })
 
-it('waits among many while an answer is under way, and for one more time after the last', () => {
+it('in a large cluster, waits while an answer is expected, and one more timeout after the last', () => {
   const { s, unheard } = setUpAnswered([4])
   expect(unheard(2500)).toEqual([])
   s.says(4, { rollCall: 1 })
   expect([2500, 3540, 3542].map(unheard)).toEqual([[], [], [3]])
 })
 
-it('waits among many for a quarter of the shortest time of the strategy more at most', () => {
+it("in a large cluster, extends the timeout by at most a quarter of the strategy's shortest time", () => {
   const { unheard } = setUpAnswered([4], { downing: keepMajority({ downRemovalMarginMs: 6000 }) })
   expect([2499, 2500].map(unheard)).toEqual([[], [3]])
 })
 
-it('does not raise among many a call that it hears of in the turn in which it suspects somebody', () => {
+it('in a large cluster, reuses a roll call that arrives in the same step as a suspicion', () => {
   const { s, calls, step } = setUp(40)
   step(60_000)
   s.says(2, { rollCall: 1 })

@@ -6,7 +6,7 @@ import { Hearsay } from '../../../src/core/reachability/suspicion-debounce.js'
 import { Settling } from '../../../src/core/rule-scheduler.js'
 import { range, Scene, type Setup } from '../scene.js'
 
-/** The rules were applied at 0, and it is a second later. */
+/** The rules were evaluated at time 0, and one second has passed. */
 function setUp(count = 100, setup: Setup = {}) {
   const s = new Scene(count, setup)
   const rollCall = new RollCall(s.env, { isLinked: () => true, returns: new Returns(s.env) })
@@ -22,7 +22,7 @@ function setUp(count = 100, setup: Setup = {}) {
   return { s, settling, look, waitMs }
 }
 
-it('waits with a look for more words, and then only for others that have died as well', () => {
+it('waits for more suspicions, and then only for simultaneous failures', () => {
   const { s, waitMs } = setUp()
   for (const n of range(2, 5)) s.accuses(n, [20])
   expect(waitMs()).toBe(200)
@@ -33,7 +33,7 @@ it('waits with a look for more words, and then only for others that have died as
   expect(waitMs()).toBe(190)
 })
 
-it('waits once beside a bad link, and again when that is over', () => {
+it('waits once for a bad link, and again only after its suspicion is gone', () => {
   const { s, look, waitMs } = setUp(1000)
   s.accuses(2, [20])
   expect(waitMs()).toBe(500)
@@ -50,11 +50,11 @@ it('waits once beside a bad link, and again when that is over', () => {
 })
 
 it.each<[string, number, Setup, (all: ReturnType<typeof setUp>) => void]>([
-  ['among few', 31, {}, () => {}],
-  ['where one word convicts', 100, { aggregation: 'any' }, () => {}],
-  ['when it is accused itself', 100, {}, ({ s }) => s.accuses(3, [1])],
-  ['when somebody is convicted', 100, {}, ({ s }) => s.misses([21])],
-  ['with other news', 100, {}, ({ s }) => s.move(3, 'leaving')],
+  ['in a small cluster', 31, {}, () => {}],
+  ['if one suspicion suffices', 100, { aggregation: 'any' }, () => {}],
+  ['if this node is suspected', 100, {}, ({ s }) => s.accuses(3, [1])],
+  ['if a member has a verdict', 100, {}, ({ s }) => s.misses([21])],
+  ['with another change', 100, {}, ({ s }) => s.move(3, 'leaving')],
   ['when a rule is due', 100, {}, ({ settling }) => settling.wantedBy(1000)],
 ])('does not wait %s', (_, count, setup, also) => {
   const all = setUp(count, setup)

@@ -8,7 +8,10 @@ import {
 } from '../../../src/core/reachability/aggregate.js'
 import { numberOf, range, Scene, uid } from '../scene.js'
 
-/** `2>34`: node 2 accuses 3 and 4; `2~3`: calls it stalled. All have answered the call but those that are `silent`, whose time is over. */
+/**
+ * `2>34`: node 2 reports 3 and 4 unreachable. `2~3`: it reports 3 stalled. The `silent` members have timed
+ * out in the roll call, and all others have answered.
+ */
 function setUp(count: number, words: string, silent: number[] = []) {
   const s = new Scene(count)
   for (const n of range(2, count)) if (!silent.includes(n)) s.says(n, { rollCall: 1 })
@@ -44,7 +47,7 @@ it.each([
   ['5~2', [5], []],
   ['5>4', [4, 5], []],
   ['5>2 1>5 2>5 3>5', [4, 5], []],
-])('finds at fault for %s, with %j unheard, %j', (words, silent, culprits) => {
+])('given %s, with %j timed out, blames %j', (words, silent, culprits) => {
   expect([...setUp(5, words, silent).judged({ policy: 'any' }).culprits].map(numberOf)).toEqual(culprits)
 })
 
@@ -53,7 +56,7 @@ it.each([
   ['2>3 4~2', [], '2 stalled'],
   ['5~2', [5], ''],
   ['2~3 4>3', [], '3 unreachable'],
-])('under any takes %s, with %j unheard, for "%s"', (words, silent, expected) => {
+])('under any, given %s with %j timed out, concludes "%s"', (words, silent, expected) => {
   expect(listed(setUp(5, words, silent).judged({ policy: 'any' }))).toBe(expected)
 })
 
@@ -63,7 +66,7 @@ it.each([
   ['2>5 3>5 4~5', '5 stalled'],
   ['1~5', '5 stalled'],
   ['2>15 3>15 4>5', ''],
-])('under quorum takes %s for "%s"', (words, expected) => {
+])('under quorum, given %s, concludes "%s"', (words, expected) => {
   expect(listed(setUp(5, words).judged())).toBe(expected)
 })
 
@@ -85,7 +88,7 @@ it.each([
   expect(judged().confirmed.has(uid(2))).toBe(status !== 'down')
 })
 
-it('collects nothing by or against culprits, by who is down, or against the removed', () => {
+it('skips suspicions involving faulty members, by downed members, and of removed members', () => {
   const { s } = setUp(5, '1>235 2>3 4>13')
   s.move(4, 'down')
   s.remove(5)

@@ -20,7 +20,7 @@ function setUp(count: number, setup: Setup = {}) {
   }
 }
 
-it('distrusts whoever was away until five seconds after its last return', () => {
+it('treats an observer as stale until five seconds after its last recovery', () => {
   const { s, returns } = setUp(5)
   const step = s.stepper(() => returns.judged())
   const unsettled = (ms: number) => {
@@ -48,7 +48,7 @@ it('distrusts whoever was away until five seconds after its last return', () => 
   expect([5999, 6000].map(unsettled)).toEqual([[3], []])
 })
 
-it('looks again at whoever might still have answered, and keeps what has not changed', () => {
+it('recomputes provisional verdicts, and reuses unchanged ones', () => {
   const { s, returns, judgement, step } = setUp(2)
   s.admit(3)
   s.says(3, { rollCall: 1 })
@@ -69,7 +69,7 @@ it('looks again at whoever might still have answered, and keeps what has not cha
   expect(step().env.verdicts.status.size).toBe(0)
 })
 
-it('gives new observers twelve seconds to miss whoever cannot be reached', () => {
+it('gives new observers twelve seconds to suspect an unreachable member', () => {
   const { s, judgement, step } = setUp(3)
   s.accuses(1, [3])
   s.accuses(2, [3])
@@ -86,7 +86,7 @@ it('gives new observers twelve seconds to miss whoever cannot be reached', () =>
   expect(step(13_000).env.isUnreachable(uid(3))).toBe(false)
 })
 
-it('carries nothing of who watched whom into the next cut', () => {
+it('does not carry the previous topology into the next partition', () => {
   const { s, judgement, step } = setUp(3)
   const accuse = (subjects: number[]) => {
     for (const n of [1, 2, 1]) {

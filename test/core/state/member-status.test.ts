@@ -11,7 +11,7 @@ const isEnough = (s: Scene, ...reached: number[]) =>
   s.env.agreement.isEnough((of) => reached.includes(numberOf(of)))
 const counted = (s: Scene) => s.env.agreement.counted().map((m) => numberOf(m.uid))
 
-it('asks for a quorum of all and of the settled, beside an older release of all only', () => {
+it('needs a quorum of both all voters and the committed ones, or only of all with an older release', () => {
   const s = new Scene(3)
   s.add(4)
   s.add(5)
@@ -26,7 +26,7 @@ it('asks for a quorum of all and of the settled, beside an older release of all 
   expect([isEnough(s, 1, 4, 5), s.env.agreement.isSettled]).toEqual([true, true])
 })
 
-it('counts whom a strategy has removed until all know, each time', () => {
+it('counts members removed by a strategy until all know of the removal', () => {
   const s = new Scene(7)
   const { agreement } = s.env
   const removed = () => agreement.recentlyRemoved().map((m) => numberOf(m.uid))
@@ -48,7 +48,7 @@ it.each([
   ['at its address', 1, false, true],
   ['elsewhere', 9, false, false],
   ['elsewhere, after a proven restart', 9, true, true],
-])('a removed member that has spoken as a newcomer %s', (_, place, isProven, isOnThisSide) => {
+])('a removed member that has returned as a joiner %s', (_, place, isProven, isOnThisSide) => {
   const s = new Scene(3, { self: peer(2) })
   s.env.agreement.noteConverged()
   if (isProven) s.env.agreement.noteRestart(uid(1))
@@ -61,7 +61,7 @@ it.each([
   expect(isEnough(s, 2)).toBe(false)
 })
 
-it('remembers of which removals it has told a leader', () => {
+it('remembers which removals it has acknowledged to a leader', () => {
   const s = new Scene(5)
   const { agreement } = s.env
   const told = () => agreement.rememberedRemoved().map(({ isRemoved }) => isRemoved === true)
@@ -75,7 +75,7 @@ it('remembers of which removals it has told a leader', () => {
   expect(told()).toEqual([true, true])
 })
 
-it('counts nobody whom the holder of a lease has downed', () => {
+it('does not count members downed by the lease holder', () => {
   const s = new Scene(3, { downing: leaseMajorityRule() })
   s.env.agreement.noteConverged()
   s.move(2, 'down', { downReason: 'strategy' })
@@ -91,7 +91,7 @@ it.each([
   ['strategy', 'one that goes on', 2],
   ['operator', 'itself', 2],
   ['replaced', 'one that goes on', 5],
-] as const)('where most have ended, each marked (%s) by %s, counts %i', (downReason, by, count) => {
+] as const)('if a majority has exited, each downed (%s) by %s, counts %i', (downReason, by, count) => {
   const s = new Scene(5)
   for (const n of [3, 4, 5]) {
     const origin = uid({ itself: n, 'one that is down': 3, 'one that goes on': 2 }[by])
@@ -105,7 +105,7 @@ it.each([
 it.each([
   [5, false],
   [4, true],
-])('of %i, with those that have ended and one missing, two go on: %s', (count, expected) => {
+])('of %i members, some exited and one unreachable, two are a quorum: %s', (count, expected) => {
   const s = new Scene(count)
   for (const n of range(4, count)) {
     s.move(n, 'down')
@@ -114,7 +114,7 @@ it.each([
   expect([counted(s), isEnough(s, 2, 3)]).toEqual([[1, 2, 3], expected])
 })
 
-it('takes a strategy that fails for one that does not say, but goes on by none without the founder', () => {
+it('treats a quorum rule that throws as absent, but always needs the founder', () => {
   const downing = {
     ...manual(),
     isEnough: (): boolean => {
@@ -127,7 +127,7 @@ it('takes a strategy that fails for one that does not say, but goes on by none w
   expect([isEnough(s), isEnough(s, 1)]).toEqual([false, true])
 })
 
-it('has another view for each step that changes who counts, and none for the rest', () => {
+it('changes the view digest only on transitions that affect the voters', () => {
   const s = new Scene(2)
   const views = [s.env.agreement.view()]
   for (const change of [
@@ -153,7 +153,7 @@ it('has another view for each step that changes who counts, and none for the res
   expect(new Scene(0).env.agreement.view()).toEqual({ high: 0, low: 1 })
 })
 
-it('goes on by order without those that are down or out of reach, as a new lineage each time', () => {
+it('continues on command without downed and unreachable members, with a new lineage each time', () => {
   const s = new Scene(5)
   goOnWithout(s.env)
   expect([s.state.lineage, whatItTakes(s.env, 'n2')]).toEqual([undefined, undefined])
@@ -169,7 +169,7 @@ it('goes on by order without those that are down or out of reach, as a new linea
   expect(s.status(4)).toBe('up')
 })
 
-it('orders lineages alike from both sides', () => {
+it('orders lineages the same way from both sides', () => {
   const of = (generation: number, founder: number, peak: number) => ({
     generation,
     founder: uid(founder),
@@ -190,7 +190,7 @@ it('orders lineages alike from both sides', () => {
     expect([givesWay(a, b), givesWay(b, a), isSameCluster(a, b)]).toEqual([true, false, false])
 })
 
-it('counts as first members those that are coming in and reachable, of each role', () => {
+it('counts reachable joining and up members towards minMembers, per role', () => {
   const s = new Scene(1, { minMembers: 2, minMembersByRole: { a: 1, b: 1 } })
   const roles = ['a', 'b']
   s.misses([3])

@@ -9,7 +9,7 @@ import { act, answer, blank, exchange, history, merged, picture, play, UIDS, uid
 
 const EMPTY: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
 
-/** How new what is known of each member is: its rows, presence, metadata and broadcasts. */
+/** Returns the sequence numbers of each member's rows, presence, metadata and broadcasts. */
 function wordsOf(state: ReplicatedState): ReadonlyMap<string, readonly number[]> {
   const { rows, presences, metadata, broadcasts } = state
   const seqs = (id: string) => [rows, presences, metadata, broadcasts].map((map) => map.get(id)?.seq ?? 0)
@@ -28,7 +28,7 @@ describe('replicated state', () => {
     )
   })
 
-  it('is monotone: no status falls, no tombstone returns, no sequence sinks', () => {
+  it('is monotone: statuses and sequence numbers never decrease, and tombstones stay', () => {
     fc.assert(
       fc.property(history, (actions) => {
         const states = UIDS.map((self) => new ReplicatedState(self))
@@ -57,7 +57,7 @@ describe('replicated state', () => {
     )
   })
 
-  it('converges to one state by exchanging what vectors say is missing, and then digests agree', () => {
+  it('converges to equal states and digests by exchanging version vectors', () => {
     fc.assert(
       fc.property(history, (actions) => {
         const states = play(actions)
@@ -68,7 +68,7 @@ describe('replicated state', () => {
     )
   })
 
-  it('converges too when what was told comes late, out of order, twice or never', () => {
+  it('converges even if deltas are delayed, reordered, duplicated or lost', () => {
     const delivered = fc.array(fc.nat(), { maxLength: 60 })
     fc.assert(
       fc.property(history, delivered, (actions, picks) => {
@@ -91,7 +91,7 @@ describe('replicated state', () => {
     )
   })
 
-  it('makes only plausible deltas, whole or since a cursor', () => {
+  it('produces only valid deltas', () => {
     fc.assert(
       fc.property(history, fc.nat(3), fc.nat(3), (actions, from, to) => {
         const states = play(actions)
@@ -102,7 +102,7 @@ describe('replicated state', () => {
     )
   })
 
-  it('tells by cursor exactly what came after it', () => {
+  it('returns exactly the changes after a cursor', () => {
     fc.assert(
       fc.property(history, history, (before, after) => {
         const states = play(before)
@@ -119,8 +119,8 @@ describe('replicated state', () => {
   })
 })
 
-describe('the order of learning', () => {
-  it('tells no neighbour what that one has told, be it first or later, until it is overtaken', () => {
+describe('the change log', () => {
+  it('does not echo an entry to any neighbour that sent it, until it is superseded', () => {
     const [author, state] = play([
       [0, { do: 'add', subject: 0 }],
       [0, { do: 'presence', rollCall: 1, cut: 0 }],
@@ -134,7 +134,7 @@ describe('the order of learning', () => {
     expect(state.deltaSince(0, 'later')).toBeUndefined()
   })
 
-  it('remembers who knows what of any number of neighbours over time', () => {
+  it('tracks senders across any number of successive neighbours', () => {
     const [author, state] = play([[0, { do: 'add', subject: 0 }]]) as [ReplicatedState, ReplicatedState]
     for (let i = 0; i < 100; i++) {
       state.merge(author.whole(), `neighbour ${i}`)
@@ -143,7 +143,7 @@ describe('the order of learning', () => {
   })
 })
 
-describe('plausibility', () => {
+describe('delta validation', () => {
   const base = (): ReplicatedState => {
     const state = new ReplicatedState(UIDS[0] as string)
     state.addMember({
@@ -186,7 +186,7 @@ describe('plausibility', () => {
     ['an incarnation that moves', { ...nothing, members: [{ ...entry, uid: uid(0), nodeId: 'n0' }] }],
     ['an incarnation that changes its node', { ...nothing, members: [{ ...entry, uid: uid(0) }] }],
     [
-      'an observer that accuses itself',
+      'an observer that suspects itself',
       {
         ...nothing,
         rows: [
@@ -204,7 +204,7 @@ describe('plausibility', () => {
     expect(isPlausible(base(), delta)).toBe(false)
   })
 
-  it('accepts the same entry when it is sound', () => {
+  it('accepts the same entry when it is valid', () => {
     expect(isPlausible(base(), { ...nothing, members: [entry] })).toBe(true)
   })
 

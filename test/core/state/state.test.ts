@@ -25,7 +25,7 @@ const wordsOf = (n: number, seq = 5) => ({
   broadcasts: [{ uid: uid(n), seq, sent: 0, broadcasts: [] }],
 })
 
-it('keeps nothing of a removed member but its tombstone and its stamp, and then not even these', () => {
+it('keeps only the tombstone and stamp of a removed member, and nothing after pruning', () => {
   const s = new Scene(2)
   const { state } = s
   state.merge(delta(wordsOf(2)), uid(2))
@@ -66,7 +66,7 @@ it('keeps nothing of a removed member but its tombstone and its stamp, and then 
   ])
 })
 
-it('finds the newest again among those that remain', () => {
+it('recomputes the high-water marks after a removal', () => {
   const s = new Scene(4)
   s.state.merge(delta(wordsOf(2)), uid(4))
   s.says(3, { reportNumber: 3, reportLeader: uid(1) })
@@ -84,7 +84,7 @@ it.each<[Partial<PresenceEntry>, boolean]>([
   [{ exitConfirmed: true }, true],
   [{ shuttingDown: true }, true],
   [{ floor: uid(0) }, true],
-])('takes %o for urgent: %s', (words, isUrgent) => {
+])('treats %o as urgent: %s', (words, isUrgent) => {
   const s = new Scene(3)
   s.says(3, { rollCall: 1 })
   s.says(2, {})
@@ -92,7 +92,7 @@ it.each<[Partial<PresenceEntry>, boolean]>([
   expect(s.state.log.urgentEnd === s.state.log.end).toBe(isUrgent)
 })
 
-it('tells no neighbour what it has told too, and no stamp that an entry carries', () => {
+it('sends neither entries that the neighbour also sent nor stamps that an entry carries', () => {
   const s = new Scene(3)
   const { end } = s.state.log
   const news = delta({ ...wordsOf(2), members: [entry(4)], settled: [uid(4)] })
@@ -102,7 +102,7 @@ it('tells no neighbour what it has told too, and no stamp that an entry carries'
   expect([s.state.deltaSince(end, uid(3)), s.state.deltaSince(end, uid(4))]).toEqual([undefined, news])
 })
 
-it('tells who is settled to whoever lacks the word that said so', () => {
+it('sends committed members to a peer that lacks the stamp that announced them', () => {
   const s = new Scene(2)
   const { state } = s
   const knowledge = []
@@ -121,7 +121,7 @@ it('tells who is settled to whoever lacks the word that said so', () => {
   ])
 })
 
-it('settles, for everybody, whom one has marked as a newcomer and another has brought up', () => {
+it('commits a joiner that one node downed while another promoted it', () => {
   const s = new Scene(2)
   s.admit(3, { status: 'down' })
   s.add(4)
@@ -136,7 +136,7 @@ it('settles, for everybody, whom one has marked as a newcomer and another has br
   expect(s.state.deltaFor(s.state.vector).settled).toEqual([uid(3), uid(4)])
 })
 
-it('buries only whom a neighbour has known, and forgotten', () => {
+it('removes only members that a neighbour knew and has pruned', () => {
   const s = new Scene(1)
   s.add(2)
   s.add(5)
@@ -147,14 +147,14 @@ it('buries only whom a neighbour has known, and forgotten', () => {
   expect(s.env.living().map((m) => numberOf(m.uid))).toEqual([1, 3, 4, 5])
 })
 
-it('speaks in its vector of itself, of who has spoken, and of all up to the floor', () => {
+it('includes itself, members with changes and all uids up to the floor in its vector', () => {
   const s = new Scene(0, { self: peer(5) })
   s.state.merge(delta({ members: range(1, 5).map((n) => entry(n, { origin: uid(4) })) }), uid(4))
   s.state.raiseFloor(uid(2))
   expect(s.state.spokenVector().map(([of]) => numberOf(of))).toEqual([1, 2, 4, 5])
 })
 
-it('keeps the first word on where to go, and the first reason for a status', () => {
+it('keeps the first yield target and the first reason for a status', () => {
   const s = new Scene(2)
   s.state.agreement()
   for (const n of [8, 9]) s.state.merge(delta({ yieldsTo: [at(n)] }), uid(2))
@@ -174,7 +174,7 @@ it.each<[Partial<MemberEntry>, Partial<MemberEntry>]>([
 })
 
 it.each(['rows', 'presences', 'metadata', 'broadcasts'] as const)(
-  'believes %s only under a stamp that can be',
+  'accepts %s only with a possible stamp',
   (kind) => {
     const { state } = new Scene(2)
     const own = state.vector.get(uid(1)) ?? 0
@@ -184,7 +184,7 @@ it.each(['rows', 'presences', 'metadata', 'broadcasts'] as const)(
   },
 )
 
-it('believes no member that has moved, and nothing beyond the limits', () => {
+it('rejects a member whose identity changed, and deltas beyond the limits', () => {
   const { state } = new Scene(2)
   const many = (count: number) => ({ members: new Array<MemberEntry>(count).fill(entry(3)) })
   for (const more of [{ address: at(9) }, { nodeId: 'x' }, { origin: NO_UID }, { cause: 'left' as const }])
@@ -199,7 +199,7 @@ it('believes no member that has moved, and nothing beyond the limits', () => {
 it.each([
   [9, 1, 'not a member'],
   [2, 5, 'not in the vector'],
-])('finds words of %i under stamp %i amiss', (n, seq, why) => {
+])('detects an invariant violation in entries of member %i with stamp %i', (n, seq, why) => {
   const words = { ...presence(n, { seq }), observer: uid(n), rows: [], metadata: [], sent: 0, broadcasts: [] }
   for (const kind of ['rows', 'presences', 'metadata', 'broadcasts'] as const) {
     const { state } = new Scene(2)
@@ -209,7 +209,7 @@ it.each([
   }
 })
 
-it('finds members and rows amiss', () => {
+it('detects invariant violations in members and rows', () => {
   for (const [wrong, why] of [
     [entry(3), 'another uid'],
     [entry(2, { cause: 'left' }), 'cause'],
@@ -221,10 +221,10 @@ it('finds members and rows amiss', () => {
   }
   const s = new Scene(2)
   s.accuses(2, [2])
-  expect(() => checkInvariants(s.state)).toThrow('accuses itself')
+  expect(() => checkInvariants(s.state)).toThrow('suspects itself')
 })
 
-it('lets go the order only of what lies before all cursors', () => {
+it('truncates the change log only before all cursors', () => {
   const { state } = new Scene(2)
   const { end } = state.log
   state.putMetadata([])
@@ -235,7 +235,7 @@ it('lets go the order only of what lies before all cursors', () => {
     expect(state.deltaSince(cursor, uid(2))).toMatchObject({ members: [], metadata: [{}], broadcasts: [{}] })
 })
 
-it('lists beside the shorthand who is settled without a number, and does not repeat it to who said it', () => {
+it('lists unnumbered committed members beside the summary, and does not echo it to its sender', () => {
   const s = new Scene(5)
   const shorthand = new Shorthand(s.state)
   const short = () => shorthand.shorten(s.state.whole())
@@ -252,7 +252,7 @@ it('lists beside the shorthand who is settled without a number, and does not rep
   expect(short().settledTo).toBeUndefined()
 })
 
-it('shares the 32 rosters that were asked for last', () => {
+it('shares the 32 most recently used uid indexes', () => {
   const ask = (first: number, last: number) => range(first, last).map((n) => rosterOf([uid(5000 + n)]))
   const [one, two] = ask(1, 32)
   expect(ask(1, 1)[0]).toBe(one)
@@ -261,7 +261,7 @@ it('shares the 32 rosters that were asked for last', () => {
   expect(ask(2, 2)[0]).not.toBe(two)
 })
 
-it('makes uids that rise, and reads addresses up to the last port', () => {
+it('generates increasing uids, and parses ports up to 65535', () => {
   expect([makeUid(1, 0xffffff), makeUid(1, 0, '0000000000400000'), lastUidOf(1.5), lastUidOf(0)]).toEqual([
     '00000000007fffff',
     '0000000000400001',
@@ -281,7 +281,7 @@ it('makes uids that rise, and reads addresses up to the last port', () => {
   expect(addressKey({ host: 'A', port: 1 })).toBe('a:1')
 })
 
-it('computes digests and rings as the other members do, whatever their release', () => {
+it('computes the same digests and ring positions as earlier releases', () => {
   const s = new Scene(3)
   expect(
     [digestOf(['a=1', 'b=2']), s.state.digest, s.env.agreement.view()]

@@ -8,7 +8,7 @@ const change = fc.record({
   kind: fc.constantFrom('unreachable', 'unreachable', 'stalled', 'removal'),
 })
 
-it('is what the rows add up to, however they come and go', () => {
+it('matches a recount of the rows after any sequence of changes', () => {
   fc.assert(
     fc.property(fc.array(change), (changes) => {
       const s = new Scene(9)

@@ -1,4 +1,4 @@
-/** Removed incarnations are forgotten, and stay out all the same. */
+/** Removed incarnations stay out after their tombstones are pruned. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Delta } from '../../../src/core/model/model.js'
@@ -23,14 +23,14 @@ const everybodyJoins: History = [0, 1, 2, 3].flatMap((subject) => [
   [0, { do: 'tell', to: subject }],
 ])
 
-/** Four members, some of which are removed and then forgotten. */
+/** Four members, some of which are removed and then pruned. */
 class World {
   readonly states = play([])
-  /** A copy of all that was told: the network may deliver any of it again at any time. */
+  /** Every delta sent so far. The network may redeliver any of them at any time. */
   private readonly mail: { readonly to: ReplicatedState; readonly delta: Delta }[] = []
-  /** Who was removed before the floor rose. */
+  /** The members removed before the floor rose. */
   gone: readonly string[] = []
-  /** Who is a member from then on; the others are not listened to any more. */
+  /** The remaining members. Gossip from the others is ignored. */
   members = this.states
 
   play(actions: History): void {
@@ -44,7 +44,9 @@ class World {
     }
   }
 
-  /** As the leader does: when every member has said that it knows of these removals, it raises the floor and says so. */
+  /**
+   * Acts as the leader: once all members have acknowledged these removals, raises and announces the floor.
+   */
   raiseFloor(removed: readonly number[], floor: string): void {
     for (const subject of removed)
       act(this.states, 0, { do: 'move', subject, status: 'removed', upNumber: 0 })
@@ -67,7 +69,7 @@ class World {
     }
   }
 
-  /** The removed, as soon as the word of the floor has come; every second node is slow to do it. */
+  /** Prunes the removed members once the floor has arrived, but only on every second node. */
   private forget(): void {
     this.members.forEach((state, i) => {
       for (const id of i % 2 === 0 ? this.gone : []) state.forget(id)
@@ -75,7 +77,7 @@ class World {
   }
 }
 
-/** Two nodes may differ in how long they remember the dead. */
+/** Returns the state without tombstones, which nodes may prune at different times. */
 function ofTheLiving(state: ReplicatedState): unknown {
   const { members: _, vector: __, ...rest } = picture(state) as Record<string, unknown>
   return { ...rest, floor: state.floor, members: UIDS.map((id) => state.living(id)) }
@@ -90,7 +92,7 @@ const situation = fc.record({
 })
 
 describe('the floor', () => {
-  it('keeps out whoever was removed below it, whatever arrives again, and nobody disagrees on the others', () => {
+  it('keeps removed members out despite redelivery, and replicas still converge', () => {
     let forgotten = 0
     fc.assert(
       fc.property(situation, ({ before, removed, floor, after, again }) => {
@@ -103,7 +105,7 @@ describe('the floor', () => {
         exchange(members)
         const digests = members.map((s) => [s.digest.high, s.digest.low])
         for (const other of digests) expect(other).toEqual(digests[0])
-        // Whoever speaks passes the floor on.
+        // Every presence update carries the floor.
         for (const state of members) if (state.living(state.self) !== undefined) putPresence(state, 6, 6)
         exchange(members)
         const pictures = members.map(ofTheLiving)
@@ -116,7 +118,7 @@ describe('the floor', () => {
     expect(forgotten).toBeGreaterThan(100)
   })
 
-  it('is passed on to newcomers, with all living members', () => {
+  it('reaches joiners, together with all current members', () => {
     fc.assert(
       fc.property(situation, ({ before, removed, floor }) => {
         const world = new World()
@@ -133,7 +135,7 @@ describe('the floor', () => {
     )
   })
 
-  it('tells whoever was away when it was removed and forgotten', () => {
+  it('informs a member that was removed and pruned while it was away', () => {
     const states = play(everybodyJoins)
     const [here, , away] = states as [ReplicatedState, ReplicatedState, ReplicatedState]
     for (const state of states) putPresence(state, 0, 0)
@@ -142,7 +144,7 @@ describe('the floor', () => {
     here.raiseFloor(away.self)
     here.forget(away.self)
     expect(here.members.has(away.self)).toBe(false)
-    // It still takes itself for a member, and hears what the others know.
+    // It still considers itself a member, and receives a neighbour's vector.
     away.buryForgotten(here.vector, here.floor)
     expect(away.members.get(away.self)).toMatchObject({ status: 'removed', cause: 'downed' })
   })

@@ -17,7 +17,7 @@ function memberAt(net: TestMachines, at: TestNode, of: TestNode): MemberFacts {
 type Five = [TestNode, TestNode, TestNode, TestNode, TestNode]
 
 describe('explaining a cluster', () => {
-  it('has nothing to tell of a quiet one but who watches whom', () => {
+  it('reports only the observers for a healthy cluster', () => {
     const net = new TestMachines()
     const [first, second] = net.form(3) as unknown as Five
     net.run(2000)
@@ -43,7 +43,7 @@ describe('explaining a cluster', () => {
     expect(member.statusForMs).toBeGreaterThanOrEqual(2000)
   })
 
-  it('names who blocks convergence, since when, and when the strategy decides', () => {
+  it('reports what blocks convergence, for how long, and when the strategy decides', () => {
     const net = new TestMachines({ downing: keepMajority({ stableAfterMs: 5000 }) })
     const [first, second, third, fourth, victim] = net.form(5) as unknown as Five
     net.run(1000)
@@ -53,7 +53,7 @@ describe('explaining a cluster', () => {
     expect(facts.convergence.converged).toBe(false)
     expect(facts.convergence.blockers).toMatchObject([{ nodeId: 'n5', reason: 'unreachable' }])
     expect(facts.convergence.blockedForMs).toBeGreaterThan(1500)
-    // The same ages, read without the rest.
+    // `troubles` gives the same durations.
     expect(second.machine.troubles(net.nowMs)).toEqual({
       blockedForMs: facts.convergence.blockedForMs,
       unreachableForMs: memberAt(net, second, victim).reachabilityForMs,
@@ -78,7 +78,7 @@ describe('explaining a cluster', () => {
     expect(member.reachabilityForMs).toBeLessThan(member.statusForMs)
   })
 
-  it('says how a removed incarnation may return, and that it has', () => {
+  it('reports a quarantined incarnation and its successor', () => {
     const net = new TestMachines()
     const [first, , victim] = net.form(3) as unknown as Five
     net.kill(victim)
@@ -91,7 +91,7 @@ describe('explaining a cluster', () => {
     expect(factsOf(net, first).quarantined).toMatchObject([{ returnedAs: again.self.uid }])
   })
 
-  it('names who was passed over as leader', () => {
+  it('lists the members passed over as leader', () => {
     const net = new TestMachines({ downing: manual() })
     const [first, second, third] = net.form(3) as unknown as Five
     for (const node of [second, third])
@@ -104,7 +104,7 @@ describe('explaining a cluster', () => {
     expect(memberAt(net, third, first)).toMatchObject({ reachability: 'stalled', seenHere: 'stalled' })
   })
 
-  it('tells a bad link from a bad node', () => {
+  it('distinguishes a bad link from a failed node', () => {
     const net = new TestMachines()
     const [first, , , fourth] = net.form(5) as unknown as Five
     net.cut(first, fourth)
@@ -118,7 +118,7 @@ describe('explaining a cluster', () => {
     for (const { forMs } of badLinks) expect(forMs).toBeGreaterThan(500)
   })
 
-  it('says what each member on its way in or out waits for', () => {
+  it('reports what each joining or leaving member waits for', () => {
     const net = new TestMachines({ downing: manual() })
     const [first, second, third, fourth] = net.form(4) as unknown as Five
     net.kill(fourth)
@@ -131,7 +131,7 @@ describe('explaining a cluster', () => {
     expect(memberAt(net, second, first).waitsFor).toBeUndefined()
   })
 
-  it('says what the first members wait for', () => {
+  it('reports what the initial members wait for', () => {
     const net = new TestMachines({ minMembers: 3 })
     const first = net.start(1)
     net.start(2)
@@ -146,10 +146,10 @@ describe('explaining a cluster', () => {
     expect(factsOf(net, first).phase.shutdown).toBe('ready')
   })
 
-  it('names newcomers that stand against a living member', () => {
+  it('lists joiners that conflict with a current member', () => {
     const net = new TestMachines()
     const [first, second, third] = net.form(3) as unknown as Five
-    // The holder of the nodeId cannot be asked yet: its probe is under way when the question is put.
+    // The probe of the nodeId's current holder is still in flight when `explain` is called.
     const copy = { uid: 'ffffffffffffff00', nodeId: 'n3', address: { host: '10.0.0.1', port: 9 } }
     const request = { roles: [], appVersion: '', configuration: undefined, proof: undefined }
     net.input(
@@ -161,7 +161,7 @@ describe('explaining a cluster', () => {
     expect(factsOf(net, second).admissions).toEqual([])
   })
 
-  it('does not change what it explains', () => {
+  it('has no side effects', () => {
     const net = new TestMachines()
     const [first] = net.form(3) as unknown as Five
     const before = first.machine.state()

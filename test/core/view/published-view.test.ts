@@ -70,7 +70,7 @@ function setUp(count = 4, setup: Setup = {}) {
   }
 }
 
-it('tells removals first, then the rest by address, with causes and reasons', () => {
+it('publishes removals first, then other changes by address, with causes and reasons', () => {
   const { s, view, step } = setUp(5, { downing: keepMajority({ downRemovalMarginMs: 77 }) })
   const member = view.member(uid(5))
   s.admit(7, { status: 'weaklyUp' })
@@ -100,7 +100,7 @@ it('tells removals first, then the rest by address, with causes and reasons', ()
   expect(view.memberCount).toBe(5)
 })
 
-it('tells each change of reachability by its own name', () => {
+it('publishes the matching event for each change of reachability', () => {
   const { s, step } = setUp()
   const after = (unreachable: number[], stalled: number[]) => {
     s.misses(unreachable, stalled)
@@ -118,7 +118,7 @@ it('tells each change of reachability by its own name', () => {
   expect(step().did()).toEqual(['memberLeft'])
 })
 
-it('tells of the leader of each role, also when there is none any more', () => {
+it("publishes each role's leader, including when there is none left", () => {
   const { s, view, step } = setUp()
   s.add(5, { roles: ['b', 'a'] })
   s.add(6, { roles: ['b'] })
@@ -163,7 +163,7 @@ it('keeps its snapshot until anything in it changes', () => {
   expect(now().blockers).toEqual([])
 })
 
-it('has converged when all are settled under this leader; newcomers count unless it is shut down', () => {
+it('is converged when all members are committed under this leader, ignoring joiners in a shutdown', () => {
   const { s, view, step } = setUp()
   const converged = () => {
     step()
@@ -189,7 +189,7 @@ it('has converged when all are settled under this leader; newcomers count unless
   expect(step().did()).toEqual(['shutdownReady'])
 })
 
-it('tells who is in the way after a while, when it has changed, and again the next time', () => {
+it('publishes the blockers after a delay, when they change, and when blocked again', () => {
   const { s, view, step } = setUp()
   const isTold = (ms: number) => step(ms).did().includes('convergenceBlocked')
   s.misses([2])
@@ -204,7 +204,7 @@ it('tells who is in the way after a while, when it has changed, and again the ne
   expect([6000, 7019, 7020].map(isTold)).toEqual([false, false, true])
 })
 
-it('tells of a link that has been bad for three seconds, and of its end, each time', () => {
+it('publishes a link that has been bad for three seconds, and its recovery, each time', () => {
   const { s, view, step, facts } = setUp()
   s.accuses(2, [3])
   step(1)
@@ -231,7 +231,7 @@ it('tells of a link that has been bad for three seconds, and of its end, each ti
   }
 })
 
-it.each([2, 3])('calls no link restored whose end %i is removed', (n) => {
+it.each([2, 3])('does not publish linkRestored if member %i of the link is removed', (n) => {
   const { s, step } = setUp()
   s.accuses(2, [3])
   step(500)
@@ -241,7 +241,7 @@ it.each([2, 3])('calls no link restored whose end %i is removed', (n) => {
   expect(step().did()).toEqual(['memberRemoved'])
 })
 
-it('keeps the ages of status and reachability apart', () => {
+it('tracks the ages of status and reachability separately', () => {
   const { s, view, step, facts } = setUp()
   s.misses([2])
   step(100)
@@ -275,7 +275,7 @@ it('keeps the ages of status and reachability apart', () => {
   expect(troublesOf(s.env, view, 1000)).toEqual({ blockedForMs: 0, unreachableForMs: 0, stalledForMs: 0 })
 })
 
-it('explains what each member waits for, and that too few are left', () => {
+it('explains what each member waits for, and a missing quorum', () => {
   const { s, downing, facts } = setUp(6)
   for (const n of range(2, 6)) s.move(n, n < 4 ? 'down' : 'exiting')
   s.says(6, { exitConfirmed: true })
@@ -304,7 +304,7 @@ it('explains what each member waits for, and that too few are left', () => {
   })
 })
 
-it('explains roll calls, accusers, quarantines and why a newcomer leads', () => {
+it('explains roll calls, suspicions, quarantines and why a joiner leads', () => {
   const { s, rollCall, quarantine, facts } = setUp(3, { downing: leaseMajorityRule() })
   s.move(1, 'exiting')
   s.admit(4, { address: at(0) })
@@ -328,7 +328,7 @@ it('explains roll calls, accusers, quarantines and why a newcomer leads', () => 
   })
 })
 
-it('takes removals for known to all once an epoch that has them has converged', () => {
+it('treats removals as known to all once an epoch that covers them has converged', () => {
   const { s, step, epochs } = setUp()
   s.move(4, 'removed', { cause: 'downed', downReason: 'strategy' })
   s.misses([3])

@@ -39,7 +39,7 @@ describe('a bare timeout', () => {
         expect(seenBy(node)).toBe(ids(side))
         expect(node.state.leader?.nodeId).toBe(side[0]?.nodeId)
       }
-    expect(left[0]?.eventsOf('downingWarning')[0]?.warning).toMatch(/splits this cluster for good/)
+    expect(left[0]?.eventsOf('downingWarning')[0]?.warning).toMatch(/causes permanent split brain/)
   })
 
   it('#73 lets the current leader down each member after its own delay, unless it recovers', () => {

@@ -21,12 +21,12 @@ export function whyNotToAsk(
   stoodStill: boolean,
 ): string | undefined {
   if (env.settings.downing.forgetsRemoved !== true || lease === undefined) return undefined
-  if (stoodStill) return 'this process stood still, and others may have removed it meanwhile'
+  if (stoodStill) return 'this process was paused, and the other members may have removed it meanwhile'
   if (evidence['minority'] !== true) return undefined
   // Successive leaders of a refused side each make a request. Allow them half of the time for which the
   // winner holds the lease. The rest covers a slow lease and skew between the sides.
   const spareMs = Math.max(ON_TIME_MS, (lease.releaseAfterMs - lease.acquireDelayMs) / 2)
   const dueAtMs = timing.firstDueAtMs((_, verdictMs) => verdictMs) ?? env.nowMs
   if (env.nowMs <= dueAtMs + spareMs) return undefined
-  return 'the larger side may have used the lease and given it back by now, and the lease keeps no note of that'
+  return 'the majority may already have used and released the lease, which does not record removals'
 }

@@ -13,7 +13,7 @@ export function downAll(options: DowningOptions = {}): DowningStrategy {
     settings: {},
     decide: () => ({
       decision: 'downAll',
-      evidence: { why: 'somebody is unreachable, and then everybody goes down' },
+      evidence: { why: 'a member is unreachable, so all members go down' },
     }),
   }
 }

@@ -35,7 +35,7 @@ export function indirectVerdict(observation: Observation): Verdict | undefined {
   const indirect = indirectlyConnected(observation)
   const names = observation.members.filter((m) => isIndirect(indirect, m.uid)).map((m) => m.nodeId)
   if (names.length === 0) return undefined
-  const why = 'some members cannot reach them and others can: no side can count on them'
+  const why = 'these members are reachable from only part of the cluster, so no side can rely on them'
   return { decision: 'downIndirectlyConnected', evidence: { indirectlyConnected: names, why } }
 }
 

@@ -41,7 +41,7 @@ function decideMajority(members: readonly ObservedMember[], role: string | undef
     counted.filter((m) => !isLeaving(m)),
   )
   if (again.decision === 'downUnreachable') return plain
-  const why = 'members that were joining or leaving may make the other side believe that it is the larger one'
+  const why = 'members that were joining or leaving may give the other side a majority too'
   return { decision: 'downAll', evidence: { ...plain.evidence, pessimistic: again.decision, why } }
 }
 

@@ -42,7 +42,7 @@ function decideOldest(eligible: readonly ObservedMember[], downIfAlone: boolean)
   const company = downIfAlone ? [...staying, ...eligible.filter(isNewcomer)] : staying
   const again = sideOfOldest(staying, company, downIfAlone)
   if (again.decision === 'downUnreachable') return plain
-  const why = 'members that were joining or leaving may make the other side decide for itself as well'
+  const why = 'members that were joining or leaving may let the other side survive too'
   return { decision: 'downAll', evidence: { ...plain.evidence, pessimistic: again.decision, why } }
 }
 

@@ -44,7 +44,7 @@ function decideReferee(members: readonly ObservedMember[], referee: string, leas
     return { decision: 'downReachable', evidence: { ...evidence, why } }
   }
   if (here.length < least) {
-    const why = `${here.length} on the side of the referee, and fewer than ${least} are not worth keeping`
+    const why = `${here.length} on the side of the referee, but downAllIfLessThanNodes is ${least}`
     return { decision: 'downAll', evidence: { ...evidence, why } }
   }
   const why = `${referee}, the referee, is on this side`

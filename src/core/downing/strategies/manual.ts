@@ -7,6 +7,6 @@ export function manual(): DowningStrategy {
     name: 'manual',
     stableAfterMs: 0,
     settings: {},
-    decide: () => ({ decision: 'downNothing', evidence: { why: 'a person decides' } }),
+    decide: () => ({ decision: 'downNothing', evidence: { why: 'downing is manual: an operator decides' } }),
   }
 }

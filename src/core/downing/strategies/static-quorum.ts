@@ -30,7 +30,7 @@ export function staticQuorum(options: StaticQuorumOptions): DowningStrategy {
     const most = 2 * quorumSize - 1
     return count <= most
       ? undefined
-      : `${count} members count and quorumSize ${quorumSize} serves at most ${most}: any cut takes everybody down`
+      : `${count} members count and quorumSize ${quorumSize} serves at most ${most}: any partition will down all members. Raise quorumSize or remove members`
   }
   return {
     name: 'staticQuorum',

@@ -19,11 +19,11 @@ export function unsafeAutoDown({ afterMs }: UnsafeAutoDownOptions): DowningStrat
     settings: {},
     perMember: true,
     caution: () =>
-      `a network problem of more than ${afterMs} ms splits this cluster for good: each side downs and quarantines the other, ` +
-      'and both go on, with every singleton twice. Choose keepMajority() or another strategy that lets one side survive',
+      `a network problem of more than ${afterMs} ms causes permanent split brain: each side downs and quarantines the other, ` +
+      'and every singleton runs twice. Choose keepMajority() or another strategy that lets one side survive',
     decide: () => ({
       decision: 'downUnreachable',
-      evidence: { afterMs, why: `unreachable for ${afterMs} ms, which proves nothing` },
+      evidence: { afterMs, why: `unreachable for ${afterMs} ms; the member may still be running` },
     }),
   }
 }
