@@ -128,7 +128,7 @@ describe('unstable reachability', () => {
     const sim = unstable(7000)
     expect(sim.running).toEqual([])
     const whys = sim.nodes.flatMap((n) => n.eventsOf('downingDecision')).map((e) => e.evidence['why'])
-    expect(whys).toContainEqual(expect.stringMatching(/does not come to rest/))
+    expect(whys).toContainEqual(expect.stringMatching(/has been unstable for too long/))
   })
 
   it('only delays the decision if downAllWhenUnstableMs is off', () => {
