@@ -41,9 +41,8 @@ export class AgentCertificates {
   renewFor(node: Cluster, tell: (line: Line) => void): void {
     if (this.#first.size === 0) return
     const renewals = [...this.#first].map(([of, { files, tls }]) => {
-      const host = of === 'node' ? node.self.address.host : undefined
       const use = (next: TlsOptions) => node.setTls(next, of)
-      return new CertificateRenewal(files, tls, { of, host, use, tell, nowMs: Date.now })
+      return new CertificateRenewal(files, tls, { of, use, tell })
     })
     let isAsked = false
     let isLooking = false

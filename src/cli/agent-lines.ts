@@ -6,6 +6,8 @@ import { type EventText, eventText } from '../cluster/text/events.js'
 
 export type Line =
   | Exclude<ShellEvent, { type: 'listening' }>
+  /** Replaces repeated events in human-readable output. */
+  | ({ readonly type: 'summary' } & EventText)
   /** The first line. */
   | {
       readonly type: 'started'
@@ -28,7 +30,7 @@ export type Line =
       readonly serial: string
       readonly validUntil: string
     }
-  /** New certificates were not taken, or those in use will be refused; the agent runs on. */
+  /** Changed certificate files were rejected. The agent keeps the old certificates. */
   | { readonly type: 'certificateFault'; readonly of: 'node' | 'management'; readonly message: string }
   /** Something could not be done; `code` is that of a `SkeinError`. */
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
@@ -63,6 +65,7 @@ function lineText(line: Line): EventText {
     const text = `${line.nodeId} listens on ${line.address} over ${line.transport}, uid ${line.uid}, pid ${line.pid}`
     return { level: 'info', text }
   }
+  if (line.type === 'summary') return line
   if (line.type === 'failed') return { level: 'error', text: `${line.code}: ${line.message}` }
   if (line.type === 'uncontrolled' || line.type === 'memoryFault')
     return { level: 'warn', text: line.message }

@@ -4,6 +4,7 @@
 import diagnostics from 'node:diagnostics_channel'
 import type { Closed, DiagnosticsMessage } from '../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../cluster/events/hub.js'
+import { RepeatSummary } from '../cluster/events/repeats.js'
 import type { Membership } from '../cluster/membership.js'
 import { formatAddress } from '../core/model/address.js'
 import { isSkeinError } from '../errors.js'
@@ -12,7 +13,9 @@ import type { Cluster } from '../node/skein-node.js'
 import type { Controlled } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
 import { type OpenedControl, openControl } from '../operate/control-socket/server.js'
+import { silent } from '../options/network.js'
 import type { MembersFile } from '../services/storage/members-file.js'
+import { systemClock } from '../time/clock.js'
 import { AgentCertificates, type AgentSources } from './agent-certificates.js'
 import { serveParent } from './agent-control.js'
 import { humanLine, jsonLine, type Line } from './agent-lines.js'
@@ -52,7 +55,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   const parent = serveParent(controlled)
   let control: ControlDoor | undefined
   let certificates: AgentCertificates | undefined
-  const { tell, unsubscribe } = printEvents(print)
+  const { tell, unsubscribe } = printEvents(print, style)
   try {
     certificates = new AgentCertificates(style.certificates)
     control = await openDoor(controlled, style.control)
@@ -62,7 +65,8 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     }
     const lastMembers = memoryFor(options, style, tell)
     const setup = (node: Cluster) => certificates?.renewFor(node, tell)
-    const all = { ...certificates.addTo(options), setup, signal: joining.signal }
+    // The agent prints all events itself. An explicit logger prevents duplicates as process warnings.
+    const all = { ...certificates.addTo(options), setup, signal: joining.signal, logger: silent }
     cluster = await joinRemembering(all, lastMembers, made)
     const closed = await cluster.closed
     control.socket?.closeWith(closed)
@@ -119,15 +123,19 @@ function printer(style: AgentStyle): (line: Line) => void {
  * Through the diagnostics channel, which also carries what happens before the node is a member. `tell` is for what is known earlier: the first
  * line is who this is.
  */
-function printEvents(print: (line: Line) => void): {
+function printEvents(
+  print: (line: Line) => void,
+  { json }: AgentStyle,
+): {
   readonly tell: (line: Line) => void
   readonly unsubscribe: () => void
 } {
   let early: Line[] | undefined = []
+  const repeats = new RepeatSummary(systemClock, (summary) => print({ type: 'summary', ...summary }))
   const listener = (message: unknown) => {
     const { event, cluster, uid, nodeId } = message as DiagnosticsMessage
     if (event.type !== 'listening') {
-      print(event)
+      if (json || !repeats.absorbs(event)) print(event)
       return
     }
     const address = formatAddress(event.self.address)

@@ -1,24 +1,19 @@
 /**
- * Takes new certificates from the files of an agent. It compares what is in them: Kubernetes swaps a link to their folder, of which a watch on a
- * file hears nothing, and times of change may stay as they were.
+ * Reloads an agent's certificates when their files change; `setTls` validates them. It compares contents,
+ * because Kubernetes swaps a directory symlink, which neither file watchers nor timestamps reliably show.
  */
 import { X509Certificate } from 'node:crypto'
-import { faultsOfOwn, type OwnFault } from '../transport/own-certificate.js'
+import { dateText } from '../cluster/diagnostics/certificate-monitor.js'
 import { subjectOf } from '../transport/tls-options.js'
 import type { TlsOptions } from '../transport/transport.js'
 import type { Line } from './agent-lines.js'
 import { type CertificateFiles, type Contents, isSame } from './certificate-files.js'
 
-/** The part of its life that a certificate has left when somebody should have renewed it. */
-const LAST_SHARE = 0.1
-
 export interface RenewalParts {
   readonly of: 'node' | 'management'
-  /** The host that the node advertises, which its peers hold against the certificate. */
-  readonly host: string | undefined
+  /** Applies the certificates, or throws if they are unusable. */
   readonly use: (tls: TlsOptions) => void
   readonly tell: (line: Line) => void
-  readonly nowMs: () => number
 }
 
 export class CertificateRenewal {
@@ -26,10 +21,8 @@ export class CertificateRenewal {
   readonly #parts: RenewalParts
   #used: Contents
   #seen: Contents
-  #tls: TlsOptions
-  #endsAtMs = 0
-  #warnsAtMs = 0
-  /** Each trouble is told once. */
+  #validUntil = ''
+  /** The last error, so that it is reported only once. */
   #refusal: string | undefined
 
   /** `tls` is what the node was started with. */
@@ -38,13 +31,12 @@ export class CertificateRenewal {
     this.#parts = parts
     this.#used = files.first
     this.#seen = files.first
-    this.#tls = tls
-    this.#inUse()
-    for (const flaw of this.#flawsOf(tls).values())
-      this.#warn(`${this.#subject} ${flaw}: others will refuse it`)
+    this.#loaded(tls)
   }
 
-  /** What has changed is taken once it is the same at two looks, since files are written one after the other; where `isAsked`, at once. */
+  /**
+   * Applies a change once two reads agree, because files are written one by one. `isAsked` applies it now.
+   */
   async look(isAsked = false): Promise<void> {
     const contents = await this.#files.read()
     const isSettled = isSame(contents, this.#seen)
@@ -52,83 +44,42 @@ export class CertificateRenewal {
     const isInUse = isSame(contents, this.#used)
     if (isAsked || isInUse) this.#refusal = undefined
     if (isAsked || (isSettled && !isInUse)) this.#take(contents)
-    this.#mindTheEnd()
   }
 
-  /** Tried again at each look: a certificate may become valid, and a disk may get room. */
+  /** Retried on each poll, because a certificate may become valid later. */
   #take(contents: Contents): void {
     try {
       const tls = this.#files.certificatesIn(contents)
-      const known = this.#flawsOf(this.#tls)
-      const [, flaw] = [...this.#flawsOf(tls)].find(([kind]) => !known.has(kind)) ?? []
-      if (flaw !== undefined) throw new Error(`${subjectOf(new X509Certificate(tls.cert))} ${flaw}`)
       this.#parts.use(tls)
-      this.#tls = tls
+      this.#loaded(tls)
     } catch (error) {
       const { message } = error as Error
       if (message === this.#refusal) return
       this.#refusal = message
-      const kept = `The old ones stay in use, and are valid until ${dateText(this.#endsAtMs)}`
+      const kept = `The old ones stay in use, and are valid until ${this.#validUntil}`
       this.#warn(
-        `new certificates cannot be used: ${message}. ${kept}; put the files right, and they are read again`,
+        `new certificates cannot be used: ${message}. ${kept}; correct the files, and they will be reloaded`,
       )
       return
     }
     this.#used = contents
     this.#refusal = undefined
-    this.#inUse()
   }
 
-  #inUse(): void {
-    const certificate = new X509Certificate(this.#tls.cert)
-    this.#endsAtMs = Date.parse(certificate.validTo)
-    this.#warnsAtMs = this.#endsAtMs - LAST_SHARE * (this.#endsAtMs - Date.parse(certificate.validFrom))
-    const { of, tell, nowMs } = this.#parts
-    // One that has ended already is told of as flawed.
-    if (nowMs() > this.#endsAtMs) this.#warnsAtMs = Number.POSITIVE_INFINITY
-    const validUntil = dateText(this.#endsAtMs)
+  #loaded(tls: TlsOptions): void {
+    const certificate = new X509Certificate(tls.cert)
+    const { of, tell } = this.#parts
+    this.#validUntil = dateText(Date.parse(certificate.validTo))
     tell({
       type: 'certificateLoaded',
       of,
       subject: subjectOf(certificate),
       serial: certificate.serialNumber,
-      validUntil,
+      validUntil: this.#validUntil,
     })
-  }
-
-  #mindTheEnd(): void {
-    const nowMs = this.#parts.nowMs()
-    if (nowMs <= this.#warnsAtMs) return
-    const isOver = nowMs > this.#endsAtMs
-    this.#warnsAtMs = isOver ? Number.POSITIVE_INFINITY : this.#endsAtMs
-    const when = `${isOver ? 'has expired' : 'expires'} at ${dateText(this.#endsAtMs)}`
-    this.#warn(`${this.#subject} ${when}, and from then on new connections fail; put a new one in its place`)
-  }
-
-  get #subject(): string {
-    return subjectOf(new X509Certificate(this.#tls.cert))
-  }
-
-  /** Why others would refuse a certificate that can be read, by kind. */
-  #flawsOf(tls: TlsOptions): ReadonlyMap<string, string> {
-    const { of, host, nowMs } = this.#parts
-    const own = new X509Certificate(tls.cert)
-    const texts: Record<OwnFault, string> = {
-      expired: `has expired at ${dateText(Date.parse(own.validTo))}`,
-      notYetValid: `is not valid before ${dateText(Date.parse(own.validFrom))}`,
-      wrongName: `does not name ${host}, which this node advertises`,
-      unknownAuthority: 'is signed by none of the authorities that this node trusts',
-    }
-    // Clients of the management server have authorities of their own.
-    const faults = faultsOfOwn(tls, host, nowMs()).filter(
-      (one) => of === 'node' || one !== 'unknownAuthority',
-    )
-    return new Map(faults.map((fault) => [fault, texts[fault]]))
   }
 
   #warn(message: string): void {
     this.#parts.tell({ type: 'certificateFault', of: this.#parts.of, message })
   }
 }
-
-const dateText = (atMs: number) => new Date(atMs).toISOString().replace('.000', '')

@@ -26,6 +26,8 @@ import type { CertificateOptions, DataLane, PeerStatus } from '../transport/tran
 import { checkGivenUp } from './check-go-on-without.js'
 import { DeathWatches, type DeathWatchHandle, type WatchOptions } from './death-watches.js'
 import type { DetectionReport } from './detection/report.js'
+import { CertificateMonitor } from './diagnostics/certificate-monitor.js'
+import { DEFAULT_DOWNING_ADVICE, warnOfDefaultDowning } from './diagnostics/default-downing.js'
 import { type ClusterExplanation, explanationOf } from './diagnostics/explanation.js'
 import { type Health, HealthWatch } from './diagnostics/health.js'
 import { type BeatListener, BeatRecord } from './diagnostics/heartbeat-recorder.js'
@@ -34,6 +36,7 @@ import type { Closed } from './events/events.js'
 import { EventHub } from './events/hub.js'
 import { NodeEvents } from './events/subscriptions.js'
 import { leaveChannel } from './events/tracing.js'
+import { emitWarnings } from './events/warnings.js'
 import { ExitTasks } from './lifecycle/exit-tasks.js'
 import type { Incarnation, NodeIdentity } from './lifecycle/incarnation.js'
 import { Incarnations, type NodeParts, type StayingNode } from './lifecycle/supervisor.js'
@@ -74,12 +77,13 @@ export class MemberNode extends NodeEvents implements Membership {
   readonly #removals: Removals
   readonly #incarnations: Incarnations
   readonly #health: HealthWatch
+  readonly #certificate: CertificateMonitor | undefined
   #isSetUp = false
   /** The latest metadata, which the next incarnation inherits. */
   #metadata: Metadata
 
   constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts) {
-    const hub = new EventHub({ cluster: options.name, ...identity, logger: options.logger })
+    const hub = new EventHub({ cluster: options.name, ...identity, logger: options.logger }, parts.clock)
     super(hub, parts.clock)
     this.#options = options
     this.#parts = parts
@@ -97,6 +101,18 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#members = new MemberMessaging(this.#life.endpoint, identity.uid, state, random, logger)
     this.serve(topics, (to) => this.#linkTo(to))
     serveView(this)
+    if (!options.isLoggerGiven) emitWarnings(identity.nodeId, hub, clock, state)
+    if (!options.isDowningGiven) warnOfDefaultDowning(hub, clock, state)
+    this.#certificate =
+      options.tls &&
+      new CertificateMonitor(options.tls, {
+        of: 'node',
+        host: options.advertise.host,
+        clock,
+        publish: (event) => hub.publish(event),
+      })
+    hub.once('listening', () => this.#certificate?.start())
+    hub.once('closed', () => this.#certificate?.stop())
   }
 
   /** Resolves once this node is up or weakly up. If the join fails, closes the node and rejects. */
@@ -107,6 +123,8 @@ export class MemberNode extends NodeEvents implements Membership {
       await this.closed
       throw error
     }
+    if (!this.#options.isDowningGiven && this.#options.seeds !== undefined)
+      this.#hub.log({ level: 'info', text: DEFAULT_DOWNING_ADVICE })
     // Let the application register its handlers before early messages are rejected.
     this.#parts.defer(() => this.topics.settle())
     if (fallbackReason === undefined) return
@@ -130,7 +148,8 @@ export class MemberNode extends NodeEvents implements Membership {
   }
 
   health(): Health {
-    return this.#health.of(this.#incarnations.ending === undefined ? this.state : undefined)
+    const health = this.#health.of(this.#incarnations.ending === undefined ? this.state : undefined)
+    return { ...health, ...(this.#certificate && { certificateExpiresAt: this.#certificate.expiresAt }) }
   }
 
   /** Identifies the node in logs, without internal state or secrets. */
@@ -284,7 +303,9 @@ export class MemberNode extends NodeEvents implements Membership {
   setTls(tls: CertificateOptions): void {
     if (this.#life.transport.setTls === undefined)
       throw new InvalidOptionError('tls', '(not shown)', 'nothing: this transport speaks no TLS')
-    this.#incarnations.setTls(plainTls(tls))
+    // Without the `tls` option, the transport reports the error.
+    if (this.#certificate === undefined) this.#incarnations.setTls(plainTls(tls))
+    else this.#certificate.replace(plainTls(tls), (next) => this.#incarnations.setTls(next))
   }
 
   peers(): readonly PeerStatus[] {

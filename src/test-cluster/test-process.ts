@@ -5,6 +5,7 @@ import type { Address } from '../core/model/address.js'
 import { type JoinOptions, joinRemembering } from '../node/join-cluster.js'
 import type { Cluster } from '../node/skein-node.js'
 import { callable, text } from '../options/checks.js'
+import { silent } from '../options/network.js'
 import { objectSnapshots } from '../services/snapshots/object-snapshots.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import { Deferred } from '../time/deferred.js'
@@ -107,6 +108,8 @@ export class TestProcess {
       nodeId: `node-${this.machine.index}`,
       ...others,
       downing: keepMajority(),
+      // Tests inject faults on purpose, so suppress process warnings.
+      logger: silent,
       snapshots: objectSnapshots(bucket.storeOf(this)),
       ...given,
       listen: this.machine.address,

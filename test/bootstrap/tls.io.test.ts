@@ -75,8 +75,12 @@ it('a certificate names the host that is asked or the one that is advertised, an
   const [one, other] = (await freePorts(2)) as [number, number]
   const node = await start(one, { tls: true }, { tls })
   await ask(one, tls.ca)
-  node.setTls(named)
+  expect(() => node.setTls(named)).toThrow('does not name 127.0.0.1')
+  await ask(one, tls.ca)
+  node.setTls(named, 'management')
   await expect(ask(one, named.ca)).rejects.toThrow('its certificate is not for 127.0.0.1')
+  node.setTls(tls)
+  await ask(one, tls.ca)
   const apart = await start(other, { tls }, { advertise: 'n1.example:0' })
   apart.setTls(named, 'management')
   expect(await ask(other, named.ca)).toMatchObject({ address: { host: 'n1.example' } })

@@ -12,6 +12,8 @@ import { humanLine } from '../../src/cli/agent-lines.js'
 import { CertificateFiles } from '../../src/cli/certificate-files.js'
 import { CertificateRenewal } from '../../src/cli/certificate-renewal.js'
 import { nodeSources } from '../../src/cli/tls-flags.js'
+import { CertificateMonitor } from '../../src/cluster/diagnostics/certificate-monitor.js'
+import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { checkTls } from '../../src/transport/tls-options.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
 import { WAIT_MS } from '../cluster/support.js'
@@ -51,16 +53,24 @@ describe('files that change', () => {
     const secret = mounted(first)
     const files = new CertificateFiles(nodeSources({ tlsDir: secret.folder }, {})!, checkTls)
     const seen = { used: [] as string[], lines: [] as string[], aheadMs: 0 }
-    const renewal = new CertificateRenewal(files, checkTls(first), {
+    const clock = new VirtualClock()
+    const monitor = new CertificateMonitor(checkTls(first), {
       of: 'node',
       host: HOST,
-      use: (tls) => seen.used.push(serialOf(tls)),
+      clock,
+      wallClockMs: () => Date.now() + seen.aheadMs,
+      publish: (event) => seen.lines.push(humanLine(event)),
+    })
+    monitor.start()
+    const renewal = new CertificateRenewal(files, checkTls(first), {
+      of: 'node',
+      use: (tls) => monitor.replace(tls, () => seen.used.push(serialOf(tls))),
       tell: (line) => seen.lines.push(humanLine(line)),
-      nowMs: () => Date.now() + seen.aheadMs,
     })
     seen.lines.length = 0
     const look = async (times: number) => {
       for (let i = 0; i < times; i++) await renewal.look()
+      clock.runFor(times * 1000)
     }
     return { ...secret, renewal, seen, look }
   }

@@ -11,7 +11,7 @@ const SUBJECT_IP = 7
 export interface Leaf {
   /** Names and literal addresses that it is for. */
   readonly hosts: readonly string[]
-  /** Days from now at which it ends; negative: expired. Default 1. */
+  /** Days from now at which it ends; negative: expired. Default 2. */
   readonly days?: number
   /** Days from now at which it begins. Default -10. */
   readonly fromDays?: number
@@ -65,7 +65,7 @@ export class Authority {
     const keys = newKey()
     const certificate = newCertificate(leaf.hosts[0] ?? 'nobody', keys.publicKey)
     certificate.validity.notBefore = new Date(Date.now() + (leaf.fromDays ?? -10) * DAY_MS)
-    certificate.validity.notAfter = new Date(Date.now() + (leaf.days ?? 1) * DAY_MS)
+    certificate.validity.notAfter = new Date(Date.now() + (leaf.days ?? 2) * DAY_MS)
     certificate.setIssuer(this.certificate.subject.attributes)
     const altNames = leaf.hosts.map((host) =>
       isIP(host) === 0 ? { type: SUBJECT_DNS, value: host } : { type: SUBJECT_IP, ip: host },

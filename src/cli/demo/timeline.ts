@@ -81,6 +81,7 @@ export class Timeline implements Reporter {
       !TOLD.has(line.type) ||
       line.type === 'started' ||
       line.type === 'failed' ||
+      line.type === 'summary' ||
       line.type === 'outputLost' ||
       line.type === 'uncontrolled' ||
       line.type === 'memoryFault' ||

@@ -4,9 +4,16 @@ import type { EventHub } from '../events/hub.js'
 import { eventText } from '../text/events.js'
 
 /** Whether the node should receive traffic. If not, `why` gives the reason. */
-export type Health =
+export type Health = (
   | { readonly ready: true; readonly why?: undefined }
   | { readonly ready: false; readonly why: string }
+) & {
+  /**
+   * When the node's certificate expires, in ISO 8601. Absent without `tls`. Expiry does not affect `ready`,
+   * because established connections keep working.
+   */
+  readonly certificateExpiresAt?: string
+}
 
 export const ENDED = 'this node has ended'
 

@@ -102,6 +102,17 @@ export type ShellEvent =
       /** With `unauthenticated`: the fault of this node's own certificate, if any. */
       readonly ownCertificate?: CertificateFault
     }
+  /**
+   * The certificate of this node or its management server is unusable, or `expiring`: in the last tenth of its
+   * lifetime. Emitted once per certificate and fault. `validUntil` is in ISO 8601.
+   */
+  | {
+      readonly type: 'certificateFault'
+      readonly of: 'node' | 'management'
+      readonly fault: 'expiring' | 'expired' | 'notYetValid' | 'wrongName' | 'unknownAuthority'
+      readonly validUntil: string
+      readonly message: string
+    }
   /** Undelivered messages, failed handlers and rejected data connections. */
   | MessagingEvent
   /**

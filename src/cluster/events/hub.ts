@@ -12,9 +12,11 @@ import type { ClusterState } from '../../core/model/model.js'
 import { silent } from '../../options/network.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import type { Logger } from '../../options/types.js'
-import { eventText } from '../text/events.js'
+import { type ShellClock, systemClock } from '../../time/clock.js'
+import { type EventText, eventText } from '../text/events.js'
 import { EventTally } from './counts.js'
 import type { DiagnosticsMessage, EventOf, ShellEvent, ShellEventType } from './events.js'
+import { RepeatSummary } from './repeats.js'
 import { EventStream } from './stream.js'
 
 /** Name of the diagnostics channel; it carries a `DiagnosticsMessage` for each event. */
@@ -47,8 +49,10 @@ export class EventHub {
   readonly #tally = new EventTally()
   #listenerErrors = 0
   #streamOverflows = 0
+  readonly #repeats: RepeatSummary
 
-  constructor(owner: HubOwner) {
+  constructor(owner: HubOwner, clock: ShellClock = systemClock) {
+    this.#repeats = new RepeatSummary(clock, (line, repeats) => this.log(line, { repeats }))
     this.#owner = owner
   }
 
@@ -69,7 +73,7 @@ export class EventHub {
   /** Delivers an event to all consumers. Errors of listeners and the logger do not propagate. */
   publish(event: ShellEvent): void {
     this.#tally.note(event)
-    this.#log(event)
+    this.#logEvent(event)
     if (channel.hasSubscribers) {
       const { cluster, nodeId, uid } = this.#owner
       channel.publish({ cluster, nodeId, uid, event } satisfies DiagnosticsMessage)
@@ -148,13 +152,18 @@ export class EventHub {
     if (this.#over) stream.end()
   }
 
-  #log(event: ShellEvent): void {
-    const { logger, cluster, nodeId, uid } = this.#owner
-    if (logger === silent) return
+  #logEvent(event: ShellEvent): void {
+    if (this.#owner.logger === silent) return
     const { level, text } = eventText(event)
-    const facts = { cluster, nodeId, uid, event }
+    const facts = event.type === 'handlerFailed' ? { event, err: event.error } : { event }
+    this.log({ level: this.#repeats.absorbs(event) ? 'debug' : level, text }, facts)
+  }
+
+  /** Writes a log line with the node's identity. Errors of the logger do not propagate. */
+  log({ level, text }: EventText, facts: object = {}): void {
+    const { logger, cluster, nodeId, uid } = this.#owner
     try {
-      logger[level](event.type === 'handlerFailed' ? { ...facts, err: event.error } : facts, text)
+      logger[level]({ cluster, nodeId, uid, ...facts }, text)
     } catch (error) {
       this.#fail(error)
     }

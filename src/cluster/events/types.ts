@@ -10,6 +10,7 @@ const TYPES: Readonly<Record<ShellEventType, true>> = {
   gated: true,
   refused: true,
   connectionRejected: true,
+  certificateFault: true,
   detectionInfeasible: true,
   detectionFeasible: true,
   impostorRefused: true,

@@ -206,4 +206,6 @@ export interface ResolvedOptions
   readonly limitsForming: boolean
   /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean
+  readonly isLoggerGiven: boolean
+  readonly isDowningGiven: boolean
 }

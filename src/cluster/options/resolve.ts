@@ -155,7 +155,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     aggregation,
     joinTimeoutMs,
     limitsForming: reader.given('joinTimeoutMs'),
-    isSilenceGiven: SILENCE_OPTIONS.some((key) => origins.get(`heartbeat.${key}`) === 'given'),
+    ...explicitChoices(reader, origins),
     foundAloneAfterMs: reader.optional(
       'foundAloneAfterMs',
       orNever(integer(100, HOUR_MS)),
@@ -172,6 +172,15 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
 }
 
 const SILENCE_OPTIONS = ['intervalMs', 'acceptablePauseMs', 'phiThreshold', 'minStdDeviationMs'] as const
+
+/** Records the options for which an explicit value behaves differently from an equal default. */
+function explicitChoices(reader: Reader, origins: Resolution['origins']) {
+  return {
+    isSilenceGiven: SILENCE_OPTIONS.some((key) => origins.get(`heartbeat.${key}`) === 'given'),
+    isLoggerGiven: reader.given('logger'),
+    isDowningGiven: reader.given('downing'),
+  }
+}
 
 /** Reads the options that control how membership ends. */
 function readEnds(reader: Reader): Pick<ResolvedOptions, 'onOtherCluster' | 'rejoin' | 'onDispose'> {

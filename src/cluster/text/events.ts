@@ -102,6 +102,8 @@ export function eventText(event: ShellEvent): EventText {
       return warn(refusedText(event))
     case 'connectionRejected':
       return warn(rejectedText(event))
+    case 'certificateFault':
+      return warn(event.of === 'node' ? event.message : `management server: ${event.message}`)
     case 'deadLetter':
       return { level: event.reason === 'closed' ? 'debug' : 'warn', text: deadLetterText(event) }
     case 'handlerFailed':
@@ -130,13 +132,8 @@ export function eventText(event: ShellEvent): EventText {
     case 'unitStopped':
     case 'unitFailed':
       return workText(event)
-    case 'rejoining': {
-      const why = event.detail === '' ? event.reason : `${event.reason}, ${event.detail}`
-      const when = event.delayMs === 0 ? '' : ` in ${Math.ceil(event.delayMs / 1000)} s`
-      return warn(
-        `this node is out of the cluster (${why}); it stops its units and joins again${when} as uid ${event.uid}`,
-      )
-    }
+    case 'rejoining':
+      return rejoiningText(event)
     case 'rejoined':
       return info(`this node is a member again, as ${nodeText(event.self)}, uid ${event.self.uid}`)
     case 'closed':
@@ -144,6 +141,14 @@ export function eventText(event: ShellEvent): EventText {
     default:
       return machineEventText(event)
   }
+}
+
+function rejoiningText(event: EventOf<'rejoining'>): EventText {
+  const why = event.detail === '' ? event.reason : `${event.reason}, ${event.detail}`
+  const when = event.delayMs === 0 ? '' : ` in ${Math.ceil(event.delayMs / 1000)} s`
+  return warn(
+    `this node is out of the cluster (${why}); it stops its units and joins again${when} as uid ${event.uid}`,
+  )
 }
 
 function infeasibleText({ targets, nearest, detectsWithinMs }: EventOf<'detectionInfeasible'>): string {

@@ -156,7 +156,8 @@ export class Answers {
 
   ready(): Reply {
     const why = this.#whyNotReady()
-    return why === undefined ? json(200, { ready: true }) : json(503, { ready: false, why })
+    const certificateExpiresAt = this.cluster?.health().certificateExpiresAt
+    return json(why === undefined ? 200 : 503, { ready: why === undefined, why, certificateExpiresAt })
   }
 
   startup(): Reply {

@@ -255,6 +255,15 @@ const TRAFFIC: readonly Metric[] = [
   counter('dials', { help: 'Connections to peers that were tried' }, of('dials')),
   counter('dials_failed', { help: 'Connections to peers that came to nothing' }, of('dialsFailed')),
   counter('links_lost', { help: 'Control links that ended' }, of('linksDown')),
+  gauge(
+    'certificate_expiry',
+    {
+      unit: 's',
+      help: 'Time until the certificate of this node expires, negative once expired; absent without TLS',
+    },
+    ({ health: { certificateExpiresAt: at } }) =>
+      at === undefined ? undefined : (Date.parse(at) - Date.now()) / 1000,
+  ),
   counter(
     'connections_rejected',
     { label: 'reason', help: 'Connections closed because of what came in on them' },

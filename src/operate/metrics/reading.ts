@@ -12,6 +12,7 @@ export type Counters = Readonly<Record<string, number>>
 /** What a node says while it runs. Once it has closed only its counters still tell the truth. */
 export interface Live {
   readonly state: ClusterState
+  readonly health: ReturnType<Membership['health']>
   readonly troubles: Troubles
   readonly detection: DetectionReport
   readonly queuedBytes: ReturnType<Membership['queuedBytes']>
@@ -67,6 +68,7 @@ export class MeteredNode {
       counters,
       live: {
         state: cluster.state,
+        health: cluster.health(),
         troubles: cluster.operator.troubles(),
         detection: cluster.detection(),
         queuedBytes: cluster.queuedBytes(),

@@ -1,0 +1,77 @@
+/**
+ * Summarises repetitive log lines: shard starts and stops, and failed connection attempts. The first event of
+ * a series is logged as usual, and the rest become one line per time window. Listeners still get every event.
+ */
+import { formatAddress } from '../../core/model/address.js'
+import type { ShellClock } from '../../time/clock.js'
+import type { EventText } from '../text/events.js'
+import type { ShellEvent } from './events.js'
+
+const SHARD_WINDOW_MS = 1000
+const DIAL_WINDOW_MS = 30_000
+/** Events of further series are logged individually. */
+const SERIES_MAX = 1024
+
+interface Series {
+  readonly level: EventText['level']
+  readonly windowMs: number
+  /** Describes `count` repeats. Events with the same description form one series. */
+  readonly describe: (count: number) => string
+}
+
+function seriesOf(event: ShellEvent): Series | undefined {
+  if (event.type === 'gated' || event.type === 'refused') {
+    const outcome = event.type === 'gated' ? 'failed' : 'rejected'
+    const describe = (count: number) =>
+      `${count} more connection attempt(s) to ${formatAddress(event.address)} ${outcome} (${event.reason})`
+    return { level: event.type === 'gated' ? 'info' : 'warn', windowMs: DIAL_WINDOW_MS, describe }
+  }
+  if (event.type !== 'unitStarted' && event.type !== 'unitStopped') return undefined
+  const name = /^(.+)#\d+$/.exec(event.unit)?.[1]
+  if (name === undefined) return undefined
+  const [verb, reason] = event.type === 'unitStarted' ? ['started', ''] : ['stopped', ` (${event.reason})`]
+  const describe = (count: number) => `${verb} ${count} more shard(s) of ${name} on this node${reason}`
+  return { level: 'info', windowMs: SHARD_WINDOW_MS, describe }
+}
+
+export class RepeatSummary {
+  readonly #windows = new Map<string, { series: Series; count: number; timer: { cancel(): void } }>()
+  readonly #clock: ShellClock
+  readonly #write: (line: EventText, repeats: number) => void
+  #isClosed = false
+
+  constructor(clock: ShellClock, write: (line: EventText, repeats: number) => void) {
+    this.#clock = clock
+    this.#write = write
+  }
+
+  /** Call this for every event. Returns true if a later summary covers the event. `closed` flushes. */
+  absorbs(event: ShellEvent): boolean {
+    if (event.type === 'closed') {
+      this.#isClosed = true
+      for (const key of this.#windows.keys()) this.#flush(key)
+    }
+    const series = seriesOf(event)
+    if (series === undefined || this.#isClosed) return false
+    const key = series.describe(0)
+    const window = this.#windows.get(key)
+    if (window !== undefined) window.count += 1
+    else if (this.#windows.size < SERIES_MAX) this.#open(key, series)
+    return window !== undefined
+  }
+
+  #open(key: string, series: Series): void {
+    const timer = this.#clock.schedule(series.windowMs, () => this.#flush(key))
+    this.#windows.set(key, { series, count: 0, timer })
+  }
+
+  /** A series ends after a window without repeats. */
+  #flush(key: string): void {
+    const { series, count, timer } = this.#windows.get(key)!
+    timer.cancel()
+    this.#windows.delete(key)
+    if (count === 0) return
+    if (!this.#isClosed) this.#open(key, series)
+    this.#write({ level: series.level, text: series.describe(count) }, count)
+  }
+}

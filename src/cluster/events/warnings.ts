@@ -1,0 +1,57 @@
+/** Reports the conditions that need an operator through `process.emitWarning`, for nodes without a logger. */
+import type { ClusterState } from '../../core/model/model.js'
+import type { ShellClock } from '../../time/clock.js'
+import { eventText } from '../text/events.js'
+import type { EventOf, ShellEvent, ShellEventType } from './events.js'
+import type { EventHub } from './hub.js'
+
+interface WarningRule<Event> {
+  /** A node warns once per event type and key. Keys must come from a small set. `false` means no warning. */
+  readonly key?: (event: Event) => string | false
+  /** For a wait that is normal if it is short: warn only if `persists` is true after `afterMs`. */
+  readonly delay?: { readonly afterMs: number; readonly persists: (state: ClusterState) => boolean }
+}
+
+const hasNoCluster = ({ members }: ClusterState) => members.length === 0
+
+const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
+  foundingWaits: { delay: { afterMs: 2000, persists: hasNoCluster } },
+  bootstrapWaiting: { delay: { afterMs: 20_000, persists: hasNoCluster } },
+  formingWaits: { delay: { afterMs: 5000, persists: ({ formed }) => !formed } },
+  otherCluster: { key: ({ outcome }) => outcome === 'stays' && outcome },
+  downingWarning: {},
+  certificateFault: { key: ({ of, fault }) => `${of} ${fault}` },
+  storageFault: {},
+  shortage: { key: ({ resource }) => resource },
+  snapshotMissing: { key: ({ isAccepted }) => !isAccepted && 'waiting' },
+}
+
+export function emitWarnings(nodeId: string, hub: EventHub, clock: ShellClock, state: () => ClusterState): void {
+  const warned = new Set<string>()
+  const pending = new Map<string, { latest: ShellEvent; readonly timer: { cancel(): void } }>()
+  const warn = (id: string, event: ShellEvent) => {
+    warned.add(id)
+    process.emitWarning(`node ${nodeId}: ${eventText(event).text}`, {
+      type: 'SkeinWarning',
+      code: `SKEIN_${event.type.replace(/[A-Z]/g, '_$&').toUpperCase()}`,
+      detail: 'This warning is shown once. Pass a `logger` to joinCluster() to receive the full log instead.',
+    })
+  }
+  const onEvent = (event: ShellEvent) => {
+    const { key, delay } = WARNINGS[event.type] as WarningRule<ShellEvent>
+    const kind = key?.(event)
+    const id = `${event.type} ${kind}`
+    if (kind === false || warned.has(id)) return
+    if (delay === undefined) return warn(id, event)
+    const onDue = () => {
+      const { latest } = pending.get(id)!
+      pending.delete(id)
+      if (delay.persists(state())) warn(id, latest)
+    }
+    pending.set(id, { latest: event, timer: pending.get(id)?.timer ?? clock.schedule(delay.afterMs, onDue) })
+  }
+  for (const type of Object.keys(WARNINGS) as ShellEventType[]) hub.on(type, onEvent)
+  hub.on('closed', () => {
+    for (const { timer } of pending.values()) timer.cancel()
+  })
+}
