@@ -1,4 +1,4 @@
-/** What a cut link means for members that were only asked about it, for idle ones, and for those that end. Whole nodes, in virtual time. */
+/** How a failed link affects relay candidates, idle members and closing nodes. Runs in virtual time. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { type Cluster, text } from '../../src/index.js'
@@ -28,7 +28,7 @@ async function start(size: number, options: Options = {}) {
 
 const outcomeOf = (asked: Promise<Uint8Array>) => test.advanceUntil(asked.then(text, (error) => error.code))
 
-/** Asks, from `node`, for a key that belongs to `owner`. */
+/** Sends a request from `node` for a key that `owner` owns. */
 async function keyOf(node: Cluster, owner: Cluster) {
   const router = node.router('worker', { strategy: 'rendezvous' })
   for (let key = 0; ; key += 1) {
@@ -37,11 +37,11 @@ async function keyOf(node: Cluster, owner: Cluster) {
   }
 }
 
-describe('a member that was only asked about a peer that it is cut from', () => {
-  it('leaves it its keys', async () => {
+describe('a relay candidate that cannot reach the target', () => {
+  it("still routes the target's keys to it", async () => {
     const { a, b, c } = await start(5)
     const ask = await keyOf(c, b)
-    // What it still owed an ack for would be more than a probe.
+    // Let pending acks drain, so that only probes remain.
     await test.advance(500)
     test.cut(b, [a, c])
     a.send(b.self, 'note', '')
@@ -49,7 +49,7 @@ describe('a member that was only asked about a peer that it is cut from', () => 
     expect(await ask()).toBe(b.self.nodeId)
   })
 
-  it.each([true, false])('takes its next message, however late (relay: %s)', async (relay) => {
+  it.each([true, false])("accepts the target's next message after any delay (relay: %s)", async (relay) => {
     const { a, b, c, got, dead } = await start(5, {
       each: (index) => ({ messaging: { relay: relay || index !== 3 } }),
     })
@@ -65,8 +65,8 @@ describe('a member that was only asked about a peer that it is cut from', () => 
   })
 })
 
-describe('a member that has lost its keys', () => {
-  it('has them back after the heal, though nobody has asked meanwhile', async () => {
+describe('a member whose keys were rerouted', () => {
+  it('regains them when the link heals, even without traffic', async () => {
     const lines: string[] = []
     const say = (_: object, line: string) => void lines.push(line)
     const logger = { debug: () => {}, info: say, warn: say, error: say }
@@ -81,7 +81,7 @@ describe('a member that has lost its keys', () => {
     expect(await ask()).toBe(b.self.nodeId)
   })
 
-  it('has them back when a member comes to reach both', async () => {
+  it('regains them when a relay becomes available', async () => {
     const { a, b, c } = await start(5, { each: (index) => ({ messaging: { relay: index % 4 > 0 } }) })
     const ask = await keyOf(a, b)
     test.cut(b, [a, c])
@@ -94,7 +94,7 @@ describe('a member that has lost its keys', () => {
   })
 })
 
-it('close() sends what is queued by way of another member, and takes nothing of that one', async () => {
+it('close() flushes relayed messages and accepts none from the relay', async () => {
   const { a, b, got, dead } = await start(3)
   const via = test.nodes[0]!
   test.cut(a, b)
@@ -107,7 +107,7 @@ it('close() sends what is queued by way of another member, and takes nothing of 
   expect(dead.filter((letter) => letter.endsWith(b.self.nodeId))).toEqual([])
 })
 
-it('a search is neither traced nor counted as a request that has timed out', async () => {
+it('a relay search is neither traced nor counted as a timeout', async () => {
   const { a, b } = await start(4)
   const topics: string[] = []
   const note = (trace: unknown) => void topics.push((trace as { topic: string }).topic)
@@ -120,7 +120,7 @@ it('a search is neither traced nor counted as a request that has timed out', asy
   expect([topics, a.counters()['requestsTimedOut']]).toEqual([['who', 'who'], 0])
 })
 
-it('shutdown() waits for no word of a member that there is no way to', async () => {
+it('shutdown() does not wait for a member without a route', async () => {
   const { a, b } = await start(4, { each: (index) => ({ messaging: { relay: index % 3 > 0 } }) })
   await outcomeOf(a.request(b.self, 'who', ''))
   await test.advance(200)
@@ -130,7 +130,7 @@ it('shutdown() waits for no word of a member that there is no way to', async () 
   expect(test.nowMs - beganMs).toBeLessThan(2500)
 })
 
-it('does not search for a way to those that it asks for one, where all are slow', async () => {
+it('relay searches do not cascade when all members are slow', async () => {
   const { a, b } = await start(12)
   await test.advance(70_000)
   const asked = () => test.nodes.reduce((sum, node) => sum + node.counters()['requestsOut']!, 0)

@@ -1,4 +1,4 @@
-/** One link is cut while all others stand, so that the common view calls everybody reachable. Whole nodes, in virtual time. */
+/** A single link fails, and all members stay reachable in the cluster's view. Runs in virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { type Cluster, type Router, text } from '../../src/index.js'
 import { testCluster } from '../../src/subpaths/testing.js'
@@ -11,7 +11,7 @@ const STRATEGIES = ['roundRobin', 'powerOfTwoChoices', 'leastInFlight', 'rendezv
 let test: Test
 afterEach(() => test.close())
 
-/** `a` asks, and is to be cut from `b`, which is the oldest and runs the singleton. */
+/** `a` sends the requests and will lose its link to `b`, the oldest member, which runs the singleton. */
 async function start(size: number, options: Options = {}) {
   const handled: string[] = []
   const lines: string[] = []
@@ -37,7 +37,7 @@ async function start(size: number, options: Options = {}) {
   const failures: unknown[] = []
   for (const node of test.nodes) node.on('handlerFailed', ({ error }) => void failures.push(error))
   let asked = 0
-  /** Every 50 ms, whatever has come back. Resolves with who has answered, or the code. */
+  /** Sends a request every 50 ms. Resolves with the responder or error code of each. */
   const load = async (forMs: number, ask: (id: string) => Promise<Uint8Array>) => {
     const all: Promise<string>[] = []
     for (let atMs = 0; atMs < forMs; atMs += 50) {
@@ -57,7 +57,7 @@ const errorsOf = (outcomes: readonly string[]) => outcomes.filter((one) => one.s
 const idsOf = (router: Router) => router.members().map(({ nodeId }) => nodeId)
 
 describe('a router', () => {
-  it.each(STRATEGIES)('%s loses no request, handles none twice, and comes back', async (strategy) => {
+  it.each(STRATEGIES)('%s loses and duplicates no request, and recovers', async (strategy) => {
     const { a, b, load, by, isOnce, failures } = await start(5)
     const router = a.router('worker', { strategy })
     await load(500, by(router))
@@ -72,7 +72,7 @@ describe('a router', () => {
     expect([isOnce(), failures]).toEqual([true, []])
   })
 
-  it('loses none while all members are replaced in turn behind the cut', async () => {
+  it('loses no request during a rolling replacement behind the failed link', async () => {
     const { a, load, by, isOnce } = await start(5)
     const ask = by(a.router('worker', { strategy: 'rendezvous' }))
     const outcomes: string[] = []
@@ -101,7 +101,7 @@ describe('a router', () => {
     },
   )
 
-  it('of the registry does the same, on a node that does not observe the member', async () => {
+  it('of the registry loses no request on a node that does not observe the member', async () => {
     const { a, load, by, isOnce } = await start(7, { observersMax: 3 })
     const isWatched = ({ self }: Cluster) => a.peers().some(({ uid, watched }) => uid === self.uid && watched)
     const b = test.nodes.find((node) => node !== a && !isWatched(node))!
@@ -114,7 +114,7 @@ describe('a router', () => {
     expect([idsOf(router).includes(b.self.nodeId), isWatched(b), isOnce()]).toEqual([false, false, true])
   })
 
-  it('passes over a member that there is no way to for as long as that lasts, and finds it again', async () => {
+  it('skips a member while it has no route, then uses it again', async () => {
     const { a, b, load, by } = await start(4, { messaging: { relay: false } })
     const routers = [
       a.router('worker', { strategy: 'roundRobin' }),
@@ -134,8 +134,8 @@ describe('a router', () => {
   })
 })
 
-describe('by way of a member that reaches both', () => {
-  it('go requests to entities and singletons, also those that were on the link', async () => {
+describe('a relay', () => {
+  it('carries requests to entities and singletons, including those in flight', async () => {
     const { a, b, carts, load, isOnce, lines } = await start(4)
     const ask = (id: string) =>
       Number(id) % 2 === 0 ? a.unit('one').request(id) : carts.entity(id).request(id)
@@ -148,14 +148,17 @@ describe('by way of a member that reaches both', () => {
     await test.advanceUntil(() => lines.some((line) => /node-0 at \S+ is reached directly again/.test(line)))
   })
 
-  it.each([false, true])('go the first requests behind a cut that is old (one way: %s)', async (oneWay) => {
-    const { a, b, load } = await start(3, { messaging: { laneIdleMs: 1000 } })
-    test.cut(a, b, { oneWay })
-    await test.advance(15_000)
-    expect(errorsOf(await load(1000, (id) => a.request(b.self, 'work', id)))).toEqual([])
-  })
+  it.each([false, true])(
+    'carries the first requests after an old link failure (one way: %s)',
+    async (oneWay) => {
+      const { a, b, load } = await start(3, { messaging: { laneIdleMs: 1000 } })
+      test.cut(a, b, { oneWay })
+      await test.advance(15_000)
+      expect(errorsOf(await load(1000, (id) => a.request(b.self, 'work', id)))).toEqual([])
+    },
+  )
 
-  it('goes a stream, whole, and by another member when that one crashes or leaves', async () => {
+  it('carries a whole stream, and is replaced if it crashes or leaves', async () => {
     const { a, b, failures } = await start(6)
     const bytes = pattern(1024 * 1024)
     const carrier = () => test.running.find((node) => countOf(node, 'lanesCarried') > 0)!
@@ -176,7 +179,7 @@ describe('by way of a member that reaches both', () => {
     expect([(await test.advanceUntil(read())).equals(bytes), failures]).toEqual([true, []])
   })
 
-  it('goes nothing to a member that is only slow, or to one that nobody reaches', async () => {
+  it('is not used for a slow or completely unreachable member', async () => {
     const { a, b, load } = await start(5)
     const ask = (id: string) => a.request(b.self, 'work', id)
     await load(200, ask)
@@ -191,13 +194,13 @@ describe('by way of a member that reaches both', () => {
     ask('lost').catch(() => {})
     await test.advance(3000)
     expect(test.nodes.map((node) => countOf(node, 'lanesRelayed'))).toEqual([0, 0, 0, 0, 0])
-    // Whoever is asked calls it once, and asks nobody in turn.
+    // Each candidate probes the target once, and starts no search of its own.
     const asked = [1, 2, 3].map((index) => countOf(test.nodes[index]!, 'requestsOut') - before[index]!)
     expect(Math.max(...asked)).toBeLessThanOrEqual(1)
   })
 })
 
-it('a request to a unit fails at once, and says why, where its owner passes nothing on', async () => {
+it('a request to a unit fails fast with a reason if its owner disables relaying', async () => {
   const { a, b, load, lines } = await start(3, { each: (index) => ({ messaging: { relay: index > 0 } }) })
   await load(200, (id) => a.unit('one').request(id))
   test.cut(a, b)
@@ -219,7 +222,7 @@ it('a request to a unit fails at once, and says why, where its owner passes noth
   expect(text(await test.advanceUntil(a.unit('one').request('healed')))).toBe('node-0')
 })
 
-it('a group of subscribers gets every message once, and soon none by way of others', async () => {
+it('a subscriber group gets each message once, and soon avoids relays', async () => {
   const { a, b } = await start(4)
   const got: string[] = []
   for (const node of test.nodes.slice(0, 3))

@@ -1,4 +1,4 @@
-/** What a service does with its node from the first line to the last: setup, waiting, listening, health, shutdown. */
+/** The everyday API of a node: setup, waits, listeners, health and shutdown. */
 import { on, once } from 'node:events'
 import { inspect } from 'node:util'
 import pino from 'pino'
@@ -24,7 +24,7 @@ const codeOf = (promise: Promise<unknown>) =>
   )
 
 describe('setup', () => {
-  it('hears the events before the join, and reads who the node is', async () => {
+  it("receives events before the join, and can read the node's identity", async () => {
     const heard: string[] = []
     await using cluster = await joinCluster({
       ...alone(),
@@ -43,7 +43,7 @@ describe('setup', () => {
     ])
   })
 
-  it('has its handlers there for the first request, however long it takes', async () => {
+  it('registers handlers before the first request, however long it takes', async () => {
     await using test = await testCluster(1)
     const [a] = test.nodes
     const answers: Promise<Uint8Array>[] = []
@@ -57,7 +57,7 @@ describe('setup', () => {
     expect((await Promise.all(answers)).map(text)).toEqual([b.self.nodeId, b.self.nodeId])
   })
 
-  it('may offer all that a node can: it holds from the join on', async () => {
+  it('can register services, which take effect on joining', async () => {
     const got: string[] = []
     await using test = await testCluster(2, {
       setup: (node) => {
@@ -76,7 +76,7 @@ describe('setup', () => {
     expect(got).toEqual(['hello', 'hello'])
   })
 
-  it('is called once, not again for a node that comes back', async () => {
+  it('is not called again on a rejoin', async () => {
     let calls = 0
     await using test = await testCluster(3, { rejoin: true, setup: () => calls++ })
     const [a, , c] = test.nodes
@@ -101,7 +101,7 @@ describe('setup', () => {
       (node: Cluster) => node.until((s) => s.formed),
       /setup .* not ended within 200 ms/,
     ],
-  ])('that %s ends the join, and gives the address back', async (_, setup, words) => {
+  ])('that %s fails the join and releases the address', async (_, setup, words) => {
     const options = { ...alone(), joinTimeoutMs: 200 }
     await expect(joinCluster({ ...options, setup })).rejects.toThrow(words)
     await using second = await joinCluster({ ...options, joinTimeoutMs: 30_000 })
@@ -114,7 +114,7 @@ describe('setup', () => {
 })
 
 describe('waiting', () => {
-  it('until resolves with the first state that fits: at once, or after a change', async () => {
+  it('until resolves with the first matching state', async () => {
     await using test = await testCluster(1)
     const [a] = test.nodes
     expect(await a.until(() => true)).toBe(a.state)
@@ -127,7 +127,7 @@ describe('waiting', () => {
     expect(asked).toBe(before)
   })
 
-  it('until sees offers, too', async () => {
+  it('until also reacts to service registrations', async () => {
     await using test = await testCluster(2)
     const [a, b] = test.nodes
     const offered = a.until(() => a.registry.find('api').length === 1)
@@ -137,7 +137,7 @@ describe('waiting', () => {
     expect(test.nowMs - beganMs).toBeLessThan(100)
   })
 
-  it('ends by its time, its signal, its predicate, or the node', async () => {
+  it('rejects on timeout, abort, predicate error or close', async () => {
     await using test = await testCluster(1)
     const [a] = test.nodes
     const never = () => false
@@ -169,7 +169,7 @@ describe('waiting', () => {
 })
 
 describe('listening', () => {
-  it('ends by a signal, a call, or the end of a block; each registration by itself', async () => {
+  it('each registration ends independently by signal, call or disposal', async () => {
     await using test = await testCluster(1)
     const [a] = test.nodes
     const heard: string[] = []
@@ -224,8 +224,8 @@ describe('listening', () => {
   })
 })
 
-describe('the end', () => {
-  it('shutdown leaves; asked again it says the same', async () => {
+describe('shutdown', () => {
+  it('leaves, and returns the same result when called again', async () => {
     await using test = await testCluster(3)
     const [a, , c] = test.nodes
     const removed = a.once('memberRemoved')
@@ -261,7 +261,7 @@ describe('the end', () => {
     expect((await test.nodes[1].closed).reason).toBe(reason)
   })
 
-  it('shutdown of a node that waits for the first members ends its join', async () => {
+  it('aborts a join that waits for minMembers', async () => {
     let ending: Promise<unknown> | undefined
     const setup = (node: Cluster) =>
       node.once('clusterFounded', () => {
@@ -284,7 +284,7 @@ describe('names', () => {
     expect(() => a.down({} as never)).toThrow(/a member, a uid, a nodeId or an address/)
   })
 
-  it('sendToAll takes values, texts and headers', async () => {
+  it('sendToAll accepts typed values, strings and headers', async () => {
     const forget = message<{ key: string }>('forget')
     const got: string[] = []
     await using test = await testCluster(3, {
@@ -297,7 +297,7 @@ describe('names', () => {
     expect(got.sort()).toEqual(['a!', 'a!', 'b', 'b', 'b'])
   })
 
-  it('a node prints as who it is, and no secret', async () => {
+  it('inspecting a node shows its identity and no secret', async () => {
     const secret = 'sixteen bytes at the least'
     await using cluster = await joinCluster({ ...alone(), nodeId: 'n1', roles: ['api'], secret })
     const { uid } = cluster.self

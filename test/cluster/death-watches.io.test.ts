@@ -15,7 +15,7 @@ async function three(): Promise<[Membership, Membership, Membership]> {
   return (await nodes.form(3, { downing: manual() })) as [Membership, Membership, Membership]
 }
 
-it('a watch tells how the node has ended', async () => {
+it('a watch reports the cause of termination', async () => {
   const [a, b, c] = await three()
   const [leaving, downed] = [a.watch('n2'), a.watch(c.self)]
   const { uid, nodeId, address } = b.self
@@ -26,7 +26,7 @@ it('a watch tells how the node has ended', async () => {
   expect(await downed.terminated).toMatchObject({ node: { nodeId: 'n3' }, cause: 'downed' })
 })
 
-it('watches of one node stand on their own: one is given up, another has less patience', async () => {
+it('watches of one node have independent timeouts and cancellation', async () => {
   const [a, , c] = await three()
   const watch = (failAfterMs?: number) => a.watch('n3', { failAfterMs })
   const [first, patient, hasty] = [watch(), watch(600_000), watch(1000)]
@@ -36,13 +36,13 @@ it('watches of one node stand on their own: one is given up, another has less pa
   await c.close()
   const cause = 'failed'
   expect(await hasty.terminated).toMatchObject({ cause })
-  // It is quarantined from here on, whoever wanted that.
+  // The quarantine applies to all watchers.
   expect(await patient.terminated).toMatchObject({ cause })
   expect(a.state.quarantined).toMatchObject([{ nodeId: 'n3', reason: 'deathWatch' }])
   expect(a.state.members).toHaveLength(3)
 })
 
-it('giving up the hasty watch leaves the patience of the others', async () => {
+it('cancelling the watch with the shortest timeout restores the longer one', async () => {
   const world = new DetectionWorld()
   const [a, , c] = (await world.form(3, { downing: manual() })) as [Membership, Membership, Membership]
   const watch = (failAfterMs: number) => a.watch(c.self, { failAfterMs })
@@ -59,7 +59,7 @@ it('giving up the hasty watch leaves the patience of the others', async () => {
   await world.end()
 })
 
-it('ends without an answer when the watching node closes', async () => {
+it('resolves with undefined when the watching node closes', async () => {
   const [a] = await three()
   const watch = a.watch('n2')
   await a.close()
@@ -68,7 +68,7 @@ it('ends without an answer when the watching node closes', async () => {
   expect(() => a.watch('n2')).toThrowError(expect.objectContaining({ code: 'ERR_SKEIN_CLOSED' }))
 })
 
-it('takes another member and a sound time', async () => {
+it('requires another member and a valid timeout', async () => {
   const [a] = await three()
   const refused = (code: string, path?: string) =>
     expect.objectContaining(path === undefined ? { code } : { code, path })

@@ -37,7 +37,7 @@ describe('describeOptions', () => {
     })
   })
 
-  it('shows what only binding will tell, and carries no objects of the caller', () => {
+  it('uses placeholders for values known only after binding, and exposes no caller objects', () => {
     const described = describeOptions({ name: 'orders', listen: 'localhost:0', logger: console })
     expect(described).toMatchObject({
       nodeId: { value: 'localhost/<uid>', origin: 'derived' },

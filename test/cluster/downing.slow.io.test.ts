@@ -1,4 +1,4 @@
-/** Strategies on real nodes: what only the shell does for them. */
+/** The runtime's support for downing strategies, on real nodes. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -18,7 +18,7 @@ afterEach(async () => {
   if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
 })
 
-it('leaseMajority asks for its lease, uses it, and gives it back', async () => {
+it('leaseMajority acquires, uses and releases its lease', async () => {
   nodes = new Nodes('net')
   folder = mkdtempSync(join(tmpdir(), 'skein-lease-'))
   const path = join(folder, 'lease')
@@ -35,7 +35,7 @@ it('leaseMajority asks for its lease, uses it, and gives it back', async () => {
   expect(waiting.token).toBe(2)
 })
 
-it('a lease that cannot be reached is told of when a node joins, not when it is needed', async () => {
+it('an unreachable lease is reported on joining', async () => {
   nodes = new Nodes('net')
   const warnings: string[] = []
   const logger = { debug() {}, info() {}, error() {}, warn: (_: object, text: string) => warnings.push(text) }
@@ -45,7 +45,7 @@ it('a lease that cannot be reached is told of when a node joins, not when it is 
   expect(warnings).toEqual([expect.stringMatching(/^leaseMajority: the lease cannot be reached.*ENOENT/)])
 })
 
-it('unsafeAutoDown says what will go wrong as soon as a node joins with it', async () => {
+it('unsafeAutoDown causes a warning on joining', async () => {
   nodes = new Nodes('net')
   const warnings: string[] = []
   const logger = { debug() {}, info() {}, error() {}, warn: (_: object, text: string) => warnings.push(text) }

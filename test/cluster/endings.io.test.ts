@@ -1,4 +1,4 @@
-/** What a node and a cluster do before they end. */
+/** Exit tasks, and the shutdown of a whole cluster. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
 import { Nodes, nodeIds, recordingLogger, waitFor } from './support.js'
@@ -10,7 +10,7 @@ afterEach(async () => {
 })
 
 describe('tasks before the exit', () => {
-  it('are waited for by the whole cluster, and run when nobody counts on this node any more', async () => {
+  it('run once the node is exiting, and delay its removal', async () => {
     nodes = new Nodes('memory')
     const [a, b] = (await nodes.form(2)) as [Membership, Membership]
     const steps: string[] = []
@@ -25,7 +25,7 @@ describe('tasks before the exit', () => {
     a.on('memberRemoved', () => steps.push('removed'))
     const left = b.leave()
     await waitFor(() => steps.length === 1)
-    // Both hear of each other's news meanwhile, more than a removal takes.
+    // Exchange more gossip than a removal would need.
     for (const [from, to] of [
       [a, b],
       [b, a],
@@ -42,7 +42,7 @@ describe('tasks before the exit', () => {
     expect(steps).toEqual(['exiting', 'removed'])
   })
 
-  it('that fail hold up nobody, and are logged', async () => {
+  it('are logged if they fail, and do not block the exit', async () => {
     nodes = new Nodes('memory')
     const { lines, logger } = recordingLogger()
     const node = await nodes.join({ logger })
@@ -55,7 +55,7 @@ describe('tasks before the exit', () => {
     expect(lines.filter((line) => line.level === 'error')).toHaveLength(2)
   })
 
-  it('do not run when a node is closed or downed: there is nothing left to be waited for', async () => {
+  it('do not run when a node is closed or downed', async () => {
     nodes = new Nodes('memory')
     const [a, b, c] = (await nodes.form(3)) as [Membership, Membership, Membership]
     let run = 0
@@ -69,7 +69,7 @@ describe('tasks before the exit', () => {
 })
 
 describe('shutting down a cluster', () => {
-  it('every member knows, nobody gets in, all may leave at once', async () => {
+  it('informs all members, refuses joins and lets all leave at once', async () => {
     nodes = new Nodes('memory')
     const all = (await nodes.form(3)) as [Membership, Membership, Membership]
     const [a, b, c] = all

@@ -96,7 +96,7 @@ describe('the event hub', () => {
     })
   })
 
-  it('counts what was lost or ended by its reason too, and dead letters by how many they stand for', () => {
+  it('counts events by reason, and dead letters by their message count', () => {
     const hub = makeHub()
     const peer = { uid: '00000000000000aa', nodeId: 'n2', address: { host: '127.0.0.1', port: 1 } }
     const letter = { type: 'deadLetter', peer, topic: 't', bytes: 1, maybeDelivered: false } as const
@@ -128,7 +128,7 @@ describe('the event hub', () => {
     expect(heard).toEqual(['on 1', 'once 1', 'on 2'])
   })
 
-  it('a throwing listener disturbs nobody, is logged, and meets uncaughtException', async () => {
+  it('isolates a throwing listener, logs its error and rethrows it as uncaught', async () => {
     const { lines, logger } = recordingLogger()
     const hub = makeHub(logger)
     const bug = new Error('listener bug')
@@ -145,7 +145,7 @@ describe('the event hub', () => {
     expect(lines.some((line) => line.level === 'error' && line.message.includes('selfPaused'))).toBe(true)
   })
 
-  it('logs every event with who saw it', () => {
+  it("logs every event with the node's identity", () => {
     const { lines, logger } = recordingLogger()
     makeHub(logger).publish(paused(1500))
     expect(lines).toEqual([

@@ -32,7 +32,7 @@ describe('an event iterator', () => {
     expect(await drain(stream)).toEqual([paused(3), paused(4)])
   })
 
-  it('holds exactly its bound, delivers it, then fails once and is over', async () => {
+  it('delivers a full buffer, then throws once and ends', async () => {
     const { stream, ends } = open(3)
     expect([1, 2, 3].map((gap) => stream.push(paused(gap)))).toEqual([false, false, false])
     expect(ends()).toBe(0)

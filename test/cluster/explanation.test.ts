@@ -59,7 +59,7 @@ describe('an explanation', () => {
     expect(explanation.members[1]?.why).toBe('up for 60 s; reachable')
   })
 
-  it('says who blocks, for how long, and what to do', () => {
+  it('names the blockers, the duration and the remedy', () => {
     const { convergence, members } = explanationOf(
       facts({
         convergence: BLOCKED,
@@ -103,7 +103,7 @@ describe('an explanation', () => {
     expect(why({ fenced: true })).toMatch(/^formed. This process was paused/)
   })
 
-  it('says what the strategy waits for, and who asks it', () => {
+  it('gives the pending downing decision and the responsible member', () => {
     const downing = (change: Partial<ClusterFacts['downing']>) =>
       explanationOf(facts({ downing: { ...facts().downing, undecided: [UID3], ...change } })).downing.why
     expect(downing({ decidesInMs: 7300 })).toBe(
@@ -124,7 +124,7 @@ describe('an explanation', () => {
     )
   })
 
-  it('tells the number of names where a list of them would be long', () => {
+  it('truncates long lists of names', () => {
     const members = Array.from({ length: 9 }, (_, i) => member(i + 1))
     const undecided = members.slice(2).map((m) => m.uid)
     const { downing } = explanationOf(

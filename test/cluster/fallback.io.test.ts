@@ -18,7 +18,7 @@ afterEach(async () => {
 })
 
 describe('without a native binary', () => {
-  it('auto takes net, says so in the log and in an event that a listener added at once hears', async () => {
+  it('auto falls back to net, with a log line and an event after the join', async () => {
     const { lines, logger } = recordingLogger()
     node = await joinAsMember({ name: 'orders', listen: '127.0.0.1:0', logger }, noBinary)
     const heard: object[] = []
@@ -30,7 +30,7 @@ describe('without a native binary', () => {
     expect(node.self.status).toBe('up')
   })
 
-  it('native is refused with what was looked for and what to do; nothing is started', async () => {
+  it('native fails with the searched paths and the remedy', async () => {
     const joining = joinAsMember({ name: 'orders', listen: '127.0.0.1:0', transport: 'native' }, noBinary)
     const error = await joining.catch((reason) => reason)
     expect(error).toMatchObject({ code: 'ERR_SKEIN_ADDON_LOAD' })

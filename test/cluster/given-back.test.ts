@@ -1,4 +1,4 @@
-/** Small parts of a node that are used again and again: the next time is like the first, and nothing stays. */
+/** Reusable parts of a node reset their state and leak nothing. */
 import { describe, expect, it } from 'vitest'
 import { VerdictTally } from '../../src/cluster/detection/false-positives.js'
 import { CounterSums } from '../../src/cluster/diagnostics/counter-sums.js'
@@ -22,7 +22,7 @@ import type { Transport } from '../../src/transport/transport.js'
 
 const members = [{ uid: '0000000000000002', nodeId: 'n2', address: { host: 'h', port: 2 } }] as Member[]
 
-it('a link is given up when the last of those that wanted it does not any more, each time', () => {
+it('a link is released with its last reference, each time', () => {
   const links: string[] = []
   const wishes = new LinkWishes({
     connect: (address) => void links.push(`+${formatAddress(address)}`),
@@ -47,7 +47,7 @@ it('a link is given up when the last of those that wanted it does not any more, 
 })
 
 describe('tasks before the exit', () => {
-  it('are run once, unless they were taken back, and waited for once', async () => {
+  it('run once unless unregistered, and are awaited once', async () => {
     const clock = new VirtualClock()
     const tasks = new ExitTasks(clock, silent)
     const ran: string[] = []
@@ -85,7 +85,7 @@ describe('tasks before the exit', () => {
   })
 })
 
-it('a member that comes back from being unreachable was one mistake, each time, and its removal is none', () => {
+it('each recovery counts as one false positive, and a removal as none', () => {
   const tally = new VerdictTally()
   const note = (type: 'unreachable' | 'reachable', nowMs: number) =>
     tally.note({ type, members } as unknown as ClusterEvent, nowMs)
@@ -119,7 +119,7 @@ it('a driver that has stopped wakes up no more', () => {
   expect(clock.nextEventMs()).toBeUndefined()
 })
 
-it('counters go on rising through every incarnation', () => {
+it('counters stay monotonic across incarnations', () => {
   const sums = new CounterSums()
   for (const sent of [5, 7, 8]) {
     sums.add({ sent: 5 })
@@ -183,7 +183,7 @@ describe('a node that comes back', () => {
   })
 })
 
-it('a reader of events that goes is forgotten, and the next one gets its own', async () => {
+it('a closed event iterator does not affect the next one', async () => {
   const hub = new EventHub({ cluster: 'c', nodeId: 'n1', uid: '0000000000000001', logger: silent })
   const state = () => ({ cluster: 'c' }) as ClusterState
   for (const gapMs of [1, 2, 3]) {

@@ -1,4 +1,4 @@
-/** What a member that leaves has taken, and what those get who have asked it. */
+/** Requests and streams that are in flight when a member leaves. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { finishAnswers } from '../../src/cluster/lifecycle/request-drain.js'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
@@ -28,7 +28,7 @@ function finish(world: LaneWorld, { endpoint }: EndpointNode, withinMs: number) 
 }
 
 describe('a node that leaves', () => {
-  it('is done when its answers have arrived, and refuses what comes meanwhile', async () => {
+  it('delivers pending responses and refuses new requests', async () => {
     const { world, b, answers, ask } = pair()
     const taken = ask()
     await world.pass(100)
@@ -44,7 +44,7 @@ describe('a node that leaves', () => {
     expect(answers).toHaveLength(1)
   })
 
-  it('waits for a stream, and takes no other', async () => {
+  it('finishes an open stream and refuses new ones', async () => {
     const { world, a, b } = pair()
     let end = () => {}
     b.endpoint.topics.handleStream('feed', async function* () {
@@ -71,7 +71,7 @@ describe('a node that leaves', () => {
     expect(await taken).toBe('firstlast')
   })
 
-  it('goes when its time is over, and says what it has not answered', async () => {
+  it('exits at the deadline and reports the unanswered topics', async () => {
     const { world, b, ask } = pair()
     void ask()
     await world.pass(100)
@@ -82,7 +82,7 @@ describe('a node that leaves', () => {
     expect(told).toEqual([['work']])
   })
 
-  it('does not wait where nothing is owed, nor for whoever cannot be reached', async () => {
+  it('does not wait when idle, or for unreachable callers', async () => {
     const { world, a, b, ask } = pair()
     expect(finish(world, b, 1000)).toEqual([[]])
     void ask()
@@ -108,7 +108,7 @@ describe('a member that has left', () => {
     messaging.onClusterEvent({ type: 'memberRemoved', member, cause: 'left' } as ClusterEvent)
   }
 
-  it('is still heard out by those who wait for its answer', async () => {
+  it('can still deliver responses during a grace period', async () => {
     const { world, a, b, answers, ask } = pair()
     const asked = ask()
     await world.pass(100)
@@ -119,7 +119,7 @@ describe('a member that has left', () => {
     expect(a.endpoint.plane.get(b.node.uid)).toBeUndefined()
   })
 
-  it('is not waited for any longer than that', async () => {
+  it('is not awaited beyond the grace period', async () => {
     const { world, a, b, ask } = pair()
     const asked = ask()
     await world.pass(100)
@@ -127,7 +127,7 @@ describe('a member that has left', () => {
     expect(await world.settle(asked, MESSAGING_LIMITS.farewellMs + 1)).toBe('ERR_SKEIN_UNREACHABLE')
   })
 
-  it('is forgotten at once by those who wait for nothing', async () => {
+  it('is forgotten at once if no request is pending', async () => {
     const { world, a, b } = pair()
     a.to(b).send('note', bytesOf('x'))
     await world.pass(100)

@@ -1,4 +1,4 @@
-/** Those who listen to a node, and what they are handed. */
+/** Listeners, iterators and related helpers of a node. */
 
 import { describe, expect, it, vi } from 'vitest'
 import { CounterSums } from '../../src/cluster/diagnostics/counter-sums.js'
@@ -18,7 +18,7 @@ const paused = { type: 'selfPaused', gapMs: 1 } as const
 const state = () => aState([aMember(1)])
 const hubOf = (logger = silent) => new EventHub({ cluster: 'c', nodeId: 'n1', uid: '1', logger })
 
-it('beats are recorded from the first listener to the last, on the transport of the time', () => {
+it('heartbeats are recorded on the current transport while a listener exists', () => {
   const calls: string[] = []
   const transport = (name: string) => ({ recordBeats: (on: boolean) => void calls.push(`${name} ${on}`) })
   const record = new BeatRecord(transport('a'))
@@ -61,7 +61,7 @@ describe('an iterator', () => {
     }
   })
 
-  it('is handed nothing after its end, also where that came within its first batch', () => {
+  it('receives nothing after it ends, even within its first batch', () => {
     const hub = hubOf()
     const streams = [hub.open(9, state)]
     hub.batch(() => {
@@ -73,7 +73,7 @@ describe('an iterator', () => {
     for (const push of pushes) expect(push).not.toHaveBeenCalled()
   })
 
-  it('may overflow by the snapshot of the next incarnation, and is silent of it once it was left', async () => {
+  it('can overflow on a rejoin snapshot, but does not throw after return()', async () => {
     const hub = hubOf()
     const stream = hub.open(1, state)
     hub.goOnAs('2', state())
@@ -115,7 +115,7 @@ it.each([
   })
 })
 
-it('the failure of one among many is told under its own topic', () => {
+it("a multiplexed handler's failure is reported under its own topic", () => {
   const thrown = Object.assign(new Error('no'), { code: 'E_NO' })
   const error = new HandlerFailure('own', thrown)
   const event = { type: 'handlerFailed', topic: 'shared', from: aMember(2), error } as const
@@ -123,7 +123,7 @@ it('the failure of one among many is told under its own topic', () => {
   expect([error.code, new HandlerFailure('own', null).code]).toEqual(['E_NO', undefined])
 })
 
-it('a wish for a link that was given up holds no later one', () => {
+it('a released link reference does not keep a later link open', () => {
   const disconnect = vi.fn()
   const wishes = new LinkWishes({ connect: () => {}, disconnect })
   const { address } = aMember(1)
@@ -134,7 +134,7 @@ it('a wish for a link that was given up holds no later one', () => {
   expect(disconnect).toHaveBeenCalledTimes(2)
 })
 
-it('a name means one member, and up to twelve are listed where it does not', () => {
+it('a reference resolves to one member, or the error lists up to twelve', () => {
   const members = Array.from({ length: 13 }, (_, i) => aMember(i + 1))
   expect(() => findMember(members, { uid: 'n1' })).toThrow('There are 13 members')
   expect(() => findMember(members.slice(1), 'n1')).toThrow('n13 at')
@@ -156,13 +156,13 @@ it('an exit without tasks does not wait, and one that gives up on them says so',
   expect(lines).toMatchObject([{ level: 'warn' }])
 })
 
-it('a counter that only an earlier incarnation had stays', () => {
+it('keeps the counters of earlier incarnations', () => {
   const sums = new CounterSums()
   sums.add({ lost: 2 })
   expect(sums.with({})).toEqual({ lost: 2 })
 })
 
-it('a task that ends after the exit gave up on it brings no second exit', async () => {
+it('a task that finishes after its timeout causes no second exit', async () => {
   const clock = new VirtualClock()
   const tasks = new ExitTasks(clock, silent)
   const done = vi.fn()

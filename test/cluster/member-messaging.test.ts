@@ -1,4 +1,4 @@
-/** Broadcasts of which one member cannot be sent its part. */
+/** `sendToAll` when sending to one member fails. */
 import { describe, expect, it } from 'vitest'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
 import type { ClusterState, Member } from '../../src/core/model/model.js'
@@ -30,7 +30,7 @@ function three() {
 }
 
 describe('a broadcast', () => {
-  it('goes to the others when there is no room for one: of that one a dead letter tells', async () => {
+  it('reports a full outbox as a dead letter, and reaches the other members', async () => {
     const { world, a, b, members, heard } = three()
     for (let index = 0; index < DATA_LIMITS.topicsMax; index += 1) a.to(b).send(`t${index}`, bytesOf(''))
     expect(members.sendToAll('note', bytesOf('four'), {})).toBe(1)
@@ -42,7 +42,7 @@ describe('a broadcast', () => {
     ])
   })
 
-  it('goes to the others when there is nothing to be had with one', async () => {
+  it('reaches the other members if one association cannot be created', async () => {
     const { world, a, b, members, heard } = three()
     a.endpoint.plane.endPeer(b.node.uid, 'left')
     expect(members.sendToAll('note', bytesOf('x'), {})).toBe(1)
@@ -55,7 +55,7 @@ describe('a broadcast', () => {
     ['a topic that is none', '', bytesOf('x'), 'ERR_SKEIN_INVALID_OPTION'],
     ['what is no bytes', 'note', 5 as unknown as Uint8Array, 'ERR_SKEIN_INVALID_OPTION'],
     ['too much', 'note', new Uint8Array(64 * 1024 * 1024 + 1), 'ERR_SKEIN_FRAME_TOO_LARGE'],
-  ])('of %s throws, also when it goes to nobody, and nothing is sent', async (_, topic, bytes, code) => {
+  ])('of %s throws before sending, even without recipients', async (_, topic, bytes, code) => {
     const { world, a, members, heard } = three()
     const thrown = expect.objectContaining({ code })
     expect(() => members.sendToAll(topic, bytes, {})).toThrow(thrown)

@@ -1,4 +1,4 @@
-/** What the public surface cannot reach: closing while joining, an invariant that breaks, events before the start. */
+/** Node internals: closing during a join, broken invariants and events before the start. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { DrivenMachine } from '../../src/cluster/lifecycle/driver.js'
 import type { NodeParts } from '../../src/cluster/lifecycle/supervisor.js'
@@ -20,7 +20,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map((node) => node.close()))
 })
 
-/** A node whose machine can be told to break. */
+/** A node whose state machine can be made to throw. */
 function makeNode(extra: Partial<MemberOptions> = {}, early: readonly TransportEvent[] = []) {
   const clock = new RealClock()
   const network = new MemoryNetwork({ clock })
@@ -42,7 +42,7 @@ function makeNode(extra: Partial<MemberOptions> = {}, early: readonly TransportE
     given(early)
     return start(given)
   }
-  /** As if the transport had told it. */
+  /** Injects a transport event. */
   const tell = (event: TransportEvent) => sink([event])
   const bug = new Error('invariant')
   const flaw = { broken: false }
@@ -109,7 +109,7 @@ describe('a node that is closed while it joins', () => {
   })
 })
 
-/** A lane of somebody else, as it is handed over. */
+/** An inbound data connection from a peer. */
 function openedLane() {
   const socket = {
     hasUnwritten: false,
@@ -166,7 +166,7 @@ describe('a lane that is opened to a node that ends', () => {
 })
 
 describe('a node whose invariants break', () => {
-  it('closes, says so, and lets the process hear of it', async () => {
+  it('closes, reports the error and rethrows it', async () => {
     const { node, lines, bug, flaw } = makeNode()
     await node.join()
     expect(node.self.status).toBe('up')

@@ -59,8 +59,8 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
     expect(received).toEqual([2, 4, 6])
   })
 
-  it('is heard as soon as others know it, though its handlers come when it has joined', async () => {
-    // While one cannot be reached the newcomer waits, and is asked meanwhile.
+  it('holds early messages until handlers are registered after the join', async () => {
+    // An unreachable member delays the join, and requests arrive meanwhile.
     const options = { downing: manual(), weaklyUpAfterMs: 500 }
     const [a, gone] = (await nodes.form(2, options)) as [Membership, Membership]
     await gone.close()
@@ -84,7 +84,7 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
     expect(await codeOf(a.request(b.self, 'nobody', bytes('x')))).toBe('ERR_SKEIN_NO_HANDLER')
   })
 
-  it('broadcasts to a role, to this node only when told to', async () => {
+  it('broadcasts to a role, and to this node only with includeSelf', async () => {
     const heard: string[] = []
     const note: Handler = (given, { from }) => void heard.push(`${from.nodeId} ${text(given)}`)
     const handlers = { note }
@@ -99,7 +99,7 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
     expect(heard.slice(0, 2)).toEqual(['n1 hi', 'n1 hi'])
   })
 
-  it('routes by role, and goes on without a member that has gone', async () => {
+  it('routes by role, and skips a departed member', async () => {
     const who = (name: string) => ({ messaging: { handlers: { who: () => bytes(name) } } })
     const first = await nodes.join({ nodeId: 'n1', ...who('n1') })
     const second = await nodes.join({ nodeId: 'n2', roles: ['worker'], ...who('n2') }, [first])
@@ -115,7 +115,7 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
     expect(await codeOf(router.request('who', bytes('')))).toBe('ERR_SKEIN_CLOSED')
   })
 
-  it('tells the fate of what was sent to a member that was downed', async () => {
+  it('reports undelivered messages to a downed member', async () => {
     const downing = keepMajority({ stableAfterMs: 1000 })
     const [a, b, c] = await nodes.form(3, { downing, messaging: { handlers: { echo } } })
     await a!.request(c!.self, 'echo', bytes('warm'))
@@ -134,7 +134,7 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
     expect(text(await a!.request(b!.self, 'echo', bytes('still')))).toBe('still')
   })
 
-  it('takes nothing once it is closed', async () => {
+  it('rejects calls once closed', async () => {
     const a = await nodes.join()
     const peer = a.peer(a.self)
     await a.close()
@@ -143,17 +143,20 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
     expect(() => a.sendToAll('x', bytes('x'))).toThrow(/closed/)
   })
 
-  it.skipIf(transport === 'memory')('lets in only who knows the secret', async () => {
-    const secret = 'a secret of sixteen bytes or more'
-    const a = await nodes.join({ secret, messaging: { handlers: { echo } } })
-    const b = await nodes.join({ secret: [secret, 'the next one, not yet in use'] }, [a])
-    expect(text(await b.request(a.self, 'echo', bytes('in')))).toBe('in')
-    const rejected: string[] = []
-    a.on('connectionRejected', ({ reason }) => rejected.push(reason))
-    const stranger = nodes.join({ joinTimeoutMs: 800, seedNodeTimeoutMs: 100 }, [a])
-    expect(await codeOf(stranger)).toBe('ERR_SKEIN_JOIN_TIMEOUT')
-    expect(rejected).toContain('unauthenticated')
-  })
+  it.skipIf(transport === 'admits only nodes that know the secret')(
+    'lets in only who knows the secret',
+    async () => {
+      const secret = 'a secret of sixteen bytes or more'
+      const a = await nodes.join({ secret, messaging: { handlers: { echo } } })
+      const b = await nodes.join({ secret: [secret, 'the next one, not yet in use'] }, [a])
+      expect(text(await b.request(a.self, 'echo', bytes('in')))).toBe('in')
+      const rejected: string[] = []
+      a.on('connectionRejected', ({ reason }) => rejected.push(reason))
+      const stranger = nodes.join({ joinTimeoutMs: 800, seedNodeTimeoutMs: 100 }, [a])
+      expect(await codeOf(stranger)).toBe('ERR_SKEIN_JOIN_TIMEOUT')
+      expect(rejected).toContain('unauthenticated')
+    },
+  )
 })
 
 describe('options', () => {

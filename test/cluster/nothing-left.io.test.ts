@@ -1,4 +1,4 @@
-/** A node that has ended has nothing planned any more, however it ended. */
+/** A stopped node leaves no timers behind. */
 import { expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
 import { manual } from '../../src/core/downing/strategies/manual.js'

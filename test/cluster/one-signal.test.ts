@@ -1,4 +1,4 @@
-/** One signal may stand for any number of calls: Node warns of a leak from its eleventh listener on. */
+/** Many calls can share an abort signal without Node's listener leak warning. */
 import { getEventListeners, getMaxListeners } from 'node:events'
 import { expect, it } from 'vitest'
 import type { Cluster } from '../../src/index.js'
@@ -7,7 +7,7 @@ import { testCluster } from '../../src/subpaths/testing.js'
 const CALLS = 12
 const never = () => new Promise<never>(() => {})
 
-it('has one listener for calls and registrations of every kind, ends them all, and keeps none', async () => {
+it('uses one listener for all calls, aborts them all and removes it', async () => {
   const test = await testCluster(2, {
     setup: (node) => {
       node.handle('slow', never)

@@ -61,7 +61,7 @@ function leased(rule: LeaseMajorityRule = {}) {
   return leaseMajority({ lease: memoryLease(), ...rule })
 }
 
-/** Each bound from both sides: what is just valid, and what is just not, and which path the error names. */
+/** For each limit: the last valid value, the first invalid one, and the path in the error. */
 const EDGES: readonly [title: string, valid: Loose, invalid: Loose, path: string][] = [
   ['name of one byte', { name: 'x' }, { name: '' }, 'name'],
   ['name of 255 bytes', { name: 'x'.repeat(255) }, { name: 'x'.repeat(256) }, 'name'],
@@ -417,7 +417,7 @@ describe('defaults', () => {
     expect(resolve({ listen: 'localhost:0', nodeId: 'a' }).options.nodeId).toBe('a')
   })
 
-  it('the net transport forgives longer pauses, whether chosen or fallen back to', () => {
+  it('the net transport tolerates longer pauses, also as a fallback', () => {
     expect(resolve({}, true).options.heartbeat.acceptablePauseMs).toBe(2000)
     expect(resolve({}, false).options.heartbeat.acceptablePauseMs).toBe(5000)
     expect(resolve({ transport: 'net' }, true).options.heartbeat.acceptablePauseMs).toBe(5000)
@@ -452,7 +452,7 @@ describe('defaults', () => {
     expect(resolve({ joinTimeoutMs: 1000 }).options.dial.connectTimeoutMs).toBe(1000)
   })
 
-  it('are never complained of, whichever one or two numbers are given', () => {
+  it('never cause an error, whichever one or two numeric options are set', () => {
     const { options, origins } = resolve()
     const at = (path: string) => path.split('.').reduce<unknown>((part, key) => (part as Loose)[key], options)
     const paths = [...origins.keys()].filter((path) => typeof at(path) === 'number')

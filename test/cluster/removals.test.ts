@@ -21,7 +21,7 @@ class CountedHub extends EventHub {
   }
 }
 
-it('is over for good with the removal, the end of this node, or too much time; twice each', async () => {
+it('cleans up after a removal, a close or a timeout, repeatedly', async () => {
   const clock = new VirtualClock()
   const hub = new CountedHub({ cluster: 'c', nodeId: 'n1', uid: '0000000000000001', logger: silent })
   const removals = new Removals(hub, clock, () => ({ blockers: [] }) as unknown as ClusterState)

@@ -1,4 +1,4 @@
-/** A secret that does not fit is told as that on both sides, with who it is and what to do. */
+/** Both sides report a secret mismatch, with the peer and the remedy. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { EventOf } from '../../src/cluster/events/events.js'
 import { eventText } from '../../src/cluster/text/events.js'
@@ -20,8 +20,8 @@ const CASES: [string, string | undefined, string | undefined, SecretMismatch, Re
   ['one where there is none', undefined, SECRET, 'onlyThere', /it has no secret, and this node has one/],
 ]
 
-describe.each<TransportName>(['memory', 'net'])('on %s, a newcomer with', (transport) => {
-  it.each(CASES)('%s is told so, and so is the member', async (_, ours, theirs, secrets, reason) => {
+describe.each<TransportName>(['on %s, a joining node with', 'net'])('on %s, a newcomer with', (transport) => {
+  it.each(CASES)('%s reports the mismatch, as does the member', async (_, ours, theirs, secrets, reason) => {
     nodes = new Nodes(transport)
     const member = await nodes.join(ours === undefined ? {} : { secret: ours })
     const told: EventOf<'connectionRejected'>[] = []

@@ -1,4 +1,4 @@
-/** The level of each event, and the facts that its sentence, or that of an explanation, must have. */
+/** The log level and required content of event messages and explanations. */
 
 import { describe, expect, it } from 'vitest'
 import type { ShellEvent } from '../../src/cluster/events/events.js'
@@ -156,7 +156,7 @@ describe('an explanation says', () => {
     expect(text.member({ ...a, accusers: [], confirmed: false, ...change } as MemberFacts)).toContain(words)
   })
 
-  it('who is in the way', () => {
+  it('which members block progress', () => {
     const open = { converged: false, blockedForMs: undefined, blockers: [] }
     const blockers = some(3).map(
       (member, i) => ({ ...member, reason: i === 1 ? 'stalled' : 'unseen' }) as const,

@@ -1,4 +1,4 @@
-/** A node that runs out of disk or of file descriptors says so: in its log, as events, and when it is asked. */
+/** Disk and file descriptor shortages appear in the log, in events and in `explain()`. */
 import { execFile, spawnSync } from 'node:child_process'
 import { setImmediate as turn } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -27,7 +27,7 @@ function rig() {
     publish: (event) => lines.push(Object.values(eventText(event)).join(' ')),
   })
   watch.start()
-  /** What is logged in so many seconds of this state. */
+  /** Returns the log output after the given seconds in this state. */
   const logIn = async (seconds: number, state: Partial<typeof machine>) => {
     await turn()
     Object.assign(machine, state)
@@ -40,8 +40,8 @@ function rig() {
   return { clock, watch, logIn }
 }
 
-describe('the watch', () => {
-  it('tells once of descriptors that hover at their bound, and still knows when somebody can connect to ask', async () => {
+describe('the resource monitor', () => {
+  it('reports a flapping descriptor shortage once, and remembers it for explain()', async () => {
     const { watch, logIn, clock } = rig()
     const none = { descriptors: { noneLeftIn: 'process', limit: 100 } } as const
     const plenty = { descriptors: { open: 20, limit: 100 } }
@@ -56,7 +56,7 @@ describe('the watch', () => {
     expect(clock.nextEventMs()).toBeUndefined()
   })
 
-  it('takes a full disk for mended when it has room, though nothing was written since', async () => {
+  it('ends a disk shortage when space returns, even without a write', async () => {
     const { logIn } = rig()
     const free = (mib: number) => ({ disk: { freeBytes: mib * MIB, hasInodes: true } })
     expect(await logIn(10, free(3))).toMatch(/^warn the disk under \/data is nearly full, 3.0 MiB.*$/)
@@ -68,7 +68,7 @@ describe('the watch', () => {
     [{ fault: 'Disk quota exceeded' }, /^error the last write to \/data has failed: Disk quota/],
     [{ disk: { freeBytes: 100 * MIB, hasInodes: false } }, /^error .*no inodes/],
     [{ descriptors: { noneLeftIn: 'machine', limit: 100 } } as const, /^error .*fs\.file-max/],
-  ])('knows %j', async (state, line) => {
+  ])('recognises %j', async (state, line) => {
     expect(await rig().logIn(10, state)).toMatch(line)
   })
 })
@@ -103,7 +103,7 @@ describe.skipIf(process.platform !== 'linux')('a process', () => {
     return { errors, facts: Object.fromEntries(clusterFacts(explanation)) }
   }
 
-  it('without descriptors says so, and that nobody has set its heartbeats', async () => {
+  it('reports exhausted descriptors and default heartbeat settings', async () => {
     const { errors, facts } = await run([], 'ulimit -n 512', await makeFolder(), 'descriptors')
     expect(facts['descriptors']).toEqual([expect.stringContaining('no file descriptors left of its 512')])
     expect(errors).toContain(facts['descriptors']![0])

@@ -1,4 +1,4 @@
-/** A misspelt option or event is refused wherever one is given; what is no slip passes. */
+/** Every API rejects misspelled options and events, and accepts unrelated keys. */
 import { on, once } from 'node:events'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import * as skein from '../../src/index.js'
@@ -132,7 +132,7 @@ test.each([
   await expect(async () => call(slip as never)).rejects.toThrow(`expected ${meant} (no event has this name)`)
 })
 
-test("an event that is like none is refused with all names, and Node's own helpers go on working", async () => {
+test('an unknown event lists all names, and the node:events helpers still work', async () => {
   expect(() => a.on('change' as never, listener)).toThrow(/expected one of listening, /)
   a.addEventListener('mine', listener)
   const all = on(a, 'metadataChanged')

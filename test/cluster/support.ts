@@ -21,7 +21,7 @@ export async function waitFor(holds: () => boolean, timeoutMs = WAIT_MS): Promis
   }
 }
 
-/** Beats ten times a second, so that what depends on silence does not take long. */
+/** Ten heartbeats per second, for fast failure detection. */
 export const QUICK = {
   heartbeat: { intervalMs: 100, acceptablePauseMs: 800, stalledAfterMs: 500 },
   dial: { connectTimeoutMs: 500, backoffMinMs: 20, backoffMaxMs: 200, backoffWatchedMaxMs: 100 },

@@ -1,4 +1,4 @@
-/** `testCluster` as its users hold it: time, faults, restarts, and its end. */
+/** The public API of `testCluster`: time, faults, restarts and closing. */
 import { setTimeout as realSleep } from 'node:timers/promises'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { type Cluster, manual, text } from '../../src/index.js'
@@ -21,7 +21,7 @@ describe('forming', () => {
     expect([a, b, c].map(({ self }) => self.upNumber)).toEqual([1, 2, 3])
   })
 
-  it('is agreed on by then, so that a majority outlives a crash in the next line', async () => {
+  it('converges first, so that a majority survives an immediate crash', async () => {
     await using test = await testCluster(3)
     const [a, b, c] = test.nodes
     expect(test.nodes.map(({ state }) => state.converged)).toEqual([true, true, true])
@@ -30,7 +30,7 @@ describe('forming', () => {
     expect(test.running).toEqual([b, c])
   })
 
-  it('takes options for all, and by index over those', async () => {
+  it('accepts shared options and per-node overrides', async () => {
     const each = (index: number) => ({ roles: index === 1 ? ['gpu'] : undefined })
     await using test = await testCluster(2, { roles: ['web'], minMembers: 2, each })
     expect(test.nodes.map(({ self }) => self.roles)).toEqual([['web'], ['gpu']])
@@ -38,7 +38,7 @@ describe('forming', () => {
     expect(idsOf(named.nodes[0])).toEqual(['n0 up', 'n1 up'])
   })
 
-  it('does not race while a setup waits for something real', async () => {
+  it('does not fast-forward while setup awaits real I/O', async () => {
     const setup = async (node: Cluster) => {
       await realSleep(30)
       node.handle('who', () => node.self.nodeId)
@@ -49,7 +49,7 @@ describe('forming', () => {
     expect(test.nowMs).toBeLessThan(2000)
   })
 
-  it('closes those that run where a later one fails', async () => {
+  it('closes the started nodes if a later one fails', async () => {
     const made: Cluster[] = []
     const each = (index: number) => ({ name: 'test', joinTimeoutMs: index === 1 ? -1 : undefined })
     const forming = testCluster(2, { each, setup: (node) => void made.push(node) })
@@ -61,7 +61,7 @@ describe('forming', () => {
     await expect(testCluster(1, { minMembers: 2 })).rejects.toMatchObject({ code: 'ERR_SKEIN_JOIN_TIMEOUT' })
   })
 
-  it('refuses what cannot be', async () => {
+  it('rejects invalid options', async () => {
     await expect(testCluster(0)).rejects.toMatchObject(invalid('count'))
     await expect(testCluster(1, { listen: '10.0.0.1:1' } as object)).rejects.toMatchObject(invalid('listen'))
     const latency = { minMs: 2, maxMs: 1 }
@@ -75,7 +75,7 @@ describe('forming', () => {
 })
 
 describe('time', () => {
-  it('goes on by itself for a plain await', async () => {
+  it('advances by itself during a plain await', async () => {
     await using test = await testCluster(2, { latency: { minMs: 5, maxMs: 5 } })
     const [a, b] = test.nodes
     b.handle('echo', (bytes) => text(bytes))
@@ -86,7 +86,7 @@ describe('time', () => {
     expect(test.running).toEqual([b])
   })
 
-  it('is advanced by just so much, and promises settle between its timers', async () => {
+  it('advances exactly, and settles promises between timers', async () => {
     await using test = await testCluster(1)
     const sinceMs = test.nowMs
     const ticks: number[] = []
@@ -101,7 +101,7 @@ describe('time', () => {
     expect([test.nowMs - sinceMs, ticks]).toEqual([30_500, [10_000, 20_000, 30_000]])
   })
 
-  it('passes for whoever waits for a fraction of a millisecond, or for none', async () => {
+  it('advances for fractional and zero delays', async () => {
     const clock = new VirtualClock()
     const own = new ProcessClock(clock)
     const seen: number[] = []
@@ -114,7 +114,7 @@ describe('time', () => {
     expect(test.nowMs).toBeGreaterThan(sinceMs)
   })
 
-  it('is shared by calls at once', async () => {
+  it('is shared by concurrent calls', async () => {
     await using test = await testCluster(1)
     const sinceMs = test.nowMs
     const passed = (ms: number) => test.advance(ms).then(() => test.nowMs - sinceMs)
@@ -137,7 +137,7 @@ describe('time', () => {
     })
   })
 
-  it('tells what did not come about, and what a condition threw', async () => {
+  it('reports an unmet condition, and propagates its errors', async () => {
     await using test = await testCluster(1)
     const sinceMs = test.nowMs
     const waiting = test.advanceUntil(() => test.nodes.length === 2, { timeoutMs: 7000 })
@@ -170,7 +170,7 @@ describe('time', () => {
 })
 
 describe('faults', () => {
-  it('a short cut is healed, and a long one ends the minority', async () => {
+  it('a short partition heals, and a long one downs the minority', async () => {
     await using test = await testCluster(3)
     const [a, b, c] = test.nodes
     test.cut(a, [b, c])
@@ -185,7 +185,7 @@ describe('faults', () => {
     expect(idsOf(a)).toEqual(['node-0 up', 'node-1 up'])
   })
 
-  it('a node with `rejoin` comes back when its cut is healed', async () => {
+  it('a node with rejoin returns when the partition heals', async () => {
     await using test = await testCluster(3, { rejoin: true })
     const [a, , c] = test.nodes
     const { uid } = c.self
@@ -196,7 +196,7 @@ describe('faults', () => {
     expect(c.self.uid).not.toBe(uid)
   })
 
-  it('a paused node notices nothing until it goes on', async () => {
+  it('a paused node notices nothing until it resumes', async () => {
     await using test = await testCluster(3)
     const [a, , c] = test.nodes
     test.pause(c)
@@ -221,7 +221,7 @@ describe('faults', () => {
   })
 })
 
-describe('its end', () => {
+describe('closing', () => {
   const timers = () =>
     process.getActiveResourcesInfo().filter((kind) => /Timeout|Immediate/.test(kind)).length
 

@@ -1,4 +1,4 @@
-/** Undefined means "not given" to the compiler, too, for those whose project has `exactOptionalPropertyTypes` as this one has. */
+/** Optional options accept `undefined` under `exactOptionalPropertyTypes`. */
 import { expectTypeOf, test } from 'vitest'
 import type * as skein from '../../src/index.js'
 

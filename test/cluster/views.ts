@@ -1,4 +1,4 @@
-/** Members and states as a node hands them out, for tests of what is made of them. */
+/** Fixtures for members and cluster states. */
 import type { ClusterState, Member } from '../../src/core/model/model.js'
 
 /** `n<number>`, up and reachable. */
@@ -18,7 +18,7 @@ export function aMember(number: number, change: Partial<Member> = {}): Member {
   }
 }
 
-/** Converged, as the first of the members sees it, who leads. */
+/** A converged state as seen by the first member, which is the leader. */
 export function aState(members: readonly Member[], change: Partial<ClusterState> = {}): ClusterState {
   return {
     cluster: 'orders',

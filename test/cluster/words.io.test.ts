@@ -1,4 +1,4 @@
-/** What nodes tell all others in their own words: metadata and broadcasts. */
+/** Application data that spreads by gossip: metadata and broadcasts. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
 import { CORE_LIMITS } from '../../src/core/model/limits.js'
@@ -13,7 +13,7 @@ afterEach(async () => {
 const keys = (count: number) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, '']))
 
 describe('metadata', () => {
-  it('is known to all, from the first moment on and after each change', async () => {
+  it('reaches all members, initially and after each change', async () => {
     nodes = new Nodes('memory')
     const [a, b] = (await nodes.form(2, { metadata: { zone: 'north', load: '0' } })) as [
       Membership,
@@ -24,7 +24,7 @@ describe('metadata', () => {
     const before = seen(a)?.metadataVersion ?? 0
     const heard = eventTypes(a)
     b.setMetadata({ load: '7' })
-    // At once where it was said, soon everywhere.
+    // The change is visible locally at once, and on other members soon.
     expect(b.self.metadata).toEqual({ load: '7' })
     await waitFor(() => seen(a)?.metadata['load'] === '7')
     expect(seen(a)?.metadata).toEqual({ load: '7' })
@@ -62,7 +62,7 @@ describe('metadata', () => {
 })
 
 describe('broadcasts', () => {
-  it('arrive everywhere, at home too; their bytes are copied', async () => {
+  it('reach all members including the sender, and copy their bytes', async () => {
     nodes = new Nodes('memory')
     const all = (await nodes.form(3)) as [Membership, Membership, Membership]
     const heard: string[] = []
@@ -75,7 +75,7 @@ describe('broadcasts', () => {
     expect(heard).toEqual(Array(3).fill('n2 cache.clear 1,2'))
   })
 
-  it('are refused when there are too many, with the time until there is room', async () => {
+  it('are rate-limited, with the retry delay in the error', async () => {
     nodes = new Nodes('memory')
     const node = await nodes.join()
     const heard: number[] = []

@@ -26,7 +26,12 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   snapshotMissing: { key: ({ isAccepted }) => !isAccepted && 'waiting' },
 }
 
-export function emitWarnings(nodeId: string, hub: EventHub, clock: ShellClock, state: () => ClusterState): void {
+export function emitWarnings(
+  nodeId: string,
+  hub: EventHub,
+  clock: ShellClock,
+  state: () => ClusterState,
+): void {
   const warned = new Set<string>()
   const pending = new Map<string, { latest: ShellEvent; readonly timer: { cancel(): void } }>()
   const warn = (id: string, event: ShellEvent) => {

@@ -1,4 +1,4 @@
-/** A client from outside, against real nodes on loopback. */
+/** A cluster client against real nodes on loopback. */
 import { inspect } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { formatAddress } from '../../../src/core/model/address.js'
@@ -44,7 +44,7 @@ async function connect(contacts: readonly string[], options: Partial<ConnectOpti
 const areUp = (count: number) => (members: readonly { status: string }[]) =>
   members.length === count && members.every(({ status }) => status === 'up')
 
-it('asks by role, by name and everybody, and the cluster does not notice it', async () => {
+it('sends requests by role, by name and to all members without affecting membership', async () => {
   const a = await start('a', undefined, { zone: 'one' })
   const b = await start('b', a, { zone: 'two' })
   const c = await start('c', a, { roles: [] })
@@ -80,7 +80,7 @@ it('asks by role, by name and everybody, and the cluster does not notice it', as
   expect(a.state.members).toEqual(before.members)
 })
 
-it('outlives all members that it began with, and finds a cluster that is started anew', async () => {
+it('survives the replacement of all members, and finds a restarted cluster', async () => {
   const a = await start('a')
   const address = at(a)
   const client = await connect([address])
@@ -107,7 +107,7 @@ it('outlives all members that it began with, and finds a cluster that is started
   expect(contacts.slice(-3)).toEqual(['b', undefined, 'c'])
 })
 
-it('leaves a contact that is cut off from the rest', async () => {
+it('switches away from a partitioned contact', async () => {
   const { transport, cut } = memoryNetwork()
   const heartbeat = { intervalMs: 100, acceptablePauseMs: 500 }
   const on = (host: number) => ({ transport, heartbeat, listen: `10.0.0.${host}:1` })
@@ -123,14 +123,14 @@ it('leaves a contact that is cut off from the rest', async () => {
   expect(silent).toMatchObject([{ member: { nodeId: 'a' }, reason: 'unreachable' }])
 })
 
-describe('who is let in', () => {
+describe('client authentication', () => {
   const refusal = (words: string) => ({
     code: 'ERR_SKEIN_UNREACHABLE',
     retryable: false,
     message: expect.stringContaining(words),
   })
 
-  it('knows the name and the secret', async () => {
+  it('requires the cluster name and the secret', async () => {
     const a = await start('a', undefined, { secret })
     await expect(connect([at(a)])).rejects.toMatchObject(refusal('set `secret`'))
     await expect(connect([at(a)], { secret: `not ${secret}` })).rejects.toMatchObject(
@@ -141,7 +141,7 @@ describe('who is let in', () => {
     expect(inspect(client, { depth: 9 }) + JSON.stringify(client)).not.toContain(secret)
   })
 
-  it('has a certificate of the authority, for whatever host', async () => {
+  it('accepts a trusted certificate for any host', async () => {
     const [ours, theirs] = [new Authority('ours'), new Authority('theirs')]
     const a = await start('a', undefined, { tls: ours.issue({ hosts: ['127.0.0.1'] }) })
     const client = await connect([at(a)], { tls: ours.issue({ hosts: ['127.0.0.9'] }) })
@@ -150,7 +150,7 @@ describe('who is let in', () => {
     await expect(connect([at(a)], { tls })).rejects.toMatchObject(refusal('not signed by an authority'))
   })
 
-  it('can neither speak for a member, nor have one pass a request on, nor claim a lock', async () => {
+  it('does not let a client impersonate a member, relay a request or claim a lock', async () => {
     const a = await start('a')
     let handled = 0
     a.handle('count', () => void handled++)

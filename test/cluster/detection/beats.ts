@@ -1,4 +1,4 @@
-/** What detectors would count of beats that come late as they are told to. */
+/** Produces detector statistics for heartbeats with given delays. */
 
 import type { Observed } from '../../../src/cluster/detection/delay-history.js'
 import { DetectionTally } from '../../../src/detectors/detection-tally.js'
@@ -11,7 +11,7 @@ export class FakeLink {
 
   constructor(readonly uid: string) {}
 
-  /** So many beats, the last of them late. */
+  /** Adds heartbeats, of which the last is delayed. */
   beats(count: number, { intervalMs = 300, silenceMs = 950, lateMs = 0, jitterMs = 1 } = {}): this {
     for (let beat = 0; beat < count; beat++) {
       const late = beat === count - 1 && lateMs > 0 ? lateMs : beat % 2 === 0 ? jitterMs : -jitterMs

@@ -1,4 +1,4 @@
-/** What detectors have learnt under one setting says nothing under the next. */
+/** Detector statistics become invalid when the heartbeat settings change. */
 import { expect, it } from 'vitest'
 import { DetectionKeeper } from '../../../src/cluster/detection/controller.js'
 import { resolveOptions } from '../../../src/cluster/options/resolve.js'
@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
 import { FakeLink } from './beats.js'
 
-it('a peer counts again once it has been heard for a whole window of the new setting', () => {
+it('a peer counts again after a full window under the new settings', () => {
   const clock = new VirtualClock()
   const link = new FakeLink('a')
   const { options } = resolveOptions(
@@ -25,7 +25,7 @@ it('a peer counts again once it has been heard for a whole window of the new set
   })
   keeper.start()
   const { windowSize } = options.heartbeat
-  /** One look, after so many beats that come so unevenly. */
+  /** Takes one sample after the given heartbeats and jitter. */
   const look = (beats: number, jitterMs: number) => {
     link.beats(beats, { jitterMs })
     clock.runFor(10_000)

@@ -1,4 +1,4 @@
-/** The whole path, from beats on a simulated network to heartbeats that are set anew. */
+/** Retuning of heartbeats end to end, on a simulated network. */
 import { afterEach, expect, it } from 'vitest'
 import type { EventOf } from '../../../src/cluster/events/events.js'
 import type { Membership } from '../../../src/cluster/membership.js'
@@ -12,7 +12,7 @@ afterEach(async () => {
   await world.end()
 })
 
-it('follows the network: more beats when they come unevenly, and a word when it is hopeless', async () => {
+it('sends more heartbeats under jitter, and reports infeasible targets', async () => {
   world = new DetectionWorld()
   const detection = { detectWithinMs: 1000, mistakesPerNodeDay: 0.001 }
   const [node] = (await world.form(3, { detection })) as [Membership]
@@ -39,7 +39,7 @@ it('follows the network: more beats when they come unevenly, and a word when it 
   const { nearest, set, why, shadows } = node.detection()
   expect(nearest?.detectWithinMs).toBeGreaterThan(1100)
   expect(why).toContain(`detectWithinMs ${nearest?.detectWithinMs}`)
-  // Slower, and as sure as was asked for.
+  // Detection is slower, but still meets the accuracy target.
   expect(set.silenceMs).toBeGreaterThan(uneven.set.silenceMs)
   expect(node.peers().every(({ detection }) => detection.suspectAfterMs > 1000)).toBe(true)
   const mistakes = shadows.map((shadow) => shadow.mistakes)
@@ -47,7 +47,7 @@ it('follows the network: more beats when they come unevenly, and a word when it 
   expect(mistakes[0]).toBeGreaterThan(0)
 })
 
-it('finds a frozen member within the time that was asked for', async () => {
+it('detects a frozen member within the target time', async () => {
   world = new DetectionWorld()
   const [node, , frozen] = (await world.form(3, { detection: { detectWithinMs: 600 } })) as [
     Membership,

@@ -16,8 +16,8 @@ function note(memory: LatenessMemory, links: readonly FakeLink[], nowMs: number)
   )
 }
 
-describe('what beats tell of the network', () => {
-  it('is nothing until enough of them have come', () => {
+describe('the network model', () => {
+  it('is undefined until enough heartbeats have arrived', () => {
     const memory = new LatenessMemory(200)
     const link = new FakeLink('a').beats(199)
     note(memory, [link], 0)
@@ -26,7 +26,7 @@ describe('what beats tell of the network', () => {
     expect(memory.network()?.deviationMs).toBeCloseTo(1, 3)
   })
 
-  it('is learnt anew under another setting, and what was known counts until then', () => {
+  it('keeps its old values while it relearns after a change of settings', () => {
     const memory = new LatenessMemory(200)
     const link = new FakeLink('a').beats(200)
     note(memory, [link], 0)
@@ -52,7 +52,7 @@ describe('what beats tell of the network', () => {
     expect(network.lostShare).toBeCloseTo(1 / 601, 9)
   })
 
-  it('forgives one long silence, however many links it was on, and counts all from the second on', () => {
+  it('ignores a single stall episode, and counts all once there is a second', () => {
     const memory = new LatenessMemory(200)
     const links = ['a', 'b'].map((uid) => new FakeLink(uid).beats(1000))
     note(memory, links, 0)
@@ -78,7 +78,7 @@ describe('what beats tell of the network', () => {
     expect(perDay(memory, 650)).toBe(0)
   })
 
-  it('begins anew with a peer that was not watched for a while', () => {
+  it('restarts the counts of a peer whose monitoring was interrupted', () => {
     const memory = new LatenessMemory(200)
     note(memory, [new FakeLink('a').beats(500)], 0)
     note(memory, [new FakeLink('a').beats(199, { jitterMs: 50 })], 1)

@@ -1,4 +1,4 @@
-/** What counts when the network is measured, and what is set and told because of it. */
+/** How network measurements determine heartbeat settings and events. */
 
 import { describe, expect, it } from 'vitest'
 import { DetectionKeeper } from '../../../src/cluster/detection/controller.js'
@@ -20,7 +20,7 @@ const resolve = (given: Partial<MemberOptions>) =>
   resolveOptions({ name: 'c', listen: '127.0.0.1:1', ...given }, () => true)
 const detection = { detectWithinMs: 1000 }
 
-describe('the keeper', () => {
+describe('the detection controller', () => {
   function rig(given: Partial<MemberOptions>, others = 2) {
     const clock = new VirtualClock(5000)
     const link = new FakeLink('a').beats(1)
@@ -51,13 +51,13 @@ describe('the keeper', () => {
     [{}, 'by default'],
     [{ heartbeat: { echoEvery: 4 } }, 'by default'],
     [{ heartbeat: { acceptablePauseMs: 2000 } }, 'as configured'],
-  ])('says of %j that it is so %s', (given, words) => {
+  ])('describes the settings %j as "%s"', (given, words) => {
     expect(rig(given).keeper.report().why).toBe(
       `beats every 1000 ms, suspicion after 3105 ms of silence, ${words}`,
     )
   })
 
-  it('only reports where heartbeats are as configured', () => {
+  it('does not retune explicit heartbeat settings', () => {
     const { keeper, clock, cluster, options } = rig({ heartbeat: { intervalMs: 500, echoEvery: 4 } })
     clock.runFor(100)
     keeper.note({ type: 'memberJoined', member: aMember(4) })
@@ -72,7 +72,7 @@ describe('the keeper', () => {
     expect([clock.nextEventMs(), beatBytes(1) / beatBytes(4)]).toEqual([undefined, 1.6])
   })
 
-  it('tells once that the targets are out of reach, and once that they are within it again', () => {
+  it('reports each change of feasibility once', () => {
     const { keeper, clock, options, set, told, look } = rig({ detection })
     clock.runFor(10_000)
     expect(keeper.report().set.basis).toBe('assumed')
@@ -88,7 +88,7 @@ describe('the keeper', () => {
     expect([told, keeper.report().nearest]).toEqual([[{ type: 'detectionFeasible', targets }], undefined])
   })
 
-  it('reckons with as many observers as there are, up to the bound', () => {
+  it('uses the actual number of observers, up to the limit', () => {
     const [two, four, many] = [2, 4, 50].map((others) => {
       const { keeper, look } = rig({ detection, observersMax: 4 }, others)
       look(1, 1)
@@ -98,7 +98,7 @@ describe('the keeper', () => {
   })
 })
 
-describe('the memory', () => {
+describe('the delay history', () => {
   function rig() {
     const memory = new LatenessMemory(200)
     const note = (nowMs: number, ...links: FakeLink[]) => {
@@ -121,7 +121,7 @@ describe('the memory', () => {
     expect([-1, 0].map((ms) => note(2 * GENERATION_MS + ms, link).lostShare)).toEqual([1 / 300, 1 / 101])
   })
 
-  it('forgets a peer that is not watched, and when the setting began for it', () => {
+  it('forgets a peer that is no longer monitored', () => {
     const { memory, note } = rig()
     note(0, new FakeLink('a').beats(200))
     memory.settingChanged()
@@ -163,7 +163,7 @@ describe('the tuner', () => {
   const start = configure(targets, quiet, terms)
   if (!start.feasible) throw new Error('the network is good enough')
 
-  it('sets what it tells, and waits anew before it tells the opposite', () => {
+  it('applies the setting that it reports, and debounces the next report', () => {
     const tuner = new DetectionTuner(targets, start.setting)
     const looks = [
       [hopeless, 0],
@@ -190,7 +190,7 @@ describe('the tuner', () => {
     [1.04, [false, false, false]],
     [1.08, [false, false, true]],
     [1.2, [false, true, false]],
-  ])('with %f times the best silence changes it never, late or soon', (factor, changes) => {
+  ])('retunes according to urgency at %f times the best timeout', (factor, changes) => {
     const tuner = new DetectionTuner(targets, {
       ...start.setting,
       silenceMs: factor * start.setting.silenceMs,
@@ -201,7 +201,7 @@ describe('the tuner', () => {
   it.each([
     [1.05, true],
     [1.15, false],
-  ])('takes %f times the time that was asked for as kept: %s', (factor, feasible) => {
+  ])('treats %f times the target detection time as feasible: %s', (factor, feasible) => {
     const probe = new DetectionTuner(targets, start.setting)
     probe.tune(hopeless, terms, 0)
     const tuner = new DetectionTuner(
@@ -213,7 +213,7 @@ describe('the tuner', () => {
   })
 })
 
-it('targets derive what is not given, with more care for beats on a loop', () => {
+it('targets derive unset options, with more margin for heartbeats on the event loop', () => {
   const { options, origins } = resolve({
     detection: { detectWithinMs: 60_000 },
     heartbeat: { phiThreshold: 5 },
@@ -234,7 +234,7 @@ it('targets derive what is not given, with more care for beats on a loop', () =>
   expect(native?.heartbeat.stalledAfterMs).toBe(2000)
 })
 
-it('the pause is what the deviation leaves of the silence, and an interval at least', () => {
+it('the pause is the timeout less the deviation, and at least one interval', () => {
   const { heartbeat } = resolve({}).options
   const setting = { intervalMs: 100, silenceMs: 5000 }
   expect(silenceOf({ ...heartbeat, ...pauseOf(setting, heartbeat, 0) })).toBeCloseTo(5000, -1)

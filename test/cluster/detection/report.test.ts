@@ -22,8 +22,8 @@ function peer(link: FakeLink): PeerStatus {
   }
 }
 
-describe('what is achieved', () => {
-  it('is told with the upper end of its 95 % interval, also where nothing was seen', () => {
+describe('measured accuracy', () => {
+  it('includes a 95% upper bound, even without false positives', () => {
     const none = accuracyOf({ observedMs: 3 * DAY_MS, mistakes: 0, mistakenMs: 0 })
     expect(none).toMatchObject({ mistakesPerDay: 0, tmMeanMs: 0, pA: 1 })
     // The rule of three, and Poisson's 7.75 for three.
@@ -36,7 +36,7 @@ describe('what is achieved', () => {
     )
   })
 
-  it('names the slowest link, with the way of the last beat', () => {
+  it('reports the slowest link, including its one-way delay', () => {
     const slow = new FakeLink('a').beats(10, { silenceMs: 1200 })
     slow.rttMs = 20
     const links = [slow, new FakeLink('b').beats(10)].map(peer)
@@ -66,7 +66,7 @@ describe('what is achieved', () => {
   })
 })
 
-describe('the words for it', () => {
+describe('the report text', () => {
   const set = { intervalMs: 300, silenceMs: 950, observersMax: 10 }
   const seen = accuracyOf({ observedMs: DAY_MS, mistakes: 0, mistakenMs: 0 })
   const told = {
@@ -79,7 +79,7 @@ describe('the words for it', () => {
   const asked = { detectWithinMs: 1000, mistakesPerNodeDay: 0.1, bytesPerSecond: 10_000 }
   const expected = { ...asked, mistakesPerNodeDay: 1e-9, mistakenShare: 0 }
 
-  it('say what is set, and why', () => {
+  it('gives the settings and their source', () => {
     expect(detectionText({ set: { ...set, basis: 'given' }, ...told })).toBe(
       'beats every 300 ms, suspicion after 950 ms of silence, as configured',
     )
@@ -97,7 +97,7 @@ describe('the words for it', () => {
     )
   })
 
-  it('give the figures', () => {
+  it('gives the measurements', () => {
     const shadows = [1, 2].map((factor) => ({
       factor,
       silenceMs: 900 * factor,
@@ -113,7 +113,7 @@ describe('the words for it', () => {
     ])
   })
 
-  it('warn with the way out when the network is not good enough', () => {
+  it('suggests feasible targets if the network is too poor', () => {
     const event = { type: 'detectionInfeasible', targets: asked, nearest: {}, detectsWithinMs: 2000 } as const
     expect(eventText(event)).toMatchObject({
       level: 'warn',

@@ -53,12 +53,12 @@ describe('the option detection', () => {
     expect(origins.get('observersMax')).toBe('given')
   })
 
-  it('takes fewer observers where the bytes do not pay for ten', () => {
+  it('uses fewer observers if the bandwidth target cannot cover ten', () => {
     const { options } = resolve({ detection: { detectWithinMs: 1000, bytesPerSecond: 3000 } })
     expect(options.observersMax).toBe(5)
   })
 
-  it('is refused when no network could keep it, with what could be kept', () => {
+  it('rejects impossible targets and suggests feasible ones', () => {
     const asked = { detectWithinMs: 250, bytesPerSecond: 1000 }
     let error: DetectionInfeasibleError | undefined
     try {

@@ -26,7 +26,7 @@ function tunerOn(network: Network): DetectionTuner {
 }
 
 describe('tuning', () => {
-  it('asks for more beats after half a minute, and for fewer after ten', () => {
+  it('speeds heartbeats up after 30 s, and slows them down after 10 min', () => {
     const tuner = tunerOn(quiet)
     const { intervalMs } = tuner.setting
     expect(tuner.tune(noisy, terms, 0).changed).toBe(false)
@@ -39,13 +39,13 @@ describe('tuning', () => {
     expect(tuner.setting.intervalMs).toBe(intervalMs)
   })
 
-  it('is not moved by a network that is noisy now and then', () => {
+  it('ignores intermittent noise', () => {
     const tuner = tunerOn(quiet)
     for (let at = 0; at < 100; at++)
       expect(tuner.tune(at % 3 === 2 ? quiet : noisy, terms, at * 10_000).changed).toBe(false)
   })
 
-  it('tells once that the targets cannot be kept, and once that they can again', () => {
+  it('reports each change of feasibility once', () => {
     const tuner = tunerOn(quiet)
     const told = (network: Network, fromMs: number) =>
       Array.from({ length: 10 }, (_, at) => tuner.tune(network, terms, fromMs + at * 10_000).feasible).filter(
@@ -62,7 +62,7 @@ describe('tuning', () => {
     expect(VERDICT_AFTER_MS).toBeLessThan(100_000)
   })
 
-  it('leaves everything as it is where nothing would help', () => {
+  it('keeps the setting if no other would help', () => {
     const tuner = tunerOn(quiet)
     const { setting } = tuner
     const unknown = { ...quiet, deviationMs: 1e6 }

@@ -6,7 +6,7 @@ import type { MemberOptions } from '../../../src/cluster/options/member-options.
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 
-/** What is awaited between two steps of the clock must not take longer than this on it. */
+/** The virtual time limit of an awaited operation. */
 const STEP_MS = 250
 
 export class DetectionWorld {
@@ -26,7 +26,7 @@ export class DetectionWorld {
     return this.nodes
   }
 
-  /** Takes time that only `run` lets pass. */
+  /** Completes only while `run` advances the clock. */
   async join(options: Partial<MemberOptions> & Pick<MemberOptions, 'listen'>): Promise<Membership> {
     const clock = {
       nowMs: () => Math.round(this.clock.nowMs()),

@@ -23,7 +23,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-/** A clock that stands still until it is moved; `boot` as on a machine that has been restarted, or another one. */
+/** A manual clock. A different `boot` simulates a reboot or another machine. */
 function testClock(at = { monotonicMs: 1_000_000, wallMs: 5_000_000 }, boot = 'boot') {
   const now = () => ({ ...at, boot })
   const clock: MachineClock = {
@@ -41,7 +41,7 @@ function testClock(at = { monotonicMs: 1_000_000, wallMs: 5_000_000 }, boot = 'b
 const ignore = () => {}
 
 describe('a file lease', () => {
-  it('is had by one at a time, and each grant has a higher token', async () => {
+  it('has one holder at a time, and increasing tokens', async () => {
     const { clock, pass } = testClock()
     const lease = fileLeaseBy(clock, path, { ttlMs: 1000 })
     expect(await lease.acquire('a', ignore)).toEqual({ granted: true, token: 1 })
@@ -59,7 +59,7 @@ describe('a file lease', () => {
     expect(await lease.acquire('a', ignore)).toEqual({ granted: true, token: 3 })
   })
 
-  it('does not care who sets the clock, and outlasts a restart of the machine by no more than its time', async () => {
+  it('ignores wall clock changes, and outlives a reboot by at most its TTL', async () => {
     const { at, clock } = testClock()
     await fileLeaseBy(clock, path, { ttlMs: 1000 }).acquire('a', ignore)
     at.wallMs += 3_600_000
@@ -89,7 +89,7 @@ describe('a file lease', () => {
     }
   })
 
-  it('skips what a crash or a full disk has left of a record', async () => {
+  it('skips torn records', async () => {
     const lease = fileLease(path)
     await lease.acquire('a', ignore)
     const intact = readFileSync(path, 'utf8')
@@ -159,8 +159,8 @@ function contender(body: string, ttlMs: number) {
 }
 
 describe('between processes', () => {
-  it('one at a time has it, and no token is given twice', async () => {
-    // A second file, made by whoever has the lease, is the witness: two holders would both make it.
+  it('is exclusive and never repeats a token', async () => {
+    // Each holder creates a marker file exclusively, which detects overlapping holders.
     const body = `
       for (let grants = 0; grants < 25; ) {
         const reply = await lease.acquire(String(process.pid), () => {})
@@ -182,7 +182,7 @@ describe('between processes', () => {
     }
   })
 
-  it('a killed holder leaves nothing behind but its time', async () => {
+  it('the grant of a killed holder expires', async () => {
     const { child, ended } = contender(
       `print(JSON.stringify(await lease.acquire('gone', () => {}))); await sleep(60_000)`,
       1500,

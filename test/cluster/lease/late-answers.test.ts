@@ -1,4 +1,4 @@
-/** A keeper whose lease answers late, or not at all. */
+/** The lease renewer with a lease that responds late or never. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, vi } from 'vitest'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
@@ -48,7 +48,7 @@ const FAILURES: [string, () => Promise<Note>, number][] = [
   ['never comes', () => new Promise(() => {}), 5000],
 ]
 
-it('a grant comes with who was removed, and is held for as long as it is renewed', async () => {
+it('a grant includes the removed members, and lasts while it is renewed', async () => {
   const { keeper, lease, answers, run, acquire, clock } = rig()
   await acquire()
   keeper.note(['new'])
@@ -64,7 +64,7 @@ it('a grant comes with who was removed, and is held for as long as it is renewed
 })
 
 describe.each(FAILURES)('a note that %s', (_, note, ms) => {
-  it('makes a grant worth nothing', async () => {
+  it('invalidates a grant', async () => {
     const { lease, outcomes, run, acquire, clock } = rig()
     lease.note.mockImplementation(note)
     await acquire()
@@ -105,7 +105,7 @@ it.each([true, false])('answers about an earlier grant change nothing: %s', asyn
   expect(outcomes()).toBe('granted,granted')
 })
 
-it('a request has one answer, whatever the lease says before and after it', async () => {
+it('a request is answered exactly once', async () => {
   const { lease, outcomes, run, acquire } = rig()
   const reply = new Deferred<LeaseReply>()
   lease.acquire.mockReturnValue(reply.promise)
@@ -117,7 +117,7 @@ it('a request has one answer, whatever the lease says before and after it', asyn
   expect(outcomes()).toBe('refused')
 })
 
-it('a lease that throws at once refuses', async () => {
+it('a synchronous error counts as a refusal', async () => {
   const { lease, outcomes, acquire } = rig()
   lease.acquire.mockImplementation(() => {
     throw new Error('at once')

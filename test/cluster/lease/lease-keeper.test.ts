@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../src/time/virtual-clock.js'
 
 const settle = () => new Promise<void>((resolve) => setImmediate(resolve))
 
-/** A lease that answers as told, over virtual time. */
+/** A scripted lease in virtual time. */
 function rig(script: Partial<Lease> = {}) {
   const clock = new VirtualClock()
   const calls: string[] = []
@@ -39,8 +39,8 @@ function rig(script: Partial<Lease> = {}) {
   return { keeper, calls, answers, run, heard }
 }
 
-describe('the keeper of a lease', () => {
-  it('renews a grant three times as often as needed, and gives it back', async () => {
+describe('the lease renewer', () => {
+  it('renews three times per TTL, and releases the grant', async () => {
     const { keeper, calls, answers, run } = rig()
     keeper.acquire()
     await run(3100)
@@ -73,7 +73,7 @@ describe('the keeper of a lease', () => {
     ])
   })
 
-  it('refuses after 5 s without an answer, and gives back what comes later', async () => {
+  it('refuses after 5 s, and releases a late grant', async () => {
     let reply: (reply: LeaseReply) => void = () => {}
     const { keeper, calls, answers, run } = rig({
       acquire: () =>
@@ -92,7 +92,7 @@ describe('the keeper of a lease', () => {
     expect(answers).toHaveLength(1)
   })
 
-  it('tells of a loss: by a renewal, by the lease itself, or when no renewal succeeds in time', async () => {
+  it('reports a loss from a refused renewal, a callback or expiry', async () => {
     const taken = rig({ renew: () => Promise.resolve(false) })
     taken.keeper.acquire()
     await taken.run(1100)
@@ -117,14 +117,14 @@ describe('the keeper of a lease', () => {
     }
   })
 
-  it('knows a fault before the lease is needed', async () => {
+  it('detects a fault before the lease is needed', async () => {
     expect(await rig().keeper.fault()).toBeUndefined()
     const broken = rig({ renew: () => Promise.reject(new Error('no such folder')) })
     expect(await broken.keeper.fault()).toBe('no such folder')
     expect(broken.calls).toEqual(['renew 0'])
   })
 
-  it('of a strategy without a lease refuses', async () => {
+  it('refuses if the strategy has no lease', async () => {
     const answers: LeaseAnswer[] = []
     const keeper = new LeaseKeeper(undefined, 'me', new VirtualClock(), (answer) => answers.push(answer))
     expect(await keeper.fault()).toBeUndefined()
@@ -136,7 +136,7 @@ describe('the keeper of a lease', () => {
   })
 })
 
-it('a memory lease is had by one at a time', async () => {
+it('a memory lease has one holder at a time', async () => {
   const lease = memoryLease()
   expect(await lease.acquire('a', () => {})).toEqual({ granted: true, token: 1 })
   expect(await lease.acquire('b', () => {})).toEqual({ granted: false, holder: 'a' })

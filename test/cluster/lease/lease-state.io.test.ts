@@ -14,7 +14,7 @@ import { type MachineClock, machineClock } from '../../../src/platform/host-cloc
 
 const ignore = () => {}
 
-/** One of `time.steps` passes with each look at the clock. */
+/** Each clock read advances by the next entry of `time.steps`. */
 function inFile() {
   const folder = mkdtempSync(join(tmpdir(), 'skein-lease-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
@@ -56,7 +56,7 @@ it('only the newest grant renews and notes, until it is over', () => {
 })
 
 describe('a file', () => {
-  it('keeps notes and the time that is left when it is written anew', async () => {
+  it('keeps notes and the remaining TTL through compaction', async () => {
     const { lease, path, folder, time } = inFile()
     await lease.acquire('a', ignore)
     expect(await lease.note?.(1, ['x'])).toEqual(['x'])
@@ -70,14 +70,14 @@ describe('a file', () => {
     expect(await lease.note?.(2, [])).toBeUndefined()
   })
 
-  it('grants though it cannot be written anew', async () => {
+  it('grants even if compaction fails', async () => {
     const { lease, path } = inFile()
     appendFileSync(path, '\n'.repeat(LEASE_LOG_BYTES_LONG))
     mkdirSync(`${path}.${process.pid}.new`)
     expect(await lease.acquire('a', ignore)).toEqual({ granted: true, token: 1 })
   })
 
-  it('does not grow by what is refused or only asked', async () => {
+  it('does not grow on refusals or reads', async () => {
     const { lease, path, time } = inFile()
     await lease.acquire('a', ignore)
     const { size } = statSync(path)
@@ -87,7 +87,7 @@ describe('a file', () => {
     expect(statSync(path).size).toBe(size)
   })
 
-  it('neither grants nor renews what is over by the time that it is written', async () => {
+  it('neither grants nor renews if the grant expires during the write', async () => {
     const { lease, time } = inFile()
     time.steps = [0, 0, 1000]
     expect(await lease.acquire('a', ignore)).toEqual({ granted: false })
@@ -96,7 +96,7 @@ describe('a file', () => {
     expect(await lease.renew(2)).toBe(false)
   })
 
-  it('tells each request what became of it', async () => {
+  it('reports the outcome of each request', async () => {
     const { log } = inFile()
     for (const id of ['a', 'b']) await log.append({ op: 'acquire', id, holder: id, ttlMs: 10 })
     expect([(await log.read('a')).granted?.holder, (await log.read('b')).granted]).toEqual(['a', undefined])
@@ -128,7 +128,7 @@ it.each([
   expect(clock.translate({ monotonicMs, wallMs: wallMs - 500, boot })).toBe(monotonicMs + ms)
 })
 
-it('a lease may come without notes, and without nothing else', () => {
+it('note is the only optional method of a lease', () => {
   const { note: _, ...plain } = memoryLease()
   expect([plain, memoryLease()].map((lease) => leaseMajority({ lease }).forgetsRemoved)).toEqual([
     true,

@@ -34,7 +34,7 @@ function expectWhole(test: Pick<TestCluster, 'running'>): void {
 }
 
 describe('data centres', () => {
-  it('#76 find each other by one contact, each with a leader, and one is forgotten when its last node has left', async () => {
+  it('discover each other through one contact, have separate leaders, and are forgotten when empty', async () => {
     await using test = await start('aabb')
     await test.add({ dataCenter: 'c', dataCenterContacts: [test.nodes[3]!.self.address] })
     await test.advance(2000)
@@ -47,7 +47,7 @@ describe('data centres', () => {
     expect(told).toEqual([])
   })
 
-  it('#74 go on by themselves while they are cut off, down only their own, and learn what has changed', async () => {
+  it('keep running in a partition, down only local members, and catch up afterwards', async () => {
     await using test = await start('aaabbbb')
     const told = record(test.nodes[0]!, /^(dataCenter(Unr|R)eachable|memberDowned|convergenceBlocked)/)
     test.cut(inCenter(test, 'a'))
@@ -66,7 +66,7 @@ describe('data centres', () => {
     expect(told.slice(1)).toEqual([{ type: 'dataCenterReachable', dataCenter: 'b' }])
   })
 
-  it('#11 agree within themselves while a member of another one is missing', async () => {
+  it('converge while a remote member is unreachable', async () => {
     await using test = await start('aabb', { downing: manual() })
     test.crash(test.nodes[3]!)
     await test.advance(5000)
@@ -80,7 +80,7 @@ describe('data centres', () => {
     })
   })
 
-  it('#75 are not missed while their members are killed, stopped and replaced one by one', async () => {
+  it('stay reachable while their members are killed, paused and replaced in turn', async () => {
     await using test = await start('abbb')
     const told = record(test.nodes[0]!, /^dataCenterUnreachable/)
     for (const i of [1, 2, 3, 1, 2, 3]) {
@@ -94,7 +94,7 @@ describe('data centres', () => {
     expect(told).toEqual([])
   })
 
-  it('are found again where all of one are lost, and others come', async () => {
+  it('are rediscovered after all their members are replaced', async () => {
     await using test = await start('aabb')
     for (const node of inCenter(test, 'b')) test.crash(node)
     await test.advance(10_000)
@@ -103,7 +103,7 @@ describe('data centres', () => {
     expectWhole(test)
   })
 
-  it('are found again where others have come before the loss of all was noticed', async () => {
+  it('are rediscovered if replacements start before the loss is detected', async () => {
     await using test = await start('aab')
     const [lost] = inCenter(test, 'b') as [Cluster]
     test.cut(lost)
@@ -144,7 +144,7 @@ describe('data centres', () => {
     )
   })
 
-  it('refuse seeds of another one, and contacts without a name', async () => {
+  it('reject seeds of another data centre, and contacts without dataCenter', async () => {
     await using test = await start('a')
     const seeds = [test.nodes[0]!.self.address]
     await expect(test.add({ dataCenter: 'b', seeds })).rejects.toThrow(
@@ -156,7 +156,7 @@ describe('data centres', () => {
   })
 })
 
-it('a running cluster is given the name of its centre node by node', async () => {
+it('a running cluster can adopt a data centre name in a rolling restart', async () => {
   await using test = await testCluster(3, { downing })
   await expect(test.add({ dataCenter: 'a', seeds: [test.nodes[0].self.address] })).rejects.toThrow(
     /dataCenter=a/,

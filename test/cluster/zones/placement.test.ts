@@ -80,7 +80,7 @@ describe('shards', () => {
     return counts
   }
 
-  it('are as many in each zone, and stay where they are while a member is away', async () => {
+  it('are balanced across zones, and do not move while a member is unreachable', async () => {
     const running = new Map<string, Cluster>()
     let starts = 0
     await using test = await testCluster(6, (i) => ({
@@ -102,7 +102,7 @@ describe('shards', () => {
     expect(await shardsByZone(test, running)).toEqual({ a: 18, c: 18 })
   })
 
-  it('come to rest from any start, each moved once at most, with nobody above twice the mean', () => {
+  it('stabilise with at most one move each, and no member above twice the mean', () => {
     const member = fc.record({ zone: fc.constantFrom('a', 'b', 'c'), load: fc.nat(20) })
     fc.assert(
       fc.property(

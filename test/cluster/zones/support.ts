@@ -14,7 +14,7 @@ export function setDistance(test: Pick<TestCluster, 'nodes' | 'network'>, ms: nu
       if (a.zone !== b.zone) test.network.setLatency(a.address, b.address, { minMs: ms, maxMs: ms })
 }
 
-/** What a node tells from now on, of the types that match. */
+/** Collects a node's later events of the matching types. */
 export function record(node: Cluster, types: RegExp): { readonly type: string }[] {
   const told: { readonly type: string }[] = []
   void (async () => {

@@ -36,7 +36,7 @@ describe('observers', () => {
     },
   )
 
-  it('find a crash in their own zone as soon, however far the others are', async () => {
+  it('detect a crash in their own zone regardless of cross-zone latency', async () => {
     const foundAfter = async (distanceMs: number) => {
       await using test = await testCluster(12, inZones)
       setDistance(test, distanceMs)
@@ -51,32 +51,35 @@ describe('observers', () => {
   })
 })
 
-describe('a cut between zones', () => {
-  it.each([10, 3])('is one event, and so is its end, each time, with %i observers', async (observersMax) => {
-    await using test = await testCluster(12, (i) => ({ ...inZones(i), observersMax }))
-    setDistance(test, 40)
-    const told = test.nodes.map((node) => record(node, /^zone/))
-    for (let time = 0; time < 2; time++) {
-      test.cut(inZone(test, 'c'))
-      await test.advance(15_000)
-      expect(test.nodes[0]!.explain().zones).toMatchObject([
-        { name: 'a', reachability: 'reachable' },
-        { name: 'b', reachability: 'reachable' },
-        { name: 'c', unreachable: 4, why: expect.stringContaining('cannot be reached from zone a') },
-      ])
-      test.heal()
-      await test.advance(10_000)
-      for (const [i, { self }] of test.nodes.entries()) {
-        const zones = self.zone === 'c' ? ['a', 'b'] : ['c']
-        expect(told[i]!.splice(0)).toMatchObject([
-          { type: 'zoneUnreachable', zones, from: self.zone },
-          { type: 'zoneReachable', zones, from: self.zone },
+describe('a partition between zones', () => {
+  it.each([10, 3])(
+    'emits one event at its start and one at its end, with %i observers',
+    async (observersMax) => {
+      await using test = await testCluster(12, (i) => ({ ...inZones(i), observersMax }))
+      setDistance(test, 40)
+      const told = test.nodes.map((node) => record(node, /^zone/))
+      for (let time = 0; time < 2; time++) {
+        test.cut(inZone(test, 'c'))
+        await test.advance(15_000)
+        expect(test.nodes[0]!.explain().zones).toMatchObject([
+          { name: 'a', reachability: 'reachable' },
+          { name: 'b', reachability: 'reachable' },
+          { name: 'c', unreachable: 4, why: expect.stringContaining('cannot be reached from zone a') },
         ])
+        test.heal()
+        await test.advance(10_000)
+        for (const [i, { self }] of test.nodes.entries()) {
+          const zones = self.zone === 'c' ? ['a', 'b'] : ['c']
+          expect(told[i]!.splice(0)).toMatchObject([
+            { type: 'zoneUnreachable', zones, from: self.zone },
+            { type: 'zoneReachable', zones, from: self.zone },
+          ])
+        }
       }
-    }
-  })
+    },
+  )
 
-  it('ends, for a zone that was downed, when its next incarnations are there', async () => {
+  it('ends for a downed zone when its new incarnations join', async () => {
     const downing = keepMajority({ stableAfterMs: 5000 })
     await using test = await testCluster(6, (i) => ({ ...inZones(i), downing, rejoin: true }))
     const told = record(test.nodes[0], /^zone/)
@@ -90,7 +93,7 @@ describe('a cut between zones', () => {
     expect(told.slice(1)).toMatchObject([{ type: 'zoneReachable', zones: ['c'] }])
   })
 
-  it('of which both are heard by a third names the two, and nobody is lost', async () => {
+  it('that a third zone bridges is reported without downing any member', async () => {
     await using test = await testCluster(12, inZones)
     const told = test.nodes.map((node) => record(node, /^zone/))
     test.cut(inZone(test, 'a'), inZone(test, 'b'))
@@ -106,7 +109,7 @@ describe('a cut between zones', () => {
       ])
   })
 
-  it('is not told where the last member of a zone leaves, or one of several dies', async () => {
+  it('is not reported if the last member of a zone leaves, or one of several crashes', async () => {
     await using test = await testCluster(5, inZones)
     const told = record(test.nodes[0], /^zone/)
     await test.advanceUntil(test.nodes[2].leave())
