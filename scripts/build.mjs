@@ -17,10 +17,10 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const srcDir = join(root, 'src')
 const distDir = join(root, 'dist')
 const buildInfo = join(distDir, '.tsbuildinfo')
-/** What the last successful build compiled: a digest of names, sizes and times is enough to see that nothing is stale. */
+/** The names, sizes and modification times of the last successful build's inputs. */
 const stampFile = join(distDir, '.built')
 
-/** Read at run time as it is. */
+/** Data files are copied unchanged. */
 const isData = (path) => path.endsWith('openapi.json')
 
 const part = process.argv.slice(2).find((arg) => !arg.startsWith('--'))
@@ -55,7 +55,7 @@ async function buildTypeScript() {
   const stamp = stampOf(sources)
   const complete = [...outputs].every((path) => existsSync(join(distDir, path)))
   if (complete && existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) return
-  // tsc trusts its own record: with an output gone it would emit nothing.
+  // tsc trusts its incremental state, and would not emit a deleted output again.
   if (!complete) rmSync(buildInfo, { force: true })
   run(process.execPath, [
     join(root, 'node_modules/typescript-7/bin/tsc'),
@@ -87,7 +87,7 @@ function stampOf(sources) {
     .join('')
 }
 
-/** What the build writes for one source, relative to dist. */
+/** The outputs for one source file, relative to dist. */
 function outputsOf(source) {
   if (isOfPage(source)) return pageOutputsOf(source)
   if (isData(source)) return [source]
@@ -95,12 +95,12 @@ function outputsOf(source) {
   return [`${stem}.js`, `${stem}.js.map`, `${stem}.d.ts`]
 }
 
-/** Outputs whose source is gone would still be packed and imported. */
+/** Deletes outputs whose source is gone, so that they cannot be packed or imported. */
 function removeStale(outputs) {
   if (!existsSync(distDir)) return
   const kept = new Set([...outputs, '.tsbuildinfo', '.built', DASHBOARD_STAMP])
   for (const path of listFiles(distDir)) {
-    // Which files the entries share is known only when they are built.
+    // The steps that write these two folders clean them up.
     if (!kept.has(path) && !/^(entries|types)\//.test(path)) rmSync(join(distDir, path))
   }
 }
@@ -109,7 +109,7 @@ function modifiedMs(path) {
   return existsSync(path) ? statSync(path).mtimeMs : undefined
 }
 
-/** Files below `dir`, relative to it, sorted; with slashes, on Windows too. */
+/** The sorted relative paths of all files below `dir`, with forward slashes. */
 function listFiles(dir) {
   return readdirSync(dir, { recursive: true })
     .filter((path) => statSync(join(dir, path)).isFile())

@@ -1,6 +1,6 @@
-// Makes a package out of a checkout: with --pack always, else when somebody installs it from elsewhere. npm runs `prepare` in its
-// clone of a git URL before it packs that; pnpm and yarn run `prepack` there. npm also runs `prepare` after `npm ci` in a checkout,
-// where there is nothing to do: `npm test` and `npm start` build what is stale.
+// Builds the package for packing (--pack), or for an installation from a git URL. In their clone, npm runs
+// `prepare`, and pnpm and yarn run `prepack`. After `npm ci` in a checkout it does nothing, because `npm
+// test` and `npm start` build on demand.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { realpathSync, rmSync } from 'node:fs'
@@ -15,14 +15,14 @@ const isInstalled = calledIn === undefined || realpathSync(calledIn) !== realpat
 if (isInstalled || process.argv.includes('--pack')) await prepare()
 
 async function prepare() {
-  // Side by side: each half ends with a part that keeps one core busy.
+  // Build concurrently: each part ends with a single-threaded step.
   const [hasNative, hasTypeScript] = await Promise.all([
     run('native/build.mjs', '--if-possible', '--without-tests'),
     run('build.mjs', 'ts', ...(isInstalled ? ['--no-check'] : [])),
   ])
   if (!hasNative) {
     if (process.env.SKEIN_REQUIRE_NATIVE === '1') process.exit(1)
-    // Nobody is refused the rest for a compiler that is too old. A binary of other sources must not go along.
+    // A failed native build does not fail the installation, but a stale binary must not ship.
     for (const path of [binaryPath(root), prebuildPath(root)]) rmSync(path, { force: true })
     console.error('prepare: the package has no native binary; the net transport serves without it')
   }

@@ -1,7 +1,7 @@
-// The command lines of benchmarks. Whoever writes a wrong one learns what is wrong with it, and gets exit code 2.
+// Command-line parsing for benchmarks. A usage error prints its reason and exits with 2.
 import { parseArgs } from 'node:util'
 
-/** `options` as parseArgs has them. `--help` prints `help` and ends the program. */
+/** Parses `argv` with `options` in the format of `parseArgs`. `--help` prints `help` and exits. */
 export function readFlags(argv, options, help) {
   let values
   try {
@@ -20,7 +20,7 @@ export function number(name, text, min, max, whole = false) {
   return wrong(`--${name} is "${text}", expected a ${whole ? 'whole ' : ''}number from ${min} to ${max}`)
 }
 
-/** In the order of `known`, so that the turns of the peers do not depend on the command line. */
+/** Parses a comma-separated list. Returns it in the order of `known`, so that run order is fixed. */
 export function list(name, text, known) {
   const asked = text.split(',')
   const unknown = asked.find((word) => !known.includes(word))

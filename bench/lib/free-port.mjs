@@ -1,5 +1,5 @@
-// A port of 127.0.0.1 that nobody holds just now, for those who must name it before they listen. It is none of those that Linux gives away by
-// itself, from 32768 on: whoever listens on port 0 or dials meanwhile could get the same.
+// Finds a free loopback port for a process that must know its port before it listens. The port is below
+// Linux's ephemeral range, so the kernel cannot assign it to another socket in the meantime.
 import { randomInt } from 'node:crypto'
 import { createServer } from 'node:net'
 

@@ -1,4 +1,4 @@
-// The peers are packages of bench/package.json alone; they are installed on the first run and when the lock changes.
+// Installs the comparison packages of bench/package.json on first use, and when their lock file changes.
 import { spawnSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// The machine as all reports describe it, and what else matters where C++ is compared with.
+// Describes the machine for a result file, including the version of the C++ compiler.
 import { spawnSync } from 'node:child_process'
 import { describeMachine as describe } from '../../dist/lab/report/machine.js'
 

@@ -1,6 +1,6 @@
-// What a figure must show, and whether it does.
+// Compares measured figures with their targets. The JSON output calls a target `bar`.
 
-/** `bar` is "<= 1.6x" or ">= 3000000/s". */
+/** `text` is a target such as "<= 1.6x" or ">= 3000000/s". Unless it `applies`, `met` is null. */
 export function bar(what, text, value, applies = true) {
   if (value === undefined || value === null) return undefined
   const [relation, limitText] = text.split(' ')

@@ -1,5 +1,6 @@
-// `node bench/messaging/typed.mjs`: what types, headers, interceptors and bytes of one's own cost beside plain bytes, and whether plain bytes cost what they do in
-// another checkout. Each case has a process of its own with both ends in it, so that it runs code that has seen no other case. They take turns.
+// Measures the overhead of typed messages, headers, interceptors and copied bytes over plain bytes,
+// optionally against another checkout. Each case runs both ends in a separate process, so that cases share no
+// JIT state. Rounds are interleaved.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -105,7 +106,7 @@ async function compare() {
   }
 }
 
-/** Ratios are those of one round: the machine, and what else it does, is in both. */
+/** Ratios are taken within a round, so that background load cancels out. */
 function rowOf({ name, turns }, beside) {
   const spread = (values) => ({
     median: rounded(median(values)),
@@ -127,10 +128,10 @@ function lineOf({ name, perSecond, cpuUs, ratio }) {
   return `${name.padEnd(26)}${rate}  ${shown(cpuUs, 'µs of processor').padEnd(44)}${ratio ? shown(ratio, 'times') : ''}\n`
 }
 
-/** Runs a turn whenever it is told for how long. */
+/** Runs one case for the duration given by each message from the parent. */
 async function serve(one) {
   const skein = await import(pathToFileURL(join(one.checkout, 'dist/index.js')))
-  // Over TCP, since an older checkout has nothing else, nor the option.
+  // Use TCP, because 0.1.0 has neither Unix sockets nor the option.
   const hasUnix = 'unixSockets' in skein.describeOptions({ name: 'bench', listen: '127.0.0.1:0' })
   const overTcp = hasUnix ? { unixSockets: false } : {}
   const start = () => skein.createTransport({ listen: '127.0.0.1:0', ...overTcp, messaging: one.messaging })
@@ -158,7 +159,7 @@ function sending({ bytes = 100 }, peer, b) {
   b.handle('t', () => {})
   return async () => {
     for (let sent = 1; sent < count; sent += 1) peer.send('t', body)
-    // Its answer tells that all have arrived.
+    // The response confirms that all earlier messages have arrived.
     await peer.request('t', body)
     return count
   }

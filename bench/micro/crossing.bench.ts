@@ -1,4 +1,4 @@
-/** Calls into the addon, and the one that hands a message to the control thread. */
+/** Measures calls from JavaScript into the addon. */
 import { bench, describe } from 'vitest'
 import { loadAddon } from '../../src/transport/native/load.js'
 

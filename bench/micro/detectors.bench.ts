@@ -1,4 +1,4 @@
-/** What a beat costs each failure detector: taking note of it, and saying when its sender will be suspected. */
+/** Measures each failure detector's cost of recording a heartbeat and computing the next deadline. */
 import { bench, describe } from 'vitest'
 import { DETECTORS } from '../../src/detectors/catalogue.js'
 import { createRandom } from '../../src/time/random.js'
@@ -6,7 +6,7 @@ import { createRandom } from '../../src/time/random.js'
 const BEATS = 1000
 const INTERVAL_MS = 100
 const random = createRandom(1)
-/** Many windows of them: of delays that come round within one, those that sort would see the same order for ever. */
+/** Much longer than a detector's window. A short cycle would favour the detectors that sort. */
 const DELAYS_MS = Float64Array.from({ length: 100 * BEATS }, () => (random() < 0.01 ? 60 : 10) * random())
 
 describe(`${BEATS} beats`, () => {

@@ -1,6 +1,6 @@
-// What `import 'skein'` costs whoever embeds it, beside `ws` and `undici`: time, processor time and memory of whole processes that import
-// one of them and end, in interleaved rounds. `node bench/micro/import.mjs [--rounds 21] [--json]`. Packs this checkout and installs all three in an empty folder.
-// With `--against COMMIT` (or the folder of a checkout) beside that one instead; it ends with 1 where this one costs more.
+// Measures the wall time, CPU time and memory of `import 'skein'` from an installed tarball, compared with
+// `ws` and `undici`. `--against` compares with a commit or a checkout instead, and exits with 1 if this one
+// costs more.
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -40,7 +40,7 @@ function besideOthers() {
   return { ws: `import 'ws'`, undici: `import 'undici'`, skein: `import 'skein'` }
 }
 
-/** Both are built with the packages that are installed here, and lie side by side. */
+/** Builds both versions with this checkout's dependencies, and installs them side by side. */
 function besideEarlier(commit) {
   const build = (checkout) => run(process.execPath, ['scripts/build.mjs', 'ts', '--no-check'], checkout)
   const earlier = existsSync(join(commit, 'package.json')) ? resolve(commit) : join(folder, 'checkout')
@@ -80,7 +80,7 @@ function judge({ before, now }) {
   }
 }
 
-/** The first round warms the caches of the disk and does not count. */
+/** The first round only warms the page cache. */
 function measure(programs, rounds) {
   const taken = Object.fromEntries(Object.keys(programs).map((name) => [name, []]))
   for (const [name, text] of Object.entries(programs)) {
@@ -101,7 +101,7 @@ function measure(programs, rounds) {
   return taken
 }
 
-/** Each figure is what a process took above one that imports nothing, in the same round. */
+/** Each figure is the cost above an empty process in the same round. */
 function report(taken) {
   for (const [name, samples] of Object.entries(taken)) {
     if (name === 'nothing') continue

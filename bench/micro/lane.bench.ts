@@ -1,4 +1,4 @@
-/** Frames of a data lane without a socket: into the outbox and out of it, and out of what has arrived to a handler. */
+/** Measures encoding and decoding of data frames, without a socket. */
 import { bench, describe } from 'vitest'
 import { Lane } from '../../src/transport/data/lane.js'
 import { Outbox } from '../../src/transport/data/outbox.js'
@@ -8,7 +8,7 @@ import { DataKind, encodeResume, Lane as LaneNumber } from '../../src/wire/data-
 
 const FRAMES = 1000
 
-/** Takes everything, as a socket with room does, and keeps it when asked. */
+/** A socket that accepts every write, and optionally records it. */
 function sinkSocket(kept?: Uint8Array[]): LaneSocket {
   return {
     hasUnwritten: false,
@@ -39,7 +39,7 @@ const noOne = {
   },
 }
 
-/** What a peer's lane puts on the wire for so many messages of one topic, resume included. */
+/** The bytes that a lane sends for `FRAMES` messages on one topic, including the resume frame. */
 function stream(body: Uint8Array): Uint8Array {
   const kept: Uint8Array[] = [
     encodeResume(LaneNumber.ordinary, { epoch: 1, seenEpoch: 0, received: 0, frames: 0 }),

@@ -1,4 +1,4 @@
-/** The ring in which the control thread hands events over: records of messages, as C++ lays them out, to JavaScript. */
+/** Measures decoding of the ring buffer through which the control thread passes events to JavaScript. */
 import { bench, describe } from 'vitest'
 import { NATIVE_LIMITS } from '../../src/transport/limits.js'
 import { EventCode } from '../../src/transport/native/event-codes.js'

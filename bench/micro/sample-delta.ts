@@ -1,10 +1,10 @@
-/** A cluster of plausible size and names as one delta: what a welcome or a healed cut carries. */
+/** A realistic cluster state as one delta, as sent to a joiner or after a partition heals. */
 import { makeUid, NO_UID } from '../../src/core/model/address.js'
 import type { Delta } from '../../src/core/model/model.js'
 
 const STARTED_AT_MS = 1_700_000_000_000
 
-/** `count` members on distinct hosts, one per host, each with a presence; every 50th holds two rows against others. */
+/** `count` members on distinct hosts. Every 50th has two reachability records about others. */
 export function sampleDelta(count: number): Delta {
   const uids = Array.from({ length: count }, (_, i) =>
     makeUid(STARTED_AT_MS + i * 7919, (i * 2_654_435) & 0x3fffff),

@@ -1,5 +1,5 @@
-// `node --expose-gc bench/services/entities.mjs`: what is left of many entities that were asked once, and what they cost while nobody asks them.
-// Exit code 1 when the memory does not return to its base and 10 %.
+// Checks that passivated entities leave nothing in memory. Exits with 1 if the heap stays more than 10% above
+// its baseline.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster, manual } from '../../dist/index.js'
 import { number, readFlags, wrong } from '../lib/flags.mjs'
@@ -34,12 +34,12 @@ async function askOnce(count) {
   for (let first = 0; first < count; first += AT_ONCE) {
     const ids = Array.from({ length: AT_ONCE }, (_, i) => `thing-${first + i}`)
     await Promise.all(ids.map((id) => things.entity(id).request(bytes)))
-    // The node asks itself: timers have their turn in between.
+    // Local requests do no I/O, so yield to let timers run.
     await new Promise(setImmediate)
   }
 }
 
-/** Megabytes on the heap, once all entities have ended. */
+/** Heap size in MiB after all entities have stopped. */
 async function memoryAtRest() {
   while (running > 0) await sleep(100)
   for (let round = 0; round < 3; round += 1) {

@@ -1,6 +1,5 @@
-// What a test of a failover takes with `testCluster`: three nodes with default settings, the owner of a singleton crashes or is cut off, and
-// another one takes over. `node bench/services/virtual-failover.mjs [--rounds 21] [--json]`, after `npm run build:ts`. Each fault has a process of its
-// own, so that its first round is as cold as the first test of a file.
+// Measures the real time that a singleton failover takes in `testCluster`, with three nodes and default
+// settings. Each fault runs in a new process, so its first round is as cold as the first test of a file.
 import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -43,7 +42,7 @@ async function round(fault) {
   return { forming, failover, closing: await timed(() => test.close()), virtualMs }
 }
 
-/** Processor time is that of all threads, the compiler's and the collector's too. */
+/** CPU time covers all threads, including the JIT compiler and the garbage collector. */
 async function timed(task) {
   const [startedMs, used] = [performance.now(), process.cpuUsage()]
   await task()

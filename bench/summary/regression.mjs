@@ -1,6 +1,6 @@
-// `npm run bench:decay -- --with ../other-checkout`: whether messages, or clusters, have become dearer. Both checkouts measure themselves in turns. Of
-// messages their ratios to `node:net` are compared, not the clock: the machine, and what else it does, is in both. Exit code 1 where one is worse than
-// the other by more than `--worse` and the rounds do not overlap.
+// Checks for a performance regression against another checkout, in interleaved rounds. Messaging is compared
+// by its ratio to node:net, which cancels out machine load. Exits with 1 if a figure is worse by more than
+// --worse and the ranges do not overlap.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -68,7 +68,7 @@ for (const checkout of Object.values(checkouts))
 
 const taken = { here: [], there: [] }
 for (let round = 1; round <= rounds; round += 1) {
-  // Whoever comes second meets the closed sockets of the first.
+  // Alternate the order: the second run inherits the TIME_WAIT sockets of the first.
   for (const side of round % 2 === 1 ? ['here', 'there'] : ['there', 'here'])
     taken[side].push(measure(checkouts[side]))
   process.stderr.write(`bench: round ${round} of ${rounds}\n`)
@@ -85,7 +85,9 @@ for (const { what, read, isCost } of subject.figures) {
 }
 process.exit(isWorse ? 1 : 0)
 
-/** The rows that the checkout prints, and as the last one the processor time of all its processes, which only a shell can tell. */
+/**
+ * Returns the checkout's result rows, followed by the CPU time of its process tree from the shell's `times`.
+ */
 function measure(checkout) {
   const words = ['-c', '"$@" && times', 'sh', process.execPath, ...subject.words.split(' '), '--json']
   const { status, stdout, stderr } = spawnSync('sh', words, { cwd: checkout, encoding: 'utf8' })
@@ -97,7 +99,7 @@ function measure(checkout) {
   return [...lines.slice(0, -2).map((line) => JSON.parse(line)), { cpuSeconds }]
 }
 
-/** In order. A run in which not all nodes came to see it has no time. */
+/** Returns the sorted values. A run that did not converge has none. */
 function valuesOf(side, what, read) {
   const values = taken[side].map(read).filter(Number.isFinite)
   if (values.length === 0)

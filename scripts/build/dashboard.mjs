@@ -1,18 +1,18 @@
-// The dashboard of the management server, by Vite: src/operate/management/dashboard/ becomes a page with one script and one style sheet, which
-// need nothing else. Built only when a file that went into it has changed.
+// Builds the management dashboard with Vite, as a self-contained page with one script and one style sheet.
+// Does nothing if no input has changed.
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join, normalize, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 
 const FOLDER = 'operate/management/dashboard'
-/** What the last build was made of: names, sizes and times. */
+/** Records the names, sizes and modification times of the last build's inputs. */
 export const DASHBOARD_STAMP = '.dashboard'
-/** Names stay the same from build to build, so that stale ones are known. */
+/** The names contain no hash, so that stale files can be recognized. */
 const FILES = ['index.html', 'assets/dashboard.js', 'assets/dashboard.css', 'assets/dashboard.svg']
-/** Relative to dist: each file, and the same compressed, which the server hands to whoever takes it. */
+/** Each file and its gzip version, relative to dist. */
 const OUTPUTS = FILES.flatMap((name) => [`${FOLDER}/${name}`, `${FOLDER}/${name}.gz`])
 
-/** Whether a path below src/ is one of its own sources. */
+/** Whether a path relative to src belongs to the dashboard. */
 export function isOfDashboard(path) {
   return path.startsWith(`${FOLDER}/`)
 }
@@ -26,9 +26,9 @@ export async function buildDashboard(root) {
   const stampFile = join(dist, DASHBOARD_STAMP)
   const complete = OUTPUTS.every((path) => existsSync(join(dist, path)))
   if (complete && existsSync(stampFile) && isFresh(root, JSON.parse(readFileSync(stampFile, 'utf8')))) return
-  // Not needed for anything else, and slow to load.
+  // Imported here because it is slow to load, and an up-to-date build does not need it.
   const { build } = await import('vite')
-  // Vite names the modules; the page itself and what a style sheet imports are none.
+  // The inputs that Vite does not list as modules.
   const sources = new Set(
     [`src/${FOLDER}/index.html`, 'src/lab/report/page/shell.css', 'scripts/build/dashboard.mjs']
       .map((path) => join(root, path))
@@ -37,7 +37,7 @@ export async function buildDashboard(root) {
   await build({
     configFile: false,
     root: join(root, 'src', FOLDER),
-    // Found also behind a proxy that serves it below some path.
+    // Relative URLs also work behind a proxy that adds a path prefix.
     base: './',
     logLevel: 'warn',
     build: {
@@ -55,7 +55,7 @@ export async function buildDashboard(root) {
         name: 'sources',
         buildEnd() {
           for (const id of this.getModuleIds()) {
-            // Vite writes slashes, on Windows too.
+            // Vite uses forward slashes on Windows too.
             const path = normalize(id.split('?')[0])
             if (path.startsWith(root) && existsSync(path)) sources.add(path)
           }

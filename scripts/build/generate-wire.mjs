@@ -47,7 +47,7 @@ function patchImports(text, flatcPath) {
   })
 }
 
-/** Runs flatc on every schema; returns path -> text as they belong into the generated folder. */
+/** Runs flatc on every schema. Returns the generated files as a map from path to text. */
 function generate() {
   const out = mkdtempSync(join(tmpdir(), 'skein-wire-'))
   try {

@@ -1,5 +1,6 @@
-// Scripts, styles and skeletons of HTML reports: folders named `page` below src/. All their `main.ts` become one script for
-// browsers, since most of each is the same packages; it runs the one that `PAGE` names. Their licences lie beside it; HTML and CSS are copied.
+// Builds the browser code of HTML reports, from the folders named `page` in src. The reports share most
+// dependencies, so all `main.ts` files become one script, which runs the one that `PAGE` names. Licence texts
+// are written next to it. HTML and CSS are copied.
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, sep } from 'node:path'
 
@@ -7,18 +8,18 @@ const SCRIPT = ['lab/report/page/main.js', 'lab/report/page/main.licenses.txt']
 const ENTRY = 'skein:pages'
 const LICENSE = /^licen[cs]e/i
 
-/** Whether a path below src/ is for browsers only: programs use the same words as pages. */
+/** Whether a path relative to src is browser-only code. Node.js also imports the shared text formatting. */
 export function isOfPage(path) {
   return basename(dirname(path)) === 'page' && path !== 'page/words.ts'
 }
 
-/** What the build writes for it, relative to dist. */
+/** The outputs for one source file, relative to dist. */
 export function pageOutputsOf(path) {
   if (basename(path) === 'main.ts') return SCRIPT
   return /\.(html|css)$/.test(path) ? [path] : []
 }
 
-/** `paths` are those of all files of pages, relative to src/. */
+/** `paths` lists all page files, relative to src. */
 export async function buildPages(root, paths) {
   const mains = paths.filter((path) => basename(path) === 'main.ts')
   for (const path of paths.filter((other) => !mains.includes(other)).flatMap(pageOutputsOf)) {
@@ -39,7 +40,7 @@ async function bundle(root, mains) {
     resolveId: (id) => (id === ENTRY ? id : null),
     load: (id) => (id === ENTRY ? lines.join('') : null),
   }
-  // Not needed for anything else, and slow to load.
+  // Imported here because it is slow to load, and an up-to-date build does not need it.
   const { rolldown } = await import('rolldown')
   const bundle = await rolldown({ input: ENTRY, platform: 'browser', plugins: [entry] })
   const { output } = await bundle.write({
@@ -52,7 +53,7 @@ async function bundle(root, mains) {
   writeFileSync(licenses, licenseText(output[0].moduleIds))
 }
 
-/** Every package that a module came from, with its licence in full. */
+/** The full licence text of every bundled package. */
 function licenseText(modules) {
   const folders = modules.flatMap(
     (path) => path.replaceAll(sep, '/').match(/^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/)?.[0] ?? [],

@@ -1,6 +1,5 @@
-// Runs `examples/NAME.ts`, or `examples/NAME/NAME.ts` with the files beside it, as a user's program would run: against the built package, by
-// its own name.
-//   node scripts/dev/run-example.mjs NAME [ARGUMENT...]
+// Runs `examples/NAME.ts` or `examples/NAME/NAME.ts` against the built package.
+//   npm run example -- NAME [ARGUMENT...]
 import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

@@ -1,10 +1,13 @@
-// Looks for faults that nobody knows yet: random clusters from seeds that were never tried. Their numbers are printed, and whatever breaks a rule can
-// be run again by them. `npm run search [-- SEEDS]`, 200 of each scenario by default. Exit code 1 when a rule was broken.
+// Searches for new bugs by simulating clusters with random seeds: `npm run search [-- SEEDS]`, 200 by
+// default. Prints each command, so that a failure can be replayed. Exits with 1 if a rule is violated.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
 const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
-/** Copies, founding and gossip go other ways from 10, 16 and 32 members on. Those runs take longer, so there are fewer of them. */
+/**
+ * [scenario, nodes, share of the seeds]. Replication, formation and gossip change behaviour at 10, 16 and 32
+ * members. Larger clusters are slower to simulate, so they get fewer seeds.
+ */
 const SEARCHES = [
   ['swarm', '3..9', 1],
   ['units', '3..9', 1],

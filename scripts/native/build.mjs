@@ -1,8 +1,10 @@
-// Builds the addon into build/Release when an input changed: sources, native/skein.gypi, the Node that runs, the compiler flags.
-// It does so in a checkout and in an installed package, where `npm run` says which node-gyp there is: npm's own.
-// Headers beside the running Node are used when they are there, so that nothing is downloaded. SKEIN_WERROR=1 makes
-// warnings errors. In a checkout, which has native/test, the C++ unit tests are built as well, but for --without-tests.
-// With --if-possible a machine without the tools goes on without the addon, unless SKEIN_REQUIRE_NATIVE=1.
+// Builds the addon into build/Release if its sources, the Node.js version or the compiler flags have changed.
+// Works in a checkout, and in an installed package with npm's node-gyp. Uses local Node.js headers if
+// present.
+//
+//   --without-tests  skips the C++ unit tests, which a checkout otherwise builds too
+//   --if-possible    succeeds without an addon if tools are missing, unless SKEIN_REQUIRE_NATIVE=1
+//   SKEIN_WERROR=1   treats warnings as errors
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -53,7 +55,7 @@ if (obstacle === undefined) {
 
 function build() {
   if (withTests) writeUnitySources(root, ['test'])
-  // It would be taken for one of these sources.
+  // An old test binary would otherwise look up to date.
   else rmSync(testBinary, { force: true })
   const given = { skein_tests: withTests, skein_werror: werror }
   const options = Object.entries(given).map(([name, isOn]) => `-D${name}=${isOn ? 1 : 0}`)
@@ -62,7 +64,7 @@ function build() {
   const isTemporary = !existsSync(gypFile)
   if (isTemporary) writeFileSync(gypFile, "{'includes': ['native/skein.gypi']}\n")
   try {
-    // make itself skips what is up to date, so a changed file costs its folder and a link.
+    // make recompiles only the folders that changed.
     runGyp('configure', [...nodedir(), '--', ...options])
     runGyp('build', ['--jobs', String(availableParallelism()), ...nodedir()])
   } catch (error) {
@@ -92,7 +94,7 @@ function runGyp(command, args) {
   }
 }
 
-/** The loader takes a prebuilt binary first: one that is older than the sources must not shadow what was just built. */
+/** The loader prefers a prebuilt binary, so remove one that would shadow a newer build. */
 function removeOlderPrebuild() {
   const shipped = prebuildPath(root)
   if (existsSync(shipped) && statSync(shipped).mtimeMs < statSync(binaryPath(root)).mtimeMs) rmSync(shipped)
@@ -104,7 +106,7 @@ function findObstacle() {
   return missing.length === 0 ? undefined : `not found: ${missing.join(', ')}`
 }
 
-/** node-gyp needs a C++ compiler, make and Python; the environment may name others than the usual ones. */
+/** Lists the tools that node-gyp needs and cannot find. CXX, MAKE and PYTHON may name them. */
 function missingTools() {
   const wanted = [
     ['a C++ compiler (g++)', [process.env.CXX, 'g++', 'c++', 'clang++']],
@@ -130,7 +132,7 @@ function isExecutable(name) {
   })
 }
 
-/** Names, sizes and times of all inputs, and what else decides the outcome. */
+/** A hash of the sources' names, sizes and modification times, and of the build settings. */
 function stampOfInputs() {
   const hash = createHash('sha256')
   for (const path of filesBelow(join(root, 'native'))) {

@@ -1,4 +1,4 @@
-// Where the addon lies: as built here, and as shipped. The loader (src/transport/native/load.ts) looks in the same places.
+// The addon's paths and unity sources. The paths must match the loader in src/transport/native/load.ts.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -19,8 +19,8 @@ export function prebuildPath(root) {
 const TESTED_IO = ['io/event_record.cc', 'io/event_ring.cc', 'io/js_loop.cc']
 
 /**
- * Each folder of sources as one file, whose paths are returned. Most of the compiler's time goes into headers, so that this is a quarter of
- * the work. Names in anonymous namespaces must differ within a folder.
+ * Writes one unity source per folder, and returns their paths. Headers dominate compile time, so this is
+ * about four times faster. Names in anonymous namespaces must be unique within a folder.
  */
 export function writeUnitySources(root, folders = ['core', 'io', 'binding']) {
   const whole = join(root, 'build/unity')
@@ -33,7 +33,7 @@ export function writeUnitySources(root, folders = ['core', 'io', 'binding']) {
     ]
     const text = sources.map((source) => `#include "../../native/${source}"\n`).join('')
     const path = join(whole, `${folder}.cc`)
-    // make goes by the time of a file.
+    // Keep the modification time of an unchanged file, so that make skips it.
     if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeFileSync(path, text)
     return path
   })

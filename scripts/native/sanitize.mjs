@@ -1,14 +1,12 @@
-// Runs the C++ unit tests and the tests of the native transport under sanitizers: `node scripts/native/sanitize.mjs
-// [address|thread]`, both one after the other without an argument. `address` finds errors of memory and undefined behaviour,
-// `thread` data races between the control thread and the JavaScript loops. Exits with 1 on any report or failed test.
-// With SKEIN_FUZZ_INPUTS=10000000 it runs only the seeded fuzzer, on so many inputs; SKEIN_FUZZ_SEED chooses them.
+// Runs the C++ unit tests and the native transport's tests under sanitizers. Exits with 1 on any report or
+// failure. The argument `address` finds memory errors and undefined behaviour, and `thread` finds data races.
+// The default is both. SKEIN_FUZZ_INPUTS=N runs only the fuzzer, seeded by SKEIN_FUZZ_SEED.
 //
-// Needs Linux, python3, make, and g++ with its sanitizer libraries (libasan, libubsan, libtsan; Debian's g++ brings them).
-// Where the kernel's vm.mmap_rnd_bits is above 28, libtsan before GCC 14 starts only under `setarch -R`.
+// Needs Linux, python3, make, and g++ with libasan, libubsan and libtsan. If vm.mmap_rnd_bits is above 28,
+// libtsan before GCC 14 needs `setarch -R`.
 //
-// Each kind is built in a copy of the tree under build/sanitize, so that build/Release stays as it is. Node itself is
-// not instrumented: the sanitizer is preloaded into it. Leaks are looked for in the unit tests only, since Node and V8
-// leave most of their memory to the end of the process.
+// Builds in a copy of the tree under build/sanitize. Node.js is not instrumented, so the sanitizer is
+// preloaded. Only the unit tests are checked for leaks, because Node.js does not free its memory on exit.
 import { spawnSync } from 'node:child_process'
 import {
   cpSync,
@@ -42,7 +40,7 @@ const KINDS = {
     flags: '-fsanitize=address,undefined -fno-sanitize-recover=all',
     library: 'libasan.so',
     symbol: '__asan_init',
-    // Freed memory is held back only so long that tests which bound the memory of the process still mean something.
+    // A small quarantine keeps the tests that bound process memory meaningful.
     options: (reports, isNode) => ({
       ASAN_OPTIONS: `detect_leaks=${isNode ? 0 : 1}:quarantine_size_mb=4:detect_stack_use_after_return=1:strict_string_checks=1:log_path=${reports}/address`,
       UBSAN_OPTIONS: `print_stacktrace=1:log_path=${reports}/undefined`,
@@ -52,7 +50,7 @@ const KINDS = {
     flags: '-fsanitize=thread',
     library: 'libtsan.so',
     symbol: '__tsan_init',
-    // What Node and V8 do among themselves goes by atomics that are not instrumented; their locks and threads are seen all the same.
+    // Node.js and V8 synchronize with uninstrumented atomics, which would cause false reports.
     options: (reports, isNode) => ({
       TSAN_OPTIONS: `ignore_noninstrumented_modules=${isNode ? 1 : 0}:second_deadlock_stack=1:log_path=${reports}/thread`,
     }),
@@ -97,7 +95,7 @@ function sanitize(name) {
   }
 }
 
-/** Times are kept, so that make builds only what has changed since the last run. */
+/** Preserves modification times, so that the build is incremental. */
 function copyTree(tree) {
   mkdirSync(tree, { recursive: true })
   for (const path of [...COPIED, 'reports']) rmSync(join(tree, path), { recursive: true, force: true })
@@ -114,7 +112,7 @@ function build(tree, { flags, symbol }) {
     LDFLAGS: flags,
   })
   if (!built) return false
-  // A build without the flags would find nothing, whatever there is.
+  // An uninstrumented build would pass without checking anything.
   const isInstrumented = readFileSync(binaryPath(tree)).includes(symbol)
   if (!isInstrumented) console.error(`sanitize: ${binaryPath(tree)} does not refer to ${symbol}`)
   return isInstrumented

@@ -1,6 +1,5 @@
-// Fills prebuilds/, which the package ships, with the binaries that `npm run cross -- build` has made of the sources as they are.
-// Without --if-built all platforms must be there: so it is for publishing. With it, this machine's own build stands in for its platform,
-// stripped: so it is for `npm pack`, where a git URL is installed, and before `build`, where npm runs the script of this name too.
+// Copies the up-to-date cross-compiled binaries into prebuilds/, which ships. By default all platforms are
+// required, as for publishing. With --if-built, a stripped local build stands in for this machine's platform.
 import { spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
@@ -8,9 +7,9 @@ import { fileURLToPath } from 'node:url'
 import { crossBinary, currentTargets, TARGETS } from './cross/targets.mjs'
 import { binaryPath, prebuildPath } from './paths.mjs'
 
-/** The glibc of the oldest systems that a binary built here is meant for: RHEL 9; Ubuntu 22.04 has a newer one. */
+/** The newest glibc that a local build may require: that of RHEL 9. */
 const GLIBC_MAX = [2, 34]
-/** What every glibc system with Node has: Node itself links these. */
+/** Libraries that are always available, because Node.js itself links them. */
 const LIBRARIES_ALLOWED = new Set([
   'libc.so.6',
   'libgcc_s.so.1',
@@ -33,7 +32,7 @@ if (missing.length > 0 && !process.argv.includes('--if-built')) {
   process.exit(1)
 }
 for (const target of current) ship(target)
-// What an earlier run has left is of other sources.
+// Remove stale binaries of earlier runs.
 for (const path of missing.map(placeOf)) if (path !== shipped) rmSync(path, { force: true })
 if (current.length > 0) console.log(`prebuild: ${current.map(({ name }) => name).join(', ')}`)
 if (!current.map(placeOf).includes(shipped)) shipOwnBuild()
@@ -74,11 +73,11 @@ function keepForThisMachine() {
 
 function prebuild() {
   if (!existsSync(built)) throw new Error(`${relative(root, built)} is missing; run: npm run build:native`)
-  // What it needs of the system is looked at only where there is a glibc to compare with.
+  // System requirements are only checked on Linux with glibc.
   if (!basename(dirname(shipped)).startsWith('linux-')) return keepForThisMachine()
   mkdirSync(dirname(shipped), { recursive: true })
-  // Written beside and renamed: a process that loads the binary meanwhile sees the old one or the new one, whole.
-  // Not in the same folder: `npm pack` may be reading it.
+  // Replace the binary atomically, since a process may be loading it. The temporary file stays outside
+  // prebuilds/, which `npm pack` may be reading.
   const fresh = `${built}.${process.pid}`
   try {
     output('strip', ['--strip-unneeded', '-o', fresh, built])
@@ -92,7 +91,7 @@ function prebuild() {
   }
 }
 
-/** Says what the binary needs of the system; throws when that is too much. */
+/** Describes the binary's system requirements. Throws if it would not be portable. */
 function inspect(binary) {
   const libraries = [...output('readelf', ['-d', binary]).matchAll(/\(NEEDED\).*\[(.+)\]/g)].map(
     ([, name]) => name,

@@ -1,17 +1,20 @@
-/** Times that the processes of one machine can compare, also when somebody sets the clock, and after a restart. */
+/**
+ * Timestamps that the processes of one host can compare, across process restarts and changes of the wall
+ * clock.
+ */
 import { readFileSync } from 'node:fs'
 
 export interface Moment {
-  /** Since the machine started. */
+  /** Milliseconds since the host booted. */
   readonly monotonicMs: number
   readonly wallMs: number
-  /** Differs after a restart, and on another machine; empty where the system has none. */
+  /** Identifies the host and its current boot. Empty if the system has no boot id. */
   readonly boot: string
 }
 
 export interface MachineClock {
   now(): Moment
-  /** A moment that any process wrote down, in the monotonic time of this one. */
+  /** Converts any process's timestamp to local monotonic time. Across boots it relies on the wall clock. */
   translate(moment: Moment): number
 }
 

@@ -1,20 +1,21 @@
 /**
- * What a bundler must leave alone. Files of this package that are no modules, binaries and pages, lie beside the modules, unless a bundler
- * has moved those away; then the package is looked for from where the bundle is.
+ * Locates what a bundler must not inline: the addon, the dashboard and optional packages. Inside an
+ * application's bundle, it resolves the installed package from the bundle's location. Anything that is loaded
+ * this way must also be listed in `scripts/build/runtime/traced-files.js`.
  */
 import { readFileSync } from 'node:fs'
 import module from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** In a bundle for CommonJS there is no `import.meta.url`. */
+/** A CommonJS bundle has no `import.meta.url`. */
 const THIS_FILE = import.meta.url === undefined ? __filename : fileURLToPath(import.meta.url)
-/** Loads what lies at a path, and looks packages up as this file would. */
+/** A `require` that resolves relative to this file. */
 export const requireHere = module.createRequire(THIS_FILE)
 
 /**
- * A package that need not be installed, or that has a binary of its own. Its name must not stand in the `import`: a bundler would look
- * for it, and take it in or give up.
+ * Imports an optional or native package. The name is a variable, so bundlers neither inline the package nor
+ * fail when it is missing.
  */
 export function importPackage(name: string): Promise<unknown> {
   return import(/* webpackIgnore: true */ /* @vite-ignore */ name)
@@ -22,17 +23,17 @@ export function importPackage(name: string): Promise<unknown> {
 
 let found: string | undefined
 
-/** `src` of a checkout or `dist` of a package; undefined in a bundle that has no package beside it. */
+/** Returns the package's `src` or `dist` folder, or undefined in a bundle that cannot resolve the package. */
 export function ownFolder(): string | undefined {
   found ??= findFolder()
   return found
 }
 
-/** What an error says where `ownFolder` finds nothing. */
+/** The error message for when `ownFolder` returns undefined. */
 export const NOT_FOUND = `skein is part of the bundle ${THIS_FILE}, and its package cannot be found from there: install it beside the bundle, or leave it out of it (--external:skein)`
 
 function findFolder(): string | undefined {
-  // In dist/entries it is one folder further down.
+  // This code is in `src/platform`, `dist/platform` or `dist/entries`, unless an application has bundled it.
   const beside = dirname(THIS_FILE)
   const folder = [beside, dirname(beside)].find((path) => isSkein(join(path, '../package.json')))
   if (folder !== undefined) return folder

@@ -1,5 +1,4 @@
-// What one beat costs the native detector of a live node, and what it allocates. Needs g++.
-//   node bench/membership/accuracy/beat-cost.mjs
+// Measures the time and allocations per heartbeat in the native failure detector. Needs g++.
 import { spawnSync } from 'node:child_process'
 import { buildBeatCost } from '../../messaging/transport/raw/build.mjs'
 

@@ -1,4 +1,5 @@
-// How often the 95 % bounds of mistakes hold, on recordings whose true rate is known: node bench/membership/accuracy/coverage.mjs [--recordings 400] [--seed 1]
+// Checks how often the 95% confidence bounds of the false-positive rate contain the true rate, on synthetic
+// recordings.
 import { parseArgs } from 'node:util'
 import { detectorNamed } from '../../../dist/detectors/catalogue.js'
 import { prepareCourse } from '../../../dist/lab/accuracy/replay/course.js'
@@ -9,7 +10,10 @@ const INTERVAL_MS = 10_000
 /** A day. */
 const BEATS = 8640
 
-/** Spells begin at random, `spells` a day, and last `beats`. In one each link loses the share `loss` of its beats, else `ownLoss`. */
+/**
+ * Loss bursts start at random, `spells` times a day, and last `beats` heartbeats. Each link's loss rate is
+ * `loss` during a burst, and `ownLoss` otherwise.
+ */
 const CAUSES = [
   { name: 'each loss on its own, 5 links', links: 5, spells: 0, beats: 1, loss: 0, ownLoss: 0.002 },
   { name: 'outages that 20 links see', links: 20, spells: 24, beats: 1, loss: 1, ownLoss: 0.0005 },
@@ -41,7 +45,7 @@ for (const cause of CAUSES) {
   console.log([cause.name.padEnd(31), ...rates, ...held].join(''))
 }
 
-/** With a deadline of 1.5 intervals a mistake is a lost beat after one that arrived. */
+/** With a deadline of 1.5 intervals, a false positive is a lost heartbeat that follows a received one. */
 function mistakesPerBeat({ spells, beats, loss, ownLoss }) {
   const noneBegins = 1 - spells / BEATS
   const neither = noneBegins ** (beats + 1)

@@ -1,5 +1,5 @@
-// A user's detector from an empty folder: packs and installs the package, plays the example twice with one seed, and compares the bytes.
-//   node bench/membership/accuracy/own-detector.mjs [folder to keep the page in]
+// Installs the package into an empty folder, runs the example of a custom detector twice with one seed, and
+// checks that the results are identical. An optional argument names a folder in which to keep the report.
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

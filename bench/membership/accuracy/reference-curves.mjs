@@ -1,4 +1,4 @@
-// The replay engine beside curves that another program has computed: node bench/membership/accuracy/reference-curves.mjs [--times 5] [--seed 1]
+// Compares the replay engine with reference curves that an independent program computed.
 import { parseArgs } from 'node:util'
 import { compareWithReference, REFERENCE_CURVES } from '../../../dist/lab/accuracy/replay/reference-curves.js'
 

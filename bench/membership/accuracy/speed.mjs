@@ -1,5 +1,5 @@
-// Beats a second that one core replays: freshness points and quality of service, for each detector at its default threshold, and for the C++
-// that live nodes run. node bench/membership/accuracy/speed.mjs [--beats 2000000]
+// Measures how many heartbeats per second one core replays, for each detector at its default threshold and
+// for the native detector.
 import { parseArgs } from 'node:util'
 import { DETECTORS } from '../../../dist/detectors/catalogue.js'
 import { acceptedBeats } from '../../../dist/lab/accuracy/replay/beats.js'
@@ -29,7 +29,7 @@ for (const entry of DETECTORS) {
   )
 }
 
-/** The best of a few rounds, by the processor's time, so that other work on the machine counts little. */
+/** Prints the best round by CPU time, which other load on the machine affects least. */
 function report(name, run) {
   const options = { warmUpBeats: 1000, crashes: 'afterBeat', blockMs: 1e6 }
   const quality = () => addQuality(new Quality(), beats, beats.readMs, freshMs, undefined, options)

@@ -1,6 +1,5 @@
-// Whether another seed takes a star back. Runs the benchmark with two fresh seeds, and any flags of `skein accuracy`, or reads what two runs printed:
-//   node bench/membership/accuracy/two-seeds.mjs --engines A,B
-//   node bench/membership/accuracy/two-seeds.mjs first.jsonl second.jsonl
+// Checks that the winners of the accuracy benchmark do not depend on the seed. Arguments are either flags of
+// `skein accuracy`, which then runs with two random seeds, or two files with its JSON output.
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -17,7 +16,7 @@ const run = (seed) =>
     stdio: ['ignore', 'pipe', 'inherit'],
   })
 const isRead = words.length === 2 && !words[0].startsWith('-')
-// Not the same two each time: a rule that was made while looking at them would pass.
+// Random seeds, because a ranking rule could be overfitted to fixed ones.
 const seeds = [randomInt(1, 50_000), randomInt(50_000, 100_000)].map(String)
 if (!isRead) console.log(`seeds ${seeds.join(' and ')}`)
 const [first, second] = (isRead ? words.map((file) => readFileSync(file, 'utf8')) : seeds.map(run)).map(

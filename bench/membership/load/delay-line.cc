@@ -1,6 +1,6 @@
-// Holds back what a network namespace sends: delay-line MICROSECONDS. For kernels without netem.
-// Packets that are routed to the device `slow` leave by `eth0` so much later, or up to a millisecond more, in their order.
-// It ends with its standard input.
+// Delays a network namespace's outgoing packets on kernels without netem: delay-line MICROSECONDS. Packets
+// routed to the device `slow` leave through `eth0` in order, up to 1 ms after they are due. Exits when stdin
+// closes.
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
@@ -23,11 +23,11 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// Beyond it packets are dropped, as by a switch.
+// Queue limit. Further packets are dropped.
 constexpr size_t kHeldMax = 100'000;
-// So many are read before those that are due go on.
+// Maximum number of packets to read before forwarding those that are due.
 constexpr int kBatch = 1024;
-// While packets are held it looks so often: woken for each one, four such lines took a fifth of the machine from the nodes.
+// Polling interval while packets are queued. Waking for every packet costs too much CPU time.
 constexpr std::chrono::microseconds kTick(1000);
 constexpr int kSendBufferBytes = 16 << 20;
 
@@ -75,7 +75,7 @@ int main(int count, char** words) {
   const std::chrono::microseconds delay(std::atol(words[1]));
   const int device = OpenDevice();
   const int exit = OpenExit();
-  // A wire does not wait for the nodes to let go of the processor. Without the right to this it does.
+  // Raise the priority, if permitted, so that busy nodes do not add to the delay.
   setpriority(PRIO_PROCESS, 0, -10);
   std::puts("ready");
   std::fflush(stdout);

@@ -1,13 +1,13 @@
-// Machines that are network namespaces: each with a monotonic clock of its own, and with a delay on all that it sends to the others.
+// Emulates machines as network namespaces, each with its own monotonic clock and an outgoing delay.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { HostNetwork } from '../../../dist/lab/live/host-network.js'
 import { buildDelayLine } from '../../messaging/transport/raw/build.mjs'
 
-/** How far the clock of a machine is ahead of that of the first. */
+/** The offset of a machine's clock from that of machine 0. */
 export const aheadSeconds = (machine) => 1000 * machine
 
-/** Everything ends with this process. */
+/** The namespaces and their processes end with this process. */
 export async function openMachines(count, delayMs) {
   const delayLine = buildDelayLine()
   const network = await HostNetwork.open(count)
@@ -25,7 +25,7 @@ export async function openMachines(count, delayMs) {
     const routes = all
       .filter((other) => other !== machine)
       .map((other) => `ip route add ${network.address(other)} dev slow src ${network.address(machine)}`)
-    // Answers come by another device than the one that questions leave by.
+    // Routing is asymmetric, so the reverse-path filter must be loose.
     const loose = 'echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter'
     const script = [loose, 'ip link set slow txqueuelen 10000 up', ...routes].join(' && ')
     const [code] = await once(on(machine, ['sh', '-c', script], { stdio: 'inherit' }), 'exit')

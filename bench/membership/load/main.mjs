@@ -1,5 +1,5 @@
-// `npm run bench:load [-- options]`: examples/load/auction.mjs on four machines, which a fifth one coordinates, through a crash, a cut of one
-// machine and a rolling restart. Beside the auction's own limits it has some that cannot hold. Exit code 1 when a bar is not met.
+// Runs examples/load/auction.mjs on four emulated machines through a crash, a partition and a rolling
+// restart. A fifth machine coordinates. Exits with 1 if a target is missed.
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -13,9 +13,9 @@ import { aheadSeconds, openMachines } from './machines.mjs'
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const SKEIN = [process.execPath, join(ROOT, 'dist/cli/main.js'), 'load']
 const HOSTS = [1, 2, 3, 4]
-/** The smaller side of a cut that outlasts the quiet time is downed, and whoever asks its lots waits. */
+/** Limits that must be reported as violated: a partition longer than `stableAfterMs` downs the minority. */
 const MUST_FAIL = ['partition.downed==0', 'partition.noticedMs<5000', 'partition.during.failed==0']
-/** So long nodes that are short of time may take to agree on who is behind a cut: only then does the quiet time begin. */
+/** Time for overloaded nodes to agree on who is unreachable. `stableAfterMs` starts only then. */
 const SETTLES_SECONDS = 30
 const HELP = `usage: npm run bench:load [-- options]
 
@@ -58,7 +58,7 @@ const [lot, few] = [nodes / HOSTS.length, Math.ceil(nodes / 20)]
 const cut = `partition:${nodes - lot}|${lot}:${Math.ceil(stableAfterMs / 1000) + SETTLES_SECONDS}s`
 const test = [
   ...['--nodes', `${nodes}`, '--hosts', `${HOSTS.length}`, '--listen', listen, ...secret],
-  // The four share the cores of one.
+  // The four emulated machines share the cores of one.
   ...['--processes', `${HOSTS.length}`],
   ...[
     '--program',

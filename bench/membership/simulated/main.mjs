@@ -1,7 +1,8 @@
-// What membership costs, in simulated time: production machines, codec and control plane over a network in memory.
-//   npm run bench:membership [-- --json] [--cuts] [--seeds 20] [--nodes 1000]
-// Rows: bytes of a quiet cluster of 100 and of 400, bytes to form 400, a stream of joins, and the speed at --nodes. With --cuts only the cuts
-// 10|990, 100|900 and 500|500 of --nodes members (in proportion), each with --seeds seeds: never two surviving sides, no majority downed.
+// Measures the cost of membership in virtual time, with the production state machine, codec and control
+// plane: idle and formation traffic of 100 and 400 nodes, join latency, and simulation speed at --nodes.
+//
+// --cuts instead partitions 1%, 10% and 50% of the nodes, with --seeds seeds each. Exactly one side must
+// survive, and the majority must not be downed.
 import { parseArgs } from 'node:util'
 import { keepMajority } from '../../../dist/core/downing/strategies/keep-majority.js'
 import { Simulation } from '../../../dist/lab/sim/simulation.js'
@@ -20,7 +21,7 @@ const { values } = parseArgs({
 })
 const nodes = Number(values.nodes)
 
-/** Everything that is handed to a socket, beats included. */
+/** All bytes written to sockets, including heartbeats. */
 let bytes = 0
 const { write } = MemoryStream.prototype
 MemoryStream.prototype.write = function (chunk, ...rest) {
@@ -39,7 +40,7 @@ else {
 function formed(count) {
   const sim = new Simulation({ seed: 1, watched: false })
   for (let i = 0; i < count; i++) sim.start()
-  // Asked once a second: a view of every node is more work than the second itself.
+  // Check only once per virtual second: building every node's view costs more than simulating that second.
   while (!sim.agree(count)) {
     if (sim.nowMs > FORM_MS_MAX) throw new Error(`${count} nodes have not formed in ${FORM_MS_MAX} ms`)
     sim.runFor(1000)
@@ -68,7 +69,7 @@ function steady(size) {
   })
 }
 
-/** 200 newcomers in 20 s into a cluster of 200. */
+/** 200 nodes join a cluster of 200 within 20 s. */
 function joinStream() {
   const sim = formed(200)
   const joiners = []
@@ -108,7 +109,7 @@ function speed() {
   })
 }
 
-/** Both sides go on for as long as it takes the strategy to decide, and then some. */
+/** Partitions `smaller` nodes from the rest, for longer than the strategy needs to decide. */
 function cuts(smaller) {
   const seeds = Number(values.seeds)
   const outcomes = { oneSide: 0, twoSides: 0, none: 0, majorityDowned: 0 }

@@ -1,6 +1,5 @@
-// What a quiet simulated cluster costs: processor time for each virtual second, and memory.
-// node bench/membership/simulated/quiet.mjs [--nodes 100] [--engine native|typescript] [--seconds 20] [--links] [--json]
-// With --links there is no membership: control links alone, each node watching ten others.
+// Measures the CPU time per virtual second, and the memory, of an idle simulated cluster. --links runs only
+// control links, without membership: each node monitors ten others.
 import { parseArgs } from 'node:util'
 import { makeUid } from '../../../dist/core/model/address.js'
 import { Simulation } from '../../../dist/lab/sim/simulation.js'
@@ -46,7 +45,7 @@ report({
 function formedCluster() {
   const sim = new Simulation({ seed: 1, engine: values.engine })
   for (let index = 0; index < nodes; index += 1) sim.start()
-  // Asked once a second: a view of every node is more work than the second itself.
+  // Check only once per virtual second: building every node's view costs more than simulating that second.
   while (!sim.agree(nodes)) {
     if (sim.nowMs > FORM_MS_MAX)
       throw new Error(`${nodes} nodes have not formed a cluster in ${FORM_MS_MAX} ms`)

@@ -1,8 +1,8 @@
-// From runs to figures: medians with their spread, serf's best profile for each, and what skein must show beside it.
+// Summarizes the runs, and compares skein with the best serf profile for each measure.
 import { bar } from '../../lib/target.mjs'
 import { median, rounded } from '../../messaging/transport/statistics.mjs'
 
-/** Less is better in all of them. */
+/** Lower is better for every measure. */
 export const MEASURES = [
   { name: 'formSeconds', title: 'form, s', of: ({ form }) => seconds(form) },
   { name: 'crashSeconds', title: 'crash seen by all, s', of: ({ crash }) => seconds(crash) },
@@ -25,15 +25,15 @@ export const MEASURES = [
   },
 ]
 
-/** Infinite when it never came to an end; undefined when it was not played. */
+/** Infinity if the cluster never converged; undefined if the scenario did not run. */
 function seconds(result) {
   if (result === undefined) return undefined
   return result.lastMs === null ? Number.POSITIVE_INFINITY : result.lastMs / 1000
 }
 
 /**
- * `runs`: for each peer by its name, what `runPeer` returned. One row for each measure: `{measure, peers, ratio}`, where `peers` has
- * `{median, min, max, runs}` by name, and `ratio` is how many times skein's median goes into that of serf's best profile.
+ * Returns `{measure, peers, ratio}` for each measure. `runs` maps peer names to results of `runPeer`. `peers`
+ * maps names to `{median, min, max, runs}`. `ratio` is serf's best median divided by skein's.
  */
 export function rowsOf(runs) {
   return MEASURES.map(({ name, of }) => {
@@ -49,7 +49,7 @@ export function rowsOf(runs) {
   })
 }
 
-/** They are for 100 nodes, and for 50 with a process each. */
+/** The targets apply to 100 nodes, and to 50 nodes with one process each. */
 export function barsOf(rows, nodes, isOneProcessPerNode) {
   const applies = nodes === 100 || (nodes === 50 && isOneProcessPerNode)
   const of = (measure) => rows.find((row) => row.measure === measure)

@@ -1,4 +1,4 @@
-// `npm run bench:cluster [-- options]`: clusters of skein beside clusters of serf, the same things done to both.
+// Runs the same scenarios on skein and serf clusters, and compares them.
 import { spawnSync } from 'node:child_process'
 import { noHostNetwork } from '../../../dist/lab/live/host-network.js'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
@@ -27,7 +27,7 @@ for (const nodes of options.sizes) {
 }
 if (!options.json) process.stdout.write(`${renderBars(bars)}\nload at the end ${describeMachine().load}\n`)
 
-/** In turns, so that whatever else the machine does meets all of them. */
+/** Interleaves the peers, so that background load affects them equally. */
 async function runsWith(nodes) {
   const runs = Object.fromEntries(peers.map(({ name }) => [name, []]))
   for (let run = 1; run <= options.runs; run += 1) {

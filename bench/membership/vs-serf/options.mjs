@@ -1,4 +1,4 @@
-// The command line of `npm run bench:cluster`.
+// Command-line options of the comparison with serf.
 import { list, number, readFlags } from '../../lib/flags.mjs'
 
 const PROFILES = ['lan', 'local']
@@ -12,7 +12,7 @@ const HELP = `npm run bench:cluster [-- options]
   --timeout S              for each scenario until all agree, default 120
 `
 
-/** Exits with 2 and what is wrong when a value is none. */
+/** Exits with 2 if a value is invalid. */
 export function readOptions(argv) {
   const flags = {
     json: { type: 'boolean', default: false },

@@ -1,4 +1,4 @@
-// One run of one peer: a cluster is formed, left alone for a while, and loses a node in two ways.
+// One run of one peer: form a cluster, leave it idle, kill one node and pause another.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { HostNetwork } from '../../../dist/lab/live/host-network.js'
@@ -6,12 +6,12 @@ import { Child } from '../../messaging/transport/child.mjs'
 
 const SERF = fileURLToPath(new URL('./serf-load.mjs', import.meta.url))
 const SKEIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
-/** After `form`, in this order: `serf-load.mjs` plays the same. */
+/** The scenarios after `form`. Must match `serf-load.mjs`. */
 const SCENARIOS = ['quiet:10s', 'crash:1', 'silent:1']
-/** What a scenario may take beside its timeout: processes that start, and a cluster that is put together again. */
+/** Added to a scenario's timeout, for starting processes and restoring the cluster. */
 const GRACE_MS = 180_000
 
-/** In the order of their turns. */
+/** In the order in which they run. */
 export function peersOf({ profiles, isOneProcessPerNode, timeoutSeconds }) {
   const serf = profiles.map((profile) => ({
     name: `serf ${profile}`,
@@ -30,12 +30,12 @@ export function peersOf({ profiles, isOneProcessPerNode, timeoutSeconds }) {
 }
 
 /**
- * What was measured, by scenario: `{form, quiet, crash, silent}`. After one in which not all came to agree there are no more. With
- * `hasNetwork` the run has a loopback interface to itself, and `quiet` tells of the bytes on it.
+ * Returns results by scenario: `{form, quiet, crash, silent}`. Stops at the first scenario that does not
+ * converge. With `hasNetwork`, the run has its own loopback interface, and `quiet` includes its traffic.
  */
 export async function runPeer({ command }, { nodes, timeoutSeconds, hasNetwork }) {
   const network = hasNetwork ? await HostNetwork.open(1) : undefined
-  // Killed with this process, however it ends.
+  // The kernel kills the child if this process dies.
   const words = ['setpriv', '--pdeathsig', 'KILL', process.execPath, ...command(nodes).map(String)]
   const [program, ...args] = network?.command(0, words) ?? words
   const child = new Child(program, args)
@@ -47,7 +47,7 @@ export async function runPeer({ command }, { nodes, timeoutSeconds, hasNetwork }
       const next = child.next(1000 * timeoutSeconds + GRACE_MS)
       const line = kind === 'form' ? await next : await next.catch(brokenDown)
       results[kind] = line
-      // Its process may be gone by now.
+      // The peer's process may already have exited.
       if (!line.ok) break
       if (hasNetwork && kind === 'form') formed = trafficNow(child.pid)
       if (hasNetwork && kind === 'quiet') {
@@ -63,12 +63,12 @@ export async function runPeer({ command }, { nodes, timeoutSeconds, hasNetwork }
   }
 }
 
-/** A cluster that broke down in a scenario counts as one that never came to agree: left out, it would look better than it is. */
+/** Counts a failed scenario as never converging. Omitting it would flatter the peer. */
 function brokenDown({ message }) {
   return { ok: false, lastMs: null, falseUnreachable: 0, failure: message }
 }
 
-/** All that has gone over the loopback interface of this process, headers included. */
+/** Total bytes on the loopback interface of that process, including headers. */
 function trafficNow(pid) {
   const counters = readFileSync(`/proc/${pid}/net/dev`, 'latin1')
   return { atMs: performance.now(), bytes: Number(/^\s*lo:\s*(\d+)/m.exec(counters)[1]) }

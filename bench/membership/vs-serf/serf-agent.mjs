@@ -1,4 +1,4 @@
-// One serf agent: a process of its own, with what it logs, and its control socket.
+// Runs one serf agent, reads its log and talks to its control socket.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -6,7 +6,7 @@ import { createConnection } from 'node:net'
 import { createInterface } from 'node:readline'
 import { cpuUsOf } from '../../messaging/transport/cpu.mjs'
 
-/** An agent whose join was turned down tries again after this, as its own --retry-join would, only sooner. */
+/** Delay before retrying a rejected join. Shorter than that of serf's --retry-join. */
 const REJOIN_AFTER_MS = 1000
 
 export class SerfAgent {
@@ -18,7 +18,7 @@ export class SerfAgent {
   #hasJoined = false
   #hear
 
-  /** `place` is `{nodeId, listen}`. `hear` is called with every line that it logs. */
+  /** `hear` is called with each line that the agent logs. */
   constructor({ nodeId, listen }, { profile, controlPort }, hear) {
     this.nodeId = nodeId
     this.address = listen
@@ -26,7 +26,7 @@ export class SerfAgent {
     const [host] = listen.split(':')
     this.#controlAt = { host, port: controlPort }
     const args = ['agent', '-node', nodeId, '-bind', listen, '-rpc-addr', `${host}:${controlPort}`]
-    // Whoever started it may be killed, and takes it along.
+    // The kernel kills the child if this process dies.
     const words = ['--pdeathsig', 'KILL', 'serf', ...args, '-profile', profile]
     this.#process = spawn('setpriv', words, { stdio: ['ignore', 'pipe', 'pipe'] })
     this.ready = new Promise((resolve, reject) => {
@@ -44,7 +44,7 @@ export class SerfAgent {
   async connect() {
     this.#control = createConnection(this.#controlAt)
     await once(this.#control, 'connect')
-    // It ends with the agent.
+    // The socket fails when the agent is killed.
     this.#control.on('error', () => {}).resume()
     this.#request('handshake', { Version: 1 })
   }
@@ -78,7 +78,7 @@ export class SerfAgent {
   }
 }
 
-/** MessagePack, as far as requests need it: texts under 32 bytes, numbers under 128, up to 15 of anything. */
+/** A subset of MessagePack: strings under 32 bytes, integers under 128, collections of up to 15 items. */
 export function pack(value) {
   if (typeof value === 'boolean') return Buffer.from([value ? 0xc3 : 0xc2])
   if (typeof value === 'number') return Buffer.from([value])

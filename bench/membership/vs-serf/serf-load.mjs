@@ -1,5 +1,5 @@
-// A cluster of serf agents, and what is done to it: serf-load.mjs NODES PROFILE TIMEOUT_MS
-// Prints a line of JSON for each scenario, with the fields of `skein load --json` that can be had of serf.
+// Runs the scenarios on a serf cluster: `serf-load.mjs NODES PROFILE TIMEOUT_MS`. Prints one JSON line per
+// scenario, with a subset of the fields of `skein load --json`.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../dist/lab/live/free-ports.js'
 import { Places } from '../../../dist/lab/load/places.js'
@@ -9,7 +9,7 @@ import { Views } from './views.mjs'
 const SEEDS = 3
 const START_TIMEOUT_MS = 60_000
 const POLL_MS = 10
-/** As in `skein load`: what all see must hold for so long. */
+/** Views must be stable for this long, as in `skein load`. */
 const CALM_MS = 1000
 const QUIET_MS = 10_000
 
@@ -31,7 +31,7 @@ const late = sleep(START_TIMEOUT_MS, undefined, { ref: false }).then(() => {
 await Promise.race([Promise.all(agents.map(({ ready }) => ready)), late])
 await Promise.all(agents.map((agent) => agent.connect()))
 
-/** All that nothing has been done to. */
+/** The agents that have not been killed or paused. */
 const living = [...agents]
 
 await measure('form', () => {
@@ -47,7 +47,7 @@ for (const [scenario, signal] of [
 }
 process.exit(0)
 
-/** Timed from the end of `act` until the last of the living has seen all that it came to. */
+/** Measures from the end of `act` until every healthy agent has the expected view. */
 async function measure(scenario, act) {
   act()
   const atMs = nowMs()
@@ -57,11 +57,11 @@ async function measure(scenario, act) {
   const { falseUnreachable, differences } = views
   const lastMs = ok ? Math.max(0, Math.round(agreedMs - atMs)) : null
   say({ scenario, nodes, ok, lastMs, falseUnreachable, differences })
-  // Nothing else can be measured on a cluster that has not come to one view.
+  // Later scenarios need a converged cluster.
   if (!ok) process.exit(1)
 }
 
-/** When the last of them came to see what is expected, and kept to it; undefined when they do not in time. */
+/** Returns when the views reached their expected stable state, or undefined after `untilMs`. */
 async function settled(untilMs) {
   while (nowMs() < untilMs) {
     const { changedMs, differences } = views

@@ -1,4 +1,4 @@
-// Figures for a terminal of 100 columns.
+// Formats the results for a terminal of 100 columns.
 import { MEASURES } from './figures.mjs'
 
 const TITLE_WIDTH = 24

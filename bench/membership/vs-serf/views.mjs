@@ -1,26 +1,26 @@
-// What agents know of each other, by what they log.
+// Reconstructs each serf agent's view of the cluster from its log.
 
 const MEMBER_EVENT = /serf: EventMember(Join|Failed|Leave|Reap): (\S+)/
 
-/** `{type, node}` of a line that tells of a member; undefined for any other. */
+/** Parses a membership event into `{type, node}`. Returns undefined for any other line. */
 export function readMemberEvent(line) {
   const [, type, node] = MEMBER_EVENT.exec(line) ?? []
   return type === undefined ? undefined : { type, node }
 }
 
 export class Views {
-  /** By observer: the members that it takes for alive. */
+  /** For each observer, the members that it considers alive. */
   #alive = new Map()
   #expected = new Set()
 
-  /** Pairs of an expected observer and a member of which it thinks otherwise than expected. */
+  /** The number of (observer, member) pairs that differ from the expected view. */
   differences = 0
-  /** When an expected observer last changed its mind. */
+  /** When the view of an expected observer last changed. */
   changedMs = 0
-  /** Expected members that expected observers were told to have failed. */
+  /** How often an expected observer reported an expected member as failed. */
   falseUnreachable = 0
 
-  /** These see each other from now on, and nobody else. */
+  /** From now on, each of `nodes` is expected to see exactly `nodes`. */
   expect(nodes) {
     this.#expected = new Set(nodes)
     this.falseUnreachable = 0

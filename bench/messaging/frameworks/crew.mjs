@@ -1,4 +1,4 @@
-// The processes of a run. All are workers of node:cluster, since the cluster adapter of Socket.IO takes no others.
+// Starts a run's brokers and workers. Workers use node:cluster, which Socket.IO's cluster adapter requires.
 import { spawn, spawnSync } from 'node:child_process'
 import cluster from 'node:cluster'
 import { once } from 'node:events'
@@ -19,7 +19,7 @@ process.on('exit', () => {
 })
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 
-/** Those of `kinds` that this machine can run. */
+/** Drops the kinds whose broker is not installed. */
 export function available(kinds) {
   return kinds.filter((kind) => {
     const [program] = BROKERS[kind] ?? []
@@ -29,7 +29,7 @@ export function available(kinds) {
   })
 }
 
-/** Resolves with its port, or with undefined for a kind without a broker. */
+/** Resolves with the broker's port, or with undefined if `kind` needs no broker. */
 export async function startBroker(kind) {
   if (!(kind in BROKERS)) return undefined
   const [program, argumentsFor, ready] = BROKERS[kind]
@@ -44,13 +44,13 @@ export async function startBroker(kind) {
   return port
 }
 
-/** `ask(name, …)` calls what `module` exports, there. */
+/** Starts a worker. Its `ask(name, ...args)` calls an export of `module` in that process. */
 export async function startWorker(module) {
   cluster.schedulingPolicy = cluster.SCHED_NONE
   cluster.setupPrimary({ exec: fileURLToPath(new URL('worker.mjs', import.meta.url)), args: [module] })
   const worker = cluster.fork({ NODE_PATH: fileURLToPath(new URL('../node_modules', import.meta.url)) })
   running.add(worker.process)
-  // The cluster adapter goes on writing to a worker that was killed.
+  // The cluster adapter keeps writing to a killed worker.
   worker.on('error', () => {})
   await once(worker, 'message', { signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS) })
   let lastId = 0
@@ -70,10 +70,10 @@ export async function startWorker(module) {
   return { ask, kill: () => worker.process.kill('SIGKILL') }
 }
 
-/** Those that run, but for those in `before`. */
+/** The running processes that are not in `before`. */
 export const processesSince = (before = []) => [...running].filter((child) => !before.includes(child))
 
-/** Processor time of `processes` and of this one, which carries for the cluster adapter: in µs for each of the things that `work` counts. */
+/** CPU time in µs per operation of `work`. Includes this process, which relays for the cluster adapter. */
 export async function processorTimeOf(processes, work) {
   const nanoseconds = () => {
     let sum = 0

@@ -1,4 +1,5 @@
-// Socket.IO, NestJS and moleculer on skein, beside what they run on otherwise: speed in interleaved rounds, and a process killed under load.
+// Compares Socket.IO, NestJS and moleculer on skein with their usual transports: speed in interleaved rounds,
+// and the effect of killing a process under load.
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { install } from '../../lib/install.mjs'
 

@@ -1,9 +1,9 @@
-// What the workers measure with.
+// Measurement loops that the workers share.
 import { setTimeout as sleep } from 'node:timers/promises'
 
 export const PAYLOAD = { text: 'x'.repeat(100) }
 
-/** A package of the checkout is imported by its name here; skein is not, since bench/ is a package of its own. */
+/** Imports an entry of skein by path, because bench/ is a separate package. */
 export const skein = (entry = 'index') =>
   import(new URL(`../../../dist/entries/${entry}.js`, import.meta.url))
 
@@ -14,7 +14,7 @@ export async function nodeOptions(ports, index) {
   return { name: 'bench', listen, seeds: [seed], downing: keepMajority(), unixSockets: false }
 }
 
-/** One after the other; the median in µs. */
+/** The median latency of sequential calls, in µs. */
 export async function latencyOf(call, forMs) {
   const taken = []
   for (const endMs = performance.now() + forMs; performance.now() < endMs; ) {
@@ -25,7 +25,7 @@ export async function latencyOf(call, forMs) {
   return 1000 * taken.sort((a, b) => a - b)[taken.length >> 1]
 }
 
-/** `atOnce` calls at a time. */
+/** Throughput with `atOnce` calls in flight. */
 export async function rateOf(call, forMs, atOnce) {
   const startMs = performance.now()
   let count = 0
@@ -36,7 +36,7 @@ export async function rateOf(call, forMs, atOnce) {
   return { count, perSecond: (1000 * count) / (performance.now() - startMs) }
 }
 
-/** Begins calls at a pace, whatever becomes of earlier ones. Each must settle by itself. */
+/** Open-loop load: starts calls at a fixed rate. Each call needs its own timeout. */
 export async function paced(call, perSecond, forMs) {
   const outcome = { calls: 0, failed: 0, slow: 0, longestMs: 0 }
   const one = async () => {

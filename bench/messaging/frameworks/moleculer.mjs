@@ -1,5 +1,5 @@
-// The caller and the instances of a moleculer service. Heartbeats go every second and time out after three, not after 10 and 30: else
-// a run would take minutes.
+// The caller and the instances of a moleculer service. To keep runs short, the heartbeat interval is 1 s and
+// the timeout 3 s, instead of 10 s and 30 s.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ServiceBroker } from 'moleculer'
 import { latencyOf, nodeOptions, PAYLOAD, paced, rateOf, skein, until } from './measure.mjs'
@@ -59,7 +59,9 @@ export async function load(perSecond, forMs) {
   return { ...outcome, dropped }
 }
 
-/** Lets the brokers of this process grow to `size`, and counts moleculer's heartbeats together with those of skein. */
+/**
+ * Scales this process to `size` brokers. Returns the heartbeats per second of moleculer and skein together.
+ */
 export async function heartbeatsOf(size, { kind, brokerPort, seedPort }) {
   const counting = {
     transporterReceive: (next) => (command, data, socket) => {

@@ -1,4 +1,4 @@
-// NestJS is a package of the checkout, and the client of Redis that it imports one of bench/package.json.
+// A resolve hook that lets NestJS, installed at the root, import ioredis from bench/node_modules.
 export function resolve(specifier, context, next) {
   return next(specifier, specifier === 'ioredis' ? { ...context, parentURL: import.meta.url } : context)
 }

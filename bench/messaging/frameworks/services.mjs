@@ -1,4 +1,5 @@
-// NestJS and moleculer: a caller and an instance of a service for each transport; then a second instance, which is blocked and then killed.
+// Benchmarks NestJS and moleculer with one caller and one service instance per transport. Then adds a second
+// instance, blocks its event loop and kills it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../../lib/free-port.mjs'
 import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './crew.mjs'
@@ -72,7 +73,7 @@ export async function runNest(plan) {
 }
 
 export async function runMoleculer(plan) {
-  // Not its TCP transporter, which cannot be kept to 127.0.0.1.
+  // Moleculer's TCP transporter is left out because it cannot be restricted to loopback.
   const kinds = available(['skein', 'redis', 'nats'])
   const { blocked, killed } = await run('moleculer.mjs', kinds, plan)
   const beats = []

@@ -43,7 +43,7 @@ export const awaitOthers = () => until(async () => (await io.fetchSockets()).len
 
 export const latency = (name, forMs) => latencyOf(ASKING[name], forMs)
 
-/** A batch counts when an acknowledgement has come from behind it. */
+/** Broadcast throughput. A batch counts once its last message is acknowledged. */
 export async function rate(room, forMs) {
   const batch = () => {
     for (let sent = 1; sent < BATCH; sent++) io.to(room).emit('news', PAYLOAD)

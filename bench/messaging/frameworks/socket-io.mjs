@@ -1,4 +1,4 @@
-// Three servers of Socket.IO for each adapter, and a process with a client at each.
+// Benchmarks each Socket.IO adapter with three servers and one client per server.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setupPrimary } from '@socket.io/cluster-adapter'
 import { freePort } from '../../lib/free-port.mjs'

@@ -7,7 +7,10 @@ export function printTable(head, rows) {
 
 const shown = (value) => Number(value.toPrecision(3)).toLocaleString('en')
 
-/** `measures` are functions of a setup, by their title. The setups take turns; two rounds warm up. */
+/**
+ * Prints a table of `measures`, which maps titles to functions of a setup. Setups are interleaved, after two
+ * warm-up rounds.
+ */
 export async function compare(setups, measures, rounds) {
   const rows = []
   for (const [title, measure] of Object.entries(measures)) {

@@ -1,4 +1,4 @@
-// Does what crew.mjs asks of the module that it names. It ends with its primary.
+// A worker process that exposes the exports of the module named by its argument.
 import { register } from 'node:module'
 
 register('./resolve-peers.mjs', import.meta.url)

@@ -1,4 +1,4 @@
-// A process with many members, each with sockets and a state of its own, that answer with their names. As in the load test, no services stand on them.
+// Hosts many members that reply with their nodeId. As in the load test, they run no services.
 import { joinAsMember } from '../../../dist/cluster/join-as-member.js'
 import { manual } from '../../../dist/index.js'
 import { obey } from '../../../dist/lab/live/obey.js'

@@ -1,4 +1,4 @@
-// `requestAll` to a thousand live members, of which ten were killed a moment before.
+// Measures `requestAll` to 1,000 members, shortly after ten of them were killed.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinAsMember } from '../../../dist/cluster/join-as-member.js'
 import { manual, text } from '../../../dist/index.js'
@@ -45,7 +45,7 @@ async function start(name, nodes) {
   return host
 }
 
-/** Whole everywhere, and done with it: the hosts take less than a core together, or ten seconds have passed. */
+/** Waits until all views have converged, then up to 10 s until the hosts use less than one core together. */
 async function settle(hosts) {
   const all = async (cmd) =>
     (await Promise.all(hosts.map((host) => host.ask({ cmd, count }, WAIT_MS)))).reduce((a, b) => a + b)
@@ -61,13 +61,13 @@ async function settle(hosts) {
   }
 }
 
-/** Processor time of these processes so far. */
+/** Total CPU time of these processes, in ms. */
 async function usedBy(hosts) {
   const each = await Promise.all(hosts.map((host) => host.ask({ cmd: 'look' }, WAIT_MS)))
   return each.reduce((a, b) => a + b)
 }
 
-/** `usedMs`: by the hosts until a moment before. */
+/** Measures one `requestAll`. `usedMs` is the hosts' CPU time just before it. */
 async function ask(what, hosts, usedMs) {
   const [startedMs, usage] = [performance.now(), process.cpuUsage()]
   const answers = asker.requestAll('who', '', {

@@ -1,8 +1,8 @@
-// One end of the sessions that are measured, a node in a process of its own: `end.mjs SETTINGS`, then lines on stdin, each answered by a line.
-//   work COUNT SECONDS   sends numbered messages by a durable session, in bursts over that time, from the last one on disk up to COUNT; answers when
-//                        all are handled
-//   send KIND COUNT      as fast as can be, by `session` or by `plain` send
-//   expect COUNT         answers at once, and again when so many have arrived
+// One end of the measured sessions: `end.mjs SETTINGS`. Answers each command on stdin with a JSON line.
+//   work COUNT SECONDS  sends numbered messages through a durable session, resuming after the last one on
+//                       disk; answers when all are handled
+//   send KIND COUNT     sends at full speed, through a `session` or with `plain` send
+//   expect COUNT        answers at once, and again when COUNT messages have arrived
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -11,7 +11,9 @@ import { joinCluster, manual } from '../../../dist/index.js'
 const PEER = 'receiver'
 const BURST_MS = 5
 const BYTES = 100
-/** Number of the message and its place in the session, as the receiver keeps them: what it did, and how far it has come, in one write. */
+/**
+ * A ledger record: message number and session sequence. One write stores both the effect and the progress.
+ */
 export const RECORD_BYTES = 8
 
 const { loss = 0, lossesFile, ledger, ...options } = JSON.parse(process.argv[2])
@@ -79,7 +81,7 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 process.exit(0)
 
-/** Of what sessions say to each other, so many go nowhere, though they were taken. Each adds a byte to the file, which outlives this process. */
+/** Drops a share of the session frames. Counts each as one byte in a file, which survives a kill. */
 function loseFrames(share, path) {
   const send = node.send.bind(node)
   const file = openSync(path, 'a')

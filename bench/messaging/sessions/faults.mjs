@@ -1,4 +1,4 @@
-// A session whose connections are hurt all the time, whose frames are lost, and whose ends stand still or are killed: what arrived, and how.
+// Checks a session's delivery while connections break, frames are lost, and both ends are paused and killed.
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { Relay } from '../transport/programs/soak-relay.mjs'
 
 const END = fileURLToPath(new URL('end.mjs', import.meta.url))
 const RECORD_BYTES = 8
-/** Means of the times between two faults of a kind. */
+/** Mean intervals between faults of each kind. */
 const KILL_MS = 400
 const PAUSE_MS = 5000
 const RESTART_MS = 8000
@@ -18,7 +18,7 @@ const SENDER_RESTART_MS = 20_000
 const PAUSE_MAX_MS = 2000
 const LOSS = 0.05
 const START_MS = 90_000
-/** For the rest, when the faults are over. */
+/** Time to deliver the remaining messages after the last fault. */
 const SETTLE_MS = 120_000
 
 export async function measureFaults(messages, seconds) {
@@ -39,7 +39,7 @@ export async function measureFaults(messages, seconds) {
   }
 }
 
-/** Both ends behind their relays, and a third node: while both are away, somebody has to remember that there is a cluster. */
+/** Both ends behind their relays, and a third node that keeps the cluster alive while both are down. */
 class Stage {
   #faults = { pauses: 0, receiverRestarts: 0, senderRestarts: 0 }
   isOver = false
@@ -50,7 +50,7 @@ class Stage {
   #anchor
   #sender
   #receiver
-  /** Senders whose end was meant. */
+  /** The senders that were killed on purpose. */
   #killed = new Set()
 
   constructor(folder) {
@@ -73,7 +73,7 @@ class Stage {
     for (const relay of this.#relays ?? []) relay.close()
   }
 
-  /** What has really happened, not what was tried. */
+  /** Counts the faults that took effect. */
   allFaults() {
     const connectionsCut = this.#relays.reduce(
       (sum, { faults: { reset, halfClose, end } }) => sum + reset + halfClose + end,
@@ -82,7 +82,7 @@ class Stage {
     return { connectionsCut, framesLost: statSync(this.#lossesFile).size, ...this.#faults }
   }
 
-  /** What the sender tells that lives to see the end. */
+  /** Restarts the sender until one finishes, and returns its report. */
   async work(messages, seconds) {
     for (;;) {
       const asked = this.#sender
@@ -95,10 +95,10 @@ class Stage {
     }
   }
 
-  /** Resolves when the last fault is over. */
+  /** Injects faults until `untilMs`. Resolves when the last one has ended. */
   async trouble(untilMs) {
     const often = async (meanMs, hurt) => {
-      // However short a run is, it has one of each kind.
+      // Cap the first delay, so that even a short run has a fault of each kind.
       let delayMsMax = (untilMs - performance.now()) / 2
       for (;;) {
         await sleep(Math.min(delayMsMax, -Math.log(1 - Math.random()) * meanMs))
@@ -170,7 +170,7 @@ async function started(settings) {
   return child
 }
 
-/** Numbers as they were handled, by all incarnations of the receiver one after another. */
+/** Checks the ledger, which lists the message numbers in the order in which receivers handled them. */
 function judge(kept, messages) {
   const seen = new Uint8Array(messages)
   let [last, duplicated, reordered] = [-1, 0, 0]

@@ -1,4 +1,4 @@
-// `npm run bench:sessions [-- options]`: what arrives by a session while everything around it fails, and what it costs when nothing does.
+// Checks reliable sessions under faults, and measures their throughput without faults.
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { bar } from '../../lib/target.mjs'
@@ -7,7 +7,7 @@ import { measureFaults } from './faults.mjs'
 import { measureThroughput } from './throughput.mjs'
 
 const CASES = ['faults', 'throughput']
-/** Without these a faulty run has shown nothing. */
+/** A run is only valid if each of these faults occurred. */
 const FAULTS = {
   connectionsCut: 'connections cut',
   framesLost: 'frames lost',

@@ -1,4 +1,4 @@
-// Messages a second by a session and by plain `send`, in turns, between the same two processes.
+// Compares the throughput of a session with plain `send`, between the same two processes.
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../lib/free-port.mjs'
 import { Child } from '../transport/child.mjs'
@@ -23,10 +23,10 @@ export async function measureThroughput(messages, rounds) {
   }
   const samples = []
   try {
-    // Until what is called often has been compiled.
+    // Warm up the JIT compiler.
     for (const kind of ['plain', 'session', 'plain', 'session']) await measure(kind)
     for (let round = 0; round < rounds; round += 1) {
-      // Whoever comes first has no advantage over all rounds.
+      // Alternate the order, to cancel out any advantage of going first.
       const kinds = round % 2 === 0 ? ['plain', 'session'] : ['session', 'plain']
       const sample = {}
       for (const kind of kinds) sample[kind] = await measure(kind)

@@ -1,10 +1,10 @@
-// What skein's rows must show: ratios within a round, and absolute figures of the reference machine.
+// The transport's targets: ratios within a round, and absolute figures for the reference machine.
 import { bar } from '../../lib/target.mjs'
 import { NPM_PEERS } from './peers/index.mjs'
 
 const PACKAGES = 'the nearest package'
 
-/** Each `{what, bar, value, met}`; `met` is null where the bar is for another placement. */
+/** Returns `{what, bar, value, met}` for each target. `met` is null if it assumes different CPU pinning. */
 export function barsOf(samples, rows, peers, pin) {
   const skein = peers.find(({ name }) => name === 'skein')
   if (skein === undefined) return []

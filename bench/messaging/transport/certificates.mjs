@@ -1,4 +1,4 @@
-// One certificate for 127.0.0.1 and its authority, as docs/security.md makes them. Processes that are started later find them in their environment.
+// Creates a CA and a certificate for 127.0.0.1. Child processes inherit them through the environment.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -16,7 +16,7 @@ export function certificates() {
   return JSON.parse(process.env.BENCH_CERTIFICATES)
 }
 
-/** Why there can be none; else they are made, once for all runs. */
+/** Creates the certificates, or returns the reason why that is impossible. */
 export function missingCertificates() {
   if (spawnSync('openssl', ['version']).error !== undefined) return 'openssl was not found'
   certificates()

@@ -1,4 +1,4 @@
-// skein beside what a service would take instead, two processes each, in interleaved rounds.
+// Compares skein with other transports, using two processes per peer and interleaved rounds.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { install } from '../../lib/install.mjs'
@@ -19,16 +19,18 @@ const IN_FLIGHT = new Map([
   [65_536, 64],
   [1_048_576, 8],
 ])
-/** A mode this many times worse than the best of its peer so far is not measured again; placement alone may cost 2x. */
+/**
+ * A mode this many times worse than its peer's best is dropped. CPU placement alone can cost a factor of 2.
+ */
 const MODE_KEPT_WITHIN = 2.5
-/** Of each peer, after the first round of a suite. */
+/** The modes per peer that a suite keeps after its first round. */
 const SUITE_MODES_MAX = 2
-/** Memory hardly varies, and a run of it is long. */
+/** Memory measurements are slow and vary little. */
 const IDLE_ROUNDS_MAX = 2
 
 const options = readOptions(process.argv.slice(2))
 const { suite } = options
-// The one package of a suite, ws, is a dependency of skein.
+// The suites need only ws, which skein already depends on.
 if (suite === undefined) install()
 const problem = pinProblem(options.pin)
 if (problem !== undefined) note(problem)
@@ -127,7 +129,7 @@ async function report() {
   if (failures.length > 0) process.exitCode = 1
 }
 
-/** Every mode that was measured, with its median: what the best ones were chosen from. */
+/** The median of every measured mode, including those that were not the best. */
 function modesOf() {
   return cells.flatMap(({ kind, bytes }) =>
     peers.flatMap((peer) =>
@@ -142,7 +144,7 @@ function modesOf() {
   )
 }
 
-/** One line that the next one replaces; without a terminal, nothing. */
+/** Overwrites the progress line. Prints nothing without a terminal. */
 function progress(text) {
   if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`)
 }

@@ -1,7 +1,7 @@
-// How a client is driven. Every JavaScript peer is driven by these same loops, so that they cost all alike.
+// The client loops. All JavaScript peers use the same loops, so that their overhead is equal.
 import { createHistogram } from 'node:perf_hooks'
 
-/** Bytes a one-way sender hands over before it ends its turn. */
+/** Bytes that a one-way sender sends before it yields to the event loop. */
 const BURST_BYTES = 256 * 1024
 const BURST_MESSAGES_MAX = 1000
 
@@ -28,7 +28,7 @@ export async function roundTrips(client, payload, seconds) {
   }
 }
 
-/** `inFlight` requests at any time, each an await of its own. */
+/** Keeps `inFlight` requests in flight, each awaited separately. */
 export async function window(client, payload, seconds, inFlight) {
   let messages = 0
   let stoppedAt = 0
@@ -75,7 +75,7 @@ export async function oneWay(client, payload, seconds) {
   return { messages: counted, seconds: (nowMs() - started) / 1000 }
 }
 
-/** What a one-way server has counted: it answers a request with it. */
+/** Requests the number of messages that the one-way server has received. */
 async function receiverCount(client) {
   const bytes = await client.request(new Uint8Array(8))
   return Number(new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getBigUint64(0, true))

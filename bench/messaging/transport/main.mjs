@@ -1,4 +1,4 @@
-// `npm run bench:transport [-- options]` compares transports; with the name of a program first it runs that one.
+// Compares transports, or runs the program of `programs/` that the first argument names.
 import { PROGRAMS } from './options.mjs'
 
 const [word] = process.argv.slice(2)

@@ -1,4 +1,4 @@
-// The command line of `npm run bench:transport`.
+// Command-line options of the transport benchmark.
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { FURTHER_PEERS, PEERS } from './peers/index.mjs'
 import { SUITES } from './suites.mjs'
@@ -47,7 +47,7 @@ const FLAGS = {
   out: { type: 'string', default: 'bench/results' },
 }
 
-/** Exits with 2 and what is wrong when a value is none. */
+/** Exits with 2 if a value is invalid. */
 export function readOptions(argv) {
   const values = readFlags(argv, FLAGS, HELP)
   const suiteName = values.suite === '' ? undefined : list('suite', values.suite, Object.keys(SUITES))[0]

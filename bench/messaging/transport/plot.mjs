@@ -1,5 +1,5 @@
-// The rows as one picture: each peer's speed as a multiple of node:net in the same round, by kind and size. Right is
-// better everywhere; the label is the absolute figure.
+// Plots each peer's speed as a multiple of node:net in the same round, by kind and size. Further right is
+// better. Labels show the absolute figures.
 import * as Plot from '@observablehq/plot'
 import { JSDOM } from 'jsdom'
 import { PRIMARY } from './statistics.mjs'
@@ -81,7 +81,7 @@ const colorOf = ({ peer }) => COLORS[peer] ?? (peer.startsWith('skein') ? '#fb92
 function pointOf(row) {
   const { field, lowerIsBetter } = PRIMARY[row.kind]
   const speed = lowerIsBetter ? 1 / row.ratioNet : row.ratioNet
-  // The spread of the figure itself, laid around the ratio.
+  // Scale the range of the absolute figure to the ratio.
   const ends = [row.min, row.max].map((end) => speed * (lowerIsBetter ? row[field] / end : end / row[field]))
   return {
     peer: row.peer,

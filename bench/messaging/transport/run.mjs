@@ -1,10 +1,10 @@
-// One run: a server and a client in processes of their own, and what both of them measured.
+// Runs one measurement, with a server process and a client process.
 import { fileURLToPath } from 'node:url'
 import { Child } from './child.mjs'
 import { buildProbe, buildRaw } from './raw/build.mjs'
 
 const WORKER = fileURLToPath(new URL('./worker.mjs', import.meta.url))
-/** What a run may take beside its own seconds: start, drain, a peer that is very slow. */
+/** Added to each timeout, for startup, draining and very slow peers. */
 const GRACE_MS = 30_000
 /** Name under which a standalone transport admits its peers by default. */
 export const CLUSTER = 'transport'
@@ -19,7 +19,7 @@ function start(role, { peer, mode, pin }, rawArgs, args, nodeOptions = []) {
   return new Child(process.execPath, words, { end, pin })
 }
 
-/** `{p50Us?, p99Us?, p999Us?, msgsPerSecond, cpuSecondsPerMillion}` of one run, or what went wrong as an exception. */
+/** Returns `{p50Us?, p99Us?, p999Us?, msgsPerSecond, cpuSecondsPerMillion}` for one run. */
 export async function runCell(cell) {
   const { kind, bytes, inFlight, warmSeconds, seconds } = cell
   const server = start('server', cell, [kind === 'oneway' ? 'counting' : 'echoing'], [kind])
@@ -45,7 +45,7 @@ export async function runCell(cell) {
   }
 }
 
-/** RSS of the server for each further idle connection, after those that pay for what is needed once. */
+/** Measures the server's RSS per idle connection, excluding one-time costs. */
 export async function runIdle(cell) {
   const gc = ['--expose-gc']
   const server = start('server', cell, ['echoing'], ['idle'], gc)
@@ -65,7 +65,7 @@ export async function runIdle(cell) {
   }
 }
 
-/** Peers of skein made by hand: thousands of whole nodes in one process would be busy with their own clocks. */
+/** The probe stands in for skein peers: thousands of real nodes in one process would not be idle. */
 function handMade(address) {
   return new Child(buildProbe(), [address, CLUSTER, 'idle'])
 }

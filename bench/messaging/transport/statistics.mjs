@@ -1,6 +1,6 @@
-// From samples to rows: medians over rounds, and ratios to another peer of the same round.
+// Summarizes samples into rows: medians over rounds, and ratios between peers within a round.
 
-/** What decides which mode of a peer is its best, and what its ratios compare. */
+/** The figure by which each kind of measurement ranks modes and computes ratios. */
 export const PRIMARY = {
   rtt: { field: 'p50Us', lowerIsBetter: true },
   window: { field: 'msgsPerSecond', lowerIsBetter: false },
@@ -27,7 +27,7 @@ export class Samples {
     rounds.set(round, sample)
   }
 
-  /** Of one mode: `field` by round. */
+  /** Returns one mode's values of `field`, by round. */
   of(kind, bytes, peer, mode, field = PRIMARY[kind].field) {
     const rounds = this.#byKey.get(JSON.stringify([kind, bytes, peer, mode])) ?? new Map()
     return new Map(

@@ -1,4 +1,4 @@
-// Short comparisons that answer one question each: their peers, their cells and their bars.
+// Short comparisons for TLS and Unix sockets, each with its own peers, measurements and targets.
 import { bar } from '../../lib/target.mjs'
 
 const RTT = { kind: 'rtt', bytes: 100 }
@@ -13,7 +13,10 @@ const TITLES = new Map([
   [BOTH_WAYS, '64 KiB in both directions'],
 ])
 
-/** `bars`: the cell, the peer that `subject` is held against, and the bar; without one the ratio is only told. */
+/**
+ * Each target is [measurement, peer to compare `subject` with, limit]. Without a limit, the ratio is only
+ * reported.
+ */
 export const SUITES = {
   tls: {
     subject: 'skein-tls',

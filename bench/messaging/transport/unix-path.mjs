@@ -1,4 +1,4 @@
-// Where a server of this process may have its Unix socket; gone with the process.
+// Returns a path for this process's Unix socket, which is removed on exit.
 import { rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -73,7 +73,7 @@ async function runClient(kind, address, bytes, inFlight, warmSeconds, seconds) {
   process.exit(0)
 }
 
-/** "open N" opens N more connections and answers when each has had one answer. */
+/** "open N" on stdin opens N more connections, and answers once each has completed a request. */
 async function runIdle(address, connectionsMax) {
   const open = []
   for await (const line of commands()) {
@@ -88,7 +88,7 @@ async function runIdle(address, connectionsMax) {
   }
 }
 
-/** Reads stdin from here on: a line that comes before anybody iterates would be lost. */
+/** Starts reading stdin. Iterate at once: earlier lines would be lost. */
 function commands() {
   return createInterface({ input: process.stdin })
 }

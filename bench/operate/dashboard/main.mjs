@@ -1,6 +1,5 @@
-// What the dashboard costs a browser: 1,000 members, some of them in trouble, and 100 events a second, in headless Chromium.
-//   npm run bench:dashboard [-- --seconds 20] [--json] [--screenshots folder]
-// With --screenshots the page is also pictured at 5, 50 and 1,000 members. The clusters are simulated; the server and its answers are real.
+// Measures the dashboard in headless Chromium with 1,000 members and 100 events per second. --screenshots
+// also captures it at 5, 50 and 1,000 members. The cluster is simulated; the management server is real.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -19,10 +18,10 @@ const HELP = `What the dashboard costs a browser: frames a second and memory, wi
 `
 const BROWSERS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
 const SERVER = fileURLToPath(new URL('serve.mjs', import.meta.url))
-/** Of a picture, for the documentation. */
+/** Size limit of a screenshot in the documentation. */
 const PICTURE_BYTES_MAX = 120_000
 const VIEW = { width: 1440, height: 900 }
-/** What is shown of each size: a theme, and what is pressed first. */
+/** For each cluster size: the theme, and the elements to click before the screenshot. */
 const PICTURES = {
   5: { colorScheme: 'light', press: [] },
   50: { colorScheme: 'dark', press: ['#legend >> text=unreachable'] },
@@ -57,7 +56,7 @@ try {
   await browser.close()
 }
 
-/** `use` is given the page, when there is trouble to see, and the process that serves it. */
+/** Calls `use` with the page and the server process, once the page shows the scene's failures. */
 async function withScene(size, use) {
   const server = fork(SERVER, [String(size)])
   try {
@@ -93,14 +92,14 @@ async function picture(page, size) {
   writeFileSync(join(flags.screenshots, `${size}-members.webp`), picture)
 }
 
-/** Processor time of all that draws the page, in seconds: unlike frames it does not depend on who else needs the machine. */
+/** CPU seconds of the renderer and GPU processes. Unlike the frame rate, it is independent of other load. */
 async function cpuSeconds(session) {
   const { processInfo } = await session.send('SystemInfo.getProcessInfo')
   const drawing = processInfo.filter(({ type }) => type === 'renderer' || type === 'GPU')
   return drawing.reduce((sum, { cpuTime }) => sum + cpuTime, 0)
 }
 
-/** Frames are counted by the page itself; memory is the most that was in use at any second. */
+/** The page counts its own frames. Memory is the peak of one sample per second. */
 async function measure(page) {
   const ofBrowser = await browser.newBrowserCDPSession()
   const cpuBefore = await cpuSeconds(ofBrowser)

@@ -1,4 +1,4 @@
-// Clusters with something to see, of each size. `trouble` begins when a page looks.
+// Simulated clusters for the dashboard. `trouble` injects a scene's failures after the page has loaded.
 import { SimulatedNode } from './simulated-node.mjs'
 
 const FORM_MS_MAX = 60_000
@@ -22,7 +22,9 @@ async function five() {
   return { scene, trouble }
 }
 
-/** Two are cut off, one stands still, one comes, one goes, one was downed and one is back; and two do not hear each other. */
+/**
+ * Two crashed members, one stalled, one joining, one leaving, one downed, one restarted, and one broken link.
+ */
 async function fifty() {
   const scene = new SimulatedNode(SEED, Date.now() - 3_600_000)
   const { sim } = scene
@@ -56,7 +58,7 @@ async function fifty() {
   return { scene, trouble }
 }
 
-/** A rack of twenty has gone, and a few others are in trouble of their own. */
+/** A rack of twenty has crashed, three members are stalled and one is leaving. */
 async function thousand() {
   const scene = new SimulatedNode(SEED, Date.now() - 3_600_000)
   const { sim } = scene

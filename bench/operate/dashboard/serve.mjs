@@ -1,5 +1,5 @@
-// A management server before one node of a scene, in a process of its own: `fork('serve.mjs', ['50'])`. It tells its `url`, and obeys
-// `trouble` and `talk`, which it answers when there is something to see.
+// Serves the dashboard for one node of a scene: `serve.mjs SIZE`. Sends its `url` to the parent, then accepts
+// the commands `trouble` and `talk`.
 import { serveManagement } from '../../../dist/operate/management/server.js'
 import { SCENES } from './scenes.mjs'
 
@@ -16,7 +16,7 @@ process.on('message', async (wish) => {
 process.on('disconnect', () => process.exit())
 process.send({ url })
 
-/** Timers are late on a busy machine: what should have been said by now is said. */
+/** Emits events at a fixed rate, and catches up after a late timer. */
 function talk() {
   let dueMs = performance.now()
   setInterval(() => {

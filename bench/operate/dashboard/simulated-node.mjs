@@ -1,4 +1,4 @@
-// One node of a simulated cluster, as the management server knows a live one: production machine, events and explanations, in virtual time.
+// Presents one node of a simulated cluster to the management server as if it were live.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { DetectionKeeper } from '../../../dist/cluster/detection/controller.js'
 import { explanationOf } from '../../../dist/cluster/diagnostics/explanation.js'
@@ -10,7 +10,7 @@ import { HEARTBEAT_DEFAULTS } from '../../../dist/transport/defaults.js'
 
 const CLUSTER = 'orders'
 const OBSERVERS_MAX = 10
-/** Virtual time between two looks at sockets. */
+/** Virtual time to simulate before yielding to I/O. */
 const SLICE_MS = 50
 const SILENT = { debug() {}, info() {}, warn() {}, error() {} }
 
@@ -19,7 +19,7 @@ export class SimulatedNode {
   #hub
   #node
   #detection
-  /** How far the node's clock has gone on without the others. */
+  /** How far this node's clock is ahead of the simulation. */
   #aheadMs = 0
   #heard = 0
 
@@ -37,7 +37,7 @@ export class SimulatedNode {
     })
   }
 
-  /** Looks at this node from now on. */
+  /** Selects the node to present. */
   look(node) {
     const { nodeId, uid, machine, transport } = node
     this.#node = node
@@ -54,7 +54,7 @@ export class SimulatedNode {
     this.#detection.start()
   }
 
-  /** What `serveManagement` asks of a cluster. */
+  /** The part of the cluster interface that `serveManagement` uses. */
   get cluster() {
     const { machine, transport } = this.#node
     const detection = () => this.#detection.report()
@@ -76,7 +76,7 @@ export class SimulatedNode {
     }
   }
 
-  /** Lets virtual time pass, as fast as it can, while this process also serves. */
+  /** Advances virtual time at full speed, while still serving requests. */
   async pass(ms) {
     for (let passedMs = 0; passedMs < ms; passedMs += SLICE_MS) {
       this.sim.runFor(SLICE_MS)
@@ -85,8 +85,8 @@ export class SimulatedNode {
   }
 
   /**
-   * A neighbour gossips that a member tells something new of itself, and `passedMs` go by: for this node alone, so that the rest of
-   * the cluster costs nothing meanwhile.
+   * Delivers a metadata change by gossip and advances time by `passedMs`. Only this node runs, to save CPU
+   * time.
    */
   hear(passedMs) {
     this.#aheadMs += passedMs
@@ -94,7 +94,7 @@ export class SimulatedNode {
     const { machine, transport, uid: self } = this.#node
     const others = machine.state().members.filter((member) => member.uid !== self)
     const { uid } = others[this.#heard % others.length]
-    // Above whatever that member has said until now.
+    // Higher than any sequence number that the member has used.
     const seq = 1_000_000 + this.#heard
     const metadata = [{ uid, seq, metadata: [['jobs', String(this.#heard)]] }]
     const delta = { members: [], rows: [], presences: [], broadcasts: [], metadata, vector: [[uid, seq]] }

@@ -1,10 +1,11 @@
-// Sends what is malformed, one connection for each, and tells how each kind ended. From an address of its own: requests are counted by it.
+// Sends malformed requests to the benchmark's server, one per connection, and reports the outcomes by kind.
+// Uses its own source address, because rate limits apply per address.
 import { connect } from 'node:net'
 import { HUGE, MALFORMED } from './malformed.mjs'
 
 const { port, count, huge = 0, atOnce = 20, from } = JSON.parse(process.argv[2])
 
-/** After that the attacker goes; a server may wait for the rest of what looks like half a request. */
+/** The client gives up after this time. A server may rightly wait for the rest of a partial request. */
 const PATIENCE_MS = 250
 
 function attack(bytes) {
@@ -20,7 +21,7 @@ function attack(bytes) {
     }
     socket.on('data', (chunk) => {
       answer += chunk.toString('latin1', 0, 200)
-      // A WebSocket opens first; what follows decides.
+      // After a WebSocket upgrade, the outcome depends on the frames that follow.
       if (!answer.startsWith('HTTP/1.1 101')) setImmediate(end, 'answered')
     })
     socket.on('error', () => {})

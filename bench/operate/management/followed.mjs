@@ -1,4 +1,4 @@
-// What those who follow events cost. The hosts take turns in short rounds, so that what else the machine does falls on all alike.
+// Measures the server's CPU cost of event subscribers. The HTTP hosts run in short interleaved rounds.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { start } from './children.mjs'
 
@@ -14,10 +14,10 @@ export const LOADS = [
 
 const ROUND_SECONDS = 1
 
-/** For each host, a result for each load. Each process has a node of its own, whose metadata changes. */
+/** Returns a result per host and load. Each server's node generates events by changing its metadata. */
 export async function followed(hosts, rounds) {
   const servers = await Promise.all(hosts.map((host) => start('server', { host })))
-  // Until what is called often has been compiled.
+  // Warm up the JIT compiler.
   for (const server of servers) await server.ask({ ask: 'tell', perSecond: 1000, seconds: 3 })
   const results = hosts.map(() => [])
   for (const load of LOADS)

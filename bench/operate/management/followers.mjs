@@ -1,4 +1,4 @@
-// Many who follow events, in a process of their own: what they cost is not the server's.
+// Runs many event subscribers in a separate process, so that their cost is not charged to the server.
 import { get } from 'node:http'
 import { WebSocket } from 'ws'
 
@@ -31,7 +31,7 @@ function asEventStream(open, failed) {
   get({ host: '127.0.0.1', port, path: '/events', headers, agent: false }, (answer) => {
     answer
       .on('data', (data) => {
-        // Two line breaks end an event, and a sign of life, of which there are few.
+        // Two line breaks end an event. They also end a keep-alive, but those are rare.
         items += occurrences(data, 0x0a) / 2
       })
       .on('close', () => {

@@ -1,4 +1,4 @@
-// Connections that never finish their request: a header each second. One that is closed is opened again.
+// Slow clients that send one header per second and never finish their request. They reconnect when closed.
 import { connect } from 'node:net'
 
 const { port, count, from } = JSON.parse(process.argv[2])

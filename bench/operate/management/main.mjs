@@ -1,4 +1,4 @@
-// `npm run bench:management [-- options]`: what those who follow events cost, and how the management server stands what is malformed.
+// Measures the management server with many event subscribers, and under malformed requests.
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { bar } from '../../lib/target.mjs'
@@ -29,7 +29,7 @@ const attacks = number('attacks', values.attacks, 100, 1_000_000, true)
 
 const TOKEN = 'a-token-of-the-bench'
 const DAWDLERS = 200
-/** Another than that of the ordinary user: requests are counted by address. */
+/** Differs from the ordinary client's address, because rate limits apply per address. */
 const ATTACKER = '127.0.0.2'
 
 if (!values.json) process.stdout.write(`${machineText(describeMachine())}\n`)
@@ -52,7 +52,7 @@ async function attacked(host) {
   const user = await start('observer', { port, perSecond: 100 })
   await new Promise((over) => setTimeout(over, 5000))
   const quiet = await user.ask()
-  // What is kept for good is there after the first time.
+  // A first run makes the one-time allocations, so that they do not count as growth.
   await attack(port)
   const before = await settled(server)
   const loris = await start('loris', { port, count: DAWDLERS, from: ATTACKER })
@@ -67,7 +67,7 @@ async function attacked(host) {
   return {
     malformed: sent,
     malformedPerSecond: (1000 * sent) / tookMs,
-    /** Of what nobody may get, or that is no request. */
+    /** Malformed or unauthorized requests that got a 2xx response. */
     successes,
     dawdlersClosed: closed,
     members: after.members,
@@ -78,7 +78,7 @@ async function attacked(host) {
   }
 }
 
-/** Buffers of connections that have just ended are still on their way out. */
+/** Waits until the buffers of closed connections are released, then reads the server's state. */
 async function settled(server) {
   await new Promise((over) => setTimeout(over, 2000))
   return server.ask({ ask: 'state' })

@@ -1,4 +1,4 @@
-// Requests that are none, or ask for what nobody gets. Each is what one connection sends; none may be answered with success.
+// Malformed and unauthorized requests, each sent on its own connection. None may succeed.
 import { randomBytes } from 'node:crypto'
 
 const request = (line, headers = [], body = '') =>
@@ -12,7 +12,7 @@ const post = (path, headers, body = down) =>
 const UPGRADE = ['Upgrade: websocket', 'Connection: Upgrade', 'Sec-WebSocket-Version: 13']
 const KEY = `Sec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}`
 
-/** A WebSocket that opens well and goes on with these bytes. */
+/** A valid WebSocket upgrade, followed by these bytes. */
 const frames = (...bytes) =>
   Buffer.concat([request('GET /events HTTP/1.1', [...UPGRADE, KEY]), Buffer.from(bytes)])
 
@@ -50,7 +50,7 @@ export const MALFORMED = {
   loneContinuation: () => frames(0x80, 0x80, 0, 0, 0, 0),
 }
 
-/** A megabyte of headers, of one and of many; and of a body. */
+/** Requests of 1 MiB: one long header, many headers, or a long body. */
 export const HUGE = {
   longHeader: () => request('GET /cluster/members HTTP/1.1', [`X: ${'y'.repeat(1 << 20)}`]),
   manyHeaders: () => request('GET /cluster/members HTTP/1.1', Array(1 << 17).fill('X: yzab')),

@@ -1,4 +1,4 @@
-// An ordinary user meanwhile: asks at fixed times, whether the last answer has come or not, so that what waits behind a pause is late as well.
+// An ordinary client that measures latency. It sends on a fixed schedule, to avoid coordinated omission.
 import { Agent, request } from 'node:http'
 
 const { port, perSecond } = JSON.parse(process.argv[2])
@@ -20,7 +20,7 @@ function ask(path, dueMs) {
       else fail(response.statusCode)
     })
   })
-  // The server may close a quiet connection just when it is used again; a client asks once more then.
+  // Retry if the server closed an idle connection just as it was reused.
   sent.on('error', (error) =>
     sent.reusedSocket && error.code === 'ECONNRESET' ? ask(path, dueMs) : fail(error.code),
   )
@@ -33,7 +33,7 @@ setInterval(() => {
     ask(PATHS[asked % PATHS.length], startedMs + (asked * 1000) / perSecond)
 }, 2)
 
-/** What there was since it was asked last. */
+/** Reports the samples since the previous report. */
 process.on('message', ({ id }) => {
   const sorted = lateMs.sort((a, b) => a - b)
   const at = (share) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]

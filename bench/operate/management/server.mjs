@@ -1,4 +1,4 @@
-// The process that is measured: one node and its management server. Told by its parent what to do, it answers with what that cost.
+// The measured process: one node and its management server.
 import { joinCluster } from '../../../dist/index.js'
 import { serveManagement } from '../../../dist/operate/management/index.js'
 
@@ -18,7 +18,7 @@ function usedSince(before) {
 }
 
 const answers = {
-  /** Changes of metadata, `perSecond` of them spread over each second: every one is an event of its own. */
+  /** Generates `perSecond` metadata events, evenly spread, and returns the CPU share used. */
   async tell({ perSecond, seconds }) {
     const startedMs = performance.now()
     const cpu = process.cpuUsage()
@@ -33,7 +33,7 @@ const answers = {
         makingUs += usedSince(making)
         if (elapsedMs < 1000 * seconds) return
         clearInterval(timer)
-        // The last of them are told within the interval of the server.
+        // Wait for the server to flush its last batch.
         setTimeout(over, 110)
       }, 10)
     })
@@ -42,7 +42,7 @@ const answers = {
     return { changes, coreShare: shareOf(usedUs), tellingShare: shareOf(usedUs - makingUs) }
   },
 
-  /** After a collection, where the process was started with `--expose-gc`. */
+  /** Collects garbage first if the process has `--expose-gc`. */
   state() {
     globalThis.gc?.()
     const { rss, heapUsed, external } = process.memoryUsage()

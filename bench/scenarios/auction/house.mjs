@@ -1,8 +1,8 @@
-// One process of the auction: has its share of the lots, and passes the bids of its clients on to them. SIGTERM lets it leave.
+// One auction process. It owns some lots, and forwards its clients' bids. It leaves on SIGTERM.
 import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
 
 const { stableAfterMs, intervalMs, ...options } = JSON.parse(process.argv[2])
-/** The same for all processes of a host. */
+/** A monotonic clock that all processes of a host share. */
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6
 const node = await joinCluster({
   name: 'auction',
@@ -11,7 +11,7 @@ const node = await joinCluster({
   ...options,
 })
 
-// A lot is the list of its bids. One that is sent twice counts once; without a bid it tells them all.
+// A lot is a set of bids, so duplicates count once. An empty message returns all bids.
 const lots = (name, saves) =>
   node.sharded(name, {
     shards: 16,

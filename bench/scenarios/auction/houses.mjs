@@ -1,4 +1,4 @@
-// The processes of the auction, behind a balancer that sends a bid elsewhere when its process ends or stands still.
+// The auction's processes, behind a load balancer that resends a bid if its process exits or is paused.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -9,9 +9,9 @@ import { fileURLToPath } from 'node:url'
 const HOUSE = fileURLToPath(new URL('house.mjs', import.meta.url))
 
 export class Houses {
-  /** Each time that a lot was made somewhere. */
+  /** Every start of a lot, on any node. */
   made = []
-  /** Every answer to a bid, also one that comes after the bid was sent elsewhere. */
+  /** Every response to a bid, including late ones to bids that were resent. */
   accepted = []
   #root = mkdtempSync(join(tmpdir(), 'skein-auction-'))
   #children = new Map()
@@ -19,7 +19,7 @@ export class Houses {
   #open = new Map()
   #sent = 0
 
-  /** `addresses`: by nodeId. */
+  /** `addresses` maps nodeIds to listen addresses. */
   constructor(addresses, options) {
     this.addresses = addresses
     this.options = options
@@ -81,7 +81,7 @@ export class Houses {
   }
 }
 
-/** The same for all processes of a host. */
+/** A monotonic clock that all processes of a host share. */
 export function nowMs() {
   return Number(process.hrtime.bigint()) / 1e6
 }

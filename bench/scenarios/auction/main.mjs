@@ -1,5 +1,5 @@
-// `npm run bench:auction [-- options]`: 50 clients bid for lots on four processes, which crash, stand still, are restarted, and become more and fewer. Half
-// of the lots save before they answer, the others every `intervalMs`. Exit code 1 when a bar is not met.
+// 50 clients bid on four processes through crashes, a pause, restarts and scaling. Half of the lots save
+// before they respond; the others save every `intervalMs`. Exits with 1 if a target is missed.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../dist/lab/live/free-ports.js'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
@@ -12,7 +12,7 @@ const INTERVAL_MS = 1000
 const REST_MS = 6000
 const LOTS = Array.from({ length: 10 }, (_, i) => `${i % 2 === 0 ? 'saved' : 'timed'}-${i}`)
 
-/** What happens, in this order, and how long a lot may be silent in it. */
+/** The faults in order, each with the longest time for which a lot may be unavailable. */
 const ACTS = {
   crash: { what: 'crash, restart after 1 s', barMs: () => 3000, play: crashEach },
   pause: { what: 'pause until it is replaced', play: pause },
@@ -104,7 +104,7 @@ function crash(nodeId) {
   return ended
 }
 
-/** It goes on when others answer for all its lots, with the bids that it has got meanwhile. */
+/** Pauses an owner until other nodes have taken over its lots. It then resumes with bids still queued. */
 async function pause() {
   const nodeId = anOwner()
   houses.takeOut(nodeId, 'SIGSTOP')
@@ -121,20 +121,20 @@ async function restartEach() {
   }
 }
 
-/** Whoever has most lots. */
+/** The node that owns the most lots. */
 function anOwner() {
   const owners = LOTS.map((lot) => houses.accepted.findLast((one) => one.lot === lot).by)
   const count = (id) => owners.filter((owner) => owner === id).length
   return owners.reduce((a, b) => (count(b) > count(a) ? b : a))
 }
 
-/** Until all lots answer, and a while longer. */
+/** Waits until all lots respond, and then for `REST_MS`. */
 async function rest() {
   await Promise.all(LOTS.map((lot) => houses.ask(lot)))
   await sleep(REST_MS)
 }
 
-/** From one answer to the next, as clients hear them. */
+/** The longest gap between two responses of one lot, as clients saw it. */
 function silenceSince(fromMs) {
   const lastMs = new Map(LOTS.map((lot) => [lot, fromMs]))
   let longestMs = 0
@@ -145,7 +145,10 @@ function silenceSince(fromMs) {
   return longestMs
 }
 
-/** Infinite where nothing has happened to its process. A signal takes a moment, so the blow may be the earlier one. */
+/**
+ * The time between a bid and the nearest fault of its process, or Infinity without one. Signals are
+ * asynchronous, so the fault may be recorded first.
+ */
 function ageOf({ by, atMs }) {
   return Math.min(...blows.filter(({ nodeId }) => nodeId === by).map((blow) => Math.abs(blow.atMs - atMs)))
 }

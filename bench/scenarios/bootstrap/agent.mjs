@@ -1,4 +1,4 @@
-// One node of a crew, in a process of its own: it finds the others by a file, and tells its parent how far it is.
+// One node that discovers its peers from a file, and reports its progress to the parent.
 import { subscribe } from 'node:diagnostics_channel'
 import { fileDiscovery } from '../../../dist/entries/discovery.js'
 import { joinCluster, keepMajority } from '../../../dist/entries/index.js'

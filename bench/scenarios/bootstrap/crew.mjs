@@ -1,4 +1,4 @@
-// The nodes of one case: started together, watched, and ended.
+// Starts, monitors and stops the nodes of one case.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,13 +7,13 @@ import { Sockets } from './sockets.mjs'
 
 const AGENT = fileURLToPath(new URL('agent.mjs', import.meta.url))
 const START_MS = 180_000
-/** Between two counts, for each node: more often than that, and counting would be what is measured. */
+/** Sampling interval per node. Sampling more often would distort the measurement. */
 const SAMPLE_MS = 10
 
 export class Crew {
   #agents
   #sockets
-  /** Of each node: the most sockets at any time, since `beginHalf`, and in the last sample. */
+  /** Each node's socket counts: the overall peak, the peak since `beginHalf`, and the last sample. */
   #peaks
   #straysMax = 0
 
@@ -27,7 +27,7 @@ export class Crew {
     this.#peaks = settings.map(() => ({ total: 0, last: 0, half: 0, perPeer: 0, timeWait: 0 }))
   }
 
-  /** Resolves with when the last of them listened. */
+  /** Resolves with the time at which the last node started listening. */
   async listening() {
     await this.watch(START_MS, () => this.#agents.every(({ listeningAtMs }) => listeningAtMs !== undefined))
     const late = this.#agents.filter(({ listeningAtMs }) => listeningAtMs === undefined).length
@@ -35,7 +35,7 @@ export class Crew {
     return Math.max(...this.#agents.map(({ listeningAtMs }) => listeningAtMs))
   }
 
-  /** Counts sockets for so long, or until `isOver`. */
+  /** Samples socket counts for `ms`, or until `isOver`. */
   async watch(ms, isOver = () => false) {
     const untilMs = performance.now() + ms
     while (!isOver() && performance.now() < untilMs) {
@@ -61,17 +61,17 @@ export class Crew {
     return this.#agents.every(({ up }) => up === this.#agents.length)
   }
 
-  /** When the last of them saw that. */
+  /** When the last node saw all members up. */
   get wholeAtMs() {
     return Math.max(...this.#agents.map(({ atMs }) => atMs))
   }
 
-  /** How many founded a cluster. */
+  /** The number of nodes that formed a new cluster. */
   get founders() {
     return this.#agents.filter(({ decision }) => decision === 'found').length
   }
 
-  /** When the first of them founded one. */
+  /** When the first cluster was formed. */
   get foundedAtMs() {
     return Math.min(
       ...this.#agents.filter(({ decision }) => decision === 'found').map(({ decidedAtMs }) => decidedAtMs),
@@ -80,7 +80,7 @@ export class Crew {
 
   figures() {
     const highest = (key) => Math.max(...this.#peaks.map((peak) => peak[key]))
-    // The oldest founded the cluster; where there is none, it listened first. The youngest listened last.
+    // The oldest node is the founder, or else the first to listen. The youngest is the last to listen.
     const byAge = [...this.#agents.keys()].sort(
       (a, b) => this.#agents[a].listeningAtMs - this.#agents[b].listeningAtMs,
     )
@@ -90,13 +90,13 @@ export class Crew {
     return {
       socketsPerPeerMax: highest('perPeer'),
       timeWaitMax: highest('timeWait'),
-      /** In the end, at one moment. */
+      /** In the last sample. */
       oldestToYoungest: ratio('last'),
-      /** The most that either ever had: the youngest may have joined before it has asked everybody. */
+      /** By peak counts. The youngest node may have joined before it probed every contact point. */
       oldestToYoungestMost: ratio('total'),
       socketsMax: highest('total'),
       socketsMaxLate: highest('half'),
-      /** Left by connections too short to be seen open, at whoever dialled them: of all nodes together, and in no other figure. */
+      /** Sockets that closed before their owner could be identified. No other figure includes them. */
       straysMax: this.#straysMax,
     }
   }
@@ -113,7 +113,7 @@ export class Crew {
   }
 }
 
-/** Its messages become its fields. */
+/** Starts a node. Its messages are merged into the returned object. */
 function startAgent(setting) {
   const agent = {
     process: fork(AGENT, [JSON.stringify(setting)], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] }),

@@ -1,5 +1,5 @@
-// `npm run bench:bootstrap [-- options]`: nodes that know nothing but where to look for each other, each a process with an address of its
-// own on loopback. A line a case: whether they became one cluster, how fast, and what it took of sockets.
+// Bootstraps clusters by discovery, with one process and one loopback address per node. Reports whether one
+// cluster formed, how fast, and with how many sockets.
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,9 +8,9 @@ import { list, number, readFlags } from '../../lib/flags.mjs'
 import { Crew } from './crew.mjs'
 
 const STABLE_MARGIN_MS = 5000
-/** How long two halves know nothing of each other. */
+/** How long discovery hides the two halves from each other. */
 const APART_MS = 30_000
-/** Beyond the time it may take, so that a cluster that is late is told from one that never comes. */
+/** Extra wait beyond the target, to distinguish a slow formation from a failed one. */
 const GRACE_MS = 240_000
 
 const CASES = {
@@ -46,7 +46,7 @@ const holdMs = 1000 * number('hold', flags.hold, 5, 3600)
 const runsOf = (name) =>
   name === 'unformed' ? 1 : number('runs', flags.runs ?? (name === 'many' ? 20 : 1), 1, 1000, true)
 
-/** Each crew has addresses of its own, by chance: what the last one left in TIME_WAIT is not counted again. */
+/** Each run uses a new subnet, so that the previous run's TIME_WAIT sockets are not counted. */
 let net = process.pid % 250
 const folder = mkdtempSync(join(tmpdir(), 'skein-bootstrap-'))
 process.on('exit', () => rmSync(folder, { recursive: true }))
@@ -92,7 +92,7 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
       crew.beginHalf()
       await crew.watch(holdMs / 2)
     }
-    // What was closed on the way is still counted.
+    // Keep sampling, to include the sockets that were closed during formation.
     if (shouldForm) await crew.watch(3000)
     const formMs = crew.isWhole ? crew.wholeAtMs - sinceMs : null
     const figures = crew.figures()
@@ -110,7 +110,7 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
         founders === (shouldForm ? 1 : 0) &&
         foundedApart === 0 &&
         (formMs !== null) === shouldForm &&
-        // Of a hundred processes on few cores no more is asked than that they come together.
+        // 100 processes overload a small machine, so the time and per-peer socket targets do not apply.
         (present > 22 || ((formMs === null || formMs <= limitMs) && figures.socketsPerPeerMax <= 2)) &&
         figures.oldestToYoungest <= 2,
     }
@@ -119,7 +119,7 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
   }
 }
 
-/** At once, as whoever keeps such a file should. */
+/** Replaces the file atomically. */
 function write(file, points) {
   writeFileSync(`${file}.new`, `${points.join('\n')}\n`)
   renameSync(`${file}.new`, file)

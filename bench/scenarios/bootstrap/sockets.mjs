@@ -1,6 +1,5 @@
-// Who has how many TCP sockets to whom, in every state, as the kernel lists them. Nodes are told apart by their addresses, 127.0.N.1
-// and up. A socket that was dialled has 127.0.0.1 as its own: it belongs to the process that holds it, and once closed to the
-// one that held its port before.
+// Counts each node's TCP sockets per peer, in all states, from /proc. Nodes listen on 127.0.N.1 and up. An
+// outgoing socket has the local address 127.0.0.1, so it is attributed to the process that last held it.
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 const LISTEN = 0x0a
@@ -9,9 +8,9 @@ const TIME_WAIT = 0x06
 export class Sockets {
   #net
   #pids
-  /** Sockets of the last sample that somebody dialled, nobody knows who: their connections were too short to be seen open. */
+  /** Outgoing sockets in the last sample that closed before their owner could be identified. */
   strays = 0
-  /** Nodes, by connection: one port may lead to several addresses. */
+  /** Maps a connection to the node that dialled it. One local port may connect to several addresses. */
   #dialledBy = new Map()
 
   /** `net`: the N of their addresses. `pids`: those of the nodes, in order. */
@@ -20,12 +19,12 @@ export class Sockets {
     this.#pids = pids
   }
 
-  /** For each node: sockets in all, to each peer at most, and in TIME_WAIT. */
+  /** Returns each node's total sockets, its maximum to one peer, and those in TIME_WAIT. */
   sample() {
     this.strays = 0
     const counts = this.#pids.map(() => ({ total: 0, timeWait: 0, peers: new Map() }))
     const sockets = readSockets().filter(({ state }) => state !== LISTEN)
-    // Asked afterwards, so that every socket on the list that is still open has its holder.
+    // Read after the socket list, so that every listed socket that is still open has a known owner.
     const holders = this.#holders()
     for (const { local, remote, inode } of sockets)
       if (this.#numberOf(local) === undefined && holders.has(inode))
@@ -52,7 +51,7 @@ export class Sockets {
     }))
   }
 
-  /** Of the node that listens there; undefined for 127.0.0.1 and whatever is not ours. */
+  /** The index of the node with this address, or undefined. */
   #numberOf({ ip }) {
     return (ip & 0xffffff) === ((this.#net << 16) | 0x7f) ? (ip >>> 24) - 1 : undefined
   }
@@ -68,7 +67,7 @@ export class Sockets {
   }
 }
 
-/** None for a process that has ended. */
+/** The targets of a process's descriptors. Empty if it has exited. */
 function linksOf(pid) {
   const folder = `/proc/${pid}/fd`
   try {
@@ -86,7 +85,7 @@ function linksOf(pid) {
 
 function readSockets() {
   const lines = readFileSync('/proc/net/tcp', 'latin1').trim().split('\n').slice(1)
-  // The kernel lists some twice when others come and go meanwhile.
+  // The kernel may list a socket twice while the table changes.
   const sockets = new Map()
   for (const line of lines) {
     const [, local, remote, state, , , , , , inode] = line.trim().split(/\s+/)
@@ -106,7 +105,7 @@ function ipOf(text) {
   return { ip: Number.parseInt(ip, 16), port: Number.parseInt(port, 16) }
 }
 
-/** From who dialled to who listens. */
+/** A connection's key, from the dialling end to the listening end. */
 function connection(from, to) {
   return `${from.port} ${to.ip} ${to.port}`
 }

@@ -1,4 +1,5 @@
-// One node of bench:one-cluster: `node agent.mjs '{"nodeId":..}'`. Says in lines of JSON whom it sees as members, and when it owns the singleton.
+// One node of the scenario. Prints JSON lines with its view of the members and its ownership of the
+// singleton.
 import { staticDiscovery } from '../../../dist/discovery/static.js'
 import { joinCluster, keepMajority } from '../../../dist/index.js'
 
@@ -35,7 +36,7 @@ cluster.singleton('owner', ({ fence }) => {
   say('owns', { fence })
   return { stop: () => say('rests', { fence }) }
 })
-// An operator's word.
+// Simulates an operator's decision to continue without the unreachable members.
 process.on('SIGUSR2', () => cluster.goOnWithout(cluster.state.unreachable))
 process.on('SIGTERM', () => void cluster.leave().catch(() => process.exit(1)))
 const { reason } = await cluster.closed

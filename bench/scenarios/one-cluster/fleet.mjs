@@ -1,4 +1,4 @@
-// Nodes as a supervisor runs them: each a process, started again a second after it has ended, on hosts of their own or on loopback.
+// Supervises node processes, on loopback or in network namespaces. Restarts each 1 s after it exits.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -10,11 +10,11 @@ import { fileURLToPath } from 'node:url'
 
 const AGENT = fileURLToPath(new URL('agent.mjs', import.meta.url))
 const RESTART_MS = 1000
-/** Clocks of one machine: what overlaps by less has not been seen to. */
+/** Shorter overlaps are within the measurement error. */
 const OVERLAP_MS = 5
 
 export class Fleet {
-  /** `wrap(index, words)`: the command that runs `words` where the node belongs. */
+  /** `wrap(index, words)` returns the command line that runs `words` on that node's host. */
   constructor(wrap = (_, words) => words) {
     this.wrap = wrap
     this.nodes = []
@@ -38,7 +38,7 @@ export class Fleet {
     return node
   }
 
-  /** SIGKILL; started again after `restartMs`, or never. */
+  /** Kills the node, and restarts it after `restartMs` if that is given. */
   async crash(node, restartMs) {
     node.isWanted = false
     node.process.kill('SIGKILL')
@@ -64,7 +64,7 @@ export class Fleet {
     })
   }
 
-  /** Whether these have the same members, incarnation for incarnation: themselves, up and reachable. Whoever is only missed is a member still. */
+  /** True if each of `nodes` sees exactly these nodes, with the same uids, all up and reachable. */
   isOne(nodes = this.nodes) {
     const listOf = (values) => values.sort().join()
     const [{ members: first }] = nodes
@@ -83,7 +83,7 @@ export class Fleet {
     return this.nodes.some(({ owned }) => owned.some(({ toMs }) => toMs === undefined))
   }
 
-  /** Milliseconds until it is so; undefined when it is not within `maxMs`. */
+  /** Returns the milliseconds until `holds()` is true, or undefined after `maxMs`. */
   async until(holds, maxMs) {
     const startMs = performance.now()
     while (!holds()) {

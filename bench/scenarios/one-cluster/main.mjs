@@ -1,6 +1,6 @@
-// `npm run bench:one-cluster [-- options]`: what ordinary bad days do to a cluster, with real processes: a first node that is killed and started
-// again, cuts around the seeds, lists in any order, a majority that is lost. A line a case: how long until there is one cluster again,
-// and whether a singleton ever had two owners. Exit code 1 when a bar is not met.
+// Runs real processes through seed restarts, partitions, differing seed orders and the loss of a majority.
+// Reports the time until there is one cluster again, and whether a singleton ever had two owners. Exits with
+// 1 if a target is missed.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../dist/lab/live/free-ports.js'
 import { HostNetwork, noHostNetwork } from '../../../dist/lab/live/host-network.js'
@@ -44,7 +44,7 @@ const PORT = 7355
 const CONTACT_PORT = 7626
 const FORM_MS = 30_000
 const CUT_MS = 45_000
-/** Twice the removal margin, and the time that units allow on top of it. */
+/** Twice the removal margin, plus the additional wait of units. */
 const OWNED_MS = 60_000
 
 if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
@@ -52,7 +52,7 @@ let isMet = true
 for (const name of list('cases', flags.cases, Object.keys(CASES))) {
   for (let run = 1; run <= runs; run += 1) {
     const { barMs, ms, fleet, ...more } = await CASES[name](run)
-    // A second owner shows only when there is one again.
+    // An overlap is only visible once the singleton runs again.
     const ownedMs = await fleet.until(() => fleet.hasOwner(), OWNED_MS)
     const owners = fleet.doubleOwners()
     await fleet.close()
@@ -125,7 +125,7 @@ async function together(count) {
   return { fleet, nodes: count, barMs: 15_000, ms: await fleet.until(() => fleet.isOne(), 30_000) }
 }
 
-/** Three of five processes are killed for good, the first seed among them. */
+/** Kills three of five processes permanently, including the first seed. */
 async function majorityDead() {
   const fleet = new Fleet()
   const ports = await freePorts(5)
@@ -145,7 +145,7 @@ async function killMost(fleet) {
   return { fleet, barMs: 60_000, ms: await fleet.until(() => fleet.isOne(fleet.nodes.slice(3)), 90_000) }
 }
 
-/** Their hosts vanish: nobody answers for them. The survivors wait for the stated time before they found a cluster, or for an operator's word. */
+/** The majority's hosts drop all packets, so the survivors cannot tell a crash from a partition. */
 async function majoritySilent(isByWord = false) {
   const { network, fleet } = await hosts(5)
   network.cut([0, 1, 2], [3, 4])
@@ -163,7 +163,7 @@ async function majoritySilent(isByWord = false) {
 async function form(fleet) {
   if ((await fleet.until(() => fleet.isOne(), FORM_MS)) === undefined)
     throw new Error('the nodes do not form a cluster')
-  // The singleton has an owner, and everybody has agreed.
+  // Let the singleton start and the views converge.
   await sleep(2000)
 }
 

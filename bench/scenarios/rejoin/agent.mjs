@@ -1,4 +1,5 @@
-// One member in a process of its own: it tells its parent when it is up, what it has, and all that concerns the nodeId in question.
+// One member. Reports when it is up, when its directory is complete, and all events about the nodeId
+// `subject`.
 import { joinCluster, keepMajority } from '../../../dist/index.js'
 
 const { nodeId, seeds, nodeSecret, subject, records } = JSON.parse(process.argv[2])

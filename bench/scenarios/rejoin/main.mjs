@@ -1,5 +1,5 @@
-// `npm run bench:rejoin [-- options]`: five members, each a process. One is killed and started again at once from another address, under the
-// same nodeId; then somebody else asks for that nodeId without its secret. A line a run, and whether the bars are met.
+// Kills one of five members and restarts it at once with the same nodeId at another address. Then an impostor
+// claims that nodeId with a wrong secret. Exits with 1 if a target is missed.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,7 +13,7 @@ const OTHERS = ['a', 'b', 'c', 'd']
 const UNITS = 20
 const UP_BAR_MS = 2000
 const WAIT_MS = 30_000
-/** After an impostor was refused nothing may happen to the owner for so long. */
+/** How long to check that the owner is undisturbed after the impostor is refused. */
 const WATCH_MS = 500
 
 const HELP = `usage: npm run bench:rejoin [-- options]
@@ -58,7 +58,10 @@ const summary = {
 print(summary)
 process.exit(summary.met ? 0 : 1)
 
-/** Up, the old incarnation quarantined by all, the directory whole again: from the start of the node on, which is the call of `joinCluster`. */
+/**
+ * Measures from the call of `joinCluster` until the node is up, all others have quarantined its old
+ * incarnation, and its directory is complete.
+ */
 async function rejoin() {
   const old = members.get(OWNER)
   const gone = once(old.process, 'exit')
@@ -73,7 +76,7 @@ async function rejoin() {
   const toldMs = others().map(({ events }) => events.findLast(({ type }) => type === 'quarantined').atMs)
   return {
     upMs: owner.up.atMs - startedMs,
-    /** What Node.js takes to begin and to load the modules, before that. */
+    /** Process startup and module loading. */
     loadMs: startedMs - forkedMs,
     quarantinedMs: Math.max(...toldMs) - startedMs,
     returnedMs: owner.whole.atMs - startedMs,
@@ -82,7 +85,7 @@ async function rejoin() {
   }
 }
 
-/** Refused, told by every member, and nothing else happened to the owner. */
+/** The impostor must be refused, and every member must report that and nothing else. */
 async function impersonate() {
   for (const member of members.values()) member.events = []
   const impostor = start(OWNER, 'the secret of somebody else')

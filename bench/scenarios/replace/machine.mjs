@@ -1,4 +1,4 @@
-// One machine: a node with a disk, a unit of its own and its share of the entities. It does what its parent asks.
+// One machine: a node with a data directory, one hosted unit and a share of the entities.
 import { joinCluster, keepMajority } from '../../../dist/index.js'
 
 const [nodeId, listen, seeds, dataDir] = process.argv.slice(2)
@@ -14,7 +14,7 @@ node.on('snapshotMissing', ({ unit, at }) => process.stderr.write(`${nodeId}: ${
 
 const intervalMs = 200
 const SHARDS = 8
-// A message of one byte is added; an empty one only asks. What is kept says of itself whose it is.
+// A counter. A one-byte message adds to it; an empty one reads it. The snapshot includes the name.
 const thing = (name, kept) => {
   let count = kept === undefined ? 0 : Number(/=(\d+)/.exec(Buffer.from(kept).toString())[1])
   return {
@@ -45,7 +45,7 @@ const orders = {
     const to = name.startsWith('ledger') ? node.unit(name) : carts.entity(name)
     return (await to.request(Uint8Array.from(more), { timeoutMs: 90_000 }))[0]
   },
-  // What is kept of all units, as text.
+  // The newest snapshots of all units, as one string.
   kept: async () => {
     const units = [
       ...['a', 'b', 'c'].map((id) => `ledger-${id}`),

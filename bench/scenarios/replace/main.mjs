@@ -1,4 +1,4 @@
-// `npm run bench:replace [-- options]`: three machines are replaced one after another by others with empty disks; all that was kept must go on.
+// Replaces three machines in turn with new ones that have empty disks. All persisted state must survive.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -27,7 +27,7 @@ const MACHINE = fileURLToPath(new URL('./machine.mjs', import.meta.url))
 const IDS = ['a', 'b', 'c']
 const ENTITIES = Array.from({ length: 12 }, (_, i) => `cart-${i}`)
 const NAMES = [...IDS.map((id) => `ledger-${id}`), ...ENTITIES]
-/** These are never changed again, so that nothing of them is written again. */
+/** Half of the states are written only once, so they survive only through replication. */
 const isStill = (name) => NAMES.indexOf(name) % 2 === 0
 
 const root = mkdtempSync(join(tmpdir(), 'skein-replace-'))

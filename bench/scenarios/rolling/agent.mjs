@@ -1,4 +1,4 @@
-// A worker of bench:rolling: answers after a moment, in each of the ways that the benchmark asks. SIGTERM lets it leave.
+// A worker that handles every kind of request after a short delay. It leaves on SIGTERM.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster, keepMajority } from '../../../dist/index.js'
 import { CARTS } from './carts.mjs'
@@ -29,7 +29,7 @@ const cluster = await joinCluster({
   },
 })
 const router = cluster.router('worker', { includeSelf: false })
-// What a node has taken may need others, also while it leaves.
+// An accepted request may need other nodes, even while this one is leaving.
 cluster.handle('chain', (bytes) => router.request('work', new Uint8Array(bytes)))
 cluster.handleStream('feed', async function* (incoming) {
   for await (const chunk of incoming) {

@@ -1,4 +1,4 @@
-// The member of bench:rolling that asks, and is never restarted. It does what its parent says, and answers each order when it is done.
+// The member that generates the load. It is never restarted.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster, keepMajority } from '../../../dist/index.js'
 import { CARTS } from './carts.mjs'
@@ -6,12 +6,12 @@ import { CARTS } from './carts.mjs'
 const TICK_MS = 10
 const { workMs, workers, rate, ways, strategy, ...options } = JSON.parse(process.argv[2])
 process.on('disconnect', () => process.exit(1))
-// The workers are older, and decide who runs what.
+// This node joins last, so a worker coordinates the units.
 const node = await joinCluster({ name: 'rolling', nodeId: 'asks', downing: keepMajority(), ...options })
 const router = node.router('worker', { strategy })
 const carts = ways.includes('entity') ? node.sharded('carts', CARTS(workMs)) : undefined
 const encoder = new TextEncoder()
-/** Each request has a number of its own, by which the workers tell what they have handled. */
+/** Requests are numbered, so that duplicates can be found in the workers' reports. */
 let lastId = 0
 let sent = 0
 let endLoad
@@ -28,7 +28,7 @@ const WAYS = {
 }
 
 const ORDERS = {
-  /** `uids`: the workers that there are now. */
+  /** Waits until the workers with these uids are up. */
   up: ({ uids }) =>
     until(() =>
       uids.every((uid) => node.state.members.some((one) => one.uid === uid && one.status === 'up')),
@@ -46,7 +46,9 @@ async function until(holds) {
   while (!holds()) await sleep(TICK_MS)
 }
 
-/** Asks at the rate, whatever has come back by then. What it returns ends that, and tells when all have. */
+/**
+ * Starts open-loop load. The returned function stops it, awaits the open requests and returns the results.
+ */
 function ask() {
   const began = performance.now()
   const relayedBefore = node.counters().lanesRelayed ?? 0

@@ -1,4 +1,4 @@
-// The entities that the workers and whoever asks them offer alike.
+// The entity type that both the workers and the client declare.
 import { setTimeout as sleep } from 'node:timers/promises'
 
 export const CARTS = (workMs, note = () => {}) => ({

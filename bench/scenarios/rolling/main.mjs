@@ -1,6 +1,5 @@
-// `npm run bench:rolling [-- options]`: five workers are restarted in turn, gracefully, while another member asks them all the time: by a router,
-// through one worker for another, as entities, by streams, and with messages that nobody answers. A line a run; exit code 1 when anything was lost,
-// or handled twice.
+// Gracefully restarts five workers in turn under constant load: routed and chained requests, entities,
+// streams and one-way messages. Exits with 1 if anything is lost or handled twice.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -14,9 +13,9 @@ import { list, number, readFlags } from '../../lib/flags.mjs'
 const WORKERS = 5
 const WORK_MS = 50
 const WAYS = ['router', 'chain', 'entity', 'stream', 'message']
-/** The host of the member that asks; those of the workers come before it. */
+/** The client's host index. The workers have the lower ones. */
 const ASKER = WORKERS
-/** A cut comes this long after the load has begun at most; the restarts begin after the first second. */
+/** A link fails at most this long after the load starts. Restarts begin after 1 s. */
 const CUT_WITHIN_MS = 3000
 
 const HELP = `usage: npm run bench:rolling [-- options]
@@ -97,7 +96,7 @@ isMet &&= lost === 0 && twice === 0
 print({ summary: true, messages, lost, twice, met: isMet })
 process.exit(isMet ? 0 : 1)
 
-/** Each run cuts another worker off, at another moment. */
+/** One rolling update. With --cut, each run breaks the link to a different worker at a different time. */
 async function update(run) {
   await order('begin')
   const cut = network && { worker: (run - 1) % WORKERS, atMs: 200 + ((run * 730) % (CUT_WITHIN_MS - 200)) }
@@ -113,7 +112,7 @@ async function update(run) {
     await order('up', { uids: workers.map(({ uid }) => uid) })
   }
   await cutting
-  // The worker that was restarted last is asked behind the cut, too.
+  // Keep the link broken for a while, so that the last restarted worker also gets requests meanwhile.
   if (cut) await sleep(2000)
   network?.heal()
   await order('direct')

@@ -1,5 +1,5 @@
-// Two hosts with four nodes each. Units and entities are written to; then all processes of one host are killed at once, and its disks deleted.
-// Every node has an address of its own, as pods have, so that only the option `host` tells who shares a machine.
+// Writes to units and entities on two hosts with four nodes each, then kills one host and deletes its disks.
+// Like pods, the nodes have distinct addresses, so only the option `host` shows which share a machine.
 import { freePorts } from '../../../dist/lab/live/free-ports.js'
 import { Nodes } from './nodes.mjs'
 
@@ -28,13 +28,13 @@ export async function hostLost(run) {
     ]
     const words = (name) => `<${name} of run ${run}>`
     await Promise.all(names.map((name) => nodes.all[0].order('ask', { name, words: words(name) })))
-    // By turns. Half a cluster goes on where it has the lowest address; else it ends itself, and founds the next one.
+    // Alternate the host: in an even split, only the half with the lowest address survives downing.
     const lost = `host-${run % 2}`
     const startMs = performance.now()
     await Promise.all(nodes.all.filter(({ host }) => host === lost).map((node) => node.destroy()))
     const survivor = nodes.all.find(({ host }) => host !== lost)
     const askAll = () => Promise.all(names.map((name) => survivor.order('ask', { name }).catch(String)))
-    // Twice: what answered at once may have been stopped and restored since.
+    // Read twice: a unit that responded at once may have been stopped and restored since.
     const found = await askAll().then(askAll)
     const wrong = names.flatMap((name, i) =>
       found[i] === words(name) ? [] : `${name}: ${JSON.stringify(found[i])}`,

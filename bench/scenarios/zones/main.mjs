@@ -1,5 +1,5 @@
-// `npm run bench:zones [-- options]`: a host that is lost with its disks, and a zone that is cut off, with real processes. A line a run.
-// Exit code 1 when a bar is not met.
+// Tests the loss of a host with its disks, and the partition of a zone, with real processes. Exits with 1 if
+// a target is missed.
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { hostLost } from './host-lost.mjs'

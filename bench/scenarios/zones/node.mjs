@@ -1,5 +1,5 @@
-// One node of bench:zones: `node node.mjs '{"nodeId":..}'`. It has a unit of its own, stands by for all others, and has its share of the entities.
-// It tells its parent of events, and does what that asks.
+// One node of the zone scenarios. It hosts one unit, stands by for the others, and runs a share of the
+// entities. It forwards its events to the parent.
 import { joinCluster, keepMajority, text } from '../../../dist/index.js'
 
 const { ledgers, stableAfterMs, ...options } = JSON.parse(process.argv[2])
@@ -7,7 +7,7 @@ const TOLD =
   /^(zone|unreachable|reachable|memberDowned|memberRemoved|rejoin|unit|snapshotMissing|snapshotConflict)/
 const timeoutMs = 120_000
 
-// A message that is not empty is added, and kept before it is answered.
+// Appends each non-empty message, and saves before it responds.
 const thing = (kept) => {
   let words = kept === undefined ? '' : text(kept)
   return {
@@ -63,7 +63,7 @@ const orders = {
       await (name.startsWith('ledger') ? node.unit(name) : carts.entity(name)).request(words, { timeoutMs }),
     ),
   up: () => node.state.members.filter((m) => m.status === 'up' && m.reachability === 'reachable').length,
-  // From now on a neighbour in the own zone is asked ten times a second.
+  // Starts sending ten requests per second to a node in the same zone.
   pingMate: ({ mate }) =>
     void setInterval(() => {
       pings.sent += 1

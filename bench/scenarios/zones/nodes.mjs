@@ -1,4 +1,4 @@
-// The processes of one run of bench:zones, each with a disk of its own.
+// The node processes of one run, each with its own data directory.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -13,7 +13,7 @@ export class Nodes {
   all = []
   #folder = mkdtempSync(join(tmpdir(), 'skein-zones-'))
 
-  /** `wrap(words)`: the command that runs `words` where the node belongs. */
+  /** `wrap(words)` returns the command line that runs `words` on the node's host. */
   start(options, wrap = (words) => words) {
     const dataDir = join(this.#folder, options.nodeId)
     const [command, ...args] = wrap([process.execPath, NODE, JSON.stringify({ ...options, dataDir })])
@@ -31,7 +31,7 @@ export class Nodes {
         child.send({ id: lastId, order, ...given })
         return answerTo(lastId)
       },
-      /** With its disk. */
+      /** Kills the process and deletes its data. */
       async destroy() {
         waiting.clear()
         child.kill('SIGKILL')
@@ -52,7 +52,9 @@ export class Nodes {
     return node
   }
 
-  /** Milliseconds until each has all up and reachable; undefined when that is not so within `maxMs`. */
+  /**
+   * Returns the milliseconds until every node sees all members up and reachable, or undefined after `maxMs`.
+   */
   async whole(maxMs) {
     const startMs = performance.now()
     await Promise.all(this.all.map(({ joined }) => joined))
@@ -64,14 +66,14 @@ export class Nodes {
     return undefined
   }
 
-  /** All are up, and no unit has moved for two seconds. */
+  /** Waits until all nodes are up and no event has occurred for 2 s. */
   async settle() {
     if ((await this.whole(90_000)) === undefined) throw new Error('the nodes do not form a cluster')
     const lastMs = () => Math.max(...this.all.flatMap(({ events }) => events.map(({ atMs }) => atMs)))
     for (let turn = 0; turn < 300 && (turn < 10 || Date.now() < lastMs() + 2000); turn += 1) await sleep(200)
   }
 
-  /** What the nodes have told of going wrong, for a run that has. */
+  /** Summarizes the nodes' failure events, to explain a failed run. */
   troubles() {
     const told = this.all.flatMap(({ nodeId, events }) =>
       events.flatMap(({ type, error = '' }) =>

@@ -1,4 +1,5 @@
-// Three zones of four nodes, each zone in a network namespace, 80 ms apart by round trip. Zone c is cut off, under keepMajority with its default times.
+// Partitions zone c from zones a and b, under `keepMajority()` with default timing. Each zone is a network
+// namespace with four nodes. The round trip between zones is 80 ms.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,7 +10,7 @@ import { Nodes } from './nodes.mjs'
 const DELAY = fileURLToPath(new URL('delay.py', import.meta.url))
 const ZONES = ['a', 'b', 'c']
 const ONE_WAY_MS = 40
-/** A zone is told as reachable within 2.5 s of its first member. */
+/** `zoneReachable` follows within 2.5 s of the zone's first reachable member. */
 const TOLD_MS = 3000
 
 export function zoneCut(cutMs) {
@@ -51,7 +52,7 @@ export function zoneCut(cutMs) {
   })
 }
 
-/** A process is killed: how long until the others of its zone have it as unreachable, with the zones side by side and far apart? */
+/** Checks that the time to detect a crash within a zone does not depend on the latency between zones. */
 export async function distance() {
   const foundMs = (oneWayMs) =>
     inZones(oneWayMs, async (nodes) => {
@@ -68,19 +69,22 @@ export async function distance() {
       return times.sort((a, b) => a - b)[times.length >> 1]
     })
   const [near, far] = [await foundMs(0), await foundMs(ONE_WAY_MS)]
-  // Any word from another zone would take a round trip more.
+  // Waiting for another zone would add a round trip.
   return {
     met: far < near + 2 * ONE_WAY_MS,
     text: `a kill is told in its zone after ${near} ms side by side, ${far} ms at 80 ms (medians of 9)`,
   }
 }
 
-/** One event for the cut, one for its end; nobody is missed within a zone, and nobody is downed but the members of c. */
+/**
+ * Expects one zone event for the partition and one for its end, no unreachable member on the node's own side,
+ * and no downed member outside zone c.
+ */
 function faultsOf({ nodeId, zone, events }) {
   const told = events
     .filter(({ type }) => type.startsWith('zone'))
     .map(({ type, zones }) => `${type} ${zones}`)
-  // The next incarnations in c have missed nobody.
+  // The new incarnations in zone c never saw a zone as unreachable.
   const expected = zone === 'c' ? ['zoneUnreachable a,b'] : ['zoneUnreachable c', 'zoneReachable c']
   const endMs =
     events.find(({ type }) => type === 'memberDowned' && zone === 'c')?.atMs ?? Number.POSITIVE_INFINITY

@@ -1,4 +1,4 @@
-// The locks of skein beside a lock in Redis: speed, fairness, and a holder that is killed under load.
+// Compares skein's locks with a Redis lock: speed, fairness, and recovery from a holder killed under load.
 import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -119,7 +119,7 @@ try {
     })
     seeds ??= [address]
   }
-  // The first one has the table, and takes no lock while speed is measured: so each lock crosses a socket, as with Redis.
+  // Worker 0 owns the lock table and is left out, so every acquisition crosses a socket, as with Redis.
   const three = workers.slice(1, 4)
   const rate = (results) => (results.reduce((sum, { count }) => sum + count, 0) * 1000) / ms
   const worst = (results) => Math.max(...results.map(({ worstMs }) => worstMs))

@@ -1,4 +1,4 @@
-// One process that takes locks: of skein, or of a Redis server, by SET NX PX with a counter for the fence.
+// A process that acquires skein locks, or Redis locks (SET NX PX, with a counter as the fencing token).
 import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import cron from 'node-cron'
@@ -29,7 +29,7 @@ async function redisTaker(url, ttlMs) {
   }
 }
 
-/** How long each lock was waited for. */
+/** Acquires and releases locks for `ms`, and returns statistics of the waits. */
 async function cycle({ peer, ms, loops, isShared }) {
   const untilMs = performance.now() + ms
   const waits = []
@@ -46,7 +46,7 @@ async function cycle({ peer, ms, loops, isShared }) {
   return { count: waits.length, medianMs: waits[waits.length >> 1], worstMs: waits.at(-1) }
 }
 
-/** Writes down when it holds the one lock, and which times of a task it runs. */
+/** Logs each hold of the shared lock, and each cron run, to `file`. */
 async function work({ peer, file }) {
   const task =
     peer === 'skein' &&

@@ -1,4 +1,4 @@
-// Files of a unit, cut short or changed at every offset: what is restored is the last snapshot that is whole.
+// Truncates and corrupts a unit's files at every offset. The newest intact snapshot must be restored.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { diskSnapshots } from '../../../dist/services/snapshots/disk-snapshots.js'
@@ -21,7 +21,7 @@ export async function damageFiles(folder) {
   const files = new Map()
   for (const name of readdirSync(place)) files.set(name, readFileSync(join(place, name)))
   for (const [name, whole] of files) {
-    // The snapshot before the last one is what there is to fall back to.
+    // Keep the previous snapshot intact as the fallback.
     if (name.endsWith('.1.snapshot')) continue
     changed = name
     const expected = name.endsWith('.2.snapshot') ? 1 : 2
@@ -39,7 +39,7 @@ export async function damageFiles(folder) {
   return result
 }
 
-/** Each length that is too short, and at each offset a bit turned. */
+/** Yields every truncation, and one flipped bit at every offset. */
 function* damagesOf(whole) {
   for (let at = 0; at < whole.length; at += 1) {
     yield whole.subarray(0, at)

@@ -1,10 +1,10 @@
-// A writer is killed at a random moment, the next one goes on, and so forth.
+// Kills a series of writers at random times, and checks what each successor restores.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 
 const WRITER = fileURLToPath(new URL('./writer.mjs', import.meta.url))
-/** After its claim: some are killed before their first snapshot is written. */
+/** A writer's maximum lifetime after its claim. Some die before their first snapshot. */
 const LIFE_MAX_MS = 60
 
 export async function killWriters(folder, kills) {
@@ -28,7 +28,7 @@ export async function killWriters(folder, kills) {
     if (child.exitCode !== null) throw new Error(`a writer ended by itself, with code ${child.exitCode}`)
     child.kill('SIGKILL')
     await ended
-    // The last line may have been cut.
+    // The last line may be incomplete.
     for (const line of said.slice(0, said.lastIndexOf('\n')).split('\n')) {
       const [what, version, whole, fence] = line.split(' ')
       if (what === 'fault') result.faults += 1

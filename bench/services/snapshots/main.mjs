@@ -1,4 +1,4 @@
-// `npm run bench:snapshots [-- options]`: what is restored after processes were killed, files damaged and the power lost while snapshots were written.
+// Checks that snapshots survive killed writers, damaged files and simulated power loss.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -42,7 +42,7 @@ for (const [name, run] of Object.entries(CASES)) {
   const place = join(folder, name)
   mkdirSync(place)
   const result = await run(place)
-  // Faults are of files that were whole.
+  // `faults` counts intact files that were reported as damaged.
   const isMet = !(result.lost > 0 || result.corrupt > 0 || result.faults > 0)
   if (!isMet) process.exitCode = 1
   const text = Object.entries(result).map(([what, value]) => `${value} ${what}`)

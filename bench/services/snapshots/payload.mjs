@@ -1,4 +1,4 @@
-// Bytes that tell of which version they are, whole or not.
+// Deterministic payloads, so that a restored snapshot can be verified from its version.
 export function payloadOf(version, bytes) {
   const payload = Buffer.alloc(bytes)
   let state = version * 2_654_435_761
@@ -9,7 +9,7 @@ export function payloadOf(version, bytes) {
   return payload
 }
 
-/** From 1 byte to 200 KB, the same for each version. */
+/** From 1 byte to 200 KB, determined by the version. */
 export const lengthOf = (version) => 1 + ((version * 7919) % 200_000)
 
 export function isWhole(snapshot, length = lengthOf(snapshot.version)) {

@@ -1,6 +1,6 @@
-// What the disk has when the power goes, for every moment of a run: whatever the store asks of the file system is recorded, and played back up to that
-// moment onto a disk that keeps nothing that it was not told to sync. A second disk has kept all names, though not the bytes in the files: journals write
-// names early.
+// Simulates a power loss after every file system call of a run. Records the store's calls, then replays each
+// prefix onto a disk that keeps only synced data. A second variant also keeps unsynced file names, as a
+// journaling file system may.
 import fs from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join, relative } from 'node:path'
@@ -10,7 +10,7 @@ import { isWhole, payloadOf } from './payload.mjs'
 const PAYLOAD_BYTES = 100
 const OWNERS = 3
 const SAVES = 4
-/** Made by the store, with the folder above it: both can be lost, too. */
+/** The store creates both folders, so both can be lost. */
 const STORE = join('data', 'snapshots')
 const FOLDER = 'folder'
 const owner = (n) => ({ nodeId: 'writer', uid: n.toString(16).padStart(16, '0') })
@@ -25,7 +25,7 @@ export async function losePower(folder) {
     let claim
     for (let end = 0; end <= log.length; end += 1) {
       const { disk, saved, fence } = replay(log.slice(0, end), keepsNames)
-      // Most calls change nothing that is on the disk.
+      // Most calls do not change the durable state.
       const contents = JSON.stringify(disk)
       if (contents !== known)
         claim = await restore(join(folder, `${end}${keepsNames}`), disk, () => {
@@ -52,7 +52,9 @@ async function restore(place, disk, onFault) {
   return claim
 }
 
-/** All that a few owners ask of the file system, and what they were told of in between. */
+/**
+ * Records the file system calls of several successive owners, and the claims and saves acknowledged to them.
+ */
 async function record(folder) {
   const log = []
   const original = { ...fs }
@@ -145,7 +147,7 @@ function replay(log, keepsNames) {
   }
   const kept = keepsNames ? names : syncedNames
   const isKept = (path) => path === '.' || (kept.has(path) && isKept(dirname(path)))
-  // Folders come before what is in them.
+  // Sorting puts each folder before its contents.
   const disk = [...kept].filter(([path]) => isKept(path)).sort(([a], [b]) => (a < b ? -1 : 1))
   return { disk: disk.map(([path, file]) => [path, files.get(file)?.synced ?? file]), saved, fence }
 }

@@ -1,4 +1,4 @@
-// How long a snapshot takes as a file, and as a value of the database that keeps the rest.
+// Compares the time to write a snapshot as a file and as a LevelDB value.
 import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
 import { ClassicLevel } from 'classic-level'

@@ -1,5 +1,5 @@
-// A process that restores its unit, says what it got, and saves snapshots until it is killed. What it says is written at once: a line that arrived was
-// true before the kill.
+// Restores a unit, reports the result, and saves snapshots until it is killed. Output is synchronous, so each
+// line was true before the kill.
 import { writeSync } from 'node:fs'
 import { diskSnapshots } from '../../../dist/services/snapshots/disk-snapshots.js'
 import { isWhole, lengthOf, payloadOf } from './payload.mjs'

@@ -1,4 +1,4 @@
-// `npm run bench:headline [-- options]`: the figures that the README quotes, all in one run, as the tables of bench/README.md.
+// Measures the headline figures, and formats them as the tables of bench/README.md.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'

@@ -1,4 +1,4 @@
-// Figures as the tables of a Markdown page.
+// Formats the headline figures as Markdown tables.
 import { PARTS } from './parts.mjs'
 
 export function tablesOf(parts, samples, { machine, rounds, nodes }) {
@@ -20,7 +20,7 @@ export function tablesOf(parts, samples, { machine, rounds, nodes }) {
   return [head, ...tables].join('\n\n')
 }
 
-/** The page with `text` between the two comments that name the section. */
+/** Replaces the text between the two HTML comments that mark the section. */
 export function withSection(page, name, text) {
   const [begin, end] = [`<!-- ${name} -->`, `<!-- end of ${name} -->`]
   const [from, to] = [page.indexOf(begin), page.indexOf(end)]

@@ -1,4 +1,5 @@
-// What is measured, and by which of the other benchmarks. `run` gives one sample, or undefined when the program failed; `rows` makes figures of all samples.
+// The headline measurements. A part's `run` returns one sample, or undefined on failure. Its `rows`
+// summarizes all samples.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
@@ -81,7 +82,7 @@ export const PARTS = {
   },
 }
 
-/** What a program prints, one JSON object a line; undefined when it fails. */
+/** Runs a program and parses its JSON lines. Returns undefined if it fails. */
 function linesOf(words) {
   const { status, stdout, stderr } = spawnSync(process.execPath, words, {
     cwd: ROOT,
@@ -98,7 +99,7 @@ function linesOf(words) {
   return undefined
 }
 
-/** A figure that is missing in a round, as of a cluster that never formed, makes the worst one unknown. */
+/** If a round has no figure, for example because the cluster never formed, the maximum is null. */
 export function spreadOf(values) {
   const sorted = values.filter((value) => typeof value === 'number').sort((a, b) => a - b)
   const at = (share) => sorted[Math.floor(share * (sorted.length - 1))] ?? null

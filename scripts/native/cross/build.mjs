@@ -1,6 +1,6 @@
-// Builds the addon for every platform that is published, or for those named: `npm run cross -- build [linux-arm64 …]`.
-// Zig is clang with the headers and C libraries of all of them, and links its C++ library in. It compiles that library once for each
-// platform, and keeps it in its cache. `tools.mjs` fetches it; ZIG names another one.
+// Cross-compiles the addon with Zig, for all published platforms or the named ones.
+//   npm run cross -- build [linux-arm64 ...]
+// Zig links its C++ library statically. `tools.mjs` downloads it, and the variable ZIG overrides its path.
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeUnitySources } from '../paths.mjs'
@@ -36,11 +36,11 @@ function build(target) {
 }
 
 function linkFlags(target) {
-  // Node-API, libuv and OpenSSL are those of the program that loads the addon.
+  // The loading process provides Node-API, libuv and OpenSSL.
   if (target.system === 'macos') {
     return ['-Wl,-undefined,dynamic_lookup', '-Wl,-dead_strip', '-Wl,-install_name,skein.node']
   }
-  // Nothing of the C++ library is exported: Node has another one.
+  // Hide the C++ library's symbols, which would clash with those of Node.js.
   const exported = join(workFolder(target), 'exported.map')
   writeFileSync(
     exported,

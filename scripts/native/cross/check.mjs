@@ -1,6 +1,6 @@
-// Checks the binaries of `npm run cross -- build` as far as Debian on x64 can, and names what was not run:
-//   npm run cross -- check [--quick] [linux-arm64 …]
-// --quick leaves out the unit tests and the contract suite on arm64. A check that lacks a tool fails the run, as one that fails does.
+// Checks the cross-compiled binaries as far as Debian on x64 can, and lists what it could not run.
+//   npm run cross -- check [--quick] [linux-arm64 ...]
+// --quick skips the unit tests and the contract suite on arm64. A missing tool counts as a failure.
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -9,7 +9,7 @@ import { contractSuite, install, loads, threeNodes, unitTests } from './run.mjs'
 import { buildShim, systemsOf } from './systems.mjs'
 import { chosenTargets, currentTargets, ROOT } from './targets.mjs'
 
-/** A minute of processor time in qemu; with TLS and on Unix sockets the suite takes more than five. */
+/** Takes one CPU minute in qemu. With the TLS and Unix socket variants it would take more than five. */
 const CONTRACT = ['test/transport/contract/native.io.test.ts']
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true })
@@ -36,7 +36,8 @@ async function checkTarget(target) {
   if (isBuilt === undefined) return
   await check(`${name}: imports`, () => inspectImports(target))
   const systems = systemsOf(target)
-  // There a mutex has 40 bytes in musl and 48 in glibc: the addon and a Node.js for glibc would not agree on the layout of a loop.
+  // On arm64 a mutex has 40 bytes in musl and 48 in glibc, so the addon and a glibc build of Node.js disagree
+  // on the layout of a libuv loop.
   const onlyLoads = name === 'linuxmusl-arm64'
   for (const each of systems) {
     await check(`${name}: ${onlyLoads ? 'loads' : 'three nodes'} on ${each.title}`, () => {
@@ -57,7 +58,7 @@ async function checkTarget(target) {
   )
 }
 
-/** Whether it passed; undefined where it was not run. */
+/** Returns whether the check passed, or undefined if it could not run. */
 async function check(title, run) {
   try {
     console.log(`ok      ${title}: ${await run()}`)

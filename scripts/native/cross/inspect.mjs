@@ -1,28 +1,28 @@
-// What can be told of a binary without running it. Each function returns what it found, and throws when that will not do.
+// Static checks of a binary. Each check returns a summary, or throws if the binary is unacceptable.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { muslLoader } from './systems.mjs'
 import { crossBinary, GLIBC_OLDEST, MACOS_OLDEST } from './targets.mjs'
 import { NODE_MAJORS, nodeProgram } from './tool-paths.mjs'
 
-/** A tool is missing, so that nothing is known either way. */
+/** A check could not run because a tool is missing. */
 export class NotRun extends Error {}
 
 const EXPORTED = ['napi_register_module_v1', 'node_api_module_get_api_version_v1']
 
-/** Its header, and `new` and `delete`: these are weak, and take their memory from `malloc` as those of the system do. */
+/** Harmless Mach-O exports: the header, and weak `new` and `delete` that use `malloc` like the system's. */
 const OF_MACH_O = /^(_mh_dylib_header$|__dso_handle$|_Z(nw|na|dl|da))/
-/** In a table of Mach-O: a symbol of no particular library. */
+/** Matches a Mach-O symbol that is bound to no particular library. */
 const LOOKED_UP = /flat-namespace +_(\S+)/g
 
-/** What every system of the kind has: Node.js itself links these. */
+/** Libraries that are always available, because Node.js itself links them. */
 const LIBRARIES = {
   glibc: /^(lib(c|m|pthread|dl)\.so\.\d|ld-linux-(x86-64|aarch64)\.so\.\d)$/,
   musl: /^libc\.so$/,
   macos: /^\/usr\/lib\/libSystem\.B\.dylib$/,
 }
 
-/** Which libraries it needs, from which version of the system, and that all symbols are bound while it is loaded. */
+/** Checks the required libraries, the minimum system version, the exports and eager symbol binding. */
 export function inspectHeaders(target) {
   const binary = crossBinary(target)
   const { libraries, oldest } =
@@ -84,7 +84,7 @@ function machOHeaders({ arch }, binary) {
   }
 }
 
-/** Whatever the C library does not have, each version of Node.js for that platform must export. */
+/** Checks that every supported Node.js version exports the symbols that the C library does not provide. */
 export function inspectImports(target) {
   const wanted = ofProgram(target)
   must(wanted.includes('uv_run'), 'its imports could not be read')
@@ -97,7 +97,7 @@ export function inspectImports(target) {
   return `${wanted.length} symbols, all exported by Node.js ${NODE_MAJORS.join(', ')}`
 }
 
-/** The symbols that the binary expects of the program that loads it. */
+/** The symbols that the loading process must provide. */
 function ofProgram(target) {
   const binary = crossBinary(target)
   if (target.system === 'macos') {

@@ -1,13 +1,14 @@
-// One of three processes that form two clusters on the native transport, one with a secret and one with TLS, and ask each other.
+// One of three processes that form two clusters on the native transport, one with a secret and one with TLS,
+// and exchange requests.
 //   node member.mjs <nodeId> [<seed of the first> <seed of the second>]
-// It prints its addresses, then the binary that it has loaded, and leaves when its input ends. It lies beside the installed package.
+// Prints its addresses, then the path of the loaded binary. Leaves when stdin closes.
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster } from 'skein'
 
-/** An emulator on a busy machine is slow, and speed is not the question. */
+/** Generous, because emulation on a busy machine is slow. */
 const PATIENCE_MS = 300_000
 const PATIENT = {
   joinTimeoutMs: PATIENCE_MS,

@@ -1,5 +1,5 @@
-// What a Node.js for glibc and its C++ library miss in musl, so that the addon for musl can be run on musl's loader and library.
-// The addon uses none of it: inspect.mjs holds its imports against musl itself.
+// Provides the glibc symbols that musl lacks, so that a glibc build of Node.js can test the musl addon. The
+// addon uses none of them: inspect.mjs checks its imports against musl itself.
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <pthread.h>
@@ -7,7 +7,7 @@
 #include <sys/auxv.h>
 #include <time.h>
 
-// The report of Node.js then names no version of glibc, by which the loader knows musl.
+// The addon's loader detects musl by the absence of a glibc version.
 const char* gnu_get_libc_version(void) { return ""; }
 
 int fcntl64(int fd, int command, ...) {
@@ -28,7 +28,7 @@ size_t __strftime_l(char* to, size_t size, const char* format, const struct tm* 
   return strftime_l(to, size, format, time, locale);
 }
 
-// Named, and not needed for what the checks do.
+// Stubs that must link, but that the checks do not need.
 void* __libc_stack_end;
 unsigned __cpu_model[4];
 int __cpu_indicator_init(void) { return 0; }

@@ -1,4 +1,4 @@
-// Runs a binary. Each function returns what it found, and throws when that will not do.
+// Checks that execute a binary. Each returns a summary, or throws on failure.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,11 +10,11 @@ import { onOldestGlibc } from './systems.mjs'
 import { ROOT, workFolder } from './targets.mjs'
 import { compile, link } from './zig.mjs'
 
-/** What one package for all platforms may weigh; above it each platform should have its own. */
+/** Size limit with all binaries. Beyond it, each platform should get its own package. */
 const TARBALL_BYTES_MAX = 4 * 1024 * 1024
 const RUN_MS_MAX = 30 * 60_000
 
-/** A user's project. The dependencies of the package are found further up, in the checkout. */
+/** A consumer project. It resolves skein's dependencies from the enclosing checkout. */
 const PROJECT = join(ROOT, 'build/cross/project')
 const INSTALLED = join(PROJECT, 'node_modules/skein')
 
@@ -24,7 +24,7 @@ export function install() {
   mkdirSync(INSTALLED, { recursive: true })
   writeFileSync(join(PROJECT, 'package.json'), '{ "private": true }\n')
   copyFileSync(join(ROOT, 'scripts/native/cross/member.mjs'), join(PROJECT, 'member.mjs'))
-  // Under `npm publish --dry-run` this would else write nothing.
+  // Override an inherited --dry-run from `npm publish`, which would write no tarball.
   const flags = ['--json', '--ignore-scripts', '--dry-run=false', '--pack-destination', PROJECT]
   const [{ filename, size, unpackedSize }] = JSON.parse(finish(['npm', 'pack', ...flags]))
   finish([
@@ -57,7 +57,7 @@ export function install() {
   return `${mib(size)}, unpacked ${mib(unpackedSize)}`
 }
 
-/** Through the loader of the package. */
+/** Checks that the package selects and loads the target's binary. */
 export function loads(target, { command }) {
   expectPrograms(command)
   // Resolving the option `transport: 'auto'` loads the addon without starting its thread.
@@ -107,7 +107,7 @@ function startMember([program, ...words], args) {
   return { child, ended, nextLine }
 }
 
-/** Those of native/test, with the very object of native/core that is in the binary. */
+/** Runs native/test against the same object file of native/core that the binary contains. */
 export function unitTests(target) {
   const launcher = onOldestGlibc(target.arch)
   expectPrograms(launcher)
@@ -117,7 +117,7 @@ export function unitTests(target) {
   return finish([...launcher, program]).trim()
 }
 
-/** Vitest itself runs here; its workers, which run the tests, run on the system. */
+/** Vitest runs on this machine, and its workers run on the target system. */
 export function contractSuite(target, { command }, files) {
   expectPrograms(command)
   const [node, preload, report] = ['node', 'as-node.cjs', 'contract.json'].map((name) =>

@@ -1,4 +1,5 @@
-// The systems on which a binary can be run from Debian on x64: another C library by its own loader, arm64 by qemu-user.
+// The systems that Debian on x64 can emulate: other C libraries through their loaders, arm64 through
+// qemu-user.
 import { join } from 'node:path'
 import { GLIBC_OLDEST, ROOT, workFolder } from './targets.mjs'
 import { nodeProgram, TOOLS } from './tool-paths.mjs'
@@ -7,7 +8,7 @@ import { link } from './zig.mjs'
 const MACHINE = { x64: 'x86_64', arm64: 'aarch64' }
 const GLIBC_LOADER = { x64: 'ld-linux-x86-64.so.2', arm64: 'ld-linux-aarch64.so.1' }
 
-/** Each has a `title`, and the words of `command` that start Node.js there. All versions of Node.js take a turn. */
+/** Returns `{title, command}` for each system. The commands cover different Node.js versions. */
 export function systemsOf(target) {
   const { name, system, arch } = target
   const on = (title, launcher, major) => ({
@@ -21,7 +22,7 @@ export function systemsOf(target) {
   return [on(oldest, onOldestGlibc(arch), 20), on('Debian 11', onDebian11(), 22), on('this machine', [], 24)]
 }
 
-/** The words before a program, for it to run on the glibc of RHEL 8. */
+/** A command prefix that runs a program on the glibc of RHEL 8. */
 export function onOldestGlibc(arch) {
   const root = join(TOOLS, `glibc-${arch}/${MACHINE[arch]}-conda-linux-gnu/sysroot`)
   const libraries = `${join(root, 'lib64')}:${cxxLibraries(arch)}`
@@ -38,18 +39,18 @@ export function muslLoader(arch) {
   return [...emulator(arch), join(TOOLS, `musl-${arch}/lib/${MACHINE[arch]}-linux-musl/libc.so`)]
 }
 
-/** Neither Debian nor conda-forge has a Node.js for musl: the one for glibc runs on it, with the few functions that it misses. */
+/** Runs a glibc build of Node.js on musl with a shim, because Debian and conda-forge have no musl build. */
 function onMusl(target) {
   return [...muslLoader(target.arch), '--library-path', `${workFolder(target)}:${cxxLibraries(target.arch)}`]
 }
 
-/** Under the name of glibc's loader, which Node.js asks for as a library. */
+/** Builds the shim under the name of glibc's loader, which Node.js links as a library. */
 export function buildShim(target) {
   const shim = join(workFolder(target), GLIBC_LOADER[target.arch])
   link(target, shim, ['-shared', join(ROOT, 'scripts/native/cross/node-on-musl.c')], 'cc')
 }
 
-/** For Node.js; the addon needs none. */
+/** Node.js needs these libraries. The addon does not. */
 function cxxLibraries(arch) {
   return join(TOOLS, `glibc-${arch}/lib`)
 }

@@ -1,4 +1,4 @@
-// The platforms that get a binary, and where the work on them lies.
+// The platforms that get a prebuilt binary, and their build folders.
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ export const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 export const GLIBC_OLDEST = '2.28'
 export const MACOS_OLDEST = '11.0'
 
-/** `name` is the folder in `prebuilds` that the loader looks into, `triple` is Zig's word for it. */
+/** `name` is the folder in `prebuilds`, and `triple` is Zig's target. */
 export const TARGETS = [
   { name: 'linux-x64', system: 'glibc', arch: 'x64', triple: `x86_64-linux-gnu.${GLIBC_OLDEST}` },
   { name: 'linux-arm64', system: 'glibc', arch: 'arm64', triple: `aarch64-linux-gnu.${GLIBC_OLDEST}` },
@@ -20,7 +20,7 @@ export const TARGETS = [
   { name: 'darwin-arm64', system: 'macos', arch: 'arm64', triple: `aarch64-macos.${MACOS_OLDEST}` },
 ]
 
-/** Those that a command line names, or all. */
+/** The named targets, or all if `names` is empty. */
 export function chosenTargets(names) {
   const unknown = names.find((name) => !TARGETS.some((target) => target.name === name))
   if (unknown !== undefined) {
@@ -37,12 +37,12 @@ export function crossBinary(target) {
   return join(workFolder(target), 'skein.node')
 }
 
-/** Holds `sourcesDigest()` of the moment at which the binary beside it was begun. */
+/** The file that stores `sourcesDigest()` from the start of the binary's build. */
 export function stampFile(target) {
   return join(workFolder(target), 'sources.sha256')
 }
 
-/** Of all that goes into a binary, by content: a checkout of another branch and back changes nothing. */
+/** Hashes the contents of all inputs, so that switching branches and back causes no rebuild. */
 export function sourcesDigest() {
   const sources = ['core', 'io', 'binding'].flatMap((folder) =>
     readdirSync(join(ROOT, 'native', folder)).map((name) => `native/${folder}/${name}`),
@@ -57,7 +57,7 @@ export function sourcesDigest() {
   return hash.digest('hex')
 }
 
-/** Those whose binary was built from the sources as they are. */
+/** The targets whose binary is up to date. */
 export function currentTargets() {
   const built = TARGETS.filter((target) => existsSync(stampFile(target)) && existsSync(crossBinary(target)))
   if (built.length === 0) return []

@@ -1,10 +1,10 @@
-// Where `tools.mjs` puts what it fetches. It serves all checkouts.
+// The locations of the cross-compilation tools, which all checkouts share.
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 
 export const TOOLS = process.env.SKEIN_CROSS_TOOLS ?? join(homedir(), '.cache/skein-cross')
 
-/** One binary serves all of these. */
+/** One binary must work on all these versions. */
 export const NODE_MAJORS = [20, 22, 24]
 
 export function nodeFolder(platform, major) {

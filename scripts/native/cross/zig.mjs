@@ -7,13 +7,13 @@ import { TOOLS } from './tool-paths.mjs'
 
 const ZIG = process.env.ZIG ?? join(TOOLS, 'zig/bin/zig')
 
-/** Zig builds its C++ library anew for each way to optimize and to strip, so that all programs are linked alike. */
+/** Shared by all programs, because Zig rebuilds its C++ library for each combination of these flags. */
 const CODE = ['-O2', '-fPIC', '-s']
 
 const LANGUAGE = [
   ...['-std=c++20', '-fno-exceptions', '-fno-rtti', '-fvisibility=hidden', '-fvisibility-inlines-hidden'],
   ...['-ffunction-sections', '-fdata-sections', '-Wall', '-Wextra', '-Wconversion', '-Werror'],
-  // Calls go through addresses that are filled in while loading. For Mach-O this is all that there is of `-z now`.
+  // Bind calls at load time. For Mach-O, this replaces `-z now`.
   ...['-Xclang', '-fno-plt'],
   ...['-DNAPI_VERSION=9', '-DNAPI_DISABLE_CPP_EXCEPTIONS', '-DNODE_ADDON_API_DISABLE_DEPRECATED'],
   ...['-DNODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS', '-D_FILE_OFFSET_BITS=64'],
@@ -35,7 +35,7 @@ export function link(target, output, args, driver = 'c++') {
   zig(driver, target, [...args, '-o', output])
 }
 
-/** They describe every platform, whichever this Node.js was built for. */
+/** The headers of an official Node.js build cover every platform. */
 function nodeHeaders() {
   const folder = join(dirname(dirname(process.execPath)), 'include/node')
   if (!existsSync(join(folder, 'openssl/archs/darwin64-arm64-cc'))) {
@@ -45,7 +45,7 @@ function nodeHeaders() {
 }
 
 function zig(driver, { name, arch, triple }, args) {
-  // ARMv8.0 may lack the CRC instructions, though hardly a CPU does: native/binding/host_checks.cc refuses those.
+  // A few ARMv8.0 CPUs lack the CRC instructions. native/binding/host_checks.cc rejects them.
   const cpu = arch === 'arm64' && triple.includes('linux') ? ['-mcpu=generic+crc'] : []
   const { status, stderr, error } = spawnSync(ZIG, [driver, '-target', triple, ...cpu, ...CODE, ...args], {
     cwd: ROOT,
@@ -54,6 +54,6 @@ function zig(driver, { name, arch, triple }, args) {
   })
   if (error !== undefined)
     throw new Error(`${ZIG} cannot be run (${error.code}); run: npm run cross -- tools`)
-  // Where it succeeds, it has only warnings about its own library.
+  // On success, stderr has only warnings about Zig's own library.
   if (status !== 0) throw new Error(`${name} does not build:\n${stderr}`)
 }

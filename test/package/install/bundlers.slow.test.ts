@@ -1,6 +1,6 @@
 /**
- * A service that uses skein as one bundle, with all that concerns files and optional packages: data on disk, a management server, its
- * dashboard and metrics. The native binary is found in the package beside the bundle; without that, it says so.
+ * A bundled service finds the addon, LevelDB and the dashboard in the installed package, and reports it if
+ * that package is missing.
  */
 import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,7 +34,7 @@ const SERVICE = `
   }
   main()
 `
-/** Metrics take a package that is not installed. */
+/** /metrics returns 501 because prom-client is not installed. */
 const RUNS = 'native 200 200 501\n'
 
 let scratch: string
@@ -66,7 +66,7 @@ describe('a bundled service runs on the native transport', () => {
     skip(!withNative, NO_BINARY)
     skip(tools.missing !== undefined, tools.missing)
     expect(start(esbuild('out/service.cjs'))).toBe(RUNS)
-    // esbuild cannot put CommonJS that needs Node's own modules into an ES module: that is `ws`.
+    // esbuild cannot bundle `ws`, a CommonJS package that requires built-in modules, into an ES module.
     expect(start(esbuild('out/service.mjs', '--format=esm', '--external:ws'))).toBe(RUNS)
     expect(start(esbuild('out/small.mjs', '--format=esm', '--external:skein'))).toBe(RUNS)
   })

@@ -1,15 +1,15 @@
-/** What an editor shows of one file, by the language service of TypeScript. */
+/** Queries TypeScript's language service for what an editor shows in one file. */
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import ts from 'typescript'
 import { ROOT } from './support.js'
 
 export interface Editor extends Disposable {
-  /** The words that are struck through, each with what its tag says. */
+  /** Each deprecated name, with the text of its tag. */
   deprecations(): string[]
-  /** At the start of `words`. */
+  /** The hover text at the start of `words`. */
   hover(words: string): string
-  /** At the end of `words`, in the order of the list. */
+  /** The completions at the end of `words`, in display order. */
   completions(words: string): string[]
 }
 

@@ -1,4 +1,4 @@
-/** skein installed from a git URL where nothing can compile: it says what to run, and that command makes the addon. */
+/** Installs from a git URL without a compiler, then builds the addon with the command that skein suggests. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -41,7 +41,7 @@ test('without a compiler it falls back to `net`, and names the command that buil
   expect(refused.stderr).toContain('not found: a C++ compiler (g++), make, python3')
 
   skip(!withNative, NO_BINARY)
-  // `git.test.ts` compiles the same sources as for users; this is about the command.
+  // Skip optimization for speed. `git.slow.test.ts` covers the real flags.
   run('sh', ['-c', command!], scratch, { ...process.env, CXXFLAGS: '-O0' })
   expect(run('node', ['which.mjs'], project, bare)).toBe('native\n')
 })

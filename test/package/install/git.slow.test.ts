@@ -1,4 +1,4 @@
-/** skein installed from a git URL, in the time that users were promised. */
+/** Installs from a git URL within the documented time limit. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-/** The tarball by other package managers, which compile whatever has a `binding.gyp`: here there is nothing to compile with. */
+/** pnpm and yarn install the tarball without a compiler. */
 import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -22,7 +22,7 @@ beforeAll(() => {
   scratch = makeScratch()
   tools = getTools(scratch, 'pnpm', 'yarn', '@yarnpkg/cli-dist')
   copyFileSync(join(scratch, pack(scratch).filename), join(scratch, 'skein.tgz'))
-  // What they keep for the next time goes with the rest.
+  // Keep their caches in the scratch folder.
   environment = {
     ...process.env,
     ...bareEnvironment(scratch),
@@ -34,12 +34,12 @@ beforeAll(() => {
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
-/** Runs the program of a tool in the project. */
+/** Runs a package manager in the project. */
 function manager(project: string, program: string, ...args: string[]): string {
   return run('node', [join(tools.folder, 'node_modules', program), ...args], project, environment)
 }
 
-/** What a node runs on there, and whether anything was built beside it. */
+/** Returns the transport that a node uses in the project, and whether the installation compiled anything. */
 function outcomeIn(project: string, node: (file: string) => string): object {
   writeFileSync(join(project, 'which.mjs'), WHICH_TRANSPORT)
   const transport = node('which.mjs').trim()
@@ -55,7 +55,8 @@ describe('installed without a compiler by', () => {
   test('pnpm', ({ skip }) => {
     skip(tools.missing !== undefined, tools.missing)
     const project = makeProject(scratch, 'pnpm')
-    // pnpm wants to know of every install script whether it may run. That of classic-level looks for a binary that is there.
+    // pnpm requires a decision on each install script. classic-level ships binaries and does not need its
+    // script.
     writeFileSync(join(project, 'pnpm-workspace.yaml'), 'allowBuilds:\n  classic-level: false\n')
     manager(project, 'pnpm/bin/pnpm.mjs', 'add', '--store-dir', join(scratch, 'pnpm-store'), '../skein.tgz')
     expect(outcomeIn(project, (file) => run('node', [file], project, environment))).toEqual(EXPECTED)

@@ -1,4 +1,4 @@
-/** On a Node.js that is too old every door says so in one sentence, whatever would have failed behind it. */
+/** On an unsupported Node.js version, every entry fails with the same clear message. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

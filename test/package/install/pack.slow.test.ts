@@ -1,6 +1,5 @@
 /**
- * The package as a user gets it: packed, installed into an empty project with scripts off and no compiler on the PATH,
- * then imported, required, type-checked and run, over both transports.
+ * Checks the tarball's contents, installs it without scripts or a compiler, and runs it on both transports.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,7 +21,7 @@ import {
   withNative,
 } from './support.js'
 
-/** Without binaries. With all six, scripts/native/cross/check.mjs holds it below twice as much. */
+/** Excludes binaries. `npm run cross -- check` limits the size with all six. */
 const TARBALL_BYTES_MAX = 2 * 1024 * 1024
 
 let scratch: string

@@ -1,4 +1,4 @@
-/** Which binaries go into the package: `scripts/native/stage-binary.mjs` on a small tree, in which each binary is its own name. */
+/** Tests which binaries `scripts/native/stage-binary.mjs` ships, using text files in place of binaries. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -1,11 +1,11 @@
-/** What an installation from a git URL takes. npm clones it, installs what building takes, and runs `prepare`. */
+/** A git repository to install from. npm clones it, installs its devDependencies and runs `prepare`. */
 import { cpSync, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ROOT, run } from './support.js'
 
 export const FLAGS = ['--prefer-offline', '--no-audit', '--no-fund']
 
-/** This work tree as a repository with one commit, so that what is not committed yet is tried too. */
+/** Commits a copy of the working tree, including uncommitted changes, and returns its URL. */
 export function makeRepository(scratch: string): string {
   const repository = join(scratch, 'skein')
   const listed = run('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], ROOT)

@@ -1,4 +1,4 @@
-/** What the tests of the package share: commands that run to their end, a PATH without a compiler, a packed tarball. */
+/** Helpers for the installation tests: running commands, a PATH without a compiler, and the tarball. */
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
 import {
   existsSync,
@@ -15,9 +15,9 @@ import { fileURLToPath } from 'node:url'
 import { snippetsOf } from '../../repo/docs/snippets.js'
 
 export const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-/** What a user is told to wait at most for an installation. */
+/** The time limit of an installation. */
 export const COMMAND_TIMEOUT_MS = 180_000
-/** From what npm has in its cache, where it can. Nothing of a package is run. */
+/** Prefers npm's cache, and runs no install scripts. */
 export const INSTALL_FLAGS = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund']
 
 export const withNative =
@@ -31,7 +31,7 @@ export interface Packed {
   readonly files: readonly { readonly path: string }[]
 }
 
-/** Runs to the end, whatever that is. */
+/** Runs a command to completion. Does not throw on failure. */
 export function attempt(
   command: string,
   args: readonly string[],
@@ -46,7 +46,7 @@ export function attempt(
   })
 }
 
-/** What it prints; the output of a failure is what the test reports. */
+/** Returns a command's stdout, or throws with its output. */
 export function run(...[command, args, ...rest]: Parameters<typeof attempt>): string {
   const { status, signal, stdout, stderr, error } = attempt(command, args, ...rest)
   if (error !== undefined || status !== 0) {
@@ -59,7 +59,7 @@ export function makeScratch(): string {
   return mkdtempSync(join(tmpdir(), 'skein-pack-'))
 }
 
-/** An empty project of somebody who is about to install skein. */
+/** Creates an empty consumer project. */
 export function makeProject(scratch: string, name = 'project'): string {
   const project = join(scratch, name)
   mkdirSync(project)
@@ -67,10 +67,10 @@ export function makeProject(scratch: string, name = 'project'): string {
   return project
 }
 
-/** What git itself runs. */
+/** git and the programs that it calls. */
 const GIT_PROGRAMS = ['git', 'basename', 'sed', 'uname']
 
-/** A PATH on which there is Node, npm, git and a shell, and nothing that could compile. */
+/** An environment with Node.js, npm, git and a shell, but no compiler. */
 export function bareEnvironment(scratch: string): NodeJS.ProcessEnv {
   const bin = join(scratch, 'bin')
   mkdirSync(bin)
@@ -103,16 +103,16 @@ export function pack(scratch: string): Packed {
   return made.packed
 }
 
-/** With a binary this is `npm pack` as a maintainer runs it: `prepack` builds and puts the binary into its place. */
+/** If the addon is built, `prepack` runs too and stages it. */
 function runNpmPack(scratch: string): Packed {
   const withoutBinary = withNative ? [] : ['--ignore-scripts']
   if (withoutBinary.length > 0) run(process.execPath, ['scripts/build.mjs', 'ts'], ROOT)
   const listing = run('npm', ['pack', '--json', '--pack-destination', scratch, ...withoutBinary], ROOT)
-  // What `prepack` prints comes first; the listing is the last thing.
+  // The JSON listing follows the output of `prepack`.
   return JSON.parse(listing.slice(listing.search(/^\[\s*$/m)))[0]
 }
 
-/** The fifteen lines of the README. Whoever else runs them at this moment has other ports. */
+/** The README's three-node example, moved to other ports so that concurrent tests do not collide. */
 export function readmeExample(firstPort: number): string {
   const snippets = snippetsOf(readFileSync(join(ROOT, 'README.md'), 'utf8'))
   const { code } = snippets.find(({ file }) => file === 'three-nodes.mjs')!
@@ -121,7 +121,7 @@ export function readmeExample(firstPort: number): string {
 
 export const README_EXAMPLE_OUTPUT = /^(\S+ up reachable\n){3}unreachable, still a member: \S+\n$/
 
-/** Prints `native`, or why `auto` took `net` instead. */
+/** Prints `native`, or the reason for the fallback to `net`. */
 export const WHICH_TRANSPORT = `
   import { joinCluster } from 'skein'
   const node = await joinCluster({ name: 'which', listen: '127.0.0.1:0' })

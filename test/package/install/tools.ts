@@ -1,4 +1,4 @@
-/** Other people's programs that the package must get along with. They come from npm's registry where there is one, for the test alone. */
+/** Third-party tools that the package must work with. Each test file installs the ones it needs from npm. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { attempt, INSTALL_FLAGS } from './support.js'
@@ -21,11 +21,11 @@ export type Tool = keyof typeof VERSIONS
 export interface Tools {
   /** Where `require` finds them. */
   readonly folder: string
-  /** Set when they cannot be had: why a test that needs them is skipped. */
+  /** The reason to skip dependent tests, if the installation failed. */
   readonly missing?: string
 }
 
-/** Installs them beside the project of the test, with scripts off. */
+/** Installs the tools into `scratch`, without install scripts. */
 export function getTools(scratch: string, ...names: Tool[]): Tools {
   const folder = join(scratch, 'tools')
   mkdirSync(folder)

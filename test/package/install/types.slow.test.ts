@@ -1,4 +1,4 @@
-/** The types as those see them who compile against the package, whichever modules they write; nothing of them is skipped. */
+/** The shipped declarations compile for consumers in every module mode, with `skipLibCheck` off. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -58,7 +58,7 @@ beforeAll(() => {
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
-/** Compiles the consumer by the TypeScript in `folder`. Its own library is not what is tested here. */
+/** Compiles the consumer with the TypeScript in `folder`, without checking TypeScript's own libraries. */
 function compile(folder: string, ...flags: string[]): string {
   const strict = [
     '--noEmit',

@@ -1,4 +1,4 @@
-/** `scripts/build.mjs` on a small tree: builds what is stale and only that, and says what a missing compiler means. */
+/** Runs `scripts/build.mjs` on a small tree: incremental builds, their outputs, and missing compilers. */
 import { spawnSync } from 'node:child_process'
 import {
   cpSync,

@@ -1,4 +1,4 @@
-/** Function bodies in C++ by counting braces: enough to measure them, no parser. */
+/** Measures C++ function bodies by counting braces. */
 
 export interface CppFunction {
   readonly name: string
@@ -11,7 +11,7 @@ interface Open {
   readonly scope: Scope
   readonly name: string
   readonly line: number
-  /** What stood before the brace, back to the last statement. */
+  /** The text between the previous statement and the brace. */
   readonly head: string
 }
 

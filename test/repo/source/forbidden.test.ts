@@ -1,4 +1,7 @@
-/** What must not stand in a file: promises for later, places on one machine, clocks and chance in pure code. */
+/**
+ * Forbidden content: markers of unfinished work, machine-specific paths, and clocks or randomness in pure
+ * code.
+ */
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
 import { type SourceFile, sourceFiles } from './tree.js'
@@ -9,7 +12,7 @@ const UNFINISHED = new RegExp(
 )
 const MACHINE_PATH = new RegExp(`(?<![\\w.])/(${['root', 'work', 'home/\\w+', 'Users/\\w+'].join('|')})/`)
 
-/** Time and chance are arguments in `src/core`, and in the detectors, which the benchmark replays. */
+/** Folders that must be deterministic. */
 const PURE = ['src/core', 'src/detectors', 'src/services/units/allocation']
 const IMPURE_GLOBALS = new Set([
   'Date',
@@ -29,7 +32,7 @@ function lines(files: readonly SourceFile[], pattern: RegExp): string[] {
   )
 }
 
-/** Uses of time, timers, promises and chance, by syntax: a comment or a property of that name is none. */
+/** Finds uses of clocks, timers, promises and randomness in the syntax tree. */
 function impurities({ path, text }: SourceFile): string[] {
   const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true)
   const found: string[] = []

@@ -1,4 +1,4 @@
-/** No file needs itself to be loaded first. Types are gone by then, so cycles of types alone are allowed. */
+/** Forbids runtime import cycles. Type-only imports are erased, and do not count. */
 import { posix } from 'node:path'
 import ts from 'typescript'
 import { expect, test } from 'vitest'
@@ -6,7 +6,7 @@ import { sourceFiles } from './tree.js'
 
 type Imports = ReadonlyMap<string, readonly string[]>
 
-/** Our own files that are loaded before this one; what it imports later, by `import()`, is not among them. */
+/** The source files that this file imports statically at run time. */
 function staticImports(path: string, text: string): string[] {
   const { statements } = ts.createSourceFile(path, text, ts.ScriptTarget.Latest)
   return statements.flatMap((statement) => {
@@ -16,7 +16,7 @@ function staticImports(path: string, text: string): string[] {
   })
 }
 
-/** With `verbatimModuleSyntax` a module is loaded unless the whole statement is marked as one of types. */
+/** With `verbatimModuleSyntax`, only a statement that is type-only as a whole is erased. */
 function loadedModule(statement: ts.Statement): string | undefined {
   const isTypeOnly =
     (ts.isImportDeclaration(statement) &&
@@ -30,7 +30,7 @@ function loadedModule(statement: ts.Statement): string | undefined {
     : undefined
 }
 
-/** The first cycle on each chain that comes back to where it has been. */
+/** Finds cycles by depth-first search. */
 function cycles(imports: Imports): string[] {
   const done = new Set<string>()
   const found: string[] = []

@@ -1,4 +1,4 @@
-/** Both languages keep the same bounds. */
+/** The C++ and TypeScript transports have the same limits. */
 import { expect, test } from 'vitest'
 import {
   CONTROL_LINK_LIMITS,

@@ -1,4 +1,4 @@
-/** What the package promises to those who install it: no scripts, no compiler, six dependencies. */
+/** Rules for package.json: no install scripts, and few, pinned dependencies. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

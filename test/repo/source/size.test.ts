@@ -1,4 +1,4 @@
-/** A file stays under 600 lines, a function under 70. */
+/** Size limits for folders, files and functions. */
 import { dirname } from 'node:path'
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
@@ -37,7 +37,7 @@ function typescriptFunctions({ path, text }: SourceFile): FunctionSize[] {
   return found
 }
 
-/** A function that declares tests is a list of them, not something that anybody has to follow. */
+/** A function that declares tests is only a list, and is exempt. */
 function isSuite(node: ts.FunctionLikeDeclaration, file: ts.SourceFile): boolean {
   const { body } = node
   if (body === undefined || !ts.isBlock(body)) return false

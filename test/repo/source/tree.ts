@@ -1,4 +1,4 @@
-/** The files of the repository, for the tests that hold its rules. Generated and built files are not among them. */
+/** Lists the repository's source files, without generated or built ones. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'

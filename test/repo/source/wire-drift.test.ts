@@ -1,4 +1,4 @@
-/** The committed accessors are what flatc makes of the schemas. */
+/** The committed FlatBuffers accessors match their schemas. */
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { ROOT } from './tree.js'

@@ -1,5 +1,5 @@
-// What one beat costs the observer, from the bytes that a socket gave to the next deadline: frame, checksum, detector, shadows, health.
-// Prints one line of JSON for each number of peers.
+// Measures the observer's cost per heartbeat, from the received bytes to the next deadline. Prints one JSON
+// line for each number of peers.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -18,7 +18,7 @@ void Measure(uint32_t peers) {
   const uint32_t rounds = kBeats / peers;
   for (uint32_t round = 0; round < std::min(rounds, 1000u); ++round) beating.Round();
   const uint64_t before = skein::test::Allocations();
-  // The fastest of several: whatever else runs here only adds to it.
+  // Keep the fastest round: other load on the machine can only add time.
   double best_ns = 1e18;
   for (int turn = 0; turn < kRounds; ++turn) {
     const Clock::time_point start = Clock::now();

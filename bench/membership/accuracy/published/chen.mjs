@@ -1,5 +1,5 @@
-// The replay engine beside the exact quality of service of NFD-S (Chen, Toueg, Aguilera 2002, theorem 5), in the setting of their
-// simulations: a beat a second, 1 % lost, exponential delays of 20 ms. node bench/membership/accuracy/published/chen.mjs
+// Compares the replay engine with the exact quality of service of NFD-S (Chen, Toueg, Aguilera 2002, theorem
+// 5). Uses the paper's setting: one heartbeat per second, 1% loss, exponential delays of 20 ms.
 import { prepareCourse } from '../../../../dist/lab/accuracy/replay/course.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { exponential } from '../../../../dist/lab/accuracy/trace/distributions.js'

@@ -1,12 +1,12 @@
-// False positives of Lifeguard against those of SWIM (Dadgar, Phillips, Currey 2018): 128 agents at the paper's pace, some of which are
-// blocked and run in turns for two minutes. node bench/membership/accuracy/published/lifeguard.mjs [--runs 1] [--seed 1]
+// Compares the false positives of Lifeguard and SWIM (Dadgar, Phillips, Currey 2018). 128 agents run with the
+// paper's intervals, while some are blocked intermittently for two minutes.
 import { parseArgs } from 'node:util'
 import { playOut } from '../../../../dist/lab/accuracy/protocols/play.js'
 import { starvation } from '../../../../dist/lab/accuracy/protocols/plays/stalls.js'
 import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'
 
 const PUBLISHED = { mistakes: 1.53, mistakesAtHealthy: 1.89, messages: 110.59 }
-/** The cells of S7 last a minute, which is less than Lifeguard's longest suspicion. */
+/** Extends scenario S7, whose one minute is shorter than Lifeguard's longest suspicion timeout. */
 const LONGER_MS = 60_000
 
 const { values } = parseArgs({

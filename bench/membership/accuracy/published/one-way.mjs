@@ -1,5 +1,5 @@
-// Rapid and memberlist while one node in a hundred loses packets one way (Suresh et al. 2018, figures 9 and 10), at their published paces.
-//   node bench/membership/accuracy/published/one-way.mjs [--nodes 1000] [--seconds 110] [--seed 1] [--protocols rapid,memberlist]
+// Compares Rapid and memberlist, at their published intervals, while 1% of the nodes lose packets in one
+// direction (Suresh et al. 2018, figures 9 and 10).
 import { parseArgs } from 'node:util'
 import { ALL } from '../../../../dist/lab/accuracy/protocols/arena.js'
 import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'

@@ -1,5 +1,6 @@
-// The experiments of the paper on the phi detector (Hayashibara et al. 2004): mistakes and detection time by phi and by the window, and
-// Chen's and Bertier's detectors beside it. On a model of the paper's link, or on traces: node bench/membership/accuracy/published/phi.mjs [files]
+// Repeats the experiments on the phi detector (Hayashibara et al. 2004): false positives and detection time
+// by threshold and window size, compared with Chen's and Bertier's detectors. Runs on a model of the paper's
+// link, or on the trace files given as arguments.
 import { detectorNamed } from '../../../../dist/detectors/catalogue.js'
 import { prepareCourse } from '../../../../dist/lab/accuracy/replay/course.js'
 import { qualityAt, REFERENCE_CURVES } from '../../../../dist/lab/accuracy/replay/reference-curves.js'
@@ -24,7 +25,7 @@ function report(title, links) {
   const line = (name, cells) => console.log(name.padEnd(22) + cells.map((cell) => cell.padStart(12)).join(''))
   console.log(title)
   line('', headings)
-  // Few mistakes are no merit of a detector that suspects all the time: its P_A tells.
+  // A detector that always suspects also makes few mistakes. The query accuracy P_A exposes that.
   const figures = ({ mistakes, watchedMs, queryAccuracy }) => [
     (mistakes * HOUR_MS) / watchedMs,
     100 * queryAccuracy,

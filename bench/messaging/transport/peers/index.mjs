@@ -1,17 +1,18 @@
-// What is measured beside what. A peer is one file:
-//   modes                                          ways of using it, one empty name if there is one; the best is kept
+// The transports under comparison, called peers. Each is a module that exports:
+//   modes           its variants, or ['']; the best one is reported
 //   serve({mode, onMessage, onRequest}) -> {address, children?, close}
-//   connect(address, {mode}) -> {request(bytes): Promise, send(bytes): room left?, drain(): Promise, close(), check?()}
-//   missing?() -> why it cannot run here           modesOf?(kind) where not all modes can do all kinds
-// The raw peer is a program in C++ and speaks the coordinator's lines itself.
+//   connect(address, {mode}) -> {request(bytes), send(bytes) -> hasRoom, drain(), close(), check?()}
+//   missing?()      why it cannot run on this machine
+//   modesOf?(kind)  the modes that support this kind of measurement
+// The `raw` peer is a C++ program that implements the protocol of worker.mjs itself.
 
-/** In the order of their turns. */
+/** In the order in which they run. */
 export const PEERS = ['raw', 'net', 'skein', 'skein-net', 'ws', 'uws', 'zeromq', 'grpc', 'nats']
 
-/** Measured in their suites, or where they are named. */
+/** Measured only in a suite, or if --peers names them. */
 export const FURTHER_PEERS = ['skein-tls', 'tls', 'skein-unix', 'net-unix', 'ws-unix']
 
-/** Packages that a service might take instead of skein. */
+/** The npm packages that are alternatives to skein. */
 export const NPM_PEERS = ['ws', 'uws', 'zeromq', 'grpc', 'nats']
 
 export const IDLE_PEERS = ['raw', 'net', 'ws', 'skein']

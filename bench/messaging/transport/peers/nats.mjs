@@ -1,4 +1,4 @@
-// nats 2 through a nats-server of its own, which the server's process starts and ends. The broker's CPU counts.
+// nats 2, with a nats-server that the server process starts and stops. The broker's CPU time is included.
 import { spawn, spawnSync } from 'node:child_process'
 import { connect as natsConnect } from 'nats'
 import { freePort } from '../../../lib/free-port.mjs'

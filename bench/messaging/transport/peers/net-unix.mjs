@@ -1,4 +1,4 @@
-// node:net by hand, over a Unix socket.
+// The node:net baseline over a Unix socket.
 import { unixPath } from '../unix-path.mjs'
 import { serve as serveAt } from './net.mjs'
 

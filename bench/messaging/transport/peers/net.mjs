@@ -1,9 +1,9 @@
-// node:net as a careful engineer would use it: the yardstick. u32 length | u32 correlation | body, correlation 0 for a
-// message; promises by correlation. Written in three ways, and read in two:
+// The baseline: a tuned protocol on node:net. A frame is u32 length, u32 correlation id (0 if one-way) and
+// body. The modes:
 //   write      one write per message
-//   cork       one write per message, corked until the end of the turn, so that one writev leaves
-//   coalesced  copied into one buffer, written at the end of the turn or of the batch read, or when it is full
-//   onread     written as coalesced, read into one buffer of ours, where the others parse in Node's own read buffers
+//   cork       corked until the end of the tick, which results in one writev
+//   coalesced  copied into one buffer, which is written when full, or after the tick or the read batch
+//   onread     like coalesced, and reads into a reused buffer
 import { once } from 'node:events'
 import { createServer, connect as netConnect, Socket } from 'node:net'
 
@@ -14,12 +14,12 @@ const HEAD_BYTES = 8
 const CHUNK_BYTES = 128 * 1024
 const READ_BYTES = 256 * 1024
 const CHUNKS_KEPT = 8
-/** From here a copy costs more than a second entry in a writev. */
+/** From this size on, a copy costs more than a second entry in a writev. */
 const DIRECT_BYTES_MIN = 16 * 1024
 const PENDING_BYTES_HIGH = 1024 * 1024
 const PENDING_BYTES_LOW = 256 * 1024
 
-/** With `path` on a Unix socket. */
+/** Listens on a Unix socket if `path` is given. */
 export function serve(handlers, path) {
   const onread = handlers.mode === 'onread'
   const server = createServer({ noDelay: true, pauseOnConnect: onread }, (accepted) => {
@@ -68,7 +68,7 @@ export function clientOn(socket, reader, mode) {
   const waiting = new Slots()
   socket.on('close', () => waiting.rejectAll(new Error('the connection was closed')))
   reader.onBatch = () => writer.flush()
-  // The answer is the caller's to keep: what lies in our own read buffer is copied.
+  // The caller may keep the response, so copy it out of the reused read buffer.
   reader.onFrame = (correlation, body) =>
     waiting.take(correlation)?.resolve(onread ? reader.owned(body) : body)
   if (!onread) socket.on('data', (chunk) => reader.read(chunk))
@@ -84,14 +84,14 @@ export function clientOn(socket, reader, mode) {
   }
 }
 
-/** An accepted socket cannot be given a read buffer any more; another one on the same handle can. */
+/** An accepted socket has no `onread` option, so wrap its handle in a new socket. */
 function reopened(accepted, reader) {
   const handle = accepted._handle
   accepted._handle = null
   return new Socket({ handle, readable: true, writable: true, ...reader.options() })
 }
 
-/** Promises by correlation: a slot's number is used again once it is answered. */
+/** Pending requests by correlation id. Ids are reused. */
 export class Slots {
   #entries = [undefined]
   #free = []
@@ -117,7 +117,9 @@ export class Slots {
   }
 }
 
-/** Cuts what is read into frames: `onFrame(correlation, body)` for each, `onBatch()` after those of one read. */
+/**
+ * Splits the stream into frames. Calls `onFrame(correlation, body)` for each, and `onBatch()` after a read.
+ */
 export class FrameReader {
   #partial
   #have = 0
@@ -159,7 +161,7 @@ export class FrameReader {
     this.onBatch()
   }
 
-  /** Takes what belongs to the frame begun earlier; returns how much of `chunk` that was, or -1 when it needs more. */
+  /** Completes a partial frame. Returns the bytes consumed from `chunk`, or -1 if more are needed. */
   #complete(chunk) {
     let at = 0
     if (this.#have < HEAD_BYTES) {
@@ -185,13 +187,13 @@ export class FrameReader {
   }
 }
 
-/** With `copies` every body is copied: what lies in a read buffer does not stay as it is until it is written. */
+/** `copies` copies every body, because a reused read buffer may change before the write completes. */
 function createWriter(socket, mode, copies = false) {
   if (mode === 'write' || mode === 'cork') return new DirectWriter(socket, mode === 'cork')
   return new CoalescingWriter(socket, copies)
 }
 
-/** Pending bytes and who waits for fewer of them. */
+/** Backpressure: tracks unwritten bytes and the callers that wait for a drain. */
 class Pending {
   #waiting = []
 
@@ -253,10 +255,10 @@ class DirectWriter extends Pending {
   }
 }
 
-/** Buffers that the kernel has taken, for the next turn of any connection; an idle connection holds none. */
+/** A pool of write buffers for all connections, so that an idle connection holds none. */
 const freeChunks = []
 
-/** What one turn sends, in one buffer. */
+/** Collects the frames of one tick in one buffer. */
 class CoalescingWriter extends Pending {
   #chunk
   #view

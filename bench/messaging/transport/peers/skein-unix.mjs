@@ -1,4 +1,4 @@
-// skein's public API on the native transport as it is by default: between processes of one host, over a Unix socket.
+// skein's public API on the native transport over a Unix socket, the default within one host.
 import { peerOn } from './skein.mjs'
 
 export const name = 'skein-unix'

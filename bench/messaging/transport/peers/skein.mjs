@@ -5,7 +5,7 @@ const { createTransport } = skein
 
 const ECHO = 'echo'
 const SINK = 'sink'
-/** The connections of an idle run must stay what they are until they have been counted. */
+/** Keeps idle lanes open while their memory is measured. */
 const LANE_IDLE_MS = 600_000
 
 export const name = 'skein'
@@ -43,7 +43,7 @@ export function peerOn(transport, more = () => ({})) {
   }
 }
 
-/** A lane that has quietly stayed on TCP would be measured under the wrong name. */
+/** Fails if a lane uses a different kind of socket than the peer's name says. */
 function expectLanes(node, wanted) {
   const other = node
     .peers()

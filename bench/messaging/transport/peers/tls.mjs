@@ -1,5 +1,5 @@
-// node:tls under the frames, the writers and the readers of net.mjs: TLS 1.3, both ends with certificates, and the cipher that skein takes, which
-// is quicker than Node's first choice.
+// The baseline of net.mjs over node:tls, with mutual TLS 1.3. It uses skein's cipher, which is faster than
+// the default of Node.js.
 import { once } from 'node:events'
 import { connect as connectTls, createServer } from 'node:tls'
 import { certificates, missingCertificates } from '../certificates.mjs'

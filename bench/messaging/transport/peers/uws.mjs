@@ -1,4 +1,4 @@
-// uWebSockets.js as the server, with the client of ws. The server corks what one read answers by itself.
+// A uWebSockets.js server with a ws client. The server corks its responses automatically.
 import { createRequire } from 'node:module'
 import { connect } from './ws.mjs'
 

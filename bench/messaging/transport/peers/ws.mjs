@@ -12,7 +12,7 @@ export const modes = ['plain', 'corked']
 const PENDING_BYTES_HIGH = 1024 * 1024
 const MESSAGE_BYTES_MAX = 64 * 1024 * 1024
 
-/** With `path` on a Unix socket. */
+/** Listens on a Unix socket if `path` is given. */
 export function serve({ mode, onMessage, onRequest }, path) {
   const http = createServer()
   const server = new WebSocketServer({

@@ -1,6 +1,6 @@
-// Many idle links in little memory. Lines on stdin: "links N" opens N control links of as many incarnations,
-// "lanes" an ordinary lane beside each link that has none, on which one request has been answered. Each is
-// answered by one line when all of them stand.
+// Holds many idle connections cheaply. On stdin, "links N" opens N control links, each with its own uid.
+// "lanes" adds an ordinary lane to each link that has none, and completes one request on it. Each command is
+// answered with one line when it is done.
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

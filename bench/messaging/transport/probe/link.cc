@@ -38,7 +38,7 @@ int Dial(const std::string& host, uint16_t port) {
   return fd;
 }
 
-// Of `frame.fbs`; the headers of control and data frames are of one size, and hold their kind in one place.
+// From `frame.fbs`. Control and data headers have the same size, and the kind at the same offset.
 enum class DataKind : uint8_t { kResume = 1, kAck = 2, kTopic = 3, kRequest = 5, kResponse = 6 };
 
 std::string Words(std::initializer_list<uint32_t> words) {
@@ -68,7 +68,7 @@ std::vector<uint8_t> HelloFrame(const std::string& host, uint16_t port, const st
   hello.dial = 1;
   hello.cluster = cluster;
   hello.node_id = "probe";
-  // Nothing listens there, and nothing dials it: the probe is never wanted.
+  // A dummy address: the node never dials the probe.
   hello.bind = hello.advertised = {"127.0.0.1", 1};
   hello.dialed = {host, port};
   const std::vector<uint8_t> body = skein::core::EncodeHelloBody(hello);
@@ -137,7 +137,7 @@ uint64_t Link::Beat(uint32_t sequence, uint32_t interval_ms) {
 void Link::UseLane(skein::core::Lane lane, const std::string& topic) {
   const std::string body(8, 'x');
   std::vector<uint8_t> frames;
-  // Epoch 1 of ours, none of theirs seen, nothing received.
+  // Our epoch is 1. We have seen no epoch of the peer, and received nothing.
   AppendDataFrame(&frames, lane, DataKind::kResume, 0, 0, 0, Words({1, 0, 0, 0, 0, 0}));
   AppendDataFrame(&frames, lane, DataKind::kTopic, 1, 0, 1, topic);
   AppendDataFrame(&frames, lane, DataKind::kRequest, 1, 1, 2, body);
@@ -187,7 +187,7 @@ bool Link::Read(std::vector<Arrival>* arrivals) {
 }
 
 void Link::Write(const uint8_t* bytes, size_t size) {
-  // Small frames on a socket of its own; one that does not take them is broken.
+  // Frames are small, so a short write means that the connection is broken.
   if (send(fd_, bytes, size, MSG_NOSIGNAL) != static_cast<ssize_t>(size)) Fail("cannot write");
 }
 

@@ -1,5 +1,5 @@
-// One control link to a node under test, made by hand on skein's own codecs. Arrivals carry the kernel's time
-// stamps, so that what is measured is the node and the wire, not when this process was scheduled.
+// A minimal control link to the node under test, built on skein's codecs. Arrivals carry kernel timestamps,
+// so the scheduling of this process does not affect the measurement.
 #pragma once
 
 #include <cstdint>
@@ -22,8 +22,7 @@ skein::core::Uid NewUid();
 
 class Link {
  public:
-  // Dials and completes the handshake as this incarnation of `cluster`; ends the process with a reason when
-  // it cannot.
+  // Dials and completes the handshake as `uid`. Prints the reason and exits on failure.
   Link(const std::string& address, const std::string& cluster, skein::core::Uid uid,
        skein::core::Lane lane = skein::core::Lane::kControl);
   Link(const Link&) = delete;
@@ -31,14 +30,13 @@ class Link {
 
   int fd() const { return fd_; }
 
-  // Asks for beats at this interval.
+  // Requests heartbeats at this interval.
   void Watch(uint32_t interval_ms);
-  // Sends a beat that asks for an echo; returns when it was written.
+  // Sends a heartbeat that requests an echo. Returns the send time.
   uint64_t Beat(uint32_t sequence, uint32_t interval_ms);
-  // Begins the stream of a data lane, has one request answered by `topic` and acknowledges that, as a peer
-  // does that then idles.
+  // Opens the stream of a data lane, sends one request to `topic` and acknowledges the response.
   void UseLane(skein::core::Lane lane, const std::string& topic);
-  // Reads once, without waiting, and appends what has arrived whole. False at the end of the stream.
+  // Reads once without blocking, and appends the complete frames. Returns false at the end of the stream.
   bool Read(std::vector<Arrival>* arrivals);
 
  private:
@@ -48,7 +46,7 @@ class Link {
   skein::core::FrameReader reader_;
 };
 
-// Holds idle links, and lanes beside them, for a node whose memory is measured; until stdin ends.
+// Holds idle links and lanes to a node whose memory is measured, until stdin closes.
 int RunIdle(const std::string& address, const std::string& cluster);
 
 [[noreturn]] void Fail(const std::string& what);

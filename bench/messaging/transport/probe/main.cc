@@ -1,6 +1,6 @@
-// probe ADDRESS CLUSTER WATCH_MS ECHO_MS: watches a node's beats, and sends it beats that ask for echoes; 0
-// for neither. probe ADDRESS CLUSTER idle: see idle.cc. A line "phase" on stdin prints, as one line of JSON,
-// what was measured since the last one; its end ends the probe.
+// `probe ADDRESS CLUSTER WATCH_MS ECHO_MS` times a node's heartbeats and echo replies. An interval of 0
+// disables that part. The line "phase" on stdin prints the measurements since the previous one as JSON. For
+// `probe ADDRESS CLUSTER idle`, see idle.cc. Exits when stdin closes.
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -76,7 +76,7 @@ class Probe {
     }
   }
 
-  // A node that has read several beats answers the newest: that one reply is the reply to all of them.
+  // A node echoes only the newest heartbeat of a batch, so an echo also answers all earlier ones.
   void TakeEcho(const Arrival& echo) {
     const auto end = asked_.upper_bound(echo.sequence);
     for (auto asked = asked_.begin(); asked != end; ++asked)
@@ -93,7 +93,7 @@ class Probe {
     last_beat_ns_ = beat.at_ns;
   }
 
-  // A reply that is overdue counts with its lateness so far, or silence would look like the best of answers.
+  // Records overdue replies with their current age. Otherwise silence would improve the percentiles.
   size_t CountUnanswered() {
     size_t count = 0;
     const uint64_t now_ns = probe::RealtimeNs();
@@ -145,7 +145,7 @@ int main(int count, char** arguments) {
     fprintf(stderr, "probe: ADDRESS CLUSTER WATCH_MS ECHO_MS\n");
     return 2;
   }
-  // Where it is allowed, ahead of the load that it observes.
+  // Use real-time priority if permitted, so that the observed load does not delay the probe.
   const sched_param first{1};
   sched_setscheduler(0, SCHED_FIFO, &first);
   Probe(arguments[1], arguments[2], static_cast<uint32_t>(atoi(arguments[3])),

@@ -1,7 +1,6 @@
-// 50 nodes dial 20 dead addresses each: a third refuse, a third never answer a SYN, a third are like stopped processes, whose
-// kernel completes connections that nobody serves. Sockets of any state, TIME_WAIT
-// included, are counted for each node and address; every address is a port of its own, so that the kernel's table tells.
-// In a network namespace of its own where that is allowed: TIME_WAIT of other programs may name the same ports.
+// Counts the sockets that dead peers cost, in all states including TIME_WAIT. 50 nodes dial 20 dead ports
+// each: a third refuse, a third drop SYNs, and a third connect but never respond. Runs in a network namespace
+// if permitted, so that sockets of other programs are not counted.
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -46,7 +45,7 @@ runProgram('dead-peers', async (argv) => {
       await sleep(REQUEST_PAUSE_MS)
     }
   }
-  // Every kind of dead address for every node: ports are dealt out in turn.
+  // Assign ports round-robin, so that each node gets every kind.
   const dials = ports.map((port, i) => dialFor(transports[i % nodes], port))
   const worst = { total: 0, states: {}, perPeer: { refusing: 0, blackholed: 0, silent: 0 } }
   while (performance.now() < end) {
@@ -74,7 +73,7 @@ runProgram('dead-peers', async (argv) => {
   report('dead-peers', json, figures, bars)
 })
 
-/** Runs this program in a namespace and ends with it; returns where none can be made. */
+/** Reruns this program in a network namespace and exits. Returns if no namespace can be created. */
 function inNamespace(argv) {
   if (spawnSync('unshare', ['-n', 'ip', 'link', 'set', 'lo', 'up']).status !== 0) return
   const script = 'ip link set lo up && exec "$0" "$@"'
@@ -87,8 +86,8 @@ function inNamespace(argv) {
 }
 
 /**
- * Keeps the largest counts. A socket belongs to the dead port at its other end, unless it fills that one's backlog. The
- * table is read in pieces while it changes, and may then list a socket more than once: its own end names it.
+ * Updates the peak counts. A socket counts for its remote dead port, unless it only fills that port's
+ * backlog. The kernel may list a socket twice, so sockets are deduplicated by local address.
  */
 function takeSample(kinds, fillers, worst) {
   const perPort = new Map()

@@ -1,10 +1,10 @@
-// Echo replies of a node whose JavaScript is blocked for 5 s, as a peer sees them.
+// Measures the echo latency of a node whose event loop is blocked for 5 s.
 import { median } from '../statistics.mjs'
 import { readArguments, report, runProgram, sleep, startProbe, startSubject } from './program.mjs'
 
 const ECHO_MS = 20
 const BLOCK_MS = 5000
-/** Left out at the end of a block, so that no reply of the time after it is counted. */
+/** Excluded at both ends of the blocked period, so that only samples from within it count. */
 const MARGIN_MS = 100
 const PAUSE_MS = 500
 

@@ -1,5 +1,5 @@
-// How evenly a node beats while its JavaScript is busy 80 % of the time and both lanes are saturated, beside what
-// setInterval makes of the same interval in the same process.
+// Compares heartbeat jitter with that of setInterval, while the event loop is 80% busy and both lanes are
+// saturated.
 import { readArguments, report, runProgram, sleep, startProbe, startSubject } from './program.mjs'
 
 const INTERVAL_MS = 100

@@ -1,7 +1,7 @@
-// How much the arrival of beats is moved by saturating the ordinary and the large lane, in both directions.
+// Measures how much heartbeat jitter grows when both data lanes are saturated in both directions.
 import { readArguments, report, runProgram, sleep, startProbe, startSubject } from './program.mjs'
 
-/** Faster than in use, for the sake of samples: 60 s give 1,200. */
+/** Shorter than in production, to get 1,200 samples in 60 s. */
 const INTERVAL_MS = 50
 const WARM_MS = 2000
 

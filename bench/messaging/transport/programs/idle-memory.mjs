@@ -1,13 +1,12 @@
-// RSS of a node for each idle association: with its control link alone, and with a data lane that was used once; beside
-// sockets of node:net, used once too.
-// The other ends are hand-made, in a process of their own.
+// Measures a node's RSS per idle association, with and without a used data lane, and compares it with
+// node:net sockets. The C++ probe holds the other ends.
 import { Child } from '../child.mjs'
 import { loadPeer } from '../peers/index.mjs'
 import { buildProbe } from '../raw/build.mjs'
 import { CLUSTER, runIdle } from '../run.mjs'
 import { readArguments, report, runProgram, sleep, startSubject } from './program.mjs'
 
-/** Paid once, whatever the number. */
+/** Opened before measuring, to exclude one-time costs. */
 const WARM_LINKS = 500
 const OPEN_TIMEOUT_MS = 120_000
 const SETTLE_MS = 1500
@@ -34,7 +33,7 @@ runProgram('idle-memory', async (argv) => {
   ])
 })
 
-/** KiB of each association after the first ones. */
+/** Returns KiB per association. */
 async function associations(count, withLanes) {
   const subject = await startSubject([], ['--expose-gc'])
   const peers = new Child(buildProbe(), [subject.address, CLUSTER, 'idle'])

@@ -1,6 +1,6 @@
-// Members of a cluster in one process: `members.mjs plain|tls`. Lines on stdin, each answered by one line on stdout:
-//   start SEEDS PORTS   begins a member for each port, 0 for any; both are lists with commas
-//   seen COUNT          whether each of them sees so many up, and what they have suspected and told so far
+// Hosts several members: `members.mjs plain` or `tls`. Answers each command on stdin with a JSON line.
+//   start SEEDS PORTS  starts one member per port (0 for any); both lists are comma-separated
+//   seen COUNT         whether each member sees COUNT members up, and the counts of suspicions and events
 import { createInterface } from 'node:readline'
 import { joinCluster, manual } from '../../../../dist/index.js'
 import { createNativeTransport } from '../../../../dist/transport/native/native-transport.js'
@@ -49,7 +49,7 @@ function setup(node) {
   }
 }
 
-/** A suspicion of one observer counts, also where the others outvote it and no event tells of it. */
+/** Counts each observer's suspicions, including those that are outvoted and cause no event. */
 function overheard(options) {
   const transport = createNativeTransport(options)
   const start = transport.start.bind(transport)

@@ -1,4 +1,4 @@
-// What the further programs share: their command line, their processes, and the line each ends with.
+// Flags, processes and reporting that the programs in this folder share.
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { Child } from '../child.mjs'
@@ -10,7 +10,7 @@ const MEMBERS = fileURLToPath(new URL('./members.mjs', import.meta.url))
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 
-/** `--json`, `--seconds N` and what else a program names with its default. */
+/** Parses `--json` and one flag for each entry of `defaults`. */
 export function readArguments(argv, defaults) {
   const options = Object.fromEntries(
     Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: String(value) }]),
@@ -30,28 +30,28 @@ export function readArguments(argv, defaults) {
   return values
 }
 
-/** A node whose JavaScript can be told to be busy, to block, and to saturate its lanes. */
+/** Starts the node under test: see `subject.mjs`. */
 export async function startSubject(words = [], nodeOptions = []) {
   const child = new Child(process.execPath, [...nodeOptions, SUBJECT, ...words])
   const { ready } = await child.next()
   return Object.assign(child, { address: ready })
 }
 
-/** A process for members of a cluster; `way` is plain or tls. */
+/** Starts a process that hosts members. `way` is plain or tls. */
 export async function startMembers(way) {
   const child = new Child(process.execPath, [MEMBERS, way])
   await child.next()
   return child
 }
 
-/** A hand-made peer of `address`: see `probe/main.cc`. */
+/** Connects the C++ probe to `address`: see `probe/main.cc`. */
 export async function startProbe(address, watchMs, echoMs) {
   const child = new Child(buildProbe(), [address, CLUSTER, String(watchMs), String(echoMs)])
   await child.next()
   return child
 }
 
-/** The result: figures, and each bar as `{what, value, unit, bar, met}`. */
+/** Prints the figures, and checks each target `{what, value, unit, max}`. */
 export function report(program, json, figures, bars) {
   const judged = bars.map(({ value, max, ...rest }) => ({
     ...rest,

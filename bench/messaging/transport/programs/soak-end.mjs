@@ -11,11 +11,11 @@ import { freePort } from '../../../lib/free-port.mjs'
 import { Checker, generator, Plan } from './soak-plan.mjs'
 
 const LANES = ['ordinary', 'large']
-/** Enough to keep both lanes and all faults busy, and to leave the machine some air. */
+/** Keeps both lanes busy without saturating the machine. */
 const PAUSE_MAX_MS = { ordinary: 4, large: 30 }
 const BURST_MAX = { ordinary: 60, large: 4 }
 const CLOSED_SETTLE_MS = 2000
-/** A lane that cannot be opened for this long would give its messages up, which is no loss but the end of a soak. */
+/** Long enough that no injected fault makes a lane turn its messages into dead letters. */
 const UNREACHABLE_MS = 60_000
 
 const [transport, advertise, seedOut, seedIn] = process.argv.slice(2)
@@ -27,10 +27,10 @@ const options = {
   unixSockets: false,
   messaging: { unreachableTimeoutMs: UNREACHABLE_MS },
 }
-// What a process keeps open once it has had a transport is no leak.
+// Open and close a transport first, so that one-time descriptors do not count as leaks.
 await (await createTransport(options)).close()
 const before = descriptors()
-// Its own address is the relay's, so the port that the relay leads to must be named.
+// The node advertises the relay's address, so it must choose its real port in advance.
 const listen = `127.0.0.1:${await freePort()}`
 const node = await createTransport({ ...options, listen, advertise })
 const deadLetters = {}
@@ -101,7 +101,10 @@ async function send(to, lane) {
   }
 }
 
-/** What each open descriptor leads to; the one that reads the folder is gone by the time it is looked at. */
+/**
+ * Lists open descriptors and their targets. The one used to read the folder is already closed, and is
+ * skipped.
+ */
 function descriptors() {
   return readdirSync('/proc/self/fd').flatMap((fd) => {
     try {

@@ -1,8 +1,8 @@
-// What a soak sends, drawn from a seed: both ends derive the n-th message of a lane alone, so that the receiver knows which
-// one must come next and can tell a lost one from one that came twice or too early.
+// Generates and checks the messages of a soak test. Both ends derive message n from a seed, so the receiver
+// can distinguish lost, duplicated and reordered messages.
 
 export const MESSAGE_BYTES_MAX = 1024 * 1024
-/** Up to here a message takes the ordinary lane by itself. */
+/** The largest message that uses the ordinary lane by default. */
 export const ORDINARY_BYTES_MAX = 64 * 1024
 const POOL_BYTES = 4 * 1024 * 1024
 /** How far around the expected message a received one is looked for. */
@@ -53,7 +53,7 @@ function largeSize(random) {
   return random() < 0.2 ? Math.floor(random() * 2000) : Math.floor(random() * (MESSAGE_BYTES_MAX + 1))
 }
 
-/** Holds what arrives on one lane against the plan. */
+/** Compares the messages that arrive on one lane with the plan. */
 export class Checker {
   received = 0
   bytes = 0
@@ -63,9 +63,9 @@ export class Checker {
   corrupted = 0
   /** Chunked messages interleave, so that a shorter one may be complete before one that was sent earlier. */
   overtaken = 0
-  /** The first damaged ones: where they differ from what was expected, for whoever looks into it. */
+  /** Details of the first corrupted messages, for debugging. */
   examples = []
-  /** Numbers that were passed over and may still come late. */
+  /** Skipped message numbers, which may still arrive. */
   #missing = new Set()
 
   constructor(plan) {
@@ -93,7 +93,7 @@ export class Checker {
     else this.reordered += 1
   }
 
-  /** At the end: what of `sent` messages has never come is lost. */
+  /** Counts every message that has not arrived as lost, and returns the totals. */
   finish(sent) {
     this.lost = this.#missing.size + Math.max(0, sent - this.expected)
     const { received, bytes, lost, duplicated, reordered, corrupted, overtaken } = this
@@ -117,7 +117,10 @@ export class Checker {
     }
   }
 
-  /** The nearest that is like it: of several missing ones with the same bytes the wrong one may be named, never one too few. */
+  /**
+   * Finds the nearest planned message with these bytes. Identical messages may be confused, but no loss is
+   * hidden.
+   */
   #find(bytes) {
     for (let distance = 1; distance <= SEARCH_MESSAGES; distance += 1) {
       for (const number of [this.expected + distance, this.expected - distance]) {

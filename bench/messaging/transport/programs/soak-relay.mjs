@@ -1,4 +1,4 @@
-// A TCP relay between the ends of a soak that hurts its connections: resets, half-closes, ends and pauses.
+// A TCP relay that injects faults: it resets, half-closes, closes and pauses connections.
 import { connect, createServer } from 'node:net'
 
 const PAUSE_MAX_MS = 1500
@@ -7,7 +7,7 @@ export class Relay {
   faults = { reset: 0, halfClose: 0, end: 0, pause: 0 }
   target
   #pairs = new Set()
-  /** Directions that are paused or have ended, by where they are read. */
+  /** The source sockets of the directions that are paused or closed. */
   #held = new WeakSet()
   #server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => this.#relay(near))
 
@@ -21,14 +21,14 @@ export class Relay {
     return this.#pairs.size
   }
 
-  /** Does one thing to one connection, as `random` says. */
+  /** Injects one random fault into one random connection. */
   hurt(random) {
     const pairs = [...this.#pairs]
     if (pairs.length === 0) return
     const pair = pairs[Math.floor(random() * pairs.length)]
     const [one, other] = random() < 0.5 ? [pair.near, pair.far] : [pair.far, pair.near]
     const kind = random()
-    // One thing at a time: piping a direction twice would double its bytes, which no network does to TCP.
+    // Faults must not overlap: piping a direction twice would duplicate its bytes.
     if (kind >= 0.2 && this.#held.has(one)) return
     if (kind < 0.2) {
       this.faults.reset += 1
@@ -76,7 +76,7 @@ export class Relay {
     ]) {
       socket.on('error', () => other.destroy())
       socket.on('close', () => {
-        // What still lies in the relay goes out before its end does.
+        // Flush buffered data before closing the other side.
         if (!other.destroyed && !other.writableEnded) other.end()
         if (near.destroyed && far.destroyed) this.#pairs.delete(pair)
       })

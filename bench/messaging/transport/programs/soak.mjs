@@ -1,5 +1,5 @@
-// Two nodes send to each other on both lanes, through relays that reset, end, half-close and pause their connections: what was
-// lost, came twice, out of order or damaged, and the descriptors left at the end.
+// Soak test: two nodes exchange messages on both lanes through fault-injecting relays. Reports lost,
+// duplicated, reordered and corrupted messages, and leaked file descriptors.
 import { fileURLToPath } from 'node:url'
 import { Child } from '../child.mjs'
 import { readArguments, report, runProgram, sleep } from './program.mjs'
@@ -67,7 +67,7 @@ runProgram('soak', async (argv) => {
   ])
 })
 
-/** Until everything has arrived, or it has had its time. */
+/** Waits until all messages have arrived, or the timeout expires. */
 async function settle(ends, sent) {
   const deadline = performance.now() + SETTLE_TIMEOUT_MS
   for (;;) {

@@ -1,9 +1,9 @@
-// A stream of small chunks beside as many messages, in turns. Both ends are in this process, and so on one core; they speak over TCP.
+// Compares a stream of small chunks with the same data as messages. Both ends run in this process, over TCP.
 import { createTransport } from '../../../../dist/index.js'
 import { median } from '../statistics.mjs'
 import { readArguments, report, runProgram } from './program.mjs'
 
-/** Chunks between two looks at the clock. */
+/** Chunks per reading of the clock. */
 const BURST = 1000
 
 async function* chunksUntil(chunk, endMs) {
@@ -14,7 +14,7 @@ async function stream(peer, chunk, endMs) {
   for await (const _ of peer.stream('chunks', chunksUntil(chunk, endMs)));
 }
 
-/** What the source of a stream costs by itself: a promise for each chunk. */
+/** Isolates the cost of an asynchronous source: one promise per chunk. */
 async function sendFromSource(peer, chunk, endMs) {
   for await (const each of chunksUntil(chunk, endMs)) if (!peer.send('chunk', each)) await peer.drain()
 }
@@ -38,7 +38,7 @@ async function pairOn(transport) {
   })
   to.handle('behind', () => {})
   const peer = from.peer(to.address)
-  /** Megabytes a second, until the receiver has had them all. */
+  /** Returns MB/s, timed until the receiver has everything. */
   return async (way, chunk, seconds) => {
     const [before, beganMs] = [bytes, performance.now()]
     await way(peer, chunk, beganMs + seconds * 1000)

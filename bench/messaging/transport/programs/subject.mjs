@@ -1,11 +1,11 @@
-// A node under test: `subject.mjs [TRANSPORT] [tls]`. Lines on stdin, each answered by one line on stdout:
-//   block MS            says so, then does not let the loop turn
-//   found               founds a cluster beside it, on the same loop, and says where
-//   busy SECONDS        80 % of the time in bursts of 50 to 200 ms
-//   flood ADDRESS SECONDS  both lanes, as full as back-pressure lets them be
-//   interval MS         starts a setInterval; its deviations are kept
-//   deviations          p50, p99 and max of them, in milliseconds
-//   counts              messages and bytes that have arrived, and RSS after a collection
+// The node under test: `subject.mjs [TRANSPORT] [tls]`. Answers each command on stdin with a JSON line.
+//   block MS               answers, then blocks the event loop
+//   found                  forms a cluster on the same event loop, and answers with its address
+//   busy SECONDS           keeps the event loop 80% busy, in bursts of 50 to 200 ms
+//   flood ADDRESS SECONDS  saturates both lanes
+//   interval MS            starts a setInterval and records its jitter
+//   deviations             p50, p99 and maximum of that jitter, in ms
+//   counts                 messages and bytes received, and RSS after garbage collection
 import { createInterface } from 'node:readline'
 import { createTransport, joinCluster, manual } from '../../../../dist/index.js'
 import { certificates } from '../certificates.mjs'
@@ -15,7 +15,7 @@ const BURST_MAX_MS = 200
 const BUSY_SHARE = 0.8
 const ORDINARY_BYTES = 1024
 const LARGE_BYTES = 1024 * 1024
-/** Lanes that are idle for a while are closed; those whose memory is measured must not be. */
+/** Keeps idle lanes open while their memory is measured. */
 const LANE_IDLE_MS = 3_600_000
 
 process.stdin.once('end', () => process.exit(0))

@@ -1,5 +1,5 @@
-// A node whose JavaScript is blocked for 5 s, with TLS and without in turns: its beats and echoes as the probe sees them, and what another member
-// makes of it. The probe speaks no TLS, so a relay in this process does that for it; without TLS it has a relay too.
+// Blocks a node's event loop for 5 s, with and without TLS. Measures its heartbeats and echoes, and checks
+// that another member reports it as stalled. The probe has no TLS, so both variants go through a relay.
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { connect as connectTls } from 'node:tls'
@@ -16,7 +16,7 @@ import {
 } from './program.mjs'
 
 const INTERVAL_MS = 20
-/** Left out at both ends of a block, so that nothing of the time around it is counted. */
+/** Excluded at both ends of the blocked period, so that only samples from within it count. */
 const MARGIN_MS = 100
 const RECOVERY_MS = 500
 

@@ -1,4 +1,4 @@
-// A hundred nodes that are started at once, with TLS and without in turns: whether the handshakes make anybody suspect anybody.
+// Starts 100 nodes at once, with and without TLS, and checks that the handshakes cause no suspicions.
 
 import { freePort } from '../../../lib/free-port.mjs'
 import { certificates } from '../certificates.mjs'
@@ -10,7 +10,7 @@ const LOOK_MS = 100
 const FORM_TIMEOUT_MS = 60_000
 
 runProgram('tls-crowd', async (argv) => {
-  // `seconds`: a beat that the last handshakes have held back is missed after some 3.5 s.
+  // `seconds` must exceed the 3.5 s after which a delayed heartbeat causes a suspicion.
   const options = readArguments(argv, { nodes: 100, processes: 2, rounds: 5, seconds: 5 })
   certificates()
   const runs = { plain: [], tls: [] }

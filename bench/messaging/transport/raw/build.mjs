@@ -8,19 +8,19 @@ const buildDir = fileURLToPath(new URL('../../build/', import.meta.url))
 const rawDir = fileURLToPath(new URL('./', import.meta.url))
 const nativeCoreDir = fileURLToPath(new URL('../../../../native/core/', import.meta.url))
 
-/** The raw peer. Throws with g++'s own words when it cannot be built. */
+/** Builds the raw peer. Throws with the compiler's output on failure. */
 export function buildRaw() {
   return build('raw', sourcesIn(rawDir), [])
 }
 
-/** A peer of the control plane on skein's own codecs, with the kernel's time stamps. */
+/** Builds the probe, which times heartbeats with kernel timestamps. */
 export function buildProbe() {
   const codecs = ['crc32c.cc', 'frame.cc', 'hello.cc'].map((file) => join(nativeCoreDir, file))
   const sources = [...sourcesIn(join(dirname(rawDir), 'probe')), ...codecs]
   return build('probe', sources, [`-iquote${nativeCoreDir}`])
 }
 
-/** What a beat costs the control plane, driven by hand as in its unit tests. */
+/** Builds the heartbeat cost benchmark, which reuses the fixtures of the native unit tests. */
 export function buildBeatCost() {
   const testDir = join(nativeCoreDir, '../test')
   const rig = ['allocations.cc', 'beating.cc', 'hand_driven.cc', 'plane_world.cc'].map((file) =>
@@ -34,7 +34,7 @@ export function buildBeatCost() {
   return build('beat-cost', sources, [`-iquote${testDir}`])
 }
 
-/** What delays the packets between the machines of bench/membership/load. */
+/** Builds the packet delay line of bench/membership/load. */
 export function buildDelayLine() {
   return build('delay-line', sourcesIn(join(rawDir, '../../../membership/load')), [])
 }

@@ -1,4 +1,4 @@
-// The raw client: the same three ways of driving a connection as the JavaScript one, without promises.
+// The raw client: the three loops of drive.mjs in C++.
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -14,7 +14,7 @@ namespace {
 
 // Samples kept per run; at 10 us a round trip that is 40 s.
 constexpr size_t kSamplesMax = 4'000'000;
-// Messages of one write, one way: as many as the JavaScript driver sends in one turn.
+// Bytes per one-way write, the same as the JavaScript driver's burst.
 constexpr size_t kBurstBytes = 256 * 1024;
 
 struct Outcome {
@@ -92,7 +92,7 @@ class Client {
       AppendFrame(&connection_.out(), ++correlation_ | 1, body_.data(), body_.size());
   }
 
-  // Writes everything. Answers are read meanwhile: neither end may stand with both directions full.
+  // Writes everything. Reads responses meanwhile, to avoid a deadlock when both directions are full.
   void Flush() {
     if (connection_.Flush()) return;
     Watch(epoll_, connection_.fd(), EPOLLIN | EPOLLOUT, true);
@@ -112,7 +112,7 @@ class Client {
     if (status == Connection::Status::kClosed) Fail("the server has closed the connection");
   }
 
-  // Waits for at least so many answers and takes all that are there.
+  // Waits for `at_least` responses, and returns how many have arrived.
   uint32_t AwaitAnswers(uint32_t at_least) {
     while (answers_ < at_least) {
       epoll_event event;
@@ -122,7 +122,7 @@ class Client {
     return std::exchange(answers_, 0);
   }
 
-  // What the server has counted; it answers in order, hence after everything that was sent before.
+  // Requests the server's message count, which includes everything sent before.
   uint64_t Counted() {
     Request(1);
     Flush();
@@ -179,7 +179,7 @@ int RunClient(const std::string& address, const std::string& kind, size_t bytes,
 }
 
 int RunIdle(const std::string& address, uint32_t connections) {
-  // "open N" on stdin opens N more and answers when the server has taken them: each has had one answer.
+  // "open N" on stdin opens N more connections, and answers once each has completed a request.
   std::vector<int> open;
   for (std::string line = ReadLine(); line.starts_with("open "); line = ReadLine()) {
     const uint32_t more = std::min<uint32_t>(static_cast<uint32_t>(atoi(line.c_str() + 5)), connections);

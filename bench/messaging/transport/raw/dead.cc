@@ -1,5 +1,5 @@
-// Addresses at which nobody answers, each on a port of its own: some refuse, some never complete a
-// connection, and some complete it in the kernel and say nothing, as a stopped process does.
+// Provides dead ports of three kinds: refusing connections, dropping SYNs, and connecting without ever
+// responding, like a paused process.
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -16,7 +16,7 @@ struct Bound {
   uint16_t port;
 };
 
-// A port that is ours and has no listener: the kernel answers every SYN with a reset.
+// Reserves a port without listening, so the kernel answers every SYN with a reset.
 Bound Bind() {
   const int fd = socket(AF_INET, SOCK_STREAM, 0);
   sockaddr_in at{};
@@ -41,7 +41,7 @@ int RunDead(uint32_t refusing, uint32_t blackholed, uint32_t silent) {
   for (uint32_t i = 0; i < refusing; ++i) refuse.push_back(Bind());
   for (uint32_t i = 0; i < blackholed; ++i) {
     const Bound listener = Bind();
-    // A backlog of nothing holds one connection that is never accepted; every later SYN is dropped.
+    // One connection fills a backlog of 0. The kernel then drops every further SYN.
     if (listen(listener.fd, 0) != 0) Fail("listen");
     const Bound filler = Bind();
     sockaddr_in to{};

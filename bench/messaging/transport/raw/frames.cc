@@ -1,4 +1,4 @@
-// Sockets, clocks and lines.
+// Socket, clock and stdio helpers of the raw peer.
 #include "frames.h"
 
 #include <arpa/inet.h>

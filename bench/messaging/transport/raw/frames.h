@@ -1,6 +1,5 @@
-// Frames of the raw peer, the same as those of the node:net one: u32 length of what follows, u32 correlation,
-// body. Correlation 0 is a message that is only counted. Also what both ends share: buffers, sockets, usage,
-// lines on stdout.
+// Framing and helpers for both ends of the raw peer. Frames are those of the node:net baseline: u32 length of
+// the rest, u32 correlation id (0 if one-way), body.
 #pragma once
 
 #include <cstddef>
@@ -69,7 +68,7 @@ class Connection {
   // Bytes read, 0 at the end of the stream or after an error, -1 when there is nothing to read now.
   long Receive(uint8_t* to, size_t bytes);
 
-  // One read buffer for all connections; only what is left of a frame keeps one.
+  // All connections share one read buffer. Only a connection with a partial frame keeps its own.
   static inline std::vector<uint8_t> spare_;
 
   int fd_;
@@ -79,8 +78,7 @@ class Connection {
   size_t written_ = 0;
 };
 
-// An address as the coordinator hands it over, "127.0.0.1:4711"; ends the process when it is none of this
-// machine.
+// Connects to an address such as "127.0.0.1:4711". Exits if it is not a loopback address.
 int ConnectTo(const std::string& address);
 // Listens on a free port of 127.0.0.1.
 int Listen(uint16_t* port);
