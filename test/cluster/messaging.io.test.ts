@@ -143,20 +143,17 @@ describe.each(TRANSPORTS)('messages among members, %s', (transport) => {
     expect(() => a.sendToAll('x', bytes('x'))).toThrow(/closed/)
   })
 
-  it.skipIf(transport === 'admits only nodes that know the secret')(
-    'lets in only who knows the secret',
-    async () => {
-      const secret = 'a secret of sixteen bytes or more'
-      const a = await nodes.join({ secret, messaging: { handlers: { echo } } })
-      const b = await nodes.join({ secret: [secret, 'the next one, not yet in use'] }, [a])
-      expect(text(await b.request(a.self, 'echo', bytes('in')))).toBe('in')
-      const rejected: string[] = []
-      a.on('connectionRejected', ({ reason }) => rejected.push(reason))
-      const stranger = nodes.join({ joinTimeoutMs: 800, seedNodeTimeoutMs: 100 }, [a])
-      expect(await codeOf(stranger)).toBe('ERR_SKEIN_JOIN_TIMEOUT')
-      expect(rejected).toContain('unauthenticated')
-    },
-  )
+  it.skipIf(transport === 'memory')('admits only nodes that know the secret', async () => {
+    const secret = 'a secret of sixteen bytes or more'
+    const a = await nodes.join({ secret, messaging: { handlers: { echo } } })
+    const b = await nodes.join({ secret: [secret, 'the next one, not yet in use'] }, [a])
+    expect(text(await b.request(a.self, 'echo', bytes('in')))).toBe('in')
+    const rejected: string[] = []
+    a.on('connectionRejected', ({ reason }) => rejected.push(reason))
+    const stranger = nodes.join({ joinTimeoutMs: 800, seedNodeTimeoutMs: 100 }, [a])
+    expect(await codeOf(stranger)).toBe('ERR_SKEIN_JOIN_TIMEOUT')
+    expect(rejected).toContain('unauthenticated')
+  })
 })
 
 describe('options', () => {

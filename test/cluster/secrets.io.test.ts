@@ -20,7 +20,7 @@ const CASES: [string, string | undefined, string | undefined, SecretMismatch, Re
   ['one where there is none', undefined, SECRET, 'onlyThere', /it has no secret, and this node has one/],
 ]
 
-describe.each<TransportName>(['on %s, a joining node with', 'net'])('on %s, a newcomer with', (transport) => {
+describe.each<TransportName>(['memory', 'net'])('on %s, a joining node with', (transport) => {
   it.each(CASES)('%s reports the mismatch, as does the member', async (_, ours, theirs, secrets, reason) => {
     nodes = new Nodes(transport)
     const member = await nodes.join(ours === undefined ? {} : { secret: ours })
