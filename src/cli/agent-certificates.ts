@@ -1,10 +1,10 @@
 /** The certificates of an agent, from before it starts until it ends. */
 import type { JoinOptions } from '../node/join-cluster.js'
+import { CertificateFiles, type CertificateSources } from '../node/settings/certificate-files.js'
 import type { Cluster } from '../node/skein-node.js'
 import { checkServerTls, checkTls } from '../transport/tls-options.js'
 import type { TlsOptions } from '../transport/transport.js'
 import type { Line } from './agent-lines.js'
-import { CertificateFiles, type CertificateSources } from './certificate-files.js'
 import { CertificateRenewal, type RenewalParts } from './certificate-renewal.js'
 
 const LOOK_INTERVAL_MS = 1000

@@ -1,46 +1,22 @@
 /** `skein agent`: the words of the command line, turned into the options of one node. */
-import { Command, InvalidArgumentError, Option } from 'commander'
-import type { JoinOptions } from '../node/join-cluster.js'
-import type { AgentSources } from './agent-certificates.js'
-import { addDowningFlags, type DowningFlags, downingOf, misplacedFlag } from './downing-flags.js'
+import { Command, Option } from 'commander'
+import { settingsFromEnv } from '../node/settings/from-env.js'
+import { joinOptions, type NodeSettings, parsePair, settingsFault } from '../node/settings/settings.js'
+import { sourcesOf } from '../node/settings/tls.js'
+import { addDowningFlags } from './downing-flags.js'
 import { exitHelp } from './exit.js'
+import { flagParser } from './flag-parser.js'
 import { importAgent } from './import-agent.js'
-import {
-  addManagementFlags,
-  entranceFault,
-  entranceOptions,
-  type ManagementFlags,
-} from './management-flags.js'
+import { addManagementFlags } from './management-flags.js'
 import { clusterSecretsIn } from './secret-file.js'
-import { addTlsFlags, managementSources, nodeSources, type TlsFlags } from './tls-flags.js'
+import { addTlsFlags } from './tls-flags.js'
 import { whole } from './whole.js'
 
-/** As commander hands them over; the library checks them. */
-export interface AgentFlags extends DowningFlags, ManagementFlags, TlsFlags {
-  readonly cluster: string
-  readonly listen: string
-  readonly advertise?: string
-  readonly seeds?: readonly string[]
-  readonly nodeId?: string
-  readonly roles?: readonly string[]
-  readonly zone?: string
-  readonly host?: string
-  readonly dataCenter?: string
-  readonly dataCenterContacts?: readonly string[]
-  readonly metadata?: Readonly<Record<string, string>>
-  readonly minMembers?: number
-  readonly secretFile?: readonly string[]
-  readonly joinTimeoutMs?: number
-  readonly foundAloneAfterMs?: number
-  readonly onOtherCluster?: 'join' | 'tell'
-  /** Commander's default is true. */
-  readonly rejoin?: boolean
-  readonly dataDir?: string
+/** The parsed flags. `joinCluster` validates their values. */
+export interface AgentFlags extends NodeSettings {
+  readonly fromEnv?: boolean
   /** Commander's default is true. */
   readonly memory?: boolean
-  readonly transport: 'auto' | 'native' | 'net'
-  /** Commander's default is true. */
-  readonly unixSockets?: boolean
   readonly json: boolean
   readonly control?: string | false
 }
@@ -76,7 +52,7 @@ export function agentCommand(): Command {
       'a file with the secret that every node must know (default: everybody is let in)',
       clusterSecretsIn,
     )
-  return addReturnFlags(addManagementFlags(addDowningFlags(addTlsFlags(command))))
+  return addReturnFlags(addManagementFlags(addDowningFlags(addTlsFlags(addEnvFlag(command)))))
     .addOption(
       new Option('--transport <kind>', 'how to talk').choices(['auto', 'native', 'net']).default('auto'),
     )
@@ -94,25 +70,33 @@ SIGTERM or SIGINT leaves the cluster gracefully; a second one exits at once.${ex
         removed: 'the cluster removed this node, which has --no-rejoin (restart it to come back)',
       })}`,
     )
-    .action(async (flags: AgentFlags) => {
-      const fault = misplacedFlag(flags) ?? entranceFault(flags) ?? certificateFault(flags)
+    .action(async () => {
+      const flags = flagsOf(command)
+      const fault = settingsFault(flags, sourcesOf(flags))
       if (fault !== undefined) command.error(`error: ${fault}`)
       const { runAgent } = await importAgent()
       process.exitCode = await runAgent(joinOptions(flags), { ...flags, certificates: sourcesOf(flags) })
     })
 }
 
-function sourcesOf(flags: AgentFlags): AgentSources {
-  const folder = flags.managementTls
-  return {
-    node: nodeSources(flags),
-    management: typeof folder === 'string' ? managementSources(folder) : undefined,
-  }
+/** Opt-in, because existing deployments may already use names such as `SKEIN_HOST` for other purposes. */
+function addEnvFlag(command: Command): Command {
+  return command
+    .option(
+      '--from-env',
+      'read omitted node options from environment variables: SKEIN_CLUSTER, SKEIN_NODE_ID and so on',
+    )
+    .on('option:from-env', () => {
+      for (const option of command.options) option.makeOptionMandatory(false)
+    })
 }
 
-function certificateFault(flags: AgentFlags): string | undefined {
-  if (flags.managementTls !== true || nodeSources(flags) !== undefined) return undefined
-  return '--management-tls goes with certificates: those of the node (--tls-dir), or a folder of its own after it'
+/** Returns the parsed flags. With `--from-env`, variables override defaults but not explicit flags. */
+export function flagsOf(command: Command, env = process.env): AgentFlags {
+  const flags = command.opts<AgentFlags>()
+  if (flags.fromEnv !== true) return flags
+  const explicit = Object.entries(flags).filter(([name]) => command.getOptionValueSource(name) === 'cli')
+  return { ...flags, ...settingsFromEnv(env, Object.fromEntries(explicit)) }
 }
 
 /** How it finds its cluster, the first time and again. */
@@ -140,41 +124,11 @@ function addReturnFlags(command: Command): Command {
     )
 }
 
-/** Unset flags stay unset, so that the library's defaults and their origins stand. */
-export function joinOptions(flags: AgentFlags): JoinOptions {
-  return {
-    name: flags.cluster,
-    listen: flags.listen,
-    advertise: flags.advertise,
-    seeds: flags.seeds,
-    nodeId: flags.nodeId,
-    roles: flags.roles,
-    zone: flags.zone,
-    host: flags.host,
-    dataCenter: flags.dataCenter,
-    dataCenterContacts: flags.dataCenterContacts,
-    metadata: flags.metadata,
-    minMembers: flags.minMembers,
-    secret: flags.secretFile,
-    downing: downingOf(flags),
-    ...entranceOptions(flags),
-    joinTimeoutMs: flags.joinTimeoutMs,
-    foundAloneAfterMs: flags.foundAloneAfterMs === 0 ? false : flags.foundAloneAfterMs,
-    onOtherCluster: flags.onOtherCluster,
-    rejoin: flags.rejoin,
-    dataDir: flags.dataDir,
-    transport: flags.transport,
-    unixSockets: flags.unixSockets === false ? false : undefined,
-  }
-}
-
 /** Empty items are kept: the library names them as what they are, a mistake. */
 function list(value: string): string[] {
   return value.split(',').map((item) => item.trim())
 }
 
 function pair(text: string, before: Readonly<Record<string, string>> = {}): Readonly<Record<string, string>> {
-  const at = text.indexOf('=')
-  if (at < 1) throw new InvalidArgumentError('expected key=value')
-  return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
+  return { ...before, ...flagParser(parsePair)(text) }
 }

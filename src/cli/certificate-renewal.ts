@@ -4,10 +4,10 @@
  */
 import { X509Certificate } from 'node:crypto'
 import { dateText } from '../cluster/diagnostics/certificate-monitor.js'
+import { type CertificateFiles, type Contents, isSame } from '../node/settings/certificate-files.js'
 import { subjectOf } from '../transport/tls-options.js'
 import type { TlsOptions } from '../transport/transport.js'
 import type { Line } from './agent-lines.js'
-import { type CertificateFiles, type Contents, isSame } from './certificate-files.js'
 
 export interface RenewalParts {
   readonly of: 'node' | 'management'

@@ -8,15 +8,15 @@ import type { MessagingEvent } from '../messaging/endpoint.js'
 import type { Messaging } from '../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { MessageTransportOptions } from '../messaging/standalone.js'
-import type { AddressOption } from '../options/types.js'
+import type { AddressInput, AddressListInput } from '../options/types.js'
 
 export interface ConnectOptions extends Omit<MessageTransportOptions, 'name' | 'listen' | 'heartbeat'> {
   /** The cluster name. */
   readonly name: string
   /** The addresses of 1 to 64 members, under any host name that reaches them. One must respond. */
-  readonly contacts: readonly AddressOption[]
+  readonly contacts: AddressListInput
   /** Members may connect here to restore a connection. Default: a free port on the route to the contacts. */
-  readonly listen?: AddressOption | undefined
+  readonly listen?: AddressInput | undefined
   /** The zone of this process, for the `preferZone` option of routers. Default: none. */
   readonly zone?: string | undefined
   /** How long to wait for the first member list, in milliseconds. Default: 10,000. */

@@ -5,7 +5,7 @@ import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import { timeoutCheck } from '../messaging/check-options.js'
 import { prepareTransport } from '../messaging/standalone.js'
-import { abortSignal, address, isUnspecified, listOf, text } from '../options/checks.js'
+import { abortSignal, address, addressList, isUnspecified, text } from '../options/checks.js'
 import { readAdmission } from '../options/network.js'
 import { namesOf, Reader } from '../options/reader.js'
 import { forgetAbort, whenAborted } from '../options/signals.js'
@@ -50,10 +50,7 @@ const KNOWN = namesOf<ConnectOptions>({
 export async function connectCluster(options: ConnectOptions): Promise<ClusterClient> {
   const reader = new Reader(options, '', KNOWN, new Map())
   const name = reader.required('name', text(TRANSPORT_LIMITS.clusterNameBytesMax))
-  const contacts = reader.required(
-    'contacts',
-    listOf(address(1), 1, CLIENT_LIMITS.contactsMax, formatAddress),
-  )
+  const contacts = reader.required('contacts', addressList(1, CLIENT_LIMITS.contactsMax))
   const zone = reader.optional('zone', text(CORE_LIMITS.siteNameBytesMax), undefined)
   const timeoutMs = reader.optional('timeoutMs', timeoutCheck, CLIENT_LIMITS.connectMs)
   const signal = reader.optional('signal', abortSignal, undefined)

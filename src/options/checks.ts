@@ -3,7 +3,7 @@
  * expected.
  */
 import { isIP } from 'node:net'
-import { type Address, normalHost, parseAddress } from '../core/model/address.js'
+import { type Address, addressKey, normalHost, parseAddress } from '../core/model/address.js'
 import { TRANSPORT_LIMITS } from '../transport/limits.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import type { Logger } from './types.js'
@@ -91,7 +91,7 @@ export function oneOf<T extends string>(names: readonly T[]): Check<T> {
 export function address(portMin: 0 | 1): Check<Address> {
   const expectation = `'host:port' or { host, port } with a host name or IP literal and a port from ${portMin} to 65535`
   return (value, path) => {
-    const parsed = typeof value === 'string' ? parseAddress(value) : addressOf(value, path)
+    const parsed = typeof value === 'string' ? parseAddress(value.trim()) : addressOf(value, path)
     if (parsed === undefined && typeof value === 'string' && isIP(value) === 6)
       throw new InvalidOptionError(
         path,
@@ -109,7 +109,8 @@ export function address(portMin: 0 | 1): Check<Address> {
 function addressOf(value: unknown, path: string): Address | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   refuseUnknownKeys(value, ['host', 'port'], `${path}.`)
-  const { host, port } = value as { host?: unknown; port?: unknown }
+  const { host, port: given } = value as { host?: unknown; port?: unknown }
+  const port = typeof given === 'string' && /^\d{1,5}$/.test(given.trim()) ? Number(given) : given
   return typeof host === 'string' && typeof port === 'number' ? { host, port } : undefined
 }
 
@@ -175,6 +176,17 @@ export function listOf<T>(
     }
     return [...items.values()]
   }
+}
+
+/** Splits at commas and whitespace, and drops empty items. */
+export function splitList(text: string): string[] {
+  return text.match(/[^\s,]+/g) ?? []
+}
+
+/** Accepts an array of addresses, or one string with separators. Drops duplicates. */
+export function addressList(min: number, max: number): Check<readonly Address[]> {
+  const list = listOf(address(1), min, max, addressKey)
+  return (value, path) => list(typeof value === 'string' ? splitList(value) : value, path)
 }
 
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const

@@ -19,6 +19,12 @@ export type TransportFactory = (options: TransportOptions) => Transport
 /** `'host:port'`, `'[v6]:port'` or `{ host, port }`. */
 export type AddressOption = Address | string
 
+/** An address whose port may also be a decimal string, as in an environment variable. */
+export type AddressInput = AddressOption | { readonly host: string; readonly port: number | string }
+
+/** A list of addresses, or one string in which commas or whitespace separate them. */
+export type AddressListInput = readonly AddressInput[] | string
+
 /** `given` by the caller; a constant `default`; `derived` from other options. */
 export type OptionOrigin = 'given' | 'default' | 'derived'
 

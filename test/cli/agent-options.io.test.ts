@@ -2,11 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type AgentFlags, agentCommand, joinOptions } from '../../src/cli/agent-command.js'
+import { type AgentFlags, agentCommand } from '../../src/cli/agent-command.js'
 import { misplacedFlag } from '../../src/cli/downing-flags.js'
-import { entranceFault } from '../../src/cli/management-flags.js'
 import { whole } from '../../src/cli/whole.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
+import { entranceFault } from '../../src/node/settings/management.js'
+import { joinOptions } from '../../src/node/settings/settings.js'
 
 const BASE: AgentFlags = { cluster: 'orders', listen: '127.0.0.1:7355', transport: 'net', json: false }
 

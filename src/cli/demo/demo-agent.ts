@@ -5,10 +5,10 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import type { ShellEvent } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../core/model/model.js'
+import { TLS_VARIABLES } from '../../node/settings/tls.js'
 import type { ControlCommand, ControlReply } from '../../operate/control-socket/protocol.js'
 import type { BlockCommand } from '../agent-control.js'
 import type { Line } from '../agent-lines.js'
-import { TLS_VARIABLES } from '../tls-flags.js'
 
 /** A line as the agent printed it; `at` is its own wall clock in milliseconds. */
 export type Stamped<T> = T & { readonly at: number }

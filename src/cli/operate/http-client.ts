@@ -1,12 +1,12 @@
 /** Questions to a management server, and in an operator's words why there is no answer. */
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
+import { CERTIFICATE_FILE_BYTES_MAX } from '../../node/settings/certificate-files.js'
 import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { readBytes } from '../../options/text-file.js'
 import { BadTlsOption } from '../../transport/bad-tls-option.js'
 import { checkAuthorities } from '../../transport/tls-options.js'
-import { CERTIFICATE_FILE_BYTES_MAX } from '../certificate-files.js'
 import { NOT_JOINED, NoAgent, OperatorError, wrongUsage } from './operator-error.js'
 
 type Json = Readonly<Record<string, unknown>>

@@ -6,7 +6,13 @@ import type { Metadata } from '../../core/model/model.js'
 import type { AggregationPolicy } from '../../core/model/settings.js'
 import type { DetectionTargets } from '../../detectors/quality/configurator.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from '../../messaging/options.js'
-import type { AddressOption, Logger, Resolved, TransportFactory } from '../../options/types.js'
+import type {
+  AddressInput,
+  AddressListInput,
+  Logger,
+  Resolved,
+  TransportFactory,
+} from '../../options/types.js'
 import type {
   CertificateOptions,
   DialOptions,
@@ -20,12 +26,12 @@ export interface MemberOptions {
   /** The cluster name, 1 to 255 bytes. Nodes with a different cluster name are refused. */
   readonly name: string
   /** The address to listen on. Port 0 selects a free port. */
-  readonly listen: AddressOption
+  readonly listen: AddressInput
   /**
    * The address that other nodes use to reach this one. Port 0 stands for the bound port. Default: `listen`.
    * Required if `listen` is `0.0.0.0` or `::`.
    */
-  readonly advertise?: AddressOption | undefined
+  readonly advertise?: AddressInput | undefined
   /**
    * The ID of this node, 1 to 255 bytes. It must be unique and should stay the same across restarts. Default:
    * the advertised `host:port`, or with port 0 an ID that changes on each start.
@@ -35,7 +41,7 @@ export interface MemberOptions {
    * Where to ask for admission, 1 to 64 addresses, in any order. Those that are listed may found the cluster.
    * Default: this node's own address, which founds a cluster alone: at once on loopback, else within a second.
    */
-  readonly seeds?: readonly AddressOption[] | undefined
+  readonly seeds?: AddressListInput | undefined
   /** Labels that routers and units use to select nodes: at most 32, of 1 to 64 bytes each. Default: none. */
   readonly roles?: readonly string[] | undefined
   /** The rack or availability zone of this node, 1 to 63 bytes. Visible to all members. Default: none. */
@@ -51,7 +57,7 @@ export interface MemberOptions {
    */
   readonly dataCenter?: string | undefined
   /** Up to 64 addresses of nodes in other data centres. Local nodes may be listed too. Default: none. */
-  readonly dataCenterContacts?: readonly AddressOption[] | undefined
+  readonly dataCenterContacts?: AddressListInput | undefined
   /**
    * The application version, at most 64 bytes. Visible to all members. A promise is awaited before joining.
    */

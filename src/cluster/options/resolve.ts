@@ -4,13 +4,13 @@
  */
 
 import { manual } from '../../core/downing/strategies/manual.js'
-import { type Address, addressKey } from '../../core/model/address.js'
+import type { Address } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
 import { readMessaging } from '../../messaging/check-options.js'
 import {
   abortSignal,
-  address,
+  addressList,
   type Check,
   flag,
   integer,
@@ -284,7 +284,7 @@ function following(
   return reader.optional(key, check, moved, moved === base ? 'default' : 'derived')
 }
 
-const seedList = listOf(address(1), 1, CORE_LIMITS.seedsMax, addressKey)
+const seedList = addressList(1, CORE_LIMITS.seedsMax)
 const roleList = listOf(role, 0, CORE_LIMITS.rolesPerMemberMax, (name) => name)
 
 /** Requires an explicit strategy with several seeds, so that the user chooses what happens in a partition. */

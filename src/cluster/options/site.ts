@@ -1,14 +1,13 @@
 /** Reads the options that describe a node's location: zone, host and data centre. */
-import { addressKey } from '../../core/model/address.js'
 import { CORE_LIMITS } from '../../core/model/limits.js'
 import { siteOf } from '../../core/model/site.js'
-import { address, listOf, text } from '../../options/checks.js'
+import { addressList, text } from '../../options/checks.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import type { Reader } from '../../options/reader.js'
 import type { ResolvedOptions } from './member-options.js'
 
 const siteName = text(CORE_LIMITS.siteNameBytesMax)
-const contactList = listOf(address(1), 0, CORE_LIMITS.seedsMax, addressKey)
+const contactList = addressList(0, CORE_LIMITS.seedsMax)
 
 export function readSite(
   reader: Reader,

@@ -4,7 +4,7 @@ import { address, type Check, flag, logger, oneOf } from '../../options/checks.j
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { silent, tlsOption } from '../../options/network.js'
 import { namesOf, Reader } from '../../options/reader.js'
-import type { AddressOption, Logger } from '../../options/types.js'
+import type { AddressInput, Logger } from '../../options/types.js'
 import { checkServerTls } from '../../transport/tls-options.js'
 import type { CertificateOptions, TlsOptions } from '../../transport/transport.js'
 import { hostPatterns } from './allowed-hosts.js'
@@ -16,7 +16,7 @@ export interface ManagementOptions {
    * Where to listen. Default `127.0.0.1:7626`: only this machine. On any other address think of `tls` and `readToken`.
    * With port 0 the system chooses one.
    */
-  readonly listen?: AddressOption | undefined
+  readonly listen?: AddressInput | undefined
   /**
    * Whoever sends it as `Authorization: Bearer <token>` may down members, let them leave and make this node join. A list while one is
    * replaced by another. 16 to 256 visible ASCII characters. Default: nothing can be changed.

@@ -1,30 +1,30 @@
-/** Certificates that lie in files, read and checked. What is wrong is told by the file's name, not by that of an option. */
+/** Reads and validates certificate files. Errors name the file or variable instead of the option. */
 import { statSync } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
-import { SkeinError } from '../errors.js'
-import { BadText, readBytes, textOf } from '../options/text-file.js'
-import { BadTlsOption } from '../transport/bad-tls-option.js'
-import type { CertificateOptions, TlsOptions } from '../transport/transport.js'
+import { SkeinError } from '../../errors.js'
+import { BadText, readBytes, textOf } from '../../options/text-file.js'
+import { BadTlsOption } from '../../transport/bad-tls-option.js'
+import type { CertificateOptions, TlsOptions } from '../../transport/transport.js'
 
 export type CertificateField = keyof CertificateOptions
 
-/** `name` is what the user calls it. */
+/** `name` identifies the source in errors. */
 export type Source = { readonly name: string } & ({ readonly path: string } | { readonly text: string })
 
 export type CertificateSources = Readonly<Partial<Record<CertificateField, Source>>>
 
-/** What was in each source at one time, or why nothing. */
+/** The bytes of each source, or the message of its read error. */
 export type Contents = ReadonlyMap<CertificateField, Buffer | string>
 
 /** A list of revocations may be long. */
 export const CERTIFICATE_FILE_BYTES_MAX = 4 * 1024 * 1024
 
 export class CertificateFiles {
-  /** What was in them at the start. */
+  /** The contents at startup. */
   readonly first: Contents
   readonly #sources: CertificateSources
   readonly #check: (given: CertificateOptions) => TlsOptions
-  /** A pipe or a variable has nothing new to say. */
+  /** The regular files. Pipes and variables are read only once. */
   readonly #paths = new Map<CertificateField, string>()
 
   constructor(sources: CertificateSources, check: (given: CertificateOptions) => TlsOptions) {
@@ -45,7 +45,7 @@ export class CertificateFiles {
     this.first = first
   }
 
-  /** By their paths, through whatever links lead there now. Never rejects, and a disk that hangs does not hold the node. */
+  /** Rereads the files, following symlinks. Never rejects. It is async, so a hung disk cannot block the node. */
   async read(): Promise<Contents> {
     const contents = new Map(this.first)
     for (const [field, path] of this.#paths)

@@ -1,0 +1,66 @@
+/** Builds a downing strategy from flags or environment variables. */
+import { fileLease } from '../../cluster/lease/file-lease.js'
+import { DOWNING_NAMES, type DowningName, strategyOf } from '../../core/downing/by-name.js'
+import type { DowningStrategy } from '../../core/downing/strategy.js'
+
+export interface DowningFlags {
+  readonly downing?: DowningName
+  readonly stableAfterMs?: number
+  readonly downAllWhenUnstableMs?: number
+  readonly downRemovalMarginMs?: number
+  readonly countRole?: string
+  readonly quorumSize?: number
+  readonly referee?: string
+  readonly downAllIfLessThan?: number
+  readonly downIfAlone?: boolean
+  readonly leaseFile?: string
+  readonly leaseTtlMs?: number
+}
+
+type Flag = Exclude<keyof DowningFlags, 'downing'>
+
+const TIMES: readonly Flag[] = ['stableAfterMs', 'downAllWhenUnstableMs', 'downRemovalMarginMs']
+const TAKES: Readonly<Record<DowningName, readonly Flag[]>> = {
+  staticQuorum: [...TIMES, 'quorumSize', 'countRole'],
+  keepMajority: [...TIMES, 'countRole'],
+  keepOldest: [...TIMES, 'downIfAlone', 'countRole'],
+  keepReferee: [...TIMES, 'referee', 'downAllIfLessThan'],
+  downAll: TIMES,
+  leaseMajority: [...TIMES, 'leaseFile', 'leaseTtlMs', 'countRole'],
+  manual: [],
+  unsafeAutoDown: ['stableAfterMs'],
+}
+
+/** Describes the first conflict between the flags, if there is one. */
+export function misplacedFlag(flags: DowningFlags): string | undefined {
+  const name = nameOf(flags)
+  const taken = name === undefined ? [] : TAKES[name]
+  const known = new Set(Object.values(TAKES).flat())
+  const stray = [...known].find((flag) => !taken.includes(flag) && isGiven(flags, flag))
+  if (stray === undefined) return undefined
+  const takers = DOWNING_NAMES.filter((taker) => TAKES[taker].includes(stray))
+  return `${flagText(stray)} goes with --downing ${takers.join(' or ')}, not with ${name ?? 'none'}`
+}
+
+/** Returns undefined if no strategy is chosen. `joinCluster` decides whether one is required. */
+export function downingOf(flags: DowningFlags): DowningStrategy | undefined {
+  const name = nameOf(flags)
+  if (name === undefined) return undefined
+  const { countRole: role, downAllIfLessThan: downAllIfLessThanNodes, leaseFile, leaseTtlMs: ttlMs } = flags
+  const strategy = strategyOf({ ...flags, name, role, downAllIfLessThanNodes })
+  return leaseFile === undefined ? strategy : { ...strategy, ...{ lease: fileLease(leaseFile, { ttlMs }) } }
+}
+
+/** `stableAfterMs` without a strategy selects `keepMajority`. */
+function nameOf({ downing, stableAfterMs }: DowningFlags): DowningName | undefined {
+  return downing ?? (stableAfterMs === undefined ? undefined : 'keepMajority')
+}
+
+function isGiven(flags: DowningFlags, flag: Flag): boolean {
+  return flag === 'downIfAlone' ? flags.downIfAlone === false : flags[flag] !== undefined
+}
+
+function flagText(flag: Flag): string {
+  const words = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+  return flag === 'downIfAlone' ? `--no-${words}` : `--${words}`
+}

@@ -1,0 +1,168 @@
+/** Reads a node's options from `SKEIN_*` variables, for `optionsFromEnv` and `skein agent --from-env`. */
+import { DOWNING_NAMES } from '../../core/downing/by-name.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
+import { splitList } from '../../options/checks.js'
+import { InvalidOptionError } from '../../options/invalid-option.js'
+import { checkServerTls, checkTls } from '../../transport/tls-options.js'
+import type { JoinOptions } from '../join-options.js'
+import { BadSetting } from './bad-setting.js'
+import { CertificateFiles, type CertificateSources } from './certificate-files.js'
+import { parseDiscovery } from './discovery.js'
+import { readClusterSecrets, readSecrets } from './secret-file.js'
+import { joinOptions, type NodeSettings, parsePair, settingsFault } from './settings.js'
+import { sourcesOf } from './tls.js'
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+const BOOLEANS = new Map([
+  ['true', true],
+  ['1', true],
+  ['false', false],
+  ['0', false],
+])
+
+function boolean(text: string): boolean {
+  const value = BOOLEANS.get(text.toLowerCase())
+  if (value === undefined) throw new BadSetting('expected true, false, 1 or 0')
+  return value
+}
+
+function whole(text: string): number {
+  if (!/^\d{1,9}$/.test(text)) throw new BadSetting('expected a whole number from 0 to 999999999')
+  return Number(text)
+}
+
+function choice<const T extends string>(names: readonly T[]): (text: string) => T {
+  return (text) => {
+    if (!names.includes(text as T)) throw new BadSetting(`expected one of ${names.join(', ')}`)
+    return text as T
+  }
+}
+
+function commaList(text: string): string[] {
+  return text
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '')
+}
+
+/** The compiler checks that every setting has a parser. */
+const PARSERS: { readonly [K in keyof Required<NodeSettings>]: (text: string) => NodeSettings[K] } = {
+  cluster: String,
+  listen: String,
+  advertise: String,
+  seeds: splitList,
+  nodeId: String,
+  roles: commaList,
+  zone: String,
+  host: String,
+  dataCenter: String,
+  dataCenterContacts: splitList,
+  metadata: (text) => Object.assign({}, ...commaList(text).map(parsePair)),
+  minMembers: whole,
+  secretFile: readClusterSecrets,
+  joinTimeoutMs: whole,
+  foundAloneAfterMs: whole,
+  onOtherCluster: choice(['join', 'tell']),
+  rejoin: boolean,
+  dataDir: String,
+  transport: choice(['auto', 'native', 'net']),
+  unixSockets: boolean,
+
+  downing: choice(DOWNING_NAMES),
+  stableAfterMs: whole,
+  downAllWhenUnstableMs: whole,
+  downRemovalMarginMs: whole,
+  countRole: String,
+  quorumSize: whole,
+  referee: String,
+  downAllIfLessThan: whole,
+  downIfAlone: boolean,
+  leaseFile: String,
+  leaseTtlMs: whole,
+
+  management: String,
+  managementTokenFile: readSecrets,
+  managementReadTokenFile: readSecrets,
+  managementTls: (text) => (BOOLEANS.get(text.toLowerCase()) ?? text) || undefined,
+  managementAllowedHosts: splitList,
+  discovery: (text) => text.split(';').map((part) => parseDiscovery(part.trim())),
+  requiredContactPoints: whole,
+  probeIntervalMs: whole,
+  stableMarginMs: whole,
+  newCluster: boolean,
+  allowPlainContactPoints: boolean,
+
+  tlsDir: String,
+  tlsCertFile: String,
+  tlsKeyFile: String,
+  tlsCaFile: String,
+  tlsCrlFile: String,
+  tlsPfxFile: String,
+  tlsPassphraseFile: String,
+}
+
+/** An empty value is an error for these, because a failed substitution must not switch security off. */
+const SECURITY_VARIABLE = /_(TLS|SECRET|TOKEN)(_|$)/
+
+/** Completes `explicit` from the environment. Throws `ERR_SKEIN_INVALID_OPTION`, naming the variable. */
+export function settingsFromEnv(env: Environment, explicit: Partial<NodeSettings> = {}): NodeSettings {
+  const settings: Record<string, unknown> = { ...explicit }
+  for (const [name, parse] of Object.entries(PARSERS)) {
+    const variable = `SKEIN_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`
+    const text = env[variable]?.trim()
+    if (text === undefined || name in explicit) continue
+    try {
+      if (text !== '') settings[name] = parse(text)
+      else if (SECURITY_VARIABLE.test(variable)) throw new BadSetting('it is empty; set it or remove it')
+    } catch (cause) {
+      if (!(cause instanceof BadSetting || isSkeinError(cause))) throw cause
+      throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `${variable} is invalid: ${cause.message}`, { cause })
+    }
+  }
+  if (settings['cluster'] === undefined)
+    throw new InvalidOptionError('SKEIN_CLUSTER', undefined, 'the cluster name')
+  if (settings['listen'] === undefined)
+    throw new InvalidOptionError('SKEIN_LISTEN', undefined, 'an address such as 127.0.0.1:7355')
+  return settings as unknown as NodeSettings
+}
+
+/**
+ * Reads the options of `joinCluster` from environment variables. They are named after the flags of
+ * `skein agent`: `--node-id` is `SKEIN_NODE_ID`, and `--no-unix-sockets` is `SKEIN_UNIX_SOCKETS=false`.
+ * `SKEIN_CLUSTER` and `SKEIN_LISTEN` are required. The result omits options whose variable is unset or empty.
+ *
+ * Secret and certificate files are read once. Throws `ERR_SKEIN_INVALID_OPTION`.
+ *
+ * ```ts
+ * const cluster = await joinCluster({ downing: keepMajority(), ...optionsFromEnv() })
+ * ```
+ */
+export function optionsFromEnv(env: Environment = process.env): JoinOptions {
+  const settings = settingsFromEnv(env)
+  const sources = sourcesOf(settings, env)
+  const fault = settingsFault(settings, sources)
+  if (fault !== undefined) throw new SkeinError('ERR_SKEIN_INVALID_OPTION', withVariableNames(fault))
+  const options = { ...joinOptions(settings), tls: sources.node && readCertificates(sources.node, checkTls) }
+  if (sources.management !== undefined)
+    options.management = { ...options.management, tls: readCertificates(sources.management, checkServerTls) }
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  return Object.fromEntries(given) as unknown as JoinOptions
+}
+
+function readCertificates(sources: CertificateSources, check: typeof checkTls) {
+  const files = new CertificateFiles(sources, check)
+  try {
+    return files.certificatesIn(files.first)
+  } catch (error) {
+    throw isSkeinError(error) ? new SkeinError(error.code, withVariableNames(error.message)) : error
+  }
+}
+
+/** Replaces the flag names in a message that is shared with the agent. */
+function withVariableNames(message: string): string {
+  return message.replace(
+    /(?<![^\s(])--(?:no-)?([a-z][a-z-]*)/g,
+    (_, flag: string) => `SKEIN_${flag.replaceAll('-', '_').toUpperCase()}`,
+  )
+}

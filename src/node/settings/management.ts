@@ -1,0 +1,74 @@
+/** Builds the management and bootstrap options from flags or environment variables. */
+
+import type { BootstrapOptions } from '../../bootstrap/options.js'
+import { aggregateDiscovery } from '../../discovery/aggregate.js'
+import type { Discovery } from '../../discovery/discovery.js'
+import type { ManagementOptions } from '../../operate/management/options.js'
+
+export interface ManagementFlags {
+  readonly management?: string
+  readonly managementTokenFile?: readonly string[]
+  readonly managementReadTokenFile?: readonly string[]
+  /** A directory with certificates, or true to use those of the node. */
+  readonly managementTls?: string | true
+  readonly managementAllowedHosts?: readonly string[]
+  readonly discovery?: readonly Discovery[]
+  readonly requiredContactPoints?: number
+  readonly probeIntervalMs?: number
+  readonly stableMarginMs?: number
+  readonly newCluster?: boolean
+  readonly allowPlainContactPoints?: boolean
+}
+
+/** Describes the first conflict between the flags, if there is one. */
+export function entranceFault(flags: ManagementFlags): string | undefined {
+  const { management, discovery, requiredContactPoints } = flags
+  const [, alone] = OF_MANAGEMENT.find(([flag]) => flags[flag] !== undefined) ?? []
+  if (management === undefined && alone !== undefined) return `${alone} goes with --management <host:port>`
+  if (discovery === undefined) {
+    const stray = OF_BOOTSTRAP.find(([isGiven]) => isGiven(flags))
+    return stray === undefined ? undefined : `${stray[1]} goes with --discovery <kind:value>`
+  }
+  if (management === undefined)
+    return '--discovery goes with --management <host:port>, where the other nodes ask this one'
+  if (requiredContactPoints === undefined)
+    return '--discovery goes with --required-contact-points <n>: a majority of the nodes that are to be there'
+  return undefined
+}
+
+const OF_MANAGEMENT: readonly (readonly [flag: keyof ManagementFlags, name: string])[] = [
+  ['managementTokenFile', '--management-token-file'],
+  ['managementReadTokenFile', '--management-read-token-file'],
+  ['managementTls', '--management-tls'],
+  ['managementAllowedHosts', '--management-allowed-hosts'],
+]
+
+const OF_BOOTSTRAP: readonly (readonly [isGiven: (flags: ManagementFlags) => boolean, name: string])[] = [
+  [(flags) => flags.requiredContactPoints !== undefined, '--required-contact-points'],
+  [(flags) => flags.probeIntervalMs !== undefined, '--probe-interval-ms'],
+  [(flags) => flags.stableMarginMs !== undefined, '--stable-margin-ms'],
+  [(flags) => flags.newCluster === false, '--no-new-cluster'],
+  [(flags) => flags.allowPlainContactPoints === true, '--allow-plain-contact-points'],
+]
+
+/** Unset flags stay unset, so that the library's defaults stand. */
+export function entranceOptions(flags: ManagementFlags): {
+  readonly management: ManagementOptions | undefined
+  readonly bootstrap: BootstrapOptions | undefined
+} {
+  const { management: listen, managementTokenFile: token, discovery: parts } = flags
+  const { managementReadTokenFile: readToken, managementAllowedHosts: allowedHosts } = flags
+  // The caller reads and adds certificates that are in a directory.
+  const tls = flags.managementTls === true ? true : undefined
+  return {
+    management: listen === undefined ? undefined : { listen, token, readToken, tls, allowedHosts },
+    bootstrap: parts && {
+      discovery: parts.length === 1 ? parts[0]! : aggregateDiscovery(parts),
+      requiredContactPoints: flags.requiredContactPoints!,
+      probeIntervalMs: flags.probeIntervalMs,
+      stableMarginMs: flags.stableMarginMs,
+      newClusterEnabled: flags.newCluster === false ? false : undefined,
+      allowPlainHttp: flags.allowPlainContactPoints,
+    },
+  }
+}

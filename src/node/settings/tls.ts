@@ -1,0 +1,66 @@
+/** Locates certificates from flags or environment variables. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { CertificateField, CertificateSources, Source } from './certificate-files.js'
+
+export interface TlsFlags {
+  readonly tlsDir?: string
+  readonly tlsCertFile?: string
+  readonly tlsKeyFile?: string
+  readonly tlsCaFile?: string
+  readonly tlsCrlFile?: string
+  readonly tlsPfxFile?: string
+  readonly tlsPassphraseFile?: string
+}
+
+export const TLS_FILES: readonly (readonly [
+  field: CertificateField,
+  flag: keyof TlsFlags,
+  meaning: string,
+])[] = [
+  ['cert', 'tlsCertFile', 'the certificate of this node, for the host that it advertises'],
+  ['key', 'tlsKeyFile', 'its private key'],
+  ['ca', 'tlsCaFile', 'the authorities that sign the certificates of the nodes'],
+  ['crl', 'tlsCrlFile', 'lists of revoked certificates'],
+  ['pfx', 'tlsPfxFile', 'certificate and key as PKCS #12'],
+  ['passphrase', 'tlsPassphraseFile', 'the passphrase of the key or the pfx'],
+]
+
+/** The file names of a Kubernetes TLS Secret. */
+const IN_A_FOLDER = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const
+
+export const TLS_VARIABLES = 'SKEIN_TLS_'
+
+/** For each field, prefers its own file, then the directory, then a variable. Undefined means no TLS. */
+export function nodeSources(flags: TlsFlags, env = process.env): CertificateSources | undefined {
+  const sources: Partial<Record<CertificateField, Source>> = flags.tlsDir ? inFolder(flags.tlsDir) : {}
+  for (const [field, flag] of TLS_FILES) {
+    const variable = TLS_VARIABLES + field.toUpperCase()
+    const [path, text] = [flags[flag], field === 'pfx' ? undefined : env[variable]]
+    if (path) sources[field] = { name: `--tls-${field}-file ${path}`, path }
+    else if (text) sources[field] ??= { name: variable, text }
+  }
+  // An empty path, as from a failed substitution, must not start a node without encryption.
+  const isWanted = flags.tlsDir !== undefined || TLS_FILES.some(([, flag]) => flags[flag] !== undefined)
+  return isWanted || Object.keys(sources).length > 0 ? sources : undefined
+}
+
+/** `ca.crt` is optional here, because only bootstrap needs it. */
+export function managementSources(folder: string): CertificateSources {
+  const { ca, ...own } = inFolder(folder)
+  return existsSync(ca.path) ? { ...own, ca } : own
+}
+
+function inFolder(folder: string) {
+  const source = (name: string) => ({ name: join(folder, name), path: join(folder, name) })
+  return { cert: source(IN_A_FOLDER.cert), key: source(IN_A_FOLDER.key), ca: source(IN_A_FOLDER.ca) }
+}
+
+/** Locates the node's certificates, and those of its management server if it has its own. */
+export function sourcesOf(flags: TlsFlags & { readonly managementTls?: string | true }, env = process.env) {
+  const folder = flags.managementTls
+  return {
+    node: nodeSources(flags, env),
+    management: typeof folder === 'string' ? managementSources(folder) : undefined,
+  }
+}
