@@ -3,7 +3,7 @@
  * the node is removed, quarantined, and its clients fail until somebody restarts it. Then with `keepMajority`, which waits for
  * stability: the node stays a member, and only its reachability changes.
  *
- * Run it with `npm run example:incident`. `--json` prints one line for each of the two.
+ * Run it with `npm run example -- auto-down-incident`. `--json` prints one line for each of the two.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Cluster, type DowningStrategy, joinCluster, keepMajority, unsafeAutoDown } from 'skein'

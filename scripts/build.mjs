@@ -8,10 +8,10 @@ import { spawnSync } from 'node:child_process'
 import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isOfDashboard } from './build/dashboard.mjs'
+import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isDashboardFile } from './build/dashboard.mjs'
 import { buildDeclarations } from './build/declarations.mjs'
 import { buildEntries, exportsAmong } from './build/entries.mjs'
-import { buildPages, isOfPage, pageOutputsOf } from './build/pages.mjs'
+import { buildPages, isPageFile, pageOutputsOf } from './build/pages.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const srcDir = join(root, 'src')
@@ -38,7 +38,7 @@ if (part !== 'native') await buildTypeScript()
 async function buildTypeScript() {
   const files = listFiles(srcDir)
   const sources = files.filter(
-    (path) => !isOfDashboard(path) && (path.endsWith('.ts') || isOfPage(path) || isData(path)),
+    (path) => !isDashboardFile(path) && (path.endsWith('.ts') || isPageFile(path) || isData(path)),
   )
   const entries = exportsAmong(sources)
   const outputs = new Set([
@@ -49,7 +49,7 @@ async function buildTypeScript() {
       `types/${module}.d.cts`,
     ]),
   ])
-  const hasDashboard = files.some(isOfDashboard)
+  const hasDashboard = files.some(isDashboardFile)
   removeStale(new Set([...outputs, ...(hasDashboard ? dashboardOutputs() : [])]))
   if (hasDashboard) await buildDashboard(root)
   const stamp = stampOf(sources)
@@ -68,7 +68,7 @@ async function buildTypeScript() {
     entries.map(([, module]) => module),
   )
   await buildEntries(distDir, sources)
-  await buildPages(root, sources.filter(isOfPage))
+  await buildPages(root, sources.filter(isPageFile))
   for (const path of sources.filter(isData)) copyFileSync(join(srcDir, path), join(distDir, path))
   writeFileSync(stampFile, stamp)
 }
@@ -89,7 +89,7 @@ function stampOf(sources) {
 
 /** The outputs for one source file, relative to dist. */
 function outputsOf(source) {
-  if (isOfPage(source)) return pageOutputsOf(source)
+  if (isPageFile(source)) return pageOutputsOf(source)
   if (isData(source)) return [source]
   const stem = source.replace(/\.ts$/, '')
   return [`${stem}.js`, `${stem}.js.map`, `${stem}.d.ts`]

@@ -24,7 +24,7 @@ async function prepare() {
     if (process.env.SKEIN_REQUIRE_NATIVE === '1') process.exit(1)
     // A failed native build does not fail the installation, but a stale binary must not ship.
     for (const path of [binaryPath(root), prebuildPath(root)]) rmSync(path, { force: true })
-    console.error('prepare: the package has no native binary; the net transport serves without it')
+    console.error('prepare: the package has no native binary, and will use the net transport')
   }
   if (!hasTypeScript || !(await run('native/stage-binary.mjs', '--if-built'))) process.exit(1)
 }

@@ -10,7 +10,7 @@ export function install() {
   const lock = join(benchDir, 'package-lock.json')
   const installed = join(benchDir, 'node_modules/.package-lock.json')
   if (existsSync(installed) && statSync(installed).mtimeMs >= statSync(lock).mtimeMs) return
-  process.stderr.write('bench: installs the packages to compare with (npm ci --prefix bench)\n')
+  process.stderr.write('bench: installing the comparison packages (npm ci --prefix bench)\n')
   const args = ['ci', '--prefix', benchDir, '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error']
   const { status, error } = spawnSync('npm', args, { stdio: ['ignore', 2, 2] })
   if (error === undefined && status === 0) return

@@ -1,21 +1,23 @@
 // Measures the overhead of typed messages, headers, interceptors and copied bytes over plain bytes,
 // optionally against another checkout. Each case runs both ends in a separate process, so that cases share no
 // JIT state. Rounds are interleaved.
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
+
 import { existsSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
-import { number, readFlags, wrong } from '../lib/flags.mjs'
-import { median, rounded } from './transport/statistics.mjs'
+import { fileURLToPath } from 'node:url'
+import { number, readFlags, usageError } from '../lib/flags.mjs'
+import { startRemote } from '../lib/launch.mjs'
+import { serve } from '../lib/serve.mjs'
+import { rounded, spread } from '../lib/statistics.mjs'
 
-const HELP = `usage: node bench/messaging/typed.mjs [options]
+const HELP = `usage: npm run bench -- typed [options]
 
-  --with <checkout>  another one, built: its plain requests and messages take turns with these
+  --with <checkout>  also measure plain requests and messages in this built checkout
   --only <text>      the cases with this in their name, and those that they are compared with
-  --rounds <n>       of all cases, in turns (default: 9)
-  --turn-ms <ms>     that a case runs in each round (default: 150)
-  --json             one JSON object a case
+  --rounds <n>       of all cases, interleaved (default: 9)
+  --turn-ms <ms>     duration of a case in each round (default: 150)
+  --json             one JSON object per case
 `
 const IN_FLIGHT = 64
 const WARM_UP_TURNS = 4
@@ -53,7 +55,7 @@ const CASES = [
   },
 ]
 
-if (process.argv[2] === '--case') await serve(JSON.parse(process.argv[3]))
+if (process.send !== undefined) await runCase(JSON.parse(process.argv[2]))
 else await compare()
 
 async function compare() {
@@ -70,30 +72,27 @@ async function compare() {
   )
   const rounds = number('rounds', flags.rounds, 1, 1000, true)
   const turnMs = number('turn-ms', flags['turn-ms'], 1, 60_000)
-  const here = fileURLToPath(new URL('..', import.meta.url))
+  const here = fileURLToPath(new URL('../..', import.meta.url))
   const asked = CASES.filter(
     ({ name, isOther }) => name.includes(flags.only) && (!isOther || flags.with !== ''),
   )
-  if (asked.length === 0) wrong(`--only is "${flags.only}", and no case has that in its name`)
+  if (asked.length === 0) usageError(`--only is "${flags.only}", and no case has that in its name`)
   const cases = CASES.filter((one) =>
     asked.some(({ name, beside }) => [name, beside].includes(one.name)),
   ).map((one) => {
     const checkout = one.isOther ? resolve(flags.with) : here
     if (!existsSync(join(checkout, 'dist/index.js')))
-      wrong(`${checkout} is not built: run npm run build there`)
+      usageError(`${checkout} is not built: run npm run build there`)
     return { ...one, checkout }
   })
   const runs = []
   for (const one of cases) {
-    const child = fork(fileURLToPath(import.meta.url), ['--case', JSON.stringify(one)])
-    child.on('exit', (code) => code === 0 || wrong(`"${one.name}" ended with ${code}; nothing was compared`))
-    await once(child, 'message')
+    const child = await startRemote(import.meta.url, one)
     runs.push({ ...one, child, turns: [] })
   }
   for (let round = -WARM_UP_TURNS; round < rounds; round += 1)
     for (const { child, turns } of round % 2 === 0 ? runs : runs.toReversed()) {
-      child.send(turnMs)
-      const [turn] = await once(child, 'message')
+      const turn = await child.call('measure', turnMs)
       if (round >= 0) turns.push(turn)
     }
   for (const run of runs) {
@@ -108,29 +107,25 @@ async function compare() {
 
 /** Ratios are taken within a round, so that background load cancels out. */
 function rowOf({ name, turns }, beside) {
-  const spread = (values) => ({
-    median: rounded(median(values)),
-    min: rounded(Math.min(...values)),
-    max: rounded(Math.max(...values)),
-  })
+  const summary = (values) => spread(values.map(rounded))
   return {
     name,
-    perSecond: spread(turns.map(({ perSecond }) => perSecond)),
-    cpuUs: spread(turns.map(({ cpuUs }) => cpuUs)),
-    ratio: beside && spread(turns.map(({ cpuUs }, round) => cpuUs / beside.turns[round].cpuUs)),
+    perSecond: summary(turns.map(({ perSecond }) => perSecond)),
+    cpuUs: summary(turns.map(({ cpuUs }) => cpuUs)),
+    ratio: beside && summary(turns.map(({ cpuUs }, round) => cpuUs / beside.turns[round].cpuUs)),
   }
 }
 
 function lineOf({ name, perSecond, cpuUs, ratio }) {
   const shown = ({ median, min, max }, unit) =>
     `${median.toFixed(2)} ${unit} (${min.toFixed(2)} to ${max.toFixed(2)})`
-  const rate = `${perSecond.median.toFixed(0).padStart(8)} a second`
-  return `${name.padEnd(26)}${rate}  ${shown(cpuUs, 'µs of processor').padEnd(44)}${ratio ? shown(ratio, 'times') : ''}\n`
+  const rate = `${perSecond.median.toFixed(0).padStart(8)} per second`
+  return `${name.padEnd(26)}${rate}  ${shown(cpuUs, 'µs CPU').padEnd(44)}${ratio ? shown(ratio, 'times') : ''}\n`
 }
 
 /** Runs one case for the duration given by each message from the parent. */
-async function serve(one) {
-  const skein = await import(pathToFileURL(join(one.checkout, 'dist/index.js')))
+async function runCase(one) {
+  const skein = createRequire(join(one.checkout, 'package.json'))('skein')
   // Use TCP, because 0.1.0 has neither Unix sockets nor the option.
   const hasUnix = 'unixSockets' in skein.describeOptions({ name: 'bench', listen: '127.0.0.1:0' })
   const overTcp = hasUnix ? { unixSockets: false } : {}
@@ -139,18 +134,14 @@ async function serve(one) {
   if (one.isIntercepted) for (const end of [a, b]) end.use((_, next) => next())
   const peer = a.peer(b.address)
   const batch = one.isOneWay ? sending(one, peer, b) : await asking(one, skein, peer, b)
-  process.on('message', async (turnMs) => {
+  const measure = async (turnMs) => {
     const [beganMs, began] = [performance.now(), process.cpuUsage()]
     let count = 0
     while (performance.now() - beganMs < turnMs) count += await batch()
     const { user, system } = process.cpuUsage(began)
-    process.send({
-      cpuUs: (user + system) / count,
-      perSecond: (1000 * count) / (performance.now() - beganMs),
-    })
-  })
-  process.on('disconnect', () => Promise.all([a.close(), b.close()]))
-  process.send('ready')
+    return { cpuUs: (user + system) / count, perSecond: (1000 * count) / (performance.now() - beganMs) }
+  }
+  serve({ measure })
 }
 
 function sending({ bytes = 100 }, peer, b) {

@@ -6,17 +6,16 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeF
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { parseArgs } from 'node:util'
+import { readFlags } from '../lib/flags.mjs'
+import { median, percentile } from '../lib/statistics.mjs'
 
 const PACKAGES = ['ws@8.23.3', 'undici@7.28.0']
-const { values } = parseArgs({
-  options: {
-    rounds: { type: 'string', default: '21' },
-    json: { type: 'boolean' },
-    against: { type: 'string' },
-  },
+const values = readFlags(process.argv.slice(2), {
+  rounds: { type: 'string', default: '21' },
+  json: { type: 'boolean' },
+  against: { type: 'string' },
 })
-const root = fileURLToPath(new URL('..', import.meta.url))
+const root = fileURLToPath(new URL('../..', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'skein-import-'))
 
 try {
@@ -32,11 +31,7 @@ try {
 function besideOthers() {
   const listing = run('npm', ['pack', '--json', '--pack-destination', folder], root)
   const [{ filename }] = JSON.parse(listing.slice(listing.search(/^\[\s*$/m)))
-  run(
-    'npm',
-    ['install', '--ignore-scripts', '--no-audit', '--no-fund', `../${filename}`, ...PACKAGES],
-    folder,
-  )
+  run('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund', `./${filename}`, ...PACKAGES], folder)
   return { ws: `import 'ws'`, undici: `import 'undici'`, skein: `import 'skein'` }
 }
 
@@ -67,11 +62,11 @@ function besideEarlier(commit) {
 function judge({ before, now }) {
   for (const [unit, words] of [
     ['ms', 'ms'],
-    ['cpuMs', 'ms of processor'],
+    ['cpuMs', 'ms CPU'],
     ['mib', 'MiB'],
   ]) {
-    const more = now.map((sample, round) => sample[unit] - before[round][unit]).sort((a, b) => a - b)
-    const [low, middle, high] = [0.25, 0.5, 0.75].map((share) => more[Math.floor(more.length * share)])
+    const more = now.map((sample, round) => sample[unit] - before[round][unit])
+    const [low, middle, high] = [percentile(more, 0.25), median(more), percentile(more, 0.75)]
     if (middle > 0) process.exitCode = 1
     if (!values.json)
       console.log(
@@ -108,14 +103,8 @@ function report(taken) {
     const over = (unit) => median(samples.map((sample, round) => sample[unit] - taken.nothing[round][unit]))
     const row = { name, ms: over('ms'), cpuMs: over('cpuMs'), mib: over('mib') }
     const [ms, cpuMs, mib] = [row.ms, row.cpuMs, row.mib].map((value) => value.toFixed(0).padStart(4))
-    console.log(
-      values.json ? JSON.stringify(row) : `${name.padEnd(6)} ${ms} ms ${cpuMs} ms of processor ${mib} MiB`,
-    )
+    console.log(values.json ? JSON.stringify(row) : `${name.padEnd(6)} ${ms} ms ${cpuMs} ms CPU ${mib} MiB`)
   }
-}
-
-function median(numbers) {
-  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)]
 }
 
 function run(command, args, cwd) {

@@ -1,17 +1,17 @@
 // Checks that passivated entities leave nothing in memory. Exits with 1 if the heap stays more than 10% above
 // its baseline.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, manual } from '../../dist/index.js'
-import { number, readFlags, wrong } from '../lib/flags.mjs'
-import { bar } from '../lib/target.mjs'
+import { joinCluster, manual } from '../../dist/entries/index.js'
+import { number, readFlags, usageError } from '../lib/flags.mjs'
+import { target } from '../lib/target.mjs'
 
-const HELP = `usage: node --expose-gc bench/services/entities.mjs [options]
+const HELP = `usage: npm run bench -- entities [options]
 
   --entities <n>   asked once each (default: 1000000)
 `
 const flags = readFlags(process.argv.slice(2), { entities: { type: 'string', default: '1000000' } }, HELP)
 const entities = number('entities', flags.entities, 20_000, 1e8, true)
-if (globalThis.gc === undefined) wrong('start node with --expose-gc')
+if (globalThis.gc === undefined) usageError('start node with --expose-gc')
 
 const AT_ONCE = 2000
 const node = await joinCluster({ name: 'entities', listen: '127.0.0.1:0', downing: manual() })
@@ -53,7 +53,7 @@ await askOnce(20_000)
 const base = await memoryAtRest()
 await askOnce(entities)
 const after = await memoryAtRest()
-const result = bar(`memory after ${entities} entities`, '<= 1.1x', after / base)
+const result = target(`memory after ${entities} entities`, '<= 1.1x', after / base)
 console.log(`${result.what}: ${result.value} of ${base.toFixed(1)} MB (${result.bar})`)
 await node.close()
 process.exitCode = result.met ? 0 : 1

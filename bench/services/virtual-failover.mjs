@@ -2,17 +2,16 @@
 // settings. Each fault runs in a new process, so its first round is as cold as the first test of a file.
 import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { parseArgs } from 'node:util'
 import { testCluster } from '../../dist/entries/testing.js'
+import { readFlags } from '../lib/flags.mjs'
+import { spread } from '../lib/statistics.mjs'
 
 const FAULTS = ['crash', 'cut']
 const PHASES = ['forming', 'failover', 'closing']
-const { values } = parseArgs({
-  options: {
-    rounds: { type: 'string', default: '21' },
-    json: { type: 'boolean' },
-    fault: { type: 'string' },
-  },
+const values = readFlags(process.argv.slice(2), {
+  rounds: { type: 'string', default: '21' },
+  json: { type: 'boolean' },
+  fault: { type: 'string' },
 })
 
 if (values.fault === undefined) {
@@ -60,13 +59,8 @@ function report(fault, [cold, ...warm]) {
       cold: cold[phase][unit],
     }))
     if (values.json) console.log(JSON.stringify({ fault, phase, virtualMs, wallMs, cpuMs }))
-    else console.log(`  ${phase.padEnd(8)} wall ${figures(wallMs).padEnd(36)} processor ${figures(cpuMs)}`)
+    else console.log(`  ${phase.padEnd(8)} wall ${figures(wallMs).padEnd(36)} CPU ${figures(cpuMs)}`)
   }
-}
-
-function spread(numbers) {
-  const sorted = numbers.toSorted((a, b) => a - b)
-  return { median: sorted[Math.floor(sorted.length / 2)], min: sorted[0], max: sorted.at(-1) }
 }
 
 function figures({ median, min, max, cold }) {

@@ -5,16 +5,16 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { number, readFlags, wrong } from '../lib/flags.mjs'
-import { median } from '../messaging/transport/statistics.mjs'
+import { number, readFlags, usageError } from '../lib/flags.mjs'
+import { median } from '../lib/statistics.mjs'
 
-const HELP = `usage: npm run bench:decay -- --with <checkout> [options]
+const HELP = `usage: npm run bench -- regression --with <checkout> [options]
 
-  --with <checkout>  another one, built; for messages with its benchmarks installed (npm ci --prefix bench --ignore-scripts)
-  --of <what>        messages, or cluster: 300 nodes form, rest, and lose five (default: messages)
-  --rounds <n>       of both, in turns (default: 5)
-  --worse <share>    that is too much (default: 0.1)
-  --json             one JSON object a figure
+  --with <checkout>  a built checkout; for messages, with its benchmarks installed (npm ci --prefix bench --ignore-scripts)
+  --of <what>        messages, or cluster: 300 nodes form, idle, and lose five (default: messages)
+  --rounds <n>       of both, interleaved (default: 5)
+  --worse <share>    the slowdown that counts as a regression (default: 0.1)
+  --json             one JSON object per figure
 `
 const ofSkein = (kind, field) => (rows) =>
   rows.find((row) => row.peer === 'skein' && row.kind === kind)[field]
@@ -27,9 +27,9 @@ const SUBJECTS = {
     unit: 'times net',
     figures: [
       { what: 'round trip, time', read: ofSkein('rtt', 'ratioNet'), isCost: true },
-      { what: 'requests, 1,000 in flight, a second', read: ofSkein('window', 'ratioNet'), isCost: false },
-      { what: 'one way, a second', read: ofSkein('oneway', 'ratioNet'), isCost: false },
-      { what: 'one way, processor time', read: ofSkein('oneway', 'ratioNetCpu'), isCost: true },
+      { what: 'requests, 1,000 in flight, per second', read: ofSkein('window', 'ratioNet'), isCost: false },
+      { what: 'one way, per second', read: ofSkein('oneway', 'ratioNet'), isCost: false },
+      { what: 'one way, CPU time', read: ofSkein('oneway', 'ratioNetCpu'), isCost: true },
     ],
   },
   cluster: {
@@ -37,11 +37,11 @@ const SUBJECTS = {
     unit: 'here',
     figures: [
       { what: 'formed, ms', read: ofScenario('form', 'lastMs') },
-      { what: 'five deaths known to all, ms', read: ofScenario('crash', 'lastMs') },
-      { what: 'a quiet node, processor ms a second', read: ofScenario('quiet', 'cpuMsPerNodeSecond') },
-      { what: 'a quiet node, bytes a second', read: ofScenario('quiet', 'bytesPerNodeSecond') },
+      { what: 'five crashes detected by all, ms', read: ofScenario('crash', 'lastMs') },
+      { what: 'a quiet node, CPU ms per second', read: ofScenario('quiet', 'cpuMsPerNodeSecond') },
+      { what: 'a quiet node, bytes per second', read: ofScenario('quiet', 'bytesPerNodeSecond') },
       { what: 'a quiet node, KiB of memory', read: ofScenario('quiet', 'rssKiBPerNode') },
-      { what: 'the whole run, processor s', read: (rows) => rows.at(-1).cpuSeconds },
+      { what: 'the whole run, CPU s', read: (rows) => rows.at(-1).cpuSeconds },
     ].map((figure) => ({ ...figure, isCost: true })),
   },
 }
@@ -59,12 +59,13 @@ const flags = readFlags(
 )
 const rounds = number('rounds', flags.rounds, 1, 100, true)
 const worse = number('worse', flags.worse, 0, 10)
-if (!Object.hasOwn(SUBJECTS, flags.of)) wrong(`--of is messages or cluster, not ${flags.of}`)
+if (!Object.hasOwn(SUBJECTS, flags.of)) usageError(`--of is messages or cluster, not ${flags.of}`)
 const subject = SUBJECTS[flags.of]
-const checkouts = { here: fileURLToPath(new URL('..', import.meta.url)), there: resolve(flags.with) }
-if (flags.with === '') wrong('--with is missing: name the checkout to compare this one with')
+const checkouts = { here: fileURLToPath(new URL('../..', import.meta.url)), there: resolve(flags.with) }
+if (flags.with === '') usageError('--with is missing: name the checkout to compare this one with')
 for (const checkout of Object.values(checkouts))
-  if (!existsSync(join(checkout, 'dist/index.js'))) wrong(`${checkout} is not built: run npm run build there`)
+  if (!existsSync(join(checkout, 'dist/index.js')))
+    usageError(`${checkout} is not built: run npm run build there`)
 
 const taken = { here: [], there: [] }
 for (let round = 1; round <= rounds; round += 1) {
@@ -89,10 +90,14 @@ process.exit(isWorse ? 1 : 0)
  * Returns the checkout's result rows, followed by the CPU time of its process tree from the shell's `times`.
  */
 function measure(checkout) {
-  const words = ['-c', '"$@" && times', 'sh', process.execPath, ...subject.words.split(' '), '--json']
+  // Before 0.3.0, the transport benchmark was directly in bench/.
+  const command = existsSync(join(checkout, 'bench/messaging'))
+    ? subject.words
+    : subject.words.replace('messaging/', '')
+  const words = ['-c', '"$@" && times', 'sh', process.execPath, ...command.split(' '), '--json']
   const { status, stdout, stderr } = spawnSync('sh', words, { cwd: checkout, encoding: 'utf8' })
   if (status !== 0)
-    wrong(`the benchmark of ${checkout} ended with ${status}; nothing was compared\n${stderr}`)
+    usageError(`the benchmark of ${checkout} ended with ${status}; nothing was compared\n${stderr}`)
   const lines = stdout.trim().split('\n')
   const times = [...lines.at(-1).matchAll(/(\d+)m([\d.]+)s/g)]
   const cpuSeconds = times.reduce((sum, [, minutes, seconds]) => sum + 60 * minutes + Number(seconds), 0)
@@ -103,7 +108,7 @@ function measure(checkout) {
 function valuesOf(side, what, read) {
   const values = taken[side].map(read).filter(Number.isFinite)
   if (values.length === 0)
-    wrong(`no run of ${checkouts[side]} has a figure for "${what}"; nothing more is compared`)
+    usageError(`no run of ${checkouts[side]} has a figure for "${what}"; nothing more is compared`)
   if (values.length < rounds)
     process.stderr.write(
       `bench: ${rounds - values.length} of ${rounds} runs ${side} have no figure for "${what}"\n`,

@@ -2,7 +2,7 @@
  * The ten-hour job, in seconds: six agents work on a part each. One is killed on the way and comes back under the same nodeId on another port;
  * another one stands still for a while. Nobody else stops, and the result has the same bits as that of an undisturbed run.
  *
- * Run it with `npm run example:long-job`. `--json` prints the summary alone, `--seed 7` takes the same data and the same times for the faults
+ * Run it with `npm run example -- long-job`. `--json` prints the summary alone, `--seed 7` takes the same data and the same times for the faults
  * again, `--steps 300` makes it shorter.
  */
 import { mkdtempSync, rmSync } from 'node:fs'

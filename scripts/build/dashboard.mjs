@@ -13,7 +13,7 @@ const FILES = ['index.html', 'assets/dashboard.js', 'assets/dashboard.css', 'ass
 const OUTPUTS = FILES.flatMap((name) => [`${FOLDER}/${name}`, `${FOLDER}/${name}.gz`])
 
 /** Whether a path relative to src belongs to the dashboard. */
-export function isOfDashboard(path) {
+export function isDashboardFile(path) {
   return path.startsWith(`${FOLDER}/`)
 }
 

@@ -9,7 +9,7 @@ const ENTRY = 'skein:pages'
 const LICENSE = /^licen[cs]e/i
 
 /** Whether a path relative to src is browser-only code. Node.js also imports the shared text formatting. */
-export function isOfPage(path) {
+export function isPageFile(path) {
   return basename(dirname(path)) === 'page' && path !== 'page/words.ts'
 }
 

@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 const [name = '', ...args] = process.argv.slice(2)
 const main = [`${name}.ts`, `${name}/${name}.ts`].find((path) => existsSync(join(root, 'examples', path)))
 if (!/^[a-z0-9-]+$/.test(name) || main === undefined) {
-  console.error(`run-example: there is no examples/${name}.ts`)
+  console.error(`run-example: unknown example "${name}". Name one from examples/, such as long-job.`)
   process.exit(2)
 }
 const source = join(root, 'examples', dirname(main))

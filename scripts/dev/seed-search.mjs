@@ -17,7 +17,7 @@ const SEARCHES = [
 ]
 const seeds = Number(process.argv[2] ?? 200)
 if (!Number.isInteger(seeds) || seeds < 1) {
-  console.error(`search: ${process.argv[2]} is no number of seeds`)
+  console.error(`search: the number of seeds must be a positive integer, not "${process.argv[2]}"`)
   process.exit(2)
 }
 let status = 0

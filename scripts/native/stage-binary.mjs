@@ -28,38 +28,36 @@ const current = currentTargets()
 const missing = TARGETS.filter((target) => !current.includes(target))
 if (missing.length > 0 && !process.argv.includes('--if-built')) {
   const names = missing.map(({ name }) => name).join(', ')
-  console.error(`prebuild: no binary of these sources for ${names}; run: npm run cross -- build`)
+  console.error(`stage-binary: no up-to-date binary for ${names}; run: npm run cross -- build`)
   process.exit(1)
 }
 for (const target of current) ship(target)
 // Remove stale binaries of earlier runs.
-for (const path of missing.map(placeOf)) if (path !== shipped) rmSync(path, { force: true })
-if (current.length > 0) console.log(`prebuild: ${current.map(({ name }) => name).join(', ')}`)
-if (!current.map(placeOf).includes(shipped)) shipOwnBuild()
+for (const path of missing.map(stagedPath)) if (path !== shipped) rmSync(path, { force: true })
+if (current.length > 0) console.log(`stage-binary: ${current.map(({ name }) => name).join(', ')}`)
+if (!current.map(stagedPath).includes(shipped)) shipOwnBuild()
 
-function placeOf({ name }) {
+function stagedPath({ name }) {
   return join(root, 'prebuilds', name, 'skein.node')
 }
 
 function ship(target) {
   const fresh = `${crossBinary(target)}.${process.pid}`
   copyFileSync(crossBinary(target), fresh)
-  mkdirSync(dirname(placeOf(target)), { recursive: true })
-  renameSync(fresh, placeOf(target))
+  mkdirSync(dirname(stagedPath(target)), { recursive: true })
+  renameSync(fresh, stagedPath(target))
 }
 
 function shipOwnBuild() {
   const optional = process.env.SKEIN_REQUIRE_NATIVE !== '1'
   if (optional && !existsSync(built)) {
-    console.log(
-      'prebuild: no native binary was built here, none is shipped; the net transport serves without it',
-    )
+    console.log('stage-binary: no native binary was built, so the package will use the net transport')
     return
   }
   try {
-    prebuild()
+    stripAndStage()
   } catch (error) {
-    console.error(`prebuild: ${error.message}`)
+    console.error(`stage-binary: ${error.message}`)
     if (optional) keepForThisMachine()
     else process.exitCode = 1
   }
@@ -68,10 +66,10 @@ function shipOwnBuild() {
 function keepForThisMachine() {
   mkdirSync(dirname(shipped), { recursive: true })
   copyFileSync(built, shipped)
-  console.error(`prebuild: ${relative(root, shipped)} is for machines like this one, and not to be published`)
+  console.error(`stage-binary: ${relative(root, shipped)} may not be portable; do not publish it`)
 }
 
-function prebuild() {
+function stripAndStage() {
   if (!existsSync(built)) throw new Error(`${relative(root, built)} is missing; run: npm run build:native`)
   // System requirements are only checked on Linux with glibc.
   if (!basename(dirname(shipped)).startsWith('linux-')) return keepForThisMachine()
@@ -84,7 +82,7 @@ function prebuild() {
     const report = inspect(fresh)
     renameSync(fresh, shipped)
     console.log(
-      `prebuild: ${relative(root, shipped)}, ${(statSync(shipped).size / 1024).toFixed(0)} KiB, ${report}`,
+      `stage-binary: ${relative(root, shipped)}, ${(statSync(shipped).size / 1024).toFixed(0)} KiB, ${report}`,
     )
   } finally {
     rmSync(fresh, { force: true })

@@ -34,9 +34,8 @@ export const NOT_FOUND = `skein is part of the bundle ${THIS_FILE}, and its pack
 
 function findFolder(): string | undefined {
   // This code is in `src/platform`, `dist/platform` or `dist/entries`, unless an application has bundled it.
-  const beside = dirname(THIS_FILE)
-  const folder = [beside, dirname(beside)].find((path) => isSkein(join(path, '../package.json')))
-  if (folder !== undefined) return folder
+  const folder = dirname(dirname(THIS_FILE))
+  if (isSkein(join(folder, '../package.json'))) return folder
   try {
     return join(dirname(requireHere.resolve('skein/package.json')), 'dist')
   } catch {

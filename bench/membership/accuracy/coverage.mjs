@@ -1,10 +1,10 @@
 // Checks how often the 95% confidence bounds of the false-positive rate contain the true rate, on synthetic
 // recordings.
-import { parseArgs } from 'node:util'
 import { detectorNamed } from '../../../dist/detectors/catalogue.js'
 import { prepareCourse } from '../../../dist/lab/accuracy/replay/course.js'
 import { sweep } from '../../../dist/lab/accuracy/replay/sweep.js'
 import { createRandom } from '../../../dist/time/random.js'
+import { readFlags } from '../../lib/flags.mjs'
 
 const INTERVAL_MS = 10_000
 /** A day. */
@@ -21,8 +21,9 @@ const CAUSES = [
   { name: 'spells that 20 links share', links: 20, spells: 24, beats: 60, loss: 0.05, ownLoss: 0.0005 },
 ]
 
-const { values } = parseArgs({
-  options: { recordings: { type: 'string', default: '400' }, seed: { type: 'string', default: '1' } },
+const values = readFlags(process.argv.slice(2), {
+  recordings: { type: 'string', default: '400' },
+  seed: { type: 'string', default: '1' },
 })
 const recordings = Number(values.recordings)
 

@@ -1,8 +1,8 @@
-"""A second evaluator, which shares no code with the benchmark, beside `skein accuracy replay` on the same trace.
+"""Checks `skein accuracy replay` against an independent evaluator that shares no code with it.
 
     python3 bench/membership/accuracy/independent.py [trace of one link with one clock; default: the recorded one of the package]
 
-It takes the detectors from their papers, and the mistakes as the gaps in the union of all times of trust.
+The detectors follow their papers. False positives are the gaps in the union of all trust intervals.
 """
 import collections
 import csv
@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 WINDOW = 1000
 
 
@@ -66,8 +66,8 @@ def quality(sent, beats, deadlines):
         else:
             trusted_until = min(trusted_until, arrived)
         if i >= first:
-            last_words = sent[number:] if is_last else sent[number : beats[i + 1][0]]
-            detections += [max(0, trusted_until - time) for time in last_words]
+            crash_times = sent[number:] if is_last else sent[number : beats[i + 1][0]]
+            detections += [max(0, trusted_until - time) for time in crash_times]
     if trusted_until < end:
         gaps.append((trusted_until, end))
     mistakes = sum(since >= begin for since, _ in gaps)

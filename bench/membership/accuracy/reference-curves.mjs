@@ -1,9 +1,10 @@
 // Compares the replay engine with reference curves that an independent program computed.
-import { parseArgs } from 'node:util'
 import { compareWithReference, REFERENCE_CURVES } from '../../../dist/lab/accuracy/replay/reference-curves.js'
+import { readFlags } from '../../lib/flags.mjs'
 
-const { values } = parseArgs({
-  options: { times: { type: 'string', default: '2' }, seed: { type: 'string', default: '1' } },
+const values = readFlags(process.argv.slice(2), {
+  times: { type: 'string', default: '2' },
+  seed: { type: 'string', default: '1' },
 })
 
 console.log('curve       detector          point         there/day  here/day    ratio  by chance')

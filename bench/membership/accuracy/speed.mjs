@@ -1,6 +1,5 @@
 // Measures how many heartbeats per second one core replays, for each detector at its default threshold and
 // for the native detector.
-import { parseArgs } from 'node:util'
 import { DETECTORS } from '../../../dist/detectors/catalogue.js'
 import { acceptedBeats } from '../../../dist/lab/accuracy/replay/beats.js'
 import { freshnessPoints } from '../../../dist/lab/accuracy/replay/freshness.js'
@@ -9,10 +8,11 @@ import { addQuality, Quality } from '../../../dist/lab/accuracy/replay/quality.j
 import { REFERENCE_CURVES } from '../../../dist/lab/accuracy/replay/reference-curves.js'
 import { synthesise } from '../../../dist/lab/accuracy/trace/synthesise.js'
 import { createRandom } from '../../../dist/time/random.js'
+import { readFlags } from '../../lib/flags.mjs'
 
 const ROUNDS = 3
 
-const { values } = parseArgs({ options: { beats: { type: 'string', default: '2000000' } } })
+const values = readFlags(process.argv.slice(2), { beats: { type: 'string', default: '2000000' } })
 const { plan } = REFERENCE_CURVES[0]
 const { intervalMs } = plan
 const beats = acceptedBeats(synthesise({ ...plan, beats: Number(values.beats) }, createRandom(1)))

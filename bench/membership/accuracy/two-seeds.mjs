@@ -35,8 +35,8 @@ for (const [name, panel] of first) {
     console.log(verdict.padEnd(12), stars.map((star) => (star ?? '-').padEnd(15)).join(''), name)
   if (panel.engine === 'A' && rateOf(panel) === rateOf(other)) compareTimes(panel, other)
 }
-console.log(`stars of ${first.size} rankings:`, counts)
-console.log(`of ${times.compared} times at equal mistakes the two intervals do not meet for ${times.apart}`)
+console.log(`winners of ${first.size} rankings:`, counts)
+console.log(`confidence intervals do not overlap for ${times.apart} of ${times.compared} detection times`)
 process.exitCode = counts['in one only'] + counts['for another'] > 0 ? 1 : 0
 
 function panelsIn(text) {

@@ -1,8 +1,8 @@
 // Emulates machines as network namespaces, each with its own monotonic clock and an outgoing delay.
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { HostNetwork } from '../../../dist/lab/live/host-network.js'
-import { buildDelayLine } from '../../messaging/transport/raw/build.mjs'
+import { buildDelayLine } from '../../lib/build-cpp.mjs'
+import { launch } from '../../lib/launch.mjs'
 
 /** The offset of a machine's clock from that of machine 0. */
 export const aheadSeconds = (machine) => 1000 * machine
@@ -12,16 +12,13 @@ export async function openMachines(count, delayMs) {
   const delayLine = buildDelayLine()
   const network = await HostNetwork.open(count)
   const all = Array.from({ length: count }, (_, machine) => machine)
-  const on = (machine, words, options) => {
-    const [program, ...args] = network.command(machine, words)
-    return spawn(program, args, options)
-  }
+  const on = (machine, words, options) => launch(network.command(machine, words), options)
   for (const machine of all) {
     const line = on(machine, [delayLine, `${Math.round(1000 * delayMs)}`], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     const [said] = await Promise.race([once(line.stdout, 'data'), once(line, 'exit')])
-    if (!Buffer.isBuffer(said)) throw new Error('no delay can be had here: it takes /dev/net/tun')
+    if (!Buffer.isBuffer(said)) throw new Error('Cannot delay packets: this needs /dev/net/tun')
     const routes = all
       .filter((other) => other !== machine)
       .map((other) => `ip route add ${network.address(other)} dev slow src ${network.address(machine)}`)

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { noHostNetwork } from '../../../dist/lab/live/host-network.js'
-import { number, readFlags, wrong } from '../../lib/flags.mjs'
+import { number, readFlags, usageError } from '../../lib/flags.mjs'
 import { aheadSeconds, openMachines } from './machines.mjs'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
@@ -17,12 +17,12 @@ const HOSTS = [1, 2, 3, 4]
 const MUST_FAIL = ['partition.downed==0', 'partition.noticedMs<5000', 'partition.during.failed==0']
 /** Time for overloaded nodes to agree on who is unreachable. `stableAfterMs` starts only then. */
 const SETTLES_SECONDS = 30
-const HELP = `usage: npm run bench:load [-- options]
+const HELP = `usage: npm run bench -- load [options]
 
   --nodes <n>           a multiple of 4 (default: 200)
-  --rate <n>            requests a second (default: 2000)
+  --rate <n>            requests per second (default: 2000)
   --delay-ms <ms>       between any two machines, one way (default: 1)
-  --stable-after <ms>   the quiet time of keepMajority (default: 20000)
+  --stable-after <ms>   stableAfterMs of keepMajority (default: 20000)
   --out <folder>        for the page and the results (default: bench/results)
 `
 const flags = readFlags(
@@ -40,14 +40,13 @@ const nodes = number('nodes', flags.nodes, 8, 2000, true)
 const perSecond = number('rate', flags.rate, 100, 100_000, true)
 const delayMs = number('delay-ms', flags['delay-ms'], 0, 200)
 const stableAfterMs = number('stable-after', flags['stable-after'], 1000, 20_000, true)
-if (nodes % HOSTS.length !== 0) wrong(`--nodes is ${nodes}, expected a multiple of ${HOSTS.length}`)
+if (nodes % HOSTS.length !== 0) usageError(`--nodes is ${nodes}, expected a multiple of ${HOSTS.length}`)
 const missing = noHostNetwork()
-if (missing !== undefined) wrong(missing)
+if (missing !== undefined) usageError(missing)
 
 const out = resolve(flags.out)
 const scratch = mkdtempSync(join(tmpdir(), 'skein-bench-load-'))
 process.on('exit', () => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 }))
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 mkdirSync(out, { recursive: true })
 const secret = ['--secret-file', join(scratch, 'secret')]
 writeFileSync(secret[1], randomBytes(24).toString('hex'), { mode: 0o600 })
@@ -88,7 +87,7 @@ const running = [
 ]
 const [code, ...hostCodes] = await Promise.all(running.map(async (child) => (await once(child, 'exit'))[0]))
 const file = readdirSync(out).find((name) => name.endsWith('.json') && !kept.has(name))
-if (file === undefined) wrong('the load test has left no results')
+if (file === undefined) usageError('the load test has left no results')
 const { results, verdicts, hosts } = JSON.parse(readFileSync(join(out, file), 'utf8'))
 
 const rates = results.flatMap(({ users }) => users?.after.perSecond ?? [])
@@ -100,24 +99,24 @@ const wrongMs = hosts.map(({ clockOffsetMs }, i) => Math.abs(clockOffsetMs + 100
 process.stdout.write('\n')
 judge('all four scenarios end in one view', results.length === 4 && results.every(({ line }) => line.ok))
 judge(
-  `calls a second, within 1 % of ${perSecond}: ${rates.join(', ')}`,
+  `calls per second, within 1 % of ${perSecond}: ${rates.join(', ')}`,
   rates.length > 0 && rates.every((rate) => Math.abs(rate - perSecond) <= perSecond / 100),
 )
-judge(`the cut downs the ${lot} nodes of one machine: ${downed}`, downed === lot)
+judge(`the partition downs the ${lot} nodes of one machine: ${downed}`, downed === lot)
 judge(
   'the limits that cannot hold fail, and the exit code says so',
   code === 1 && isMeasured && MUST_FAIL.every((limit) => failed.includes(limit)),
 )
 judge(
-  `the limits of the auction hold${others.length === 0 ? '' : `, but for ${others.join(', ')}`}`,
+  `the limits of the auction hold${others.length === 0 ? '' : `, except ${others.join(', ')}`}`,
   others.length === 0,
 )
 judge(
-  `clocks are known within what is said, and are wrong by ${wrongMs.map((ms) => ms.toFixed(2)).join(', ')} ms`,
+  `clock offsets are within their reported bounds, with errors of ${wrongMs.map((ms) => ms.toFixed(2)).join(', ')} ms`,
   hosts.every(({ clockErrorMs, roundTripMs }, i) => wrongMs[i] <= clockErrorMs && roundTripMs >= 2 * delayMs),
 )
 judge(
-  'all hosts end well, and leave no data',
+  'all hosts exit with 0, and leave no data',
   hostCodes.every((code) => code === 0) && readdirSync(scratch).length === 1,
 )
 process.stdout.write(

@@ -3,21 +3,20 @@
 //
 // --cuts instead partitions 1%, 10% and 50% of the nodes, with --seeds seeds each. Exactly one side must
 // survive, and the majority must not be downed.
-import { parseArgs } from 'node:util'
 import { keepMajority } from '../../../dist/core/downing/strategies/keep-majority.js'
 import { Simulation } from '../../../dist/lab/sim/simulation.js'
 import { MemoryStream } from '../../../dist/transport/memory/memory-stream.js'
+import { readFlags } from '../../lib/flags.mjs'
 import { describeMachine } from '../../lib/machine.mjs'
+import { median } from '../../lib/statistics.mjs'
 
 const FORM_MS_MAX = 300_000
-const { values } = parseArgs({
-  options: {
-    json: { type: 'boolean', default: false },
-    cuts: { type: 'boolean', default: false },
-    seeds: { type: 'string', default: '20' },
-    'first-seed': { type: 'string', default: '1' },
-    nodes: { type: 'string', default: '1000' },
-  },
+const values = readFlags(process.argv.slice(2), {
+  json: { type: 'boolean', default: false },
+  cuts: { type: 'boolean', default: false },
+  seeds: { type: 'string', default: '20' },
+  'first-seed': { type: 'string', default: '1' },
+  nodes: { type: 'string', default: '1000' },
 })
 const nodes = Number(values.nodes)
 
@@ -30,7 +29,7 @@ MemoryStream.prototype.write = function (chunk, ...rest) {
 }
 
 report({ machine: describeMachine() })
-if (values.cuts) for (const smaller of [0.01, 0.1, 0.5]) cuts(Math.round(nodes * smaller))
+if (values.cuts) for (const smaller of [0.01, 0.1, 0.5]) partition(Math.round(nodes * smaller))
 else {
   for (const size of [100, 400]) steady(size)
   joinStream()
@@ -82,11 +81,10 @@ function joinStream() {
     const up = node.events.find(({ event }) => event.type === 'memberUp' && event.member.uid === node.uid)
     return up === undefined ? Number.POSITIVE_INFINITY : up.atMs - atMs
   })
-  const sorted = waits.sort((a, b) => a - b)
-  const slowestMs = Math.round(sorted.at(-1))
+  const slowestMs = Math.round(Math.max(...waits))
   report({
     row: 'joins, 200 in 20 s into 200',
-    medianMs: Math.round(sorted[100]),
+    medianMs: Math.round(median(waits)),
     slowestMs,
     bar: 3000,
     met: slowestMs <= 3000,
@@ -110,7 +108,7 @@ function speed() {
 }
 
 /** Partitions `smaller` nodes from the rest, for longer than the strategy needs to decide. */
-function cuts(smaller) {
+function partition(smaller) {
   const seeds = Number(values.seeds)
   const outcomes = { oneSide: 0, twoSides: 0, none: 0, majorityDowned: 0 }
   const start = process.cpuUsage()

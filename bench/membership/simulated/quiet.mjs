@@ -1,25 +1,23 @@
 // Measures the CPU time per virtual second, and the memory, of an idle simulated cluster. --links runs only
 // control links, without membership: each node monitors ten others.
-import { parseArgs } from 'node:util'
 import { makeUid } from '../../../dist/core/model/address.js'
 import { Simulation } from '../../../dist/lab/sim/simulation.js'
 import { VirtualClock } from '../../../dist/time/virtual-clock.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../../../dist/transport/defaults.js'
 import { MemoryNetwork } from '../../../dist/transport/memory/memory-network.js'
+import { readFlags } from '../../lib/flags.mjs'
 import { describeMachine } from '../../lib/machine.mjs'
 
 const OBSERVERS = 10
 const FORM_MS_MAX = 120_000
 const SETTLE_MS = 10_000
 
-const { values } = parseArgs({
-  options: {
-    nodes: { type: 'string', default: '100' },
-    engine: { type: 'string', default: 'native' },
-    seconds: { type: 'string', default: '20' },
-    links: { type: 'boolean', default: false },
-    json: { type: 'boolean', default: false },
-  },
+const values = readFlags(process.argv.slice(2), {
+  nodes: { type: 'string', default: '100' },
+  engine: { type: 'string', default: 'native' },
+  seconds: { type: 'string', default: '20' },
+  links: { type: 'boolean', default: false },
+  json: { type: 'boolean', default: false },
 })
 const [nodes, seconds] = [Number(values.nodes), Number(values.seconds)]
 

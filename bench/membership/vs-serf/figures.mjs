@@ -1,6 +1,6 @@
 // Summarizes the runs, and compares skein with the best serf profile for each measure.
-import { bar } from '../../lib/target.mjs'
-import { median, rounded } from '../../messaging/transport/statistics.mjs'
+import { rounded, spread } from '../../lib/statistics.mjs'
+import { target } from '../../lib/target.mjs'
 
 /** Lower is better for every measure. */
 export const MEASURES = [
@@ -50,7 +50,7 @@ export function rowsOf(runs) {
 }
 
 /** The targets apply to 100 nodes, and to 50 nodes with one process each. */
-export function barsOf(rows, nodes, isOneProcessPerNode) {
+export function targetsOf(rows, nodes, isOneProcessPerNode) {
   const applies = nodes === 100 || (nodes === 50 && isOneProcessPerNode)
   const of = (measure) => rows.find((row) => row.measure === measure)
   const { peers, ratio } = of('formSeconds')
@@ -58,19 +58,19 @@ export function barsOf(rows, nodes, isOneProcessPerNode) {
   const toBestRun = bestRun === undefined ? undefined : peers.skein && peers.skein.median / bestRun
   const cpu = of('cpuMsPerNodeSecond').ratio
   return [
-    bar(`${nodes} nodes: form, to the best run of serf`, '<= 1x', toBestRun, applies),
-    bar(`${nodes} nodes: form, times faster than the median of serf`, '>= 20x', ratio, applies),
-    bar(`${nodes} nodes: crash seen by all, times faster`, '>= 15x', of('crashSeconds').ratio, applies),
-    bar(`${nodes} nodes: CPU of a node, to serf`, '<= 1x', cpu && 1 / cpu, applies),
+    target(`${nodes} nodes: form, to the best run of serf`, '<= 1x', toBestRun, applies),
+    target(`${nodes} nodes: form, times faster than the median of serf`, '>= 20x', ratio, applies),
+    target(`${nodes} nodes: crash seen by all, times faster`, '>= 15x', of('crashSeconds').ratio, applies),
+    target(`${nodes} nodes: CPU of a node, to serf`, '<= 1x', cpu && 1 / cpu, applies),
   ].filter((entry) => entry !== undefined)
 }
 
 function bestOfSerf(peers) {
   const profiles = Object.entries(peers).filter(([name]) => name !== 'skein')
-  return profiles.map(([, spread]) => spread).sort((a, b) => (a.median < b.median ? -1 : 1))[0]
+  return profiles.map(([, figures]) => figures).sort((a, b) => (a.median < b.median ? -1 : 1))[0]
 }
 
 function spreadOf(values) {
-  const [min, max] = [Math.min(...values), Math.max(...values)]
-  return { median: rounded(median(values)), min: rounded(min), max: rounded(max), runs: values.map(rounded) }
+  const runs = values.map(rounded)
+  return { ...spread(runs), runs }
 }

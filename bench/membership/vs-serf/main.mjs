@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process'
 import { noHostNetwork } from '../../../dist/lab/live/host-network.js'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
-import { wrong } from '../../lib/flags.mjs'
-import { renderBars } from '../../messaging/transport/table.mjs'
-import { barsOf, rowsOf } from './figures.mjs'
+import { usageError } from '../../lib/flags.mjs'
+import { renderTargets } from '../../lib/target.mjs'
+import { rowsOf, targetsOf } from './figures.mjs'
 import { readOptions } from './options.mjs'
 import { peersOf, runPeer } from './run.mjs'
 import { renderRows } from './table.mjs'
@@ -21,11 +21,11 @@ if (!options.json) process.stdout.write(`${machineText(machine)}\n${howMeasured(
 for (const nodes of options.sizes) {
   const runs = await runsWith(nodes)
   const rows = rowsOf(runs)
-  bars.push(...barsOf(rows, nodes, options.isOneProcessPerNode))
+  bars.push(...targetsOf(rows, nodes, options.isOneProcessPerNode))
   if (options.json) for (const row of rows) process.stdout.write(`${JSON.stringify({ nodes, ...row })}\n`)
   else process.stdout.write(renderRows(rows, nodes, Object.keys(runs)))
 }
-if (!options.json) process.stdout.write(`${renderBars(bars)}\nload at the end ${describeMachine().load}\n`)
+if (!options.json) process.stdout.write(`${renderTargets(bars)}\nload at the end ${describeMachine().load}\n`)
 
 /** Interleaves the peers, so that background load affects them equally. */
 async function runsWith(nodes) {
@@ -62,7 +62,7 @@ function howMeasured() {
 
 function expectTool(tool, packageName) {
   if (spawnSync(tool, ['--version']).error === undefined) return
-  wrong(
+  usageError(
     `${tool} is not installed: on Debian and Ubuntu, apt-get install ${packageName}. Nothing was measured`,
   )
 }

@@ -3,7 +3,7 @@ import { list, number, readFlags } from '../../lib/flags.mjs'
 
 const PROFILES = ['lan', 'local']
 
-const HELP = `npm run bench:cluster [-- options]
+const HELP = `npm run bench -- vs-serf [options]
   --json                   one line of JSON for each figure instead of the table
   --nodes a,b              sizes of the clusters, from 10 to 200, default 100
   --runs N                 interleaved runs, default 5

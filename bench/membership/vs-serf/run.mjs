@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { HostNetwork } from '../../../dist/lab/live/host-network.js'
-import { Child } from '../../messaging/transport/child.mjs'
+import { LineProcess } from '../../lib/line-process.mjs'
 
 const SERF = fileURLToPath(new URL('./serf-load.mjs', import.meta.url))
 const SKEIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
@@ -38,7 +38,7 @@ export async function runPeer({ command }, { nodes, timeoutSeconds, hasNetwork }
   // The kernel kills the child if this process dies.
   const words = ['setpriv', '--pdeathsig', 'KILL', process.execPath, ...command(nodes).map(String)]
   const [program, ...args] = network?.command(0, words) ?? words
-  const child = new Child(program, args)
+  const child = new LineProcess(program, args)
   const results = {}
   try {
     let formed

@@ -1,10 +1,10 @@
 // Runs one serf agent, reads its log and talks to its control socket.
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createConnection } from 'node:net'
 import { createInterface } from 'node:readline'
-import { cpuUsOf } from '../../messaging/transport/cpu.mjs'
+import { cpuUsOf } from '../../lib/cpu.mjs'
+import { launch } from '../../lib/launch.mjs'
 
 /** Delay before retrying a rejected join. Shorter than that of serf's --retry-join. */
 const REJOIN_AFTER_MS = 1000
@@ -28,7 +28,7 @@ export class SerfAgent {
     const args = ['agent', '-node', nodeId, '-bind', listen, '-rpc-addr', `${host}:${controlPort}`]
     // The kernel kills the child if this process dies.
     const words = ['--pdeathsig', 'KILL', 'serf', ...args, '-profile', profile]
-    this.#process = spawn('setpriv', words, { stdio: ['ignore', 'pipe', 'pipe'] })
+    this.#process = launch(['setpriv', ...words], { stdio: ['ignore', 'pipe', 'pipe'] })
     this.ready = new Promise((resolve, reject) => {
       this.#process.once('exit', (code) => reject(new Error(`${nodeId} ended with ${code}`)))
       const take = (line) => {

@@ -22,9 +22,6 @@ const agents = places.map((place) => {
   const hear = (line) => views.note(place.nodeId, line, nowMs())
   return new SerfAgent(place, { profile, controlPort }, hear)
 })
-process.on('exit', () => {
-  for (const agent of agents) agent.signal('SIGKILL')
-})
 const late = sleep(START_TIMEOUT_MS, undefined, { ref: false }).then(() => {
   throw new Error(`${nodes} agents did not start in ${START_TIMEOUT_MS / 1000} s`)
 })

@@ -1,5 +1,6 @@
 // Compares Socket.IO, NestJS and moleculer on skein with their usual transports: speed in interleaved rounds,
 // and the effect of killing a process under load.
+
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { install } from '../../lib/install.mjs'
 
@@ -11,8 +12,8 @@ const flags = readFlags(
     rounds: { type: 'string', default: '5' },
     'turn-ms': { type: 'string', default: '500' },
   },
-  `npm run bench:frameworks -- [--only ${FRAMEWORKS.join()}] [--rounds 5] [--turn-ms 500]
-Compares with Redis and NATS where redis-server and nats-server are on the PATH. Exits with 1 where skein misses a bar.
+  `npm run bench -- frameworks [--only ${FRAMEWORKS.join()}] [--rounds 5] [--turn-ms 500]
+Compares with Redis and NATS where redis-server and nats-server are on the PATH. Exits with 1 if skein misses a target.
 `,
 )
 const plan = {

@@ -1,5 +1,6 @@
 // Measurement loops that the workers share.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { median } from '../../lib/statistics.mjs'
 
 export const PAYLOAD = { text: 'x'.repeat(100) }
 
@@ -22,7 +23,7 @@ export async function latencyOf(call, forMs) {
     await call()
     taken.push(performance.now() - startMs)
   }
-  return 1000 * taken.sort((a, b) => a - b)[taken.length >> 1]
+  return 1000 * median(taken)
 }
 
 /** Throughput with `atOnce` calls in flight. */
@@ -51,11 +52,6 @@ export async function paced(call, perSecond, forMs) {
     while (calls.length < (perSecond * Math.min(forMs, performance.now() - startMs)) / 1000) calls.push(one())
   await Promise.all(calls)
   return { ...outcome, calls: calls.length }
-}
-
-export async function until(holds, what) {
-  for (const endMs = performance.now() + 60_000; !(await holds()); await sleep(50))
-    if (performance.now() > endMs) throw new Error(`waited in vain for ${what}`)
 }
 
 export function block(forMs) {

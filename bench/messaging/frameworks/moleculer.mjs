@@ -2,7 +2,8 @@
 // the timeout 3 s, instead of 10 s and 30 s.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ServiceBroker } from 'moleculer'
-import { latencyOf, nodeOptions, PAYLOAD, paced, rateOf, skein, until } from './measure.mjs'
+import { until } from '../../lib/until.mjs'
+import { latencyOf, nodeOptions, PAYLOAD, paced, rateOf, skein } from './measure.mjs'
 
 export { block } from './measure.mjs'
 

@@ -3,7 +3,8 @@ import { Controller, Logger, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
 import { ClientProxyFactory, MessagePattern, Transport } from '@nestjs/microservices'
 import { lastValueFrom, timeout } from 'rxjs'
-import { latencyOf, nodeOptions, PAYLOAD, paced, rateOf, skein, until } from './measure.mjs'
+import { until } from '../../lib/until.mjs'
+import { latencyOf, nodeOptions, PAYLOAD, paced, rateOf, skein } from './measure.mjs'
 
 export { block } from './measure.mjs'
 

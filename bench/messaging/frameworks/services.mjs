@@ -2,7 +2,7 @@
 // instance, blocks its event loop and kills it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../../lib/free-port.mjs'
-import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './crew.mjs'
+import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './processes.mjs'
 import { compare, outcomeText, printTable } from './tables.mjs'
 
 const PER_SECOND = 500
@@ -44,8 +44,8 @@ async function run(module, kinds, { rounds, turnMs }) {
   for (const kind of kinds) setups.push(await setUp(module, kind))
   const measures = {
     'a call and its answer, µs': ({ caller }) => caller.ask('latency', turnMs),
-    'calls a second, 64 at once': async ({ caller }) => (await caller.ask('rate', turnMs)).perSecond,
-    'processor time of all for one of these, µs': ({ caller, processes }) =>
+    'calls per second, 64 at once': async ({ caller }) => (await caller.ask('rate', turnMs)).perSecond,
+    'total CPU time per operation, µs': ({ caller, processes }) =>
       processorTimeOf(processes, () => caller.ask('rate', turnMs)),
   }
   await compare(setups, measures, rounds)
@@ -54,7 +54,7 @@ async function run(module, kinds, { rounds, turnMs }) {
   await endAll()
   const text = (outcome) => `${outcomeText(outcome)}${outcome.dropped ? ', dropped' : ''}`
   printTable(
-    [`one of two instances, ${PER_SECOND} calls a second`, ...kinds],
+    [`one of two instances, ${PER_SECOND} calls per second`, ...kinds],
     [
       [`blocked for ${BLOCK_MS / 1000} s`, ...outcomes.map(({ blocked }) => text(blocked))],
       ['killed', ...outcomes.map(({ killed }) => text(killed))],

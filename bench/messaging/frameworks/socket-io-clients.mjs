@@ -1,3 +1,4 @@
+// One Socket.IO client for each server of a run.
 import { io } from 'socket.io-client'
 import { latencyOf, PAYLOAD } from './measure.mjs'
 

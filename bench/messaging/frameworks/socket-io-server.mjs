@@ -1,7 +1,9 @@
+// One Socket.IO server with the adapter under test.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { Server } from 'socket.io'
-import { latencyOf, nodeOptions, PAYLOAD, paced, rateOf, skein, until } from './measure.mjs'
+import { until } from '../../lib/until.mjs'
+import { latencyOf, nodeOptions, PAYLOAD, paced, rateOf, skein } from './measure.mjs'
 
 const BATCH = 200
 const ASKED_PER_SECOND = 100

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setupPrimary } from '@socket.io/cluster-adapter'
 import { freePort } from '../../lib/free-port.mjs'
-import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './crew.mjs'
+import { available, endAll, processesSince, processorTimeOf, startBroker, startWorker } from './processes.mjs'
 import { compare, outcomeText, printTable } from './tables.mjs'
 
 const KILL = { forMs: 3000, atMs: 1000, broadcastsPerSecond: 2000 }
@@ -39,11 +39,11 @@ export async function runSocketIo({ rounds, turnMs }) {
     'client to client by two servers, µs': ({ clients }) => clients.ask('latency', turnMs),
     '`serverSideEmitWithAck`, µs': ({ first }) => first.ask('latency', 'serverSideEmitWithAck', turnMs),
     '`fetchSockets`, µs': ({ first }) => first.ask('latency', 'fetchSockets', turnMs),
-    'broadcasts a second, to a client at each server': async ({ first }) =>
+    'broadcasts per second, to a client at each server': async ({ first }) =>
       (await first.ask('rate', 'all', turnMs)).perSecond,
-    'broadcasts a second, to an empty room': async ({ first }) =>
+    'broadcasts per second, to an empty room': async ({ first }) =>
       (await first.ask('rate', 'empty', turnMs)).perSecond,
-    'processor time of all for one of these, µs': ({ first, processes }) =>
+    'total CPU time per operation, µs': ({ first, processes }) =>
       processorTimeOf(processes, () => first.ask('rate', 'empty', turnMs)),
   }
   await compare(setups, measures, rounds)

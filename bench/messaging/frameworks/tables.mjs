@@ -1,4 +1,5 @@
-import { median } from '../transport/statistics.mjs'
+// Runs interleaved comparisons, and prints them as Markdown tables.
+import { median } from '../../lib/statistics.mjs'
 
 export function printTable(head, rows) {
   const lines = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`)

@@ -1,7 +1,7 @@
 // Hosts many members that reply with their nodeId. As in the load test, they run no services.
 import { joinAsMember } from '../../../dist/cluster/join-as-member.js'
 import { manual } from '../../../dist/index.js'
-import { obey } from '../../../dist/lab/live/obey.js'
+import { serve } from '../../lib/serve.mjs'
 
 const nodes = []
 function setUp(node) {
@@ -10,7 +10,8 @@ function setUp(node) {
   return node
 }
 
-obey(async ({ cmd, places, options, count }) => {
+/** Runs a command, and returns this process's CPU time in ms. */
+async function run({ cmd, places, options, count }) {
   if (cmd === 'start')
     nodes.push(
       ...(await Promise.all(
@@ -25,4 +26,6 @@ obey(async ({ cmd, places, options, count }) => {
   }
   const { user, system } = process.cpuUsage()
   return (user + system) / 1000
-})
+}
+
+serve({ run })

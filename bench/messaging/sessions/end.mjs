@@ -6,7 +6,7 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, manual } from '../../../dist/index.js'
+import { joinCluster, manual } from '../../../dist/entries/index.js'
 
 const PEER = 'receiver'
 const BURST_MS = 5

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../lib/free-port.mjs'
-import { Child } from '../transport/child.mjs'
+import { LineProcess } from '../../lib/line-process.mjs'
 import { Relay } from '../transport/programs/soak-relay.mjs'
 
 const END = fileURLToPath(new URL('end.mjs', import.meta.url))
@@ -97,26 +97,26 @@ class Stage {
 
   /** Injects faults until `untilMs`. Resolves when the last one has ended. */
   async trouble(untilMs) {
-    const often = async (meanMs, hurt) => {
+    const often = async (meanMs, injectFault) => {
       // Cap the first delay, so that even a short run has a fault of each kind.
       let delayMsMax = (untilMs - performance.now()) / 2
       for (;;) {
         await sleep(Math.min(delayMsMax, -Math.log(1 - Math.random()) * meanMs))
         delayMsMax = Number.POSITIVE_INFINITY
         if (this.isOver || performance.now() > untilMs) return
-        await hurt()
+        await injectFault()
       }
     }
     await Promise.all([
-      often(KILL_MS, () => this.#hurtConnection()),
+      often(KILL_MS, () => this.#breakConnection()),
       often(PAUSE_MS, () => this.#pause()),
       often(RESTART_MS, () => this.#restartReceiver()),
       often(SENDER_RESTART_MS, () => this.#killSender()),
     ])
   }
 
-  #hurtConnection() {
-    this.#relays[Math.random() < 0.5 ? 0 : 1].hurt(Math.random)
+  #breakConnection() {
+    this.#relays[Math.random() < 0.5 ? 0 : 1].injectFault(Math.random)
   }
 
   async #pause() {
@@ -165,7 +165,7 @@ class Stage {
 }
 
 async function started(settings) {
-  const child = new Child(process.execPath, [END, JSON.stringify(settings)])
+  const child = new LineProcess(process.execPath, [END, JSON.stringify(settings)])
   await child.next(START_MS)
   return child
 }

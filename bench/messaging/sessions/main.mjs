@@ -1,8 +1,7 @@
 // Checks reliable sessions under faults, and measures their throughput without faults.
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
-import { bar } from '../../lib/target.mjs'
-import { renderBars } from '../transport/table.mjs'
+import { renderTargets, target } from '../../lib/target.mjs'
 import { measureFaults } from './faults.mjs'
 import { measureThroughput } from './throughput.mjs'
 
@@ -15,7 +14,7 @@ const FAULTS = {
   receiverRestarts: 'receiver restarts',
   senderRestarts: 'sender restarts',
 }
-const HELP = `npm run bench:sessions [-- options]
+const HELP = `npm run bench -- sessions [options]
   --json          one line of JSON for each case instead of the table
   --cases a,b     default ${CASES.join(',')}
   --messages N    of each case, or of each round, default 1000000
@@ -42,10 +41,10 @@ if (!values.json) process.stdout.write(`${machineText(describeMachine())}\n`)
 for (const name of cases) {
   const figures =
     name === 'faults' ? await measureFaults(messages, seconds) : await measureThroughput(messages, rounds)
-  const bars = barsOf(name, figures)
+  const bars = targetsOf(name, figures)
   const result = { case: name, ...figures, met: bars.every(({ met }) => met), load: describeMachine().load }
   process.stdout.write(
-    values.json ? `${JSON.stringify(result)}\n` : `\n${name}${renderBars(bars)}${detail(result)}\n`,
+    values.json ? `${JSON.stringify(result)}\n` : `\n${name}${renderTargets(bars)}${detail(result)}\n`,
   )
   if (!result.met) process.exitCode = 1
   const missing = name === 'faults' ? Object.keys(FAULTS).filter((fault) => !(figures[fault] > 0)) : []
@@ -56,10 +55,13 @@ for (const name of cases) {
 }
 process.exit()
 
-function barsOf(name, figures) {
-  if (name === 'throughput') return [bar('a session beside plain send', '>= 0.5x', figures.ratio)]
-  const faults = Object.entries(FAULTS).map(([fault, what]) => bar(what, '>= 1', figures[fault] ?? 0))
-  return [...['lost', 'duplicated', 'reordered'].map((what) => bar(what, '<= 0', figures[what])), ...faults]
+function targetsOf(name, figures) {
+  if (name === 'throughput') return [target('a session beside plain send', '>= 0.5x', figures.ratio)]
+  const faults = Object.entries(FAULTS).map(([fault, what]) => target(what, '>= 1', figures[fault] ?? 0))
+  return [
+    ...['lost', 'duplicated', 'reordered'].map((what) => target(what, '<= 0', figures[what])),
+    ...faults,
+  ]
 }
 
 function detail({ case: _, met: __, load: ___, ...figures }) {

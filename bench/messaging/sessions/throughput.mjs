@@ -1,17 +1,20 @@
 // Compares the throughput of a session with plain `send`, between the same two processes.
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../lib/free-port.mjs'
-import { Child } from '../transport/child.mjs'
-import { median } from '../transport/statistics.mjs'
+import { LineProcess } from '../../lib/line-process.mjs'
+import { median } from '../../lib/statistics.mjs'
 
 const END = fileURLToPath(new URL('end.mjs', import.meta.url))
 
 export async function measureThroughput(messages, rounds) {
   const address = `127.0.0.1:${await freePort()}`
-  const sender = new Child(process.execPath, [END, JSON.stringify({ nodeId: 'sender', listen: address })])
+  const sender = new LineProcess(process.execPath, [
+    END,
+    JSON.stringify({ nodeId: 'sender', listen: address }),
+  ])
   await sender.next()
   const settings = { nodeId: 'receiver', listen: '127.0.0.1:0', seeds: [address] }
-  const receiver = new Child(process.execPath, [END, JSON.stringify(settings)])
+  const receiver = new LineProcess(process.execPath, [END, JSON.stringify(settings)])
   await receiver.next()
   const measure = async (kind) => {
     await receiver.ask(`expect ${messages}`)

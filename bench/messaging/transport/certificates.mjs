@@ -1,4 +1,4 @@
-// Creates a CA and a certificate for 127.0.0.1. Child processes inherit them through the environment.
+// Creates a CA and a certificate for 127.0.0.1. LineProcess processes inherit them through the environment.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -2,15 +2,17 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { install } from '../../lib/install.mjs'
+import { pinProblem } from '../../lib/line-process.mjs'
 import { describeMachine } from '../../lib/machine.mjs'
-import { barsOf } from './bars.mjs'
-import { pinProblem } from './child.mjs'
+import { median, rounded } from '../../lib/statistics.mjs'
+import { renderTargets } from '../../lib/target.mjs'
 import { readOptions } from './options.mjs'
 import { IDLE_PEERS, tryPeer } from './peers/index.mjs'
 import { runCell, runIdle } from './run.mjs'
-import { median, PRIMARY, rounded, rowsOf, Samples } from './statistics.mjs'
-import { suiteBars } from './suites.mjs'
-import { renderBars, renderRows, showFigure } from './table.mjs'
+import { PRIMARY, rowsOf, Samples } from './samples.mjs'
+import { suiteTargets } from './suites.mjs'
+import { renderRows, showFigure } from './table.mjs'
+import { targetsOf } from './targets.mjs'
 
 /** Messages in flight by size; about 4 MiB of them for a size that is not listed. */
 const IN_FLIGHT = new Map([
@@ -101,7 +103,7 @@ async function measure(run) {
 async function report() {
   const rows = rowsOf(samples, cells, peers)
   const bars =
-    suite === undefined ? barsOf(samples, rows, peers, options.pin) : suiteBars(suite, samples, peers)
+    suite === undefined ? targetsOf(samples, rows, peers, options.pin) : suiteTargets(suite, samples, peers)
   const machine = describeMachine()
   const outDir = resolve(options.out)
   mkdirSync(outDir, { recursive: true })
@@ -123,7 +125,7 @@ async function report() {
   if (options.json) {
     for (const row of rows) process.stdout.write(`${JSON.stringify(row)}\n`)
   } else {
-    process.stdout.write(renderRows(rows, machine, options) + renderBars(bars))
+    process.stdout.write(renderRows(rows, machine, options) + renderTargets(bars))
     process.stdout.write(`\nresults: ${stem}.json${svg === undefined ? '' : `, ${stem}.svg`}\n`)
   }
   if (failures.length > 0) process.exitCode = 1

@@ -1,4 +1,5 @@
 // Command-line options of the transport benchmark.
+
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { FURTHER_PEERS, PEERS } from './peers/index.mjs'
 import { SUITES } from './suites.mjs'
@@ -17,19 +18,19 @@ export const PROGRAMS = [
   'soak',
 ]
 
-const HELP = `npm run bench:transport [-- options]
-  --json              one line of JSON a row instead of the table
+const HELP = `npm run bench -- transport [options]
+  --json              one line of JSON per row instead of the table
   --rounds N          interleaved rounds, default 5
   --seconds S         measured per run, default 1
-  --warm S            before that, default 1; with less, V8 is still at work
+  --warm S            warm-up, default 1; with less, V8 is still compiling
   --peers a,b         default ${PEERS.join(',')}; also ${FURTHER_PEERS.join(',')}
-  --suite ${Object.keys(SUITES).join('|')}    a short comparison with its own bars, in place of --peers, --kinds and --bytes
+  --suite ${Object.keys(SUITES).join('|')}    a short comparison with its own targets, in place of --peers, --kinds and --bytes
   --kinds a,b         default ${KINDS.join(',')}
   --bytes a,b         default 100,1024,65536,1048576
   --connections N     of an idle run, default 5000
   --pin same|two|free both ends on one core, on one each, or where the system puts them (default)
   --out DIR           where the plot and the results go, default bench/results
-npm run bench:transport -- PROGRAM [--json] [--seconds S]
+npm run bench -- transport PROGRAM [--json] [--seconds S]
   ${PROGRAMS.join(', ')}
 `
 

@@ -2,7 +2,7 @@
 // better. Labels show the absolute figures.
 import * as Plot from '@observablehq/plot'
 import { JSDOM } from 'jsdom'
-import { PRIMARY } from './statistics.mjs'
+import { PRIMARY } from './samples.mjs'
 import { showBytes, showFigure } from './table.mjs'
 
 const TITLES = {

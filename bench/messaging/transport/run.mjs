@@ -1,7 +1,7 @@
 // Runs one measurement, with a server process and a client process.
 import { fileURLToPath } from 'node:url'
-import { Child } from './child.mjs'
-import { buildProbe, buildRaw } from './raw/build.mjs'
+import { buildProbe, buildRaw } from '../../lib/build-cpp.mjs'
+import { LineProcess } from '../../lib/line-process.mjs'
 
 const WORKER = fileURLToPath(new URL('./worker.mjs', import.meta.url))
 /** Added to each timeout, for startup, draining and very slow peers. */
@@ -14,9 +14,9 @@ const SETTLE_MS = 1000
 
 function start(role, { peer, mode, pin }, rawArgs, args, nodeOptions = []) {
   const end = role === 'server' ? 'server' : 'client'
-  if (peer === 'raw') return new Child(buildRaw(), [role, ...rawArgs.map(String)], { end, pin })
+  if (peer === 'raw') return new LineProcess(buildRaw(), [role, ...rawArgs.map(String)], { end, pin })
   const words = [...nodeOptions, WORKER, role, peer, mode, ...args.map(String)]
-  return new Child(process.execPath, words, { end, pin })
+  return new LineProcess(process.execPath, words, { end, pin })
 }
 
 /** Returns `{p50Us?, p99Us?, p999Us?, msgsPerSecond, cpuSecondsPerMillion}` for one run. */
@@ -53,7 +53,8 @@ export async function runIdle(cell) {
   try {
     const { ready } = await server.next()
     const all = cell.connections + WARM_CONNECTIONS
-    client = cell.peer === 'skein' ? handMade(ready) : start('idle', cell, [ready, all], [ready, all], gc)
+    client =
+      cell.peer === 'skein' ? startIdleProbe(ready) : start('idle', cell, [ready, all], [ready, all], gc)
     await open(client, cell, WARM_CONNECTIONS)
     const before = await settled(server)
     await open(client, cell, cell.connections)
@@ -66,8 +67,8 @@ export async function runIdle(cell) {
 }
 
 /** The probe stands in for skein peers: thousands of real nodes in one process would not be idle. */
-function handMade(address) {
-  return new Child(buildProbe(), [address, CLUSTER, 'idle'])
+function startIdleProbe(address) {
+  return new LineProcess(buildProbe(), [address, CLUSTER, 'idle'])
 }
 
 async function open(client, { peer }, count) {

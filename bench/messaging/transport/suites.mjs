@@ -1,5 +1,5 @@
 // Short comparisons for TLS and Unix sockets, each with its own peers, measurements and targets.
-import { bar } from '../../lib/target.mjs'
+import { target } from '../../lib/target.mjs'
 
 const RTT = { kind: 'rtt', bytes: 100 }
 const ONE_WAY = { kind: 'oneway', bytes: 100 }
@@ -44,11 +44,11 @@ export const SUITES = {
   },
 }
 
-export function suiteBars({ subject, bars }, samples, peers) {
+export function suiteTargets({ subject, bars }, samples, peers) {
   const peerOf = (name) => peers.find((peer) => peer.name === name) ?? { name, modes: [] }
   return bars.flatMap(([cell, other, text]) => {
     const ratio = samples.ratio(cell.kind, cell.bytes, peerOf(subject), peerOf(other))
-    const judged = bar(
+    const judged = target(
       `${TITLES.get(cell)}: ${subject} to ${other}`,
       text ?? '>= 0x',
       ratio,

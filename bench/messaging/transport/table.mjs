@@ -1,5 +1,5 @@
 // Formats the results for a terminal of 100 columns.
-import { PRIMARY } from './statistics.mjs'
+import { PRIMARY } from './samples.mjs'
 
 const TITLES = {
   rtt: 'round trip, one in flight',
@@ -83,15 +83,6 @@ function renderRow(row, columns) {
     return pad(showFigure(column, row[column]), column)
   })
   return `${name.padEnd(NAME_WIDTH)}${cells.join('')}\n`
-}
-
-export function renderBars(bars) {
-  if (bars.length === 0) return ''
-  const lines = bars.map(({ what, bar, value, met }) => {
-    const verdict = met === null ? 'reported' : met ? 'met' : 'NOT MET'
-    return `  ${what.padEnd(62)}${bar.padStart(14)}${value.padStart(12)}  ${verdict}\n`
-  })
-  return `\nbars\n${lines.join('')}`
 }
 
 function pad(text, column) {

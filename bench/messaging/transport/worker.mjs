@@ -4,7 +4,7 @@
 //   worker.mjs idle   PEER MODE ADDRESS CONNECTIONS
 // It talks with the coordinator in lines of JSON on stdout and words on stdin, and ends with its stdin.
 import { createInterface } from 'node:readline'
-import { cpuUsOf } from './cpu.mjs'
+import { cpuUsOf } from '../../lib/cpu.mjs'
 import { oneWay, roundTrips, window } from './drive.mjs'
 import { loadPeer } from './peers/index.mjs'
 

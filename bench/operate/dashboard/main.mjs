@@ -1,23 +1,21 @@
 // Measures the dashboard in headless Chromium with 1,000 members and 100 events per second. --screenshots
 // also captures it at 5, 50 and 1,000 members. The cluster is simulated; the management server is real.
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { chromium } from 'playwright-core'
-import { number, readFlags, wrong } from '../../lib/flags.mjs'
+import { number, readFlags, usageError } from '../../lib/flags.mjs'
+import { startRemote } from '../../lib/launch.mjs'
 import { describeMachine } from '../../lib/machine.mjs'
-import { bar } from '../../lib/target.mjs'
+import { target } from '../../lib/target.mjs'
 
-const HELP = `What the dashboard costs a browser: frames a second and memory, with 1,000 members and 100 events a second.
+const HELP = `What the dashboard costs a browser: frames per second and memory, with 1,000 members and 100 events per second.
 
-  --seconds <n>           how long to look (default 20)
-  --screenshots <folder>  also picture it at 5, 50 and 1,000 members
+  --seconds <n>           duration (default 20)
+  --screenshots <folder>  also take screenshots at 5, 50 and 1,000 members
   --json                  one object for programs
 `
 const BROWSERS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
-const SERVER = fileURLToPath(new URL('serve.mjs', import.meta.url))
+const SERVER = new URL('serve.mjs', import.meta.url)
 /** Size limit of a screenshot in the documentation. */
 const PICTURE_BYTES_MAX = 120_000
 const VIEW = { width: 1440, height: 900 }
@@ -35,7 +33,7 @@ const flags = readFlags(
 )
 const seconds = number('seconds', flags.seconds, 1, 3600)
 const executablePath =
-  BROWSERS.find(existsSync) ?? wrong(`no Chromium here; looked for ${BROWSERS.join(', ')}`)
+  BROWSERS.find(existsSync) ?? usageError(`no Chromium here; looked for ${BROWSERS.join(', ')}`)
 
 const browser = await chromium.launch({
   executablePath,
@@ -49,7 +47,7 @@ try {
   await withScene(1000, async (page, server) => {
     if (flags.screenshots !== undefined) await picture(page, 1000)
     await page.click('#tab-events')
-    await ask(server, 'talk')
+    await server.call('talk')
     report(await measure(page))
   })
 } finally {
@@ -58,24 +56,19 @@ try {
 
 /** Calls `use` with the page and the server process, once the page shows the scene's failures. */
 async function withScene(size, use) {
-  const server = fork(SERVER, [String(size)])
+  const server = await startRemote(SERVER, size)
   try {
-    const [{ url }] = await once(server, 'message')
+    const { url } = await server.ready
     const page = await browser.newPage({ viewport: VIEW, colorScheme: PICTURES[size].colorScheme })
     await page.goto(url)
     await page.locator('#headline', { hasText: 'up' }).waitFor()
-    await ask(server, 'trouble')
+    await server.call('trouble')
     await page.locator('#findings', { hasText: 'unreachable' }).waitFor()
     await use(page, server)
     await page.close()
   } finally {
     server.disconnect()
   }
-}
-
-async function ask(server, wish) {
-  server.send(wish)
-  await once(server, 'message')
 }
 
 async function picture(page, size) {
@@ -136,8 +129,8 @@ async function measure(page) {
 
 function report({ perSecond, p99GapMs, heapMegabytes, cpuShare, events }) {
   const bars = [
-    bar('frames a second', '>= 30/s', perSecond),
-    bar('memory of the page', '<= 150MB', heapMegabytes),
+    target('frames per second', '>= 30/s', perSecond),
+    target('memory of the page', '<= 150MB', heapMegabytes),
   ]
   const figures = {
     members: 1000,
@@ -151,8 +144,8 @@ function report({ perSecond, p99GapMs, heapMegabytes, cpuShare, events }) {
   }
   if (flags.json) return console.log(JSON.stringify({ machine: describeMachine(), ...figures, bars }))
   console.log(
-    `1,000 members, 100 events a second, ${seconds} s: ${(100 * cpuShare).toFixed(0)} % of a core to draw them; ` +
-      `99 of 100 frames come within ${p99GapMs.toFixed(0)} ms`,
+    `1,000 members, 100 events per second, ${seconds} s: ${(100 * cpuShare).toFixed(0)} % of a core to draw them; ` +
+      `p99 frame interval ${p99GapMs.toFixed(0)} ms`,
   )
   for (const { what, bar: limit, value, met } of bars)
     console.log(`${what.padEnd(20)} ${value.padStart(8)}  ${limit.padEnd(9)} ${met ? 'met' : 'NOT MET'}`)

@@ -6,13 +6,13 @@ import { HUGE, MALFORMED } from './malformed.mjs'
 const { port, count, huge = 0, atOnce = 20, from } = JSON.parse(process.argv[2])
 
 /** The client gives up after this time. A server may rightly wait for the rest of a partial request. */
-const PATIENCE_MS = 250
+const TIMEOUT_MS = 250
 
 function attack(bytes) {
   return new Promise((over) => {
     const socket = connect({ port, host: '127.0.0.1', localAddress: from })
     let answer = ''
-    const timer = setTimeout(() => end('silence'), PATIENCE_MS)
+    const timer = setTimeout(() => end('silence'), TIMEOUT_MS)
     const end = (how) => {
       clearTimeout(timer)
       socket.destroy()
@@ -47,6 +47,6 @@ async function attackOn() {
 process.send({ ready: true })
 const startedMs = performance.now()
 await Promise.all(Array.from({ length: atOnce }, attackOn))
-process.send({ id: 1, outcomes, sent: kinds.length, tookMs: performance.now() - startedMs })
+process.send({ outcomes, sent: kinds.length, tookMs: performance.now() - startedMs })
 process.on('message', () => {})
 process.on('disconnect', () => process.exit())

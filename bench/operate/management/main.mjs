@@ -1,13 +1,13 @@
 // Measures the management server with many event subscribers, and under malformed requests.
+import { once } from 'node:events'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
-import { bar } from '../../lib/target.mjs'
-import { renderBars } from '../../messaging/transport/table.mjs'
-import { start } from './children.mjs'
-import { FOLLOWERS, followed } from './followed.mjs'
+import { launchNode, startRemote, terminate } from '../../lib/launch.mjs'
+import { renderTargets, target } from '../../lib/target.mjs'
+import { FOLLOWERS, measureSubscribers } from './subscriber-cost.mjs'
 
 const HOSTS = ['uws', 'http']
-const HELP = `npm run bench:management [-- options]
+const HELP = `npm run bench -- management [options]
   --json           one line of JSON for each host instead of the table
   --hosts a,b      default ${HOSTS.join(',')}
   --seconds N      rounds of a second for each host and load, default 10
@@ -28,12 +28,12 @@ const seconds = number('seconds', values.seconds, 1, 600, true)
 const attacks = number('attacks', values.attacks, 100, 1_000_000, true)
 
 const TOKEN = 'a-token-of-the-bench'
-const DAWDLERS = 200
+const SLOW_CLIENTS = 200
 /** Differs from the ordinary client's address, because rate limits apply per address. */
 const ATTACKER = '127.0.0.2'
 
 if (!values.json) process.stdout.write(`${machineText(describeMachine())}\n`)
-const loads = await followed(hosts, seconds)
+const loads = await measureSubscribers(hosts, seconds)
 for (const [at, host] of hosts.entries()) {
   const result = {
     host,
@@ -43,27 +43,35 @@ for (const [at, host] of hosts.entries()) {
     load: describeMachine().load,
   }
   if (values.json) process.stdout.write(`${JSON.stringify(result)}\n`)
-  else process.stdout.write(`\n${host}${renderBars(barsOf(result))}`)
+  else process.stdout.write(`\n${host}${renderTargets(targetsOf(result))}`)
 }
 
 async function attacked(host) {
-  const server = await start('server', { host, token: TOKEN }, ['--expose-gc'])
-  const { port } = server.ready
-  const user = await start('observer', { port, perSecond: 100 })
+  const server = await startRemote(
+    new URL('server.mjs', import.meta.url),
+    { host, token: TOKEN },
+    { execArgv: ['--expose-gc'] },
+  )
+  const { port } = await server.ready
+  const user = await startRemote(new URL('observer.mjs', import.meta.url), { port, perSecond: 100 })
   await new Promise((over) => setTimeout(over, 5000))
-  const quiet = await user.ask()
+  const quiet = await user.call('report')
   // A first run makes the one-time allocations, so that they do not count as growth.
   await attack(port)
   const before = await settled(server)
-  const loris = await start('loris', { port, count: DAWDLERS, from: ATTACKER })
-  await user.ask()
+  const loris = await startRemote(new URL('loris.mjs', import.meta.url), {
+    port,
+    count: SLOW_CLIENTS,
+    from: ATTACKER,
+  })
+  await user.call('report')
   const { sent, successes, tookMs } = await attack(port)
-  const meanwhile = await user.ask()
-  const { closed } = await loris.ask()
-  await loris.end()
+  const meanwhile = await user.call('report')
+  const { closed } = await loris.call('report')
+  await terminate(loris)
   const after = await settled(server)
-  await user.end()
-  await server.end()
+  await terminate(user)
+  await terminate(server)
   return {
     malformed: sent,
     malformedPerSecond: (1000 * sent) / tookMs,
@@ -81,41 +89,42 @@ async function attacked(host) {
 /** Waits until the buffers of closed connections are released, then reads the server's state. */
 async function settled(server) {
   await new Promise((over) => setTimeout(over, 2000))
-  return server.ask({ ask: 'state' })
+  return server.call('state')
 }
 
 async function attack(port) {
-  const attacker = await start('attack', {
+  const attacker = launchNode(new URL('attack.mjs', import.meta.url), {
     port,
     count: attacks,
     huge: Math.ceil(attacks / 100),
     from: ATTACKER,
   })
-  const { outcomes, sent, tookMs } = await attacker.ask()
-  await attacker.end()
+  await once(attacker, 'message')
+  const [{ outcomes, sent, tookMs }] = await once(attacker, 'message')
+  await terminate(attacker)
   const successes = Object.values(outcomes).flatMap((outcome) =>
     Object.entries(outcome).filter(([how]) => how.split(',').some((status) => status.startsWith('2'))),
   )
   return { sent, tookMs, successes: successes.reduce((sum, [, count]) => sum + count, 0) }
 }
 
-function barsOfLoad({ form, perSecond, coreShare, tellingShare, receivedShare }) {
+function targetsOfLoad({ form, perSecond, coreShare, tellingShare, receivedShare }) {
   return [
-    bar(`${form}, ${perSecond}/s to ${FOLLOWERS}: CPU of one core`, '<= 20%', 100 * coreShare),
-    bar('  without the making of the events', '<= 20%', 100 * tellingShare, false),
-    bar('  events received', '>= 98%', 100 * receivedShare),
+    target(`${form}, ${perSecond}/s to ${FOLLOWERS}: CPU of one core`, '<= 20%', 100 * coreShare),
+    target('  excluding event generation', '<= 20%', 100 * tellingShare, false),
+    target('  events received', '>= 98%', 100 * receivedShare),
   ]
 }
 
-function barsOf(result) {
+function targetsOf(result) {
   const { loads, quiet, meanwhile, heapGrowthBytes, successes, members } = result
   return [
-    ...loads.flatMap(barsOfLoad),
-    bar('answers to an ordinary user, p99, undisturbed', '<= 50ms', quiet.p99, false),
-    bar(`the same under ${result.malformed} malformed requests`, '<= 50ms', meanwhile.p99),
-    bar('requests of the ordinary user that failed', '<= 0', failuresOf(meanwhile)),
-    bar('malformed requests that were obeyed', '<= 0', successes + (1 - members)),
-    bar('memory kept after them, without garbage', '<= 1MB', heapGrowthBytes / 1e6),
+    ...loads.flatMap(targetsOfLoad),
+    target('answers to an ordinary user, p99, undisturbed', '<= 50ms', quiet.p99, false),
+    target(`the same under ${result.malformed} malformed requests`, '<= 50ms', meanwhile.p99),
+    target('requests of the ordinary user that failed', '<= 0', failuresOf(meanwhile)),
+    target('malformed requests that succeeded', '<= 0', successes + (1 - members)),
+    target('heap growth after garbage collection', '<= 1MB', heapGrowthBytes / 1e6),
   ]
 }
 

@@ -1,5 +1,7 @@
 // An ordinary client that measures latency. It sends on a fixed schedule, to avoid coordinated omission.
 import { Agent, request } from 'node:http'
+import { serve } from '../../lib/serve.mjs'
+import { median, percentile } from '../../lib/statistics.mjs'
 
 const { port, perSecond } = JSON.parse(process.argv[2])
 const PATHS = ['/cluster/members', '/health/alive', '/cluster/explain', '/health/ready']
@@ -34,12 +36,17 @@ setInterval(() => {
 }, 2)
 
 /** Reports the samples since the previous report. */
-process.on('message', ({ id }) => {
-  const sorted = lateMs.sort((a, b) => a - b)
-  const at = (share) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]
-  process.send({ id, answers: sorted.length, failures, p50: at(0.5), p99: at(0.99), max: sorted.at(-1) })
+function report() {
+  const result = {
+    answers: lateMs.length,
+    failures,
+    p50: median(lateMs),
+    p99: percentile(lateMs, 0.99),
+    max: percentile(lateMs, 1),
+  }
   lateMs = []
   failures = {}
-})
-process.on('disconnect', () => process.exit())
-process.send({ ready: true })
+  return result
+}
+
+serve({ report })

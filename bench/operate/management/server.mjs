@@ -1,25 +1,20 @@
 // The measured process: one node and its management server.
-import { joinCluster } from '../../../dist/index.js'
-import { serveManagement } from '../../../dist/operate/management/index.js'
+import { joinCluster } from '../../../dist/entries/index.js'
+import { serveManagement } from '../../../dist/entries/management.js'
+import { serve } from '../../lib/serve.mjs'
 
 const { host, token } = JSON.parse(process.argv[2])
 const cluster = await joinCluster({ name: 'bench', nodeId: 'served', listen: '127.0.0.1:0' })
 const server = await serveManagement(cluster, { listen: '127.0.0.1:0', host, token })
-process.send({ port: server.port, host: server.host })
-
-process.on('message', async ({ id, ask, ...what }) => {
-  process.send({ id, ...(await answers[ask](what)) })
-})
-process.on('disconnect', () => process.exit())
 
 function usedSince(before) {
   const { user, system } = process.cpuUsage(before)
   return user + system
 }
 
-const answers = {
+const handlers = {
   /** Generates `perSecond` metadata events, evenly spread, and returns the CPU share used. */
-  async tell({ perSecond, seconds }) {
+  async emit({ perSecond, seconds }) {
     const startedMs = performance.now()
     const cpu = process.cpuUsage()
     let changes = 0
@@ -49,3 +44,5 @@ const answers = {
     return { rss, heapUsed, external, members: cluster.state.members.length, counters: server.counters() }
   },
 }
+
+serve(handlers, { port: server.port })

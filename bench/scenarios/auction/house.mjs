@@ -1,5 +1,6 @@
 // One auction process. It owns some lots, and forwards its clients' bids. It leaves on SIGTERM.
 import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { serve } from '../../lib/serve.mjs'
 
 const { stableAfterMs, intervalMs, ...options } = JSON.parse(process.argv[2])
 /** A monotonic clock that all processes of a host share. */
@@ -33,20 +34,20 @@ const lots = (name, saves) =>
   })
 const kinds = { saved: lots('saved', true), timed: lots('timed', false) }
 
-process.on('message', async ({ id, lot, bid = '' }) => {
+async function placeBid({ lot, bid = '' }) {
   try {
     const entity = kinds[lot.split('-')[0]].entity(lot)
     const answer = await entity.request(Buffer.from(`${bid}`), { idempotent: true, timeoutMs: 120_000 })
-    process.send({ id, answer: JSON.parse(Buffer.from(answer)) })
+    return { answer: JSON.parse(Buffer.from(answer)) }
   } catch (error) {
-    process.send({ id, error: `${error.code}: ${error.message}` })
+    return { error: `${error.code}: ${error.message}` }
   }
-})
+}
+
 node.on('unitFailed', ({ unit, error }) =>
   process.stderr.write(`${options.nodeId}: ${unit}: ${error.message}\n`),
 )
-process.on('disconnect', () => process.exit(1))
 process.on('SIGTERM', () => void node.leave())
-process.send({ isUp: true })
+serve({ placeBid })
 const { reason } = await node.closed
 process.exit(reason === 'left' ? 0 : 1)

@@ -1,12 +1,10 @@
 // The auction's processes, behind a load balancer that resends a bid if its process exits or is paused.
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { launchNode, remote } from '../../lib/launch.mjs'
 
-const HOUSE = fileURLToPath(new URL('house.mjs', import.meta.url))
+const HOUSE = new URL('house.mjs', import.meta.url)
 
 export class Houses {
   /** Every start of a lot, on any node. */
@@ -24,28 +22,24 @@ export class Houses {
     this.addresses = addresses
     this.options = options
     process.on('exit', () => {
-      for (const child of this.#children.values()) child.kill('SIGKILL')
       rmSync(this.#root, { recursive: true, force: true, maxRetries: 5 })
     })
   }
 
   async start(nodeId, appVersion) {
     const own = { nodeId, appVersion, listen: this.addresses[nodeId], dataDir: join(this.#root, nodeId) }
-    const child = fork(HOUSE, [JSON.stringify({ ...this.options, ...own })])
+    const child = remote(launchNode(HOUSE, { ...this.options, ...own }))
     this.#children.set(nodeId, child)
-    await new Promise((resolve, reject) => {
-      child.on('message', (told) => (told.isUp ? resolve() : this.#hear(told)))
-      child.once('exit', () => reject(new Error(`${nodeId} has ended before it was a member`)))
-    })
+    child.on('message', ({ made }) => made && this.made.push(made))
+    await child.ready
     this.#serving.add(nodeId)
   }
 
   async end(nodeId, signal) {
-    const ended = once(this.#children.get(nodeId), 'exit')
     this.takeOut(nodeId, signal)
-    const [code] = await ended
+    const code = await this.#children.get(nodeId).ended
     if (signal === 'SIGTERM' && code !== 0)
-      throw new Error(`${nodeId} was to leave, and has ended with ${code}`)
+      throw new Error(`${nodeId} did not leave gracefully: exit code ${code}`)
   }
 
   takeOut(nodeId, signal) {
@@ -67,12 +61,15 @@ export class Houses {
   ask(lot, bid) {
     const id = ++this.#sent
     const nodeId = [...this.#serving][id % this.#serving.size]
-    this.#children.get(nodeId).send({ id, lot, bid })
+    const onFailure = (error) => this.#open.get(id).isMoved || this.#onReply(id, { error: error.message })
+    this.#children
+      .get(nodeId)
+      .call('placeBid', { lot, bid })
+      .then((reply) => this.#onReply(id, reply), onFailure)
     return new Promise((resolve) => this.#open.set(id, { nodeId, lot, bid, resolve }))
   }
 
-  #hear({ made, id, answer, error }) {
-    if (made !== undefined) return this.made.push(made)
+  #onReply(id, { answer, error }) {
     const { lot, bid, resolve } = this.#open.get(id)
     this.#open.delete(id)
     if (answer !== undefined && bid !== undefined)

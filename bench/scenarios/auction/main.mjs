@@ -17,14 +17,14 @@ const ACTS = {
   crash: { what: 'crash, restart after 1 s', barMs: () => 3000, play: crashEach },
   pause: { what: 'pause until it is replaced', play: pause },
   rolling: { what: 'rolling restart', barMs: () => 1000, play: restartEach },
-  more: { what: 'one more', play: () => houses.start('e', appVersion) },
+  more: { what: 'one node added', play: () => houses.start('e', appVersion) },
   less: { what: 'graceful leave', barMs: () => 1000, play: () => houses.end(anOwner(), 'SIGTERM') },
-  lost: { what: 'crash for good', barMs: () => stableAfterMs + 5000, play: () => crash(anOwner()) },
+  lost: { what: 'permanent crash', barMs: () => stableAfterMs + 5000, play: () => crash(anOwner()) },
 }
-const HELP = `usage: npm run bench:auction [-- options]
+const HELP = `usage: npm run bench -- auction [options]
 
   --acts <list>         ${Object.keys(ACTS).join(', ')}
-  --stable-after <ms>   the quiet time of keepMajority (default: 20000)
+  --stable-after <ms>   stableAfterMs of keepMajority (default: 20000)
 `
 const flags = readFlags(
   process.argv.slice(2),
@@ -45,9 +45,8 @@ const houses = new Houses(addresses, {
   stableAfterMs,
   intervalMs: INTERVAL_MS,
 })
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 /** When processes were killed or stopped. */
-const blows = []
+const faults = []
 const failures = []
 let appVersion = '1'
 let bids = 0
@@ -61,7 +60,7 @@ for (const { what, barMs, play } of acts.map((name) => ACTS[name])) {
   const fromMs = nowMs()
   await play()
   await rest()
-  judge(`longest silence of a lot, ms: ${what}`, silenceSince(fromMs), barMs?.())
+  judge(`longest outage of a lot, ms: ${what}`, silenceSince(fromMs), barMs?.())
 }
 isOpen = false
 await Promise.all(clients)
@@ -75,7 +74,7 @@ judge('bids', bids)
 judge(`bids that failed${failures.length > 0 ? ` (${failures[0]})` : ''}`, failures.length)
 judge('accepted bids lost, with save() before the answer', lost.length - timed.length, 0)
 judge('accepted bids lost without it', timed.length)
-judge('the oldest of these when its process was struck, ms', Math.max(0, ...timed.map(ageOf)), INTERVAL_MS)
+judge('the oldest of these at the time of the fault, ms', Math.max(0, ...timed.map(ageOf)), INTERVAL_MS)
 judge('answers from an owner that was replaced', houses.accepted.filter(isOfReplaced).length, 0)
 process.stdout.write(
   `${process.exitCode === 1 ? 'NOT MET' : 'met'}, after ${Math.round(process.uptime())} s\n`,
@@ -100,7 +99,7 @@ async function crashEach() {
 
 function crash(nodeId) {
   const ended = houses.end(nodeId, 'SIGKILL')
-  blows.push({ nodeId, atMs: nowMs() })
+  faults.push({ nodeId, atMs: nowMs() })
   return ended
 }
 
@@ -108,7 +107,7 @@ function crash(nodeId) {
 async function pause() {
   const nodeId = anOwner()
   houses.takeOut(nodeId, 'SIGSTOP')
-  blows.push({ nodeId, atMs: nowMs() })
+  faults.push({ nodeId, atMs: nowMs() })
   await rest()
   houses.resume(nodeId)
 }
@@ -150,7 +149,7 @@ function silenceSince(fromMs) {
  * asynchronous, so the fault may be recorded first.
  */
 function ageOf({ by, atMs }) {
-  return Math.min(...blows.filter(({ nodeId }) => nodeId === by).map((blow) => Math.abs(blow.atMs - atMs)))
+  return Math.min(...faults.filter(({ nodeId }) => nodeId === by).map((fault) => Math.abs(fault.atMs - atMs)))
 }
 
 function isOfReplaced({ lot, fence, atMs }) {

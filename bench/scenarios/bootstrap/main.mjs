@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
-import { Crew } from './crew.mjs'
+import { Agents } from './agents.mjs'
 
 const STABLE_MARGIN_MS = 5000
 /** How long discovery hides the two halves from each other. */
@@ -22,12 +22,12 @@ const CASES = {
   many: { present: 100, listed: 100, required: 51, intervalMs: 1000 },
 }
 
-const HELP = `usage: npm run bench:bootstrap [-- options]
+const HELP = `usage: npm run bench -- bootstrap [options]
 
   --cases <list>    comma-separated, of ${Object.keys(CASES).join(', ')} (default: all)
   --runs <n>        of each case that forms a cluster (default: 1, and 20 of many)
-  --hold <seconds>  how long nodes that cannot form one are looked at (default: 120)
-  --json            one JSON object a line
+  --hold <seconds>  how long to observe nodes that must not form a cluster (default: 120)
+  --json            one JSON object per line
 
 ${CASES.many.present} processes take 6 GiB and, on two cores, a minute for each run: all cases take 25 minutes there.
 `
@@ -65,7 +65,7 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
   const files = [join(folder, 'first'), join(folder, 'second')]
   write(files[0], points.slice(0, isApart ? half : listed))
   write(files[1], points.slice(half))
-  const crew = new Crew(
+  const agents = new Agents(
     net,
     points.slice(0, present).map((point, node) => ({
       host: point.split(':')[0],
@@ -78,31 +78,31 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
   const shouldForm = present >= required
   const limitMs = STABLE_MARGIN_MS + 2 * intervalMs
   try {
-    let sinceMs = await crew.listening()
+    let sinceMs = await agents.listening()
     let foundedApart = 0
     if (isApart) {
-      await crew.watch(APART_MS)
-      foundedApart = crew.founders
+      await agents.watch(APART_MS)
+      foundedApart = agents.founders
       sinceMs = Date.now()
       for (const file of files) write(file, points)
     }
-    if (shouldForm) await crew.watch(limitMs + GRACE_MS, () => crew.isWhole)
+    if (shouldForm) await agents.watch(limitMs + GRACE_MS, () => agents.isWhole)
     else {
-      await crew.watch(holdMs / 2)
-      crew.beginHalf()
-      await crew.watch(holdMs / 2)
+      await agents.watch(holdMs / 2)
+      agents.beginHalf()
+      await agents.watch(holdMs / 2)
     }
     // Keep sampling, to include the sockets that were closed during formation.
-    if (shouldForm) await crew.watch(3000)
-    const formMs = crew.isWhole ? crew.wholeAtMs - sinceMs : null
-    const figures = crew.figures()
-    const { founders } = crew
+    if (shouldForm) await agents.watch(3000)
+    const formMs = agents.isWhole ? agents.wholeAtMs - sinceMs : null
+    const figures = agents.figures()
+    const { founders } = agents
     return {
       case: `${present}of${listed}@${intervalMs / 1000}s${isApart ? ' in halves' : ''}`,
       shouldForm,
       formed: formMs !== null,
       formMs,
-      foundMs: crew.founders > 0 ? crew.foundedAtMs - sinceMs : null,
+      foundMs: agents.founders > 0 ? agents.foundedAtMs - sinceMs : null,
       ...figures,
       founders,
       foundedApart,
@@ -115,7 +115,7 @@ async function measure({ present, listed, required, intervalMs, isApart = false 
         figures.oldestToYoungest <= 2,
     }
   } finally {
-    await crew.end()
+    await agents.end()
   }
 }
 

@@ -1,11 +1,10 @@
-// One node of the scenario. Prints JSON lines with its view of the members and its ownership of the
+// One node of the scenario. Reports its view of the members and its ownership of the
 // singleton.
-import { staticDiscovery } from '../../../dist/discovery/static.js'
-import { joinCluster, keepMajority } from '../../../dist/index.js'
+import { staticDiscovery } from '../../../dist/entries/discovery.js'
+import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
 
 const { contactPoints, ...options } = JSON.parse(process.argv[2])
-const say = (type, facts = {}) =>
-  process.stdout.write(`${JSON.stringify({ atMs: Date.now(), type, ...facts })}\n`)
+const say = (type, facts = {}) => process.send({ atMs: Date.now(), type, ...facts })
 
 const cluster = await joinCluster({
   name: 'one',

@@ -1,14 +1,11 @@
 // Supervises node processes, on loopback or in network namespaces. Restarts each 1 s after it exits.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { launchNode } from '../../lib/launch.mjs'
 
-const AGENT = fileURLToPath(new URL('agent.mjs', import.meta.url))
+const AGENT = new URL('agent.mjs', import.meta.url)
 const RESTART_MS = 1000
 /** Shorter overlaps are within the measurement error. */
 const OVERLAP_MS = 5
@@ -19,8 +16,6 @@ export class Fleet {
     this.wrap = wrap
     this.nodes = []
     this.folder = mkdtempSync(join(tmpdir(), 'skein-one-'))
-    this.atExit = () => this.kill()
-    process.once('exit', this.atExit)
   }
 
   start(options, { hasDisk = true } = {}) {
@@ -51,11 +46,10 @@ export class Fleet {
 
   #run(node) {
     const dataDir = node.hasDisk ? { dataDir: join(this.folder, `${node.index}`) } : {}
-    const words = [process.execPath, AGENT, JSON.stringify({ ...node.options, ...dataDir })]
-    const [command, ...args] = this.wrap(node.index, words)
-    node.process = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    createInterface({ input: node.process.stdout }).on('line', (line) => note(node, JSON.parse(line)))
-    node.ended = once(node.process, 'exit').then(async () => {
+    const wrap = (words) => this.wrap(node.index, words)
+    node.process = launchNode(AGENT, { ...node.options, ...dataDir }, { wrap })
+    node.process.on('message', (message) => note(node, message))
+    node.ended = node.process.ended.then(async () => {
       node.members = []
       closeOwned(node, Date.now())
       if (!node.isWanted) return
@@ -114,7 +108,6 @@ export class Fleet {
   }
 
   async close() {
-    process.off('exit', this.atExit)
     this.kill()
     await Promise.all(this.nodes.map(({ ended }) => ended))
     rmSync(this.folder, { recursive: true, force: true })

@@ -22,12 +22,12 @@ const CASES = {
   'majority-silent-by-word': () => majoritySilent(true),
 }
 
-const HELP = `usage: npm run bench:one-cluster [-- options]
+const HELP = `usage: npm run bench -- one-cluster [options]
 
   --cases <list>  ${Object.keys(CASES).join(', ')}
   --runs <n>      of each (default: 1)
-  --discovery     the cases with hosts of their own find each other by a list of contact points, of which three are required
-  --json          one JSON object a line
+  --discovery     cases on separate hosts use contact points (three required) instead of seeds
+  --json          one JSON object per line
 `
 const flags = readFlags(
   process.argv.slice(2),
@@ -146,17 +146,17 @@ async function killMost(fleet) {
 }
 
 /** The majority's hosts drop all packets, so the survivors cannot tell a crash from a partition. */
-async function majoritySilent(isByWord = false) {
+async function majoritySilent(byOperator = false) {
   const { network, fleet } = await hosts(5)
   network.cut([0, 1, 2], [3, 4])
   await Promise.all(fleet.nodes.slice(0, 3).map((node) => fleet.crash(node)))
   const rest = fleet.nodes.slice(3)
-  if (isByWord) {
+  if (byOperator) {
     const hasMissed = ({ members }) => members.filter(({ isWell }) => !isWell).length === 3
     await fleet.until(() => rest.every(hasMissed), 15_000)
     rest[0].process.kill('SIGUSR2')
   }
-  const barMs = isByWord ? 5000 : 150_000
+  const barMs = byOperator ? 5000 : 150_000
   return { network, fleet, barMs, ms: await fleet.until(() => fleet.isOne(rest), barMs + 20_000) }
 }
 

@@ -1,6 +1,6 @@
 // One member. Reports when it is up, when its directory is complete, and all events about the nodeId
 // `subject`.
-import { joinCluster, keepMajority } from '../../../dist/index.js'
+import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
 
 const { nodeId, seeds, nodeSecret, subject, records } = JSON.parse(process.argv[2])
 const joiningAtMs = Date.now()

@@ -1,25 +1,24 @@
 // Kills one of five members and restarts it at once with the same nodeId at another address. Then an impostor
 // claims that nodeId with a wrong secret. Exits with 1 if a target is missed.
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { number, readFlags } from '../../lib/flags.mjs'
+import { launchNode, terminate } from '../../lib/launch.mjs'
+import { spread } from '../../lib/statistics.mjs'
+import { until } from '../../lib/until.mjs'
 
-const AGENT = fileURLToPath(new URL('agent.mjs', import.meta.url))
+const AGENT = new URL('agent.mjs', import.meta.url)
 const OWNER = 'owner'
 const OTHERS = ['a', 'b', 'c', 'd']
 const UNITS = 20
-const UP_BAR_MS = 2000
-const WAIT_MS = 30_000
+const UP_TARGET_MS = 2000
 /** How long to check that the owner is undisturbed after the impostor is refused. */
 const WATCH_MS = 500
 
-const HELP = `usage: npm run bench:rejoin [-- options]
+const HELP = `usage: npm run bench -- rejoin [options]
 
   --runs <n>  (default: 20)
-  --json      one JSON object a line
+  --json      one JSON object per line
 `
 const flags = readFlags(
   process.argv.slice(2),
@@ -29,9 +28,6 @@ const flags = readFlags(
 const runs = number('runs', flags.runs, 1, 1000, true)
 
 const members = new Map()
-process.on('exit', () => {
-  for (const { process: child } of members.values()) child.kill('SIGKILL')
-})
 if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
 for (const nodeId of [...OTHERS, OWNER]) await enter(nodeId)
 for (let unit = 0; unit < UNITS; unit += 1) members.get(OWNER).process.send({ unit })
@@ -42,7 +38,7 @@ for (let run = 1; run <= runs; run += 1) {
   const result = { run, ...(await rejoin()), ...(await impersonate()) }
   const isSafe =
     result.refused === 'ERR_SKEIN_IDENTITY' && result.toldBy === members.size && !result.disturbed
-  result.met = isSafe && Math.max(result.upMs, result.quarantinedMs, result.returnedMs) <= UP_BAR_MS
+  result.met = isSafe && Math.max(result.upMs, result.quarantinedMs, result.returnedMs) <= UP_TARGET_MS
   results.push(result)
   print(result)
 }
@@ -64,9 +60,7 @@ process.exit(summary.met ? 0 : 1)
  */
 async function rejoin() {
   const old = members.get(OWNER)
-  const gone = once(old.process, 'exit')
-  old.process.kill('SIGKILL')
-  await gone
+  await terminate(old.process)
   const forkedMs = Date.now()
   const owner = await enter(OWNER)
   const startedMs = owner.up.joiningAtMs
@@ -105,7 +99,7 @@ async function impersonate() {
 function start(nodeId, nodeSecret = nodeId === OWNER ? 'the secret of the owner' : undefined) {
   const seeds = others().map(({ up }) => up.address)
   const settings = { nodeId, seeds, nodeSecret, subject: OWNER, records: UNITS }
-  const member = { events: [], process: fork(AGENT, [JSON.stringify(settings)]) }
+  const member = { events: [], process: launchNode(AGENT, settings) }
   member.process.on('message', ({ event, ...rest }) => {
     if (event === undefined) Object.assign(member, rest)
     else member.events.push(event)
@@ -129,19 +123,6 @@ function all(holds) {
   return [...members.values()].every(holds)
 }
 
-async function until(holds) {
-  const untilMs = Date.now() + WAIT_MS
-  while (!holds()) {
-    if (Date.now() > untilMs) throw new Error(`not within ${WAIT_MS} ms: ${holds}`)
-    await sleep(5)
-  }
-}
-
-function spread(values) {
-  const sorted = [...values].sort((a, b) => a - b)
-  return { median: sorted[sorted.length >> 1], max: sorted.at(-1) }
-}
-
 function print(result) {
   process.stdout.write(`${flags.json ? JSON.stringify(result) : textOf(result)}\n`)
 }
@@ -154,6 +135,6 @@ function textOf(result) {
   }
   const { run, upMs, loadMs, quarantinedMs, returnedMs, refused, toldBy, disturbed, met } = result
   const back = `up ${upMs} ms after its start (and ${loadMs} to load it), old uid quarantined ${quarantinedMs}, directory back ${returnedMs}`
-  const safe = `impostor ${refused}, told by ${toldBy}, owner ${disturbed ? 'DISTURBED' : 'undisturbed'}`
+  const safe = `impostor ${refused}, reported by ${toldBy}, owner ${disturbed ? 'DISTURBED' : 'undisturbed'}`
   return `${run}: ${back}; ${safe}: ${met ? 'met' : 'MISSED'}`
 }

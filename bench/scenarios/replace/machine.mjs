@@ -1,12 +1,13 @@
 // One machine: a node with a data directory, one hosted unit and a share of the entities.
-import { joinCluster, keepMajority } from '../../../dist/index.js'
+import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { serve } from '../../lib/serve.mjs'
 
-const [nodeId, listen, seeds, dataDir] = process.argv.slice(2)
+const { nodeId, listen, seeds, dataDir } = JSON.parse(process.argv[2])
 const node = await joinCluster({
   name: 'machines',
   nodeId,
   listen,
-  seeds: seeds.split(','),
+  seeds,
   dataDir,
   downing: keepMajority(),
 })
@@ -15,7 +16,7 @@ node.on('snapshotMissing', ({ unit, at }) => process.stderr.write(`${nodeId}: ${
 const intervalMs = 200
 const SHARDS = 8
 // A counter. A one-byte message adds to it; an empty one reads it. The snapshot includes the name.
-const thing = (name, kept) => {
+const counter = (name, kept) => {
   let count = kept === undefined ? 0 : Number(/=(\d+)/.exec(Buffer.from(kept).toString())[1])
   return {
     handle: ([more = 0]) => {
@@ -27,8 +28,8 @@ const thing = (name, kept) => {
 }
 const own = `ledger-${nodeId}`
 node.host(own, {
-  create: () => thing(own),
-  restore: (kept) => thing(own, kept),
+  create: () => counter(own),
+  restore: (kept) => counter(own, kept),
   snapshot: (state) => state.snapshot(),
   handle: (state, bytes) => state.handle(bytes),
   intervalMs,
@@ -37,10 +38,10 @@ const carts = node.sharded('carts', {
   shards: SHARDS,
   remember: true,
   intervalMs,
-  factory: (id, _context, kept) => thing(id, kept),
+  factory: (id, _context, kept) => counter(id, kept),
 })
 
-const orders = {
+const handlers = {
   ask: async ({ name, more }) => {
     const to = name.startsWith('ledger') ? node.unit(name) : carts.entity(name)
     return (await to.request(Uint8Array.from(more), { timeoutMs: 90_000 }))[0]
@@ -57,13 +58,4 @@ const orders = {
   up: () => node.state.members.filter((m) => m.status === 'up' && m.reachability === 'reachable').length,
   leave: () => node.leave({ timeoutMs: 60_000 }),
 }
-process.on('message', async ({ id, order, ...given }) => {
-  try {
-    process.send({ id, answer: await orders[order](given) })
-  } catch (error) {
-    process.send({ id, error: `${error.code}: ${error.message}` })
-  }
-  if (order === 'leave') process.exit()
-})
-process.on('disconnect', () => process.exit())
-process.send({ id: 0 })
+serve(handlers)

@@ -1,6 +1,6 @@
 // A worker that handles every kind of request after a short delay. It leaves on SIGTERM.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, keepMajority } from '../../../dist/index.js'
+import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
 import { CARTS } from './carts.mjs'
 
 const { workMs, ...options } = JSON.parse(process.argv[2])

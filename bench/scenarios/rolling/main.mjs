@@ -1,35 +1,34 @@
 // Gracefully restarts five workers in turn under constant load: routed and chained requests, entities,
 // streams and one-way messages. Exits with 1 if anything is lost or handled twice.
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../../dist/lab/live/free-ports.js'
 import { HostNetwork, noHostNetwork } from '../../../dist/lab/live/host-network.js'
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { ROUTING_STRATEGIES } from '../../../dist/messaging/routing/strategy.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
+import { launchNode, remote } from '../../lib/launch.mjs'
 
 const WORKERS = 5
 const WORK_MS = 50
 const WAYS = ['router', 'chain', 'entity', 'stream', 'message']
 /** The client's host index. The workers have the lower ones. */
-const ASKER = WORKERS
+const CLIENT = WORKERS
 /** A link fails at most this long after the load starts. Restarts begin after 1 s. */
 const CUT_WITHIN_MS = 3000
 
-const HELP = `usage: npm run bench:rolling [-- options]
+const HELP = `usage: npm run bench -- rolling [options]
 
   --ways <list>      ${WAYS.join(', ')}
   --runs <n>         each restarts all ${WORKERS} workers (default: 10)
-  --rate <n>         requests a second, all ways together (default: 1000)
-  --together <n>     so many workers leave at once (default: 1)
+  --rate <n>         requests per second, all ways together (default: 1000)
+  --together <n>     workers that leave at the same time (default: 1)
   --strategy <s>     of the router: ${ROUTING_STRATEGIES.join(', ')}
-  --cut              in each run all packets between the member that asks and one worker are dropped, until all
+  --cut              in each run all packets between the client and one worker are dropped, until all
                      are restarted. Each process gets a network namespace: Linux, with iproute2 and nftables
-  --kill             workers are killed instead of asked to leave; what was on the way to them may fail. With --ways router
+  --kill             workers are killed instead of asked to leave; requests in flight may fail. With --ways router
   --transport <t>    native or net
-  --json             one JSON object a line
+  --json             one JSON object per line
 `
 const flags = readFlags(
   process.argv.slice(2),
@@ -58,12 +57,8 @@ if (noHosts !== undefined) {
   process.exit(2)
 }
 
-const children = new Set()
 const network = flags.cut ? await HostNetwork.open(WORKERS + 1) : undefined
-process.on('exit', () => {
-  for (const child of children) child.kill('SIGKILL')
-  network?.close()
-})
+process.on('exit', () => network?.close())
 const addresses = (await freePorts(WORKERS + 1)).map(
   (port, host) => `${network?.address(host) ?? '127.0.0.1'}:${port}`,
 )
@@ -75,10 +70,10 @@ let noted = 0
 if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
 await start(0)
 await Promise.all([1, 2, 3, 4].map(start))
-const asker = launch('asker.mjs', ASKER, { workers: WORKERS, rate, ways, strategy })
-asker.on('exit', () => process.exit(1))
-await once(asker, 'message')
-await order('direct')
+const client = remote(launchOn('client.mjs', CLIENT, { workers: WORKERS, rate, ways, strategy }))
+client.on('exit', () => process.exit(1))
+await client.ready
+await client.call('direct')
 await sleep(3000)
 
 let isMet = true
@@ -98,9 +93,9 @@ process.exit(isMet ? 0 : 1)
 
 /** One rolling update. With --cut, each run breaks the link to a different worker at a different time. */
 async function update(run) {
-  await order('begin')
+  await client.call('begin')
   const cut = network && { worker: (run - 1) % WORKERS, atMs: 200 + ((run * 730) % (CUT_WITHIN_MS - 200)) }
-  const cutting = cut && sleep(cut.atMs).then(() => network.cut([ASKER], [cut.worker]))
+  const cutting = cut && sleep(cut.atMs).then(() => network.cut([CLIENT], [cut.worker]))
   if (cut) await sleep(1000)
   let leaveMs = 0
   for (let first = 0; first < WORKERS; first += together) {
@@ -109,14 +104,14 @@ async function update(run) {
     await Promise.all(those.map((index) => stop(index, flags.kill ? 'SIGKILL' : 'SIGTERM')))
     leaveMs = Math.max(leaveMs, Math.round(performance.now() - began))
     await Promise.all(those.map(start))
-    await order('up', { uids: workers.map(({ uid }) => uid) })
+    await client.call('up', { uids: workers.map(({ uid }) => uid) })
   }
   await cutting
   // Keep the link broken for a while, so that the last restarted worker also gets requests meanwhile.
   if (cut) await sleep(2000)
   network?.heal()
-  await order('direct')
-  return { ...(await order('end')), leaveMs, cut }
+  await client.call('direct')
+  return { ...(await client.call('end')), leaveMs, cut }
 }
 
 function wasOnTheWire({ uid, maybeHandled }) {
@@ -134,12 +129,7 @@ function byCause(failures) {
   return failed
 }
 
-async function order(type, rest) {
-  asker.send({ type, ...rest })
-  return (await once(asker, 'message'))[0]
-}
-
-function launch(file, host, options) {
+function launchOn(file, host, options) {
   const { transport } = flags
   const all = {
     listen: addresses[host],
@@ -148,26 +138,23 @@ function launch(file, host, options) {
     transport,
     ...options,
   }
-  const words = [process.execPath, fileURLToPath(new URL(file, import.meta.url)), JSON.stringify(all)]
-  const [command, ...args] = network?.command(host, words) ?? words
-  const child = spawn(command, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-  children.add(child)
-  child.on('exit', () => children.delete(child))
-  return child
+  return launchNode(new URL(file, import.meta.url), all, {
+    wrap: (words) => network?.command(host, words) ?? words,
+  })
 }
 
 async function start(index) {
-  const child = launch('agent.mjs', index, { nodeId: `worker-${index}` })
-  child.on('message', (told) => {
-    noted += told.noted ?? 0
-    for (const id of told.handled ?? []) {
+  const child = launchOn('agent.mjs', index, { nodeId: `worker-${index}` })
+  child.on('message', (report) => {
+    noted += report.noted ?? 0
+    for (const id of report.handled ?? []) {
       if (handled.has(id)) twice += 1
       handled.add(id)
     }
-    if (told.reason !== undefined && told.reason !== 'left')
-      process.stderr.write(`worker-${index}: ${told.reason}\n`)
+    if (report.reason !== undefined && report.reason !== 'left')
+      process.stderr.write(`worker-${index}: ${report.reason}\n`)
   })
-  const gone = once(child, 'close')
+  const gone = child.ended
   const [{ uid }] = await Promise.race([once(child, 'message'), gone.then(() => [{}])])
   if (uid === undefined) throw new Error(`worker-${index} has ended before it was up`)
   workers[index] = { child, uid, gone }

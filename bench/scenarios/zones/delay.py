@@ -1,5 +1,5 @@
-# Holds back all packets that this host sends to these networks: `python3 delay.py 40 10.65.0.0/16 ...`. A line in user space, since
-# many kernels come without netem; Python, since Node.js cannot open a TUN device. Ends with its standard input.
+# Delays packets to the given networks: `python3 delay.py MS NETWORK...`. Exits when stdin closes.
+# Many kernels lack netem, and Node.js cannot open a TUN device.
 import collections, fcntl, os, select, socket, struct, subprocess, sys, time
 
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x0001, 0x1000
@@ -12,7 +12,7 @@ def ip(words):
     subprocess.run(['ip', *words.split()], check=True)
 
 
-# What has waited bears a mark, and takes the ordinary way.
+# Packets that were already delayed are marked, and take the normal route.
 ip('link set far txqueuelen 10000 up')
 for network in sys.argv[2:]:
     ip(f'route add {network} dev far table 100')

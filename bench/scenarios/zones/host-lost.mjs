@@ -27,13 +27,13 @@ export async function hostLost(run) {
       ...Array.from({ length: ENTITIES }, (_, i) => `cart-${i}`),
     ]
     const words = (name) => `<${name} of run ${run}>`
-    await Promise.all(names.map((name) => nodes.all[0].order('ask', { name, words: words(name) })))
+    await Promise.all(names.map((name) => nodes.all[0].call('ask', { name, words: words(name) })))
     // Alternate the host: in an even split, only the half with the lowest address survives downing.
     const lost = `host-${run % 2}`
     const startMs = performance.now()
     await Promise.all(nodes.all.filter(({ host }) => host === lost).map((node) => node.destroy()))
     const survivor = nodes.all.find(({ host }) => host !== lost)
-    const askAll = () => Promise.all(names.map((name) => survivor.order('ask', { name }).catch(String)))
+    const askAll = () => Promise.all(names.map((name) => survivor.call('ask', { name }).catch(String)))
     // Read twice: a unit that responded at once may have been stopped and restored since.
     const found = await askAll().then(askAll)
     const wrong = names.flatMap((name, i) =>

@@ -3,20 +3,20 @@
 import { describeMachine, machineText } from '../../../dist/lab/report/machine.js'
 import { list, number, readFlags } from '../../lib/flags.mjs'
 import { hostLost } from './host-lost.mjs'
-import { distance, zoneCut } from './zone-cut.mjs'
+import { distance, zonePartition } from './zone-partition.mjs'
 
 const CASES = {
   'host-lost': hostLost,
-  'cut-30s': () => zoneCut(30_000),
-  'cut-60s': () => zoneCut(60_000),
+  'cut-30s': () => zonePartition(30_000),
+  'cut-60s': () => zonePartition(60_000),
   distance,
 }
 
-const HELP = `usage: npm run bench:zones [-- options]
+const HELP = `usage: npm run bench -- zones [options]
 
   --cases <list>  ${Object.keys(CASES).join(', ')}
-  --runs <n>      of each (default: 1); host-lost takes the two hosts by turns
-  --at-once <n>   runs side by side: they mostly wait (default: 1)
+  --runs <n>      of each (default: 1); host-lost alternates between the hosts
+  --at-once <n>   concurrent runs (default: 1)
 `
 const flags = readFlags(
   process.argv.slice(2),

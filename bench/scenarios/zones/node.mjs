@@ -1,14 +1,15 @@
 // One node of the zone scenarios. It hosts one unit, stands by for the others, and runs a share of the
 // entities. It forwards its events to the parent.
-import { joinCluster, keepMajority, text } from '../../../dist/index.js'
+import { joinCluster, keepMajority, text } from '../../../dist/entries/index.js'
+import { serve } from '../../lib/serve.mjs'
 
 const { ledgers, stableAfterMs, ...options } = JSON.parse(process.argv[2])
-const TOLD =
+const FORWARDED =
   /^(zone|unreachable|reachable|memberDowned|memberRemoved|rejoin|unit|snapshotMissing|snapshotConflict)/
 const timeoutMs = 120_000
 
 // Appends each non-empty message, and saves before it responds.
-const thing = (kept) => {
+const journal = (kept) => {
   let words = kept === undefined ? '' : text(kept)
   return {
     async handle(bytes, context) {
@@ -27,12 +28,12 @@ const node = await joinCluster({
   rejoin: true,
   ...options,
   setup(cluster) {
-    void tell(cluster)
+    void forwardEvents(cluster)
     cluster.handle('ping', () => '')
     for (const owner of ledgers)
       cluster.host(`ledger-${owner}`, {
-        create: () => thing(),
-        restore: thing,
+        create: () => journal(),
+        restore: journal,
         snapshot: (state) => state.snapshot(),
         handle: (state, bytes, context) => state.handle(bytes, context),
         standBy: owner !== options.nodeId,
@@ -41,23 +42,23 @@ const node = await joinCluster({
       shards: 24,
       remember: true,
       factory: (_id, context, kept) => {
-        const cart = thing(kept)
+        const cart = journal(kept)
         return { handle: (bytes) => cart.handle(bytes, context), snapshot: cart.snapshot }
       },
     })
   },
 })
 
-async function tell(cluster) {
+async function forwardEvents(cluster) {
   for await (const { type, zones, members, member, unit, error } of cluster.events()) {
-    if (!TOLD.test(type)) continue
+    if (!FORWARDED.test(type)) continue
     const of = (members ?? [member]).flatMap((one) => one?.nodeId ?? [])
     process.send({ event: { atMs: Date.now(), type, zones, of, unit, error } })
   }
 }
 
 const pings = { sent: 0, failed: [] }
-const orders = {
+const handlers = {
   ask: async ({ name, words = '' }) =>
     text(
       await (name.startsWith('ledger') ? node.unit(name) : carts.entity(name)).request(words, { timeoutMs }),
@@ -82,12 +83,4 @@ const orders = {
     return leastMs
   },
 }
-process.on('message', async ({ id, order, ...given }) => {
-  try {
-    process.send({ id, answer: await orders[order](given) })
-  } catch (error) {
-    process.send({ id, error: `${error.code}: ${error.message}` })
-  }
-})
-process.on('disconnect', () => process.exit())
-process.send({ id: 0 })
+serve(handlers)

@@ -1,13 +1,11 @@
 // The node processes of one run, each with its own data directory.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { launchNode, remote, terminate } from '../../lib/launch.mjs'
 
-const NODE = fileURLToPath(new URL('node.mjs', import.meta.url))
+const NODE = new URL('node.mjs', import.meta.url)
 
 export class Nodes {
   all = []
@@ -16,38 +14,19 @@ export class Nodes {
   /** `wrap(words)` returns the command line that runs `words` on the node's host. */
   start(options, wrap = (words) => words) {
     const dataDir = join(this.#folder, options.nodeId)
-    const [command, ...args] = wrap([process.execPath, NODE, JSON.stringify({ ...options, dataDir })])
-    const child = spawn(command, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-    const waiting = new Map()
-    const answerTo = (id) => new Promise((resolve, reject) => waiting.set(id, { resolve, reject }))
-    const ended = once(child, 'exit')
-    let lastId = 0
+    const child = remote(launchNode(NODE, { ...options, dataDir }, { wrap }))
     const node = {
       ...options,
       events: [],
-      joined: answerTo(0),
-      order(order, given) {
-        lastId += 1
-        child.send({ id: lastId, order, ...given })
-        return answerTo(lastId)
-      },
+      joined: child.ready,
+      call: child.call,
       /** Kills the process and deletes its data. */
       async destroy() {
-        waiting.clear()
-        child.kill('SIGKILL')
-        await ended
+        await terminate(child)
         rmSync(dataDir, { recursive: true, force: true })
       },
     }
-    child.on('message', ({ event, id, answer, error }) => {
-      if (event !== undefined) node.events.push(event)
-      else if (error === undefined) waiting.get(id)?.resolve(answer)
-      else waiting.get(id)?.reject(new Error(error))
-      waiting.delete(id)
-    })
-    void ended.then(() => {
-      for (const { reject } of waiting.values()) reject(new Error(`${options.nodeId} has ended`))
-    })
+    child.on('message', ({ event }) => event && node.events.push(event))
     this.all.push(node)
     return node
   }
@@ -59,7 +38,7 @@ export class Nodes {
     const startMs = performance.now()
     await Promise.all(this.all.map(({ joined }) => joined))
     while (performance.now() - startMs < maxMs) {
-      const counts = await Promise.all(this.all.map((node) => node.order('up')))
+      const counts = await Promise.all(this.all.map((node) => node.call('up')))
       if (counts.every((count) => count === this.all.length)) return Math.round(performance.now() - startMs)
       await sleep(100)
     }

@@ -1,17 +1,17 @@
 // Compares skein's locks with a Redis lock: speed, fairness, and recovery from a holder killed under load.
-import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../dist/lab/live/free-ports.js'
-import { HostProcess } from '../../../dist/lab/live/host-process.js'
 import { number, readFlags } from '../../lib/flags.mjs'
+import { launch, startRemote } from '../../lib/launch.mjs'
+import { median } from '../../lib/statistics.mjs'
 
-const HELP = `node bench/services/locks/main.mjs [--rounds 5] [--turn-ms 400] [--patience-ms 4000]
+const HELP = `npm run bench -- locks [--rounds 5] [--turn-ms 400] [--patience-ms 4000]
 
-Six processes, all over TCP, and a redis-server without persistence. Who waits for a lock in Redis asks each millisecond.
+Six processes, all over TCP, and a redis-server without persistence. Redis clients poll every millisecond.
 --patience-ms is the stableAfterMs of the cluster, and the expiry of a lock in Redis.
 `
 const option = (value) => ({ type: 'string', default: value })
@@ -28,7 +28,8 @@ const PEERS = ['skein', 'redis']
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-locks-'))
 const [port] = await freePorts(1)
-const redis = spawn('redis-server', [
+const redis = launch([
+  'redis-server',
   '--bind',
   '127.0.0.1',
   '--port',
@@ -39,8 +40,7 @@ const redis = spawn('redis-server', [
   folder,
 ])
 const workers = []
-const ask = (worker, command) => worker.ask(command, WAIT_MS)
-const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1]
+const ask = (worker, { cmd, ...options }) => worker.call(cmd, options)
 
 async function compare(what, unit, who, terms, figure) {
   const taken = { skein: [], redis: [] }
@@ -98,7 +98,7 @@ async function kill(what, peer, victim) {
       ? `; node-cron ran ${times} times, ${runs.length - times} twice, and missed ${missed}`
       : ''
   console.log(
-    `${what}: ${ins.length} holders, ${overlaps} at once, ${falls} fences that fell; nobody had it for ${(gapMs / 1000).toFixed(1)} s${ofCron}`,
+    `${what}: ${ins.length} holders, ${overlaps} overlaps, ${falls} non-increasing fencing tokens; unavailable for ${(gapMs / 1000).toFixed(1)} s${ofCron}`,
   )
   if (overlaps + falls + runs.length - times > 0) process.exitCode = 1
 }
@@ -110,7 +110,7 @@ try {
   })
   let seeds
   for (let index = 0; index < 6; index++) {
-    workers.push(new HostProcess(`worker ${index}`, new URL('worker.mjs', import.meta.url)))
+    workers.push(await startRemote(new URL('worker.mjs', import.meta.url)))
     const address = await ask(workers[index], {
       cmd: 'start',
       seeds,
@@ -123,13 +123,13 @@ try {
   const three = workers.slice(1, 4)
   const rate = (results) => (results.reduce((sum, { count }) => sum + count, 0) * 1000) / ms
   const worst = (results) => Math.max(...results.map(({ worstMs }) => worstMs))
-  await compare('one alone', ['µs to take a lock'], [workers[1]], { loops: 1 }, [
+  await compare('uncontended', ['µs to take a lock'], [workers[1]], { loops: 1 }, [
     ([{ medianMs }]) => 1000 * medianMs,
   ])
-  await compare('3 x 32 on locks of their own', ['locks a second'], three, { loops: 32 }, [rate])
+  await compare('3 x 32 on locks of their own', ['locks per second'], three, { loops: 32 }, [rate])
   await compare(
     '3 x 4 on one lock',
-    ['locks a second', 'longest wait in ms'],
+    ['locks per second', 'longest wait in ms'],
     three,
     { loops: 4, isShared: true },
     [rate, worst],
@@ -138,7 +138,7 @@ try {
   await kill('skein, the holder with the table is killed', 'skein', workers[0])
   await kill('redis, the holder is killed', 'redis', workers.at(-1))
 } finally {
-  for (const worker of workers) worker.signal('SIGKILL')
+  for (const worker of workers) worker.kill('SIGKILL')
   redis.kill('SIGKILL')
   rmSync(folder, { recursive: true, force: true })
 }

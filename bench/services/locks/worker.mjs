@@ -3,10 +3,11 @@ import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import cron from 'node-cron'
 import { createClient } from 'redis'
-import { joinCluster, keepMajority } from '../../../dist/index.js'
-import { obey } from '../../../dist/lab/live/obey.js'
+import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { cronCoordinator } from '../../../dist/entries/locks.js'
 import { sharedClockMs } from '../../../dist/lab/live/shared-clock.js'
-import { cronCoordinator } from '../../../dist/services/locks/index.js'
+import { serve } from '../../lib/serve.mjs'
+import { median, percentile } from '../../lib/statistics.mjs'
 
 const TAKE = `if redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return redis.call('incr', 'fence') end return 0`
 const RELEASE = `if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('del', KEYS[1]) end`
@@ -42,8 +43,7 @@ async function cycle({ peer, ms, loops, isShared }) {
     }
   }
   await Promise.all(Array.from({ length: loops }, loop))
-  waits.sort((a, b) => a - b)
-  return { count: waits.length, medianMs: waits[waits.length >> 1], worstMs: waits.at(-1) }
+  return { count: waits.length, medianMs: median(waits), worstMs: percentile(waits, 1) }
 }
 
 /** Logs each hold of the shared lock, and each cron run, to `file`. */
@@ -70,17 +70,23 @@ async function work({ peer, file }) {
   if (task) await task.destroy()
 }
 
-obey(async (command) => {
-  const { cmd, seeds, url, patienceMs } = command
-  if (cmd === 'cycle') return cycle(command)
-  if (cmd === 'work') return work(command)
-  if (cmd === 'die') isDoomed = true
-  if (cmd === 'stop') isOn = false
-  if (cmd !== 'start') return undefined
+async function start({ seeds, url, patienceMs }) {
   const downing = keepMajority({ stableAfterMs: patienceMs })
   cluster = await joinCluster({ name: 'locks', listen: '127.0.0.1:0', seeds, downing, unixSockets: false })
   takers.skein = (name) => cluster.lock(name)
   takers.redis = await redisTaker(url, patienceMs)
   await (await cluster.lock('first')).release()
   return cluster.self.address
+}
+
+serve({
+  start,
+  cycle,
+  work,
+  die() {
+    isDoomed = true
+  },
+  stop() {
+    isOn = false
+  },
 })

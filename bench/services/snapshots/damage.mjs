@@ -1,7 +1,7 @@
 // Truncates and corrupts a unit's files at every offset. The newest intact snapshot must be restored.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { diskSnapshots } from '../../../dist/services/snapshots/disk-snapshots.js'
+import { diskSnapshots } from '../../../dist/entries/snapshots.js'
 import { isWhole, payloadOf } from './payload.mjs'
 
 const PAYLOAD_BYTES = 40

@@ -1,7 +1,6 @@
 // Kills a series of writers at random times, and checks what each successor restores.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { launch } from '../../lib/launch.mjs'
 
 const WRITER = fileURLToPath(new URL('./writer.mjs', import.meta.url))
 /** A writer's maximum lifetime after its claim. Some die before their first snapshot. */
@@ -12,15 +11,15 @@ export async function killWriters(folder, kills) {
   let lastSaved = 0
   let lastFence = 0
   for (let incarnation = 1; incarnation <= kills + 1; incarnation += 1) {
-    const child = spawn(process.execPath, [WRITER, folder, `${incarnation}`], {
+    const child = launch([process.execPath, WRITER, folder, `${incarnation}`], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
-    const ended = once(child, 'close')
-    let said = ''
+    const { ended } = child
+    let output = ''
     const restored = new Promise((resolve) => {
       child.stdout.on('data', (chunk) => {
-        said += chunk
-        if (said.includes('restored')) resolve()
+        output += chunk
+        if (output.includes('restored')) resolve()
       })
     })
     await Promise.race([restored, ended])
@@ -29,7 +28,7 @@ export async function killWriters(folder, kills) {
     child.kill('SIGKILL')
     await ended
     // The last line may be incomplete.
-    for (const line of said.slice(0, said.lastIndexOf('\n')).split('\n')) {
+    for (const line of output.slice(0, output.lastIndexOf('\n')).split('\n')) {
       const [what, version, whole, fence] = line.split(' ')
       if (what === 'fault') result.faults += 1
       if (what === 'restored') {

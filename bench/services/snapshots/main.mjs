@@ -9,12 +9,12 @@ import { killWriters } from './kills.mjs'
 import { losePower } from './power-loss.mjs'
 import { measureSpeed } from './speed.mjs'
 
-const HELP = `usage: npm run bench:snapshots [-- options]
+const HELP = `usage: npm run bench -- snapshots [options]
 
   --kills <n>      writers killed by SIGKILL, one after the other (default: 1000)
   --folder <path>  where to write (default: the folder for temporary files)
   --speed          also how long snapshots of 1 KB, 1 MB and 100 MB take
-  --json           one JSON object a line
+  --json           one JSON object per line
 `
 const flags = readFlags(
   process.argv.slice(2),
@@ -29,7 +29,6 @@ const flags = readFlags(
 const kills = number('kills', flags.kills, 0, 1e6, true)
 const folder = mkdtempSync(join(flags.folder, 'skein-snapshots-'))
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 if (!flags.json) process.stdout.write(`${machineText(describeMachine())}\n`)
 
 const CASES = {

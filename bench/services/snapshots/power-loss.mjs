@@ -4,7 +4,7 @@
 import fs from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join, relative } from 'node:path'
-import { diskSnapshots } from '../../../dist/services/snapshots/disk-snapshots.js'
+import { diskSnapshots } from '../../../dist/entries/snapshots.js'
 import { isWhole, payloadOf } from './payload.mjs'
 
 const PAYLOAD_BYTES = 100

@@ -2,7 +2,8 @@
 import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
 import { ClassicLevel } from 'classic-level'
-import { diskSnapshots } from '../../../dist/services/snapshots/disk-snapshots.js'
+import { diskSnapshots } from '../../../dist/entries/snapshots.js'
+import { median } from '../../lib/statistics.mjs'
 import { payloadOf } from './payload.mjs'
 
 const SIZES = { '1KB': [1e3, 100], '1MB': [1e6, 20], '100MB': [1e8, 3] }
@@ -15,20 +16,20 @@ export async function measureSpeed(folder) {
   const result = {}
   for (const [name, [bytes, runs]] of Object.entries(SIZES)) {
     const payload = payloadOf(1, bytes)
-    result[`${name}FileMs`] = await median(runs, () => claim.save(payload))
-    result[`${name}LevelMs`] = await median(runs, () => level.put('job', payload, { sync: true }))
+    result[`${name}FileMs`] = await medianMs(runs, () => claim.save(payload))
+    result[`${name}LevelMs`] = await medianMs(runs, () => level.put('job', payload, { sync: true }))
   }
   await store.close()
   await level.close()
   return result
 }
 
-async function median(runs, task) {
+async function medianMs(runs, task) {
   const times = []
   for (let run = 0; run < runs; run += 1) {
     const startedAt = performance.now()
     await task()
     times.push(performance.now() - startedAt)
   }
-  return Number(times.sort((a, b) => a - b)[runs >> 1].toFixed(2))
+  return Number(median(times).toFixed(2))
 }

@@ -1,7 +1,7 @@
 // Restores a unit, reports the result, and saves snapshots until it is killed. Output is synchronous, so each
 // line was true before the kill.
 import { writeSync } from 'node:fs'
-import { diskSnapshots } from '../../../dist/services/snapshots/disk-snapshots.js'
+import { diskSnapshots } from '../../../dist/entries/snapshots.js'
 import { isWhole, lengthOf, payloadOf } from './payload.mjs'
 
 const [folder, incarnation] = process.argv.slice(2)

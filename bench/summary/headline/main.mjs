@@ -6,13 +6,13 @@ import { tablesOf, withSection } from './markdown.mjs'
 import { PARTS } from './parts.mjs'
 
 const README = new URL('../../README.md', import.meta.url)
-const HELP = `usage: npm run bench:headline [-- options]
+const HELP = `usage: npm run bench -- headline [options]
 
   --parts <list>  ${Object.keys(PARTS).join(', ')} (default: all)
-  --rounds <n>    of each, in turns (default: 5)
+  --rounds <n>    of each, interleaved (default: 5)
   --nodes <n>     of the load test (default: 1000)
   --write         puts the tables into bench/README.md
-  --json          one JSON object a figure instead of the tables
+  --json          one JSON object per figure instead of the tables
 `
 const flags = readFlags(
   process.argv.slice(2),
@@ -50,6 +50,5 @@ if (flags.json) {
   process.stdout.write(`${text}\n`)
   if (flags.write && process.exitCode !== 1)
     writeFileSync(README, withSection(readFileSync(README, 'utf8'), 'headline figures', text))
-  else if (flags.write)
-    process.stderr.write('bench: a part failed, so bench/README.md is as it was; see above for which\n')
+  else if (flags.write) process.stderr.write('bench: a part failed, so bench/README.md was not changed\n')
 }

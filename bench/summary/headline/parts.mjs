@@ -2,6 +2,7 @@
 // summarizes all samples.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { spread } from '../../lib/statistics.mjs'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 const CLI = 'dist/cli/main.js'
@@ -11,16 +12,16 @@ const TIMEOUT_MS = 900_000
 const TRANSPORT = ['--peers', 'raw,net,skein', '--pin', 'same', '--rounds', '1', '--json']
 
 const DEMO = [
-  ['all are up after the last one has started', (s) => s.formMs],
+  ['all are up, from the start of the last process', (s) => s.formMs],
   ['a killed process is unreachable for all others', (s) => s.detectKillMs],
   ['it is a member again after its restart', (s) => s.rejoinMs],
-  ['a stopped process is unreachable for all others', (s) => s.pauseDetectMs],
-  ['it is reachable for all after it goes on', (s) => s.pauseHealMs],
+  ['a paused process is unreachable for all others', (s) => s.pauseDetectMs],
+  ['it is reachable for all after it resumes', (s) => s.pauseHealMs],
   ['a member that leaves is removed everywhere', (s) => s.leaveMs],
 ]
 
 const MESSAGES = [
-  ['round trip, median', 'rtt', 100, 'p50Us', 'us'],
+  ['round trip, p50', 'rtt', 100, 'p50Us', 'us'],
   ['requests, 1,000 in flight', 'window', 100, 'msgsPerSecond', '/s'],
   ['one way', 'oneway', 100, 'msgsPerSecond', '/s'],
   ['requests of 64 KiB, 64 in flight', 'window', 65_536, 'msgsPerSecond', '/s'],
@@ -34,8 +35,8 @@ export const PARTS = {
   },
   messages: {
     title: () =>
-      '**Messages**, both ends on one core, beside `node:net` by hand and a C++ program (`npm run bench:transport -- --pin same --peers raw,net,skein`)',
-    columns: ['beside net', 'beside raw'],
+      '**Messages**, both ends on one core, compared with a tuned `node:net` protocol and with C++ (`npm run bench -- transport --pin same --peers raw,net,skein`)',
+    columns: ['vs. net', 'vs. raw'],
     run: () => {
       const small = linesOf([
         'bench/messaging/transport/main.mjs',
@@ -64,7 +65,7 @@ export const PARTS = {
   },
   load: {
     title: ({ nodes }) =>
-      `**${nodes.toLocaleString('en')} nodes**, known to all (\`npx skein load --nodes ${nodes} --scenario form,add:20,crash:10\`)`,
+      `**${nodes.toLocaleString('en')} nodes**, until all views agree (\`npx skein load --nodes ${nodes} --scenario form,add:20,crash:10\`)`,
     run: ({ nodes }) =>
       linesOf([CLI, 'load', '--nodes', `${nodes}`, '--scenario', 'form,add:20,crash:10', '--json'])?.filter(
         ({ scenario }) => scenario !== undefined,
@@ -72,7 +73,7 @@ export const PARTS = {
     rows: (samples) =>
       [
         ['formed', 'form'],
-        ['20 more', 'add'],
+        ['20 added', 'add'],
         ['10 killed', 'crash'],
       ].map(([what, name]) => ({
         what,
@@ -101,7 +102,6 @@ function linesOf(words) {
 
 /** If a round has no figure, for example because the cluster never formed, the maximum is null. */
 export function spreadOf(values) {
-  const sorted = values.filter((value) => typeof value === 'number').sort((a, b) => a - b)
-  const at = (share) => sorted[Math.floor(share * (sorted.length - 1))] ?? null
-  return { median: at(0.5), min: at(0), max: sorted.length === values.length ? at(1) : null }
+  const measured = values.filter((value) => typeof value === 'number')
+  return { ...spread(measured), ...(measured.length < values.length && { max: null }) }
 }

@@ -30,7 +30,7 @@ async function checkTarget(target) {
   const { name, system } = target
   const isBuilt = await check(`${name}: headers`, () => {
     if (!currentTargets().includes(target))
-      throw new NotRun('no binary of these sources: npm run cross -- build')
+      throw new NotRun('no up-to-date binary; run: npm run cross -- build')
     return inspectHeaders(target)
   })
   if (isBuilt === undefined) return
@@ -45,7 +45,7 @@ async function checkTarget(target) {
       return (onlyLoads ? loads : threeNodes)(target, each)
     })
   }
-  if (system === 'macos') notRun.push(`${name}: at all; that takes a Mac`)
+  if (system === 'macos') notRun.push(`${name}: any execution, which needs a Mac`)
   if (system === 'musl') notRun.push(`${name}: in a Node.js that was built for musl`)
   if (onlyLoads) notRun.push(`${name}: three nodes`)
   if (name !== 'linux-arm64') return

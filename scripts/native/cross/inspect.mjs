@@ -11,7 +11,7 @@ export class NotRun extends Error {}
 const EXPORTED = ['napi_register_module_v1', 'node_api_module_get_api_version_v1']
 
 /** Harmless Mach-O exports: the header, and weak `new` and `delete` that use `malloc` like the system's. */
-const OF_MACH_O = /^(_mh_dylib_header$|__dso_handle$|_Z(nw|na|dl|da))/
+const MACH_O_EXPORTS = /^(_mh_dylib_header$|__dso_handle$|_Z(nw|na|dl|da))/
 /** Matches a Mach-O symbol that is bound to no particular library. */
 const LOOKED_UP = /flat-namespace +_(\S+)/g
 
@@ -29,7 +29,7 @@ export function inspectHeaders(target) {
     target.system === 'macos' ? machOHeaders(target, binary) : elfHeaders(target, binary)
   const foreign = libraries.filter((name) => !LIBRARIES[target.system].test(name))
   must(foreign.length === 0, `needs ${foreign.join(', ')}`)
-  const exported = exportsOf(target, binary).filter((name) => !OF_MACH_O.test(name))
+  const exported = exportsOf(target, binary).filter((name) => !MACH_O_EXPORTS.test(name))
   must(exported.sort().join() === EXPORTED.join(), `exports ${exported.slice(0, 20).join(', ')}`)
   return [...oldest, `binds at load, links ${libraries.join(' ')}`].join(', ')
 }
@@ -86,7 +86,7 @@ function machOHeaders({ arch }, binary) {
 
 /** Checks that every supported Node.js version exports the symbols that the C library does not provide. */
 export function inspectImports(target) {
-  const wanted = ofProgram(target)
+  const wanted = importsFromNode(target)
   must(wanted.includes('uv_run'), 'its imports could not be read')
   const platform = target.name.replace('musl', '')
   for (const major of NODE_MAJORS) {
@@ -98,7 +98,7 @@ export function inspectImports(target) {
 }
 
 /** The symbols that the loading process must provide. */
-function ofProgram(target) {
+function importsFromNode(target) {
   const binary = crossBinary(target)
   if (target.system === 'macos') {
     return all(output('llvm-objdump', '--macho', '--bind', '--lazy-bind', binary), LOOKED_UP)

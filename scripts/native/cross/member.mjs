@@ -9,12 +9,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { joinCluster } from 'skein'
 
 /** Generous, because emulation on a busy machine is slow. */
-const PATIENCE_MS = 300_000
-const PATIENT = {
-  joinTimeoutMs: PATIENCE_MS,
+const TIMEOUT_MS = 300_000
+const LONG_TIMEOUTS = {
+  joinTimeoutMs: TIMEOUT_MS,
   dial: { connectTimeoutMs: 30_000 },
   heartbeat: { acceptablePauseMs: 30_000 },
-  messaging: { unreachableTimeoutMs: PATIENCE_MS },
+  messaging: { unreachableTimeoutMs: TIMEOUT_MS },
 }
 const PAYLOAD_BYTES = [100, 2_000_000]
 
@@ -33,7 +33,7 @@ for (const [index, kind] of KINDS.entries()) {
       console.error(`${nodeId}, with ${kind.name}: a dial has failed: ${reason}`),
     )
   }
-  const common = { nodeId, listen: '127.0.0.1:0', transport: 'native', ...PATIENT, setup }
+  const common = { nodeId, listen: '127.0.0.1:0', transport: 'native', ...LONG_TIMEOUTS, setup }
   clusters.push(await joinCluster({ ...common, ...kind, ...(seeds.length > 0 && { seeds: [seeds[index]] }) }))
 }
 console.log(clusters.map(({ self }) => `127.0.0.1:${self.address.port}`).join(' '))
@@ -44,8 +44,8 @@ for (const cluster of clusters) {
   for (const member of ready()) {
     for (const bytes of PAYLOAD_BYTES) {
       const sent = Buffer.alloc(bytes, `${nodeId} to ${member.nodeId}`)
-      const answer = await cluster.request(member, 'echo', sent, { timeoutMs: PATIENCE_MS })
-      if (!sent.equals(answer)) throw new Error(`${member.nodeId} has answered something else`)
+      const answer = await cluster.request(member, 'echo', sent, { timeoutMs: TIMEOUT_MS })
+      if (!sent.equals(answer)) throw new Error(`${member.nodeId} sent a wrong response`)
     }
   }
 }

@@ -24,7 +24,9 @@ export const TARGETS = [
 export function chosenTargets(names) {
   const unknown = names.find((name) => !TARGETS.some((target) => target.name === name))
   if (unknown !== undefined) {
-    throw new Error(`there is no platform "${unknown}", but ${TARGETS.map(({ name }) => name).join(', ')}`)
+    throw new Error(
+      `unknown platform "${unknown}"; use one of: ${TARGETS.map(({ name }) => name).join(', ')}`,
+    )
   }
   return TARGETS.filter(({ name }) => names.length === 0 || names.includes(name))
 }

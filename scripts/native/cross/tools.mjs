@@ -44,7 +44,7 @@ for (const [folder, fetchInto] of STEPS) {
     fetchInto(folder)
     writeFileSync(done, '')
   } catch (error) {
-    console.error(`tools: ${error.message}\nWhat needs ${folder} will be named as not run.`)
+    console.error(`tools: ${error.message}\nChecks that need ${folder} will be reported as not run.`)
     rmSync(folder, { recursive: true, force: true })
     process.exitCode = 1
   }

@@ -1,4 +1,4 @@
-/** What `npm run bench:cluster` reads out of serf's logs, makes of its runs, and says where there is no serf. */
+/** What `npm run bench -- vs-serf` reads out of serf's logs, makes of its runs, and says where there is no serf. */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -27,9 +27,9 @@ interface Row {
 const FOLDER = fileURLToPath(new URL('../../../bench/membership/vs-serf', import.meta.url))
 const { Views } = (await import(join(FOLDER, 'views.mjs'))) as { Views: new () => Views }
 const { pack } = (await import(join(FOLDER, 'serf-agent.mjs'))) as { pack(value: unknown): Buffer }
-const { rowsOf, barsOf } = (await import(join(FOLDER, 'figures.mjs'))) as {
+const { rowsOf, targetsOf } = (await import(join(FOLDER, 'figures.mjs'))) as {
   rowsOf(runs: Readonly<Record<string, readonly unknown[]>>): readonly Row[]
-  barsOf(
+  targetsOf(
     rows: readonly Row[],
     nodes: number,
     isOneProcessPerNode: boolean,
@@ -98,8 +98,8 @@ describe('figures', () => {
   })
 
   it('are held to bars at the sizes that these are for', () => {
-    expect(barsOf(rows, 100, false).map(({ met }) => met)).toEqual([true, false, true])
-    expect(barsOf(rows, 50, false).map(({ met }) => met)).toEqual([null, null, null])
+    expect(targetsOf(rows, 100, false).map(({ met }) => met)).toEqual([true, false, true])
+    expect(targetsOf(rows, 50, false).map(({ met }) => met)).toEqual([null, null, null])
   })
 })
 

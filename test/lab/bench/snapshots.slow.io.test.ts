@@ -1,4 +1,4 @@
-/** `npm run bench:snapshots`, a small one: the same kills, damages and losses of power. */
+/** `npm run bench -- snapshots`, a small one: the same kills, damages and losses of power. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { tmpdir } from 'node:os'

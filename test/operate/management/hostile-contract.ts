@@ -1,4 +1,4 @@
-/** What no host gives way to. The attacker is that of `npm run bench:management`, with fewer requests. */
+/** What no host gives way to. The attacker is that of `npm run bench -- management`, with fewer requests. */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'

@@ -43,7 +43,7 @@ test('publishing requires all six binaries, and packing does not replace one wit
   crossBuild(PLATFORMS.slice(1))
   const refused = prebuild()
   expect(refused.status).toBe(1)
-  expect(refused.stderr).toContain('no binary of these sources for darwin-arm64; run: npm run cross -- build')
+  expect(refused.stderr).toContain('no up-to-date binary for darwin-arm64; run: npm run cross -- build')
 
   crossBuild(PLATFORMS)
   expect(prebuild().status).toBe(0)

@@ -1,16 +1,17 @@
 // Compares the false positives of Lifeguard and SWIM (Dadgar, Phillips, Currey 2018). 128 agents run with the
 // paper's intervals, while some are blocked intermittently for two minutes.
-import { parseArgs } from 'node:util'
 import { playOut } from '../../../../dist/lab/accuracy/protocols/play.js'
 import { starvation } from '../../../../dist/lab/accuracy/protocols/plays/stalls.js'
 import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'
+import { readFlags } from '../../../lib/flags.mjs'
 
 const PUBLISHED = { mistakes: 1.53, mistakesAtHealthy: 1.89, messages: 110.59 }
 /** Extends scenario S7, whose one minute is shorter than Lifeguard's longest suspicion timeout. */
 const LONGER_MS = 60_000
 
-const { values } = parseArgs({
-  options: { runs: { type: 'string', default: '1' }, seed: { type: 'string', default: '1' } },
+const values = readFlags(process.argv.slice(2), {
+  runs: { type: 'string', default: '1' },
+  seed: { type: 'string', default: '1' },
 })
 
 const [swim, lifeguard] = ['swim', 'swim-lifeguard'].map((name) => {

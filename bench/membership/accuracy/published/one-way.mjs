@@ -1,12 +1,12 @@
 // Compares Rapid and memberlist, at their published intervals, while 1% of the nodes lose packets in one
 // direction (Suresh et al. 2018, figures 9 and 10).
-import { parseArgs } from 'node:util'
 import { ALL } from '../../../../dist/lab/accuracy/protocols/arena.js'
 import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'
+import { readFlags } from '../../../lib/flags.mjs'
 
 const TURN_MS = 20_000
 const FAULTS = {
-  'deaf for 20 s in 40': (arena, node) => {
+  'no inbound, 20 s in 40': (arena, node) => {
     const turn = (isDeaf) => {
       if (isDeaf) arena.cut(ALL, node)
       else arena.heal(ALL, node)
@@ -14,15 +14,16 @@ const FAULTS = {
     }
     turn(true)
   },
-  '80 % of what they send': (arena, node) => arena.lose(node, ALL, 0.8),
+  '80% outbound loss': (arena, node) => arena.lose(node, ALL, 0.8),
 }
 
 const defaults = { nodes: '1000', seconds: '110', seed: '1', protocols: 'rapid,memberlist' }
-const { values } = parseArgs({
-  options: Object.fromEntries(
+const values = readFlags(
+  process.argv.slice(2),
+  Object.fromEntries(
     Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }]),
   ),
-})
+)
 const size = Number(values.nodes)
 
 console.log(

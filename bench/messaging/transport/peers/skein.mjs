@@ -1,5 +1,5 @@
 // skein's public API on the native transport, over TCP as the other peers are.
-import * as skein from '../../../../dist/index.js'
+import * as skein from '../../../../dist/entries/index.js'
 
 const { createTransport } = skein
 

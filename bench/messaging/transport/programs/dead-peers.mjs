@@ -4,9 +4,9 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { createTransport } from '../../../../dist/index.js'
-import { Child } from '../child.mjs'
-import { buildRaw } from '../raw/build.mjs'
+import { createTransport } from '../../../../dist/entries/index.js'
+import { buildRaw } from '../../../lib/build-cpp.mjs'
+import { LineProcess } from '../../../lib/line-process.mjs'
 import { readArguments, report, runProgram, sleep } from './program.mjs'
 
 const KINDS = ['refusing', 'blackholed', 'silent']
@@ -25,7 +25,7 @@ runProgram('dead-peers', async (argv) => {
   })
   const third = Math.floor((nodes * addresses) / 3)
   const counts = [nodes * addresses - 2 * third, third, third]
-  const holder = new Child(buildRaw(), ['dead', ...counts.map(String)])
+  const holder = new LineProcess(buildRaw(), ['dead', ...counts.map(String)])
   const dead = await holder.next()
   const kinds = new Map(KINDS.map((kind) => [kind, new Set(dead[kind])]))
   const ports = KINDS.flatMap((kind) => dead[kind])

@@ -1,5 +1,6 @@
 // Measures the echo latency of a node whose event loop is blocked for 5 s.
-import { median } from '../statistics.mjs'
+
+import { median } from '../../../lib/statistics.mjs'
 import { readArguments, report, runProgram, sleep, startProbe, startSubject } from './program.mjs'
 
 const ECHO_MS = 20

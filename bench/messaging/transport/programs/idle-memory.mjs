@@ -1,8 +1,9 @@
 // Measures a node's RSS per idle association, with and without a used data lane, and compares it with
 // node:net sockets. The C++ probe holds the other ends.
-import { Child } from '../child.mjs'
+
+import { buildProbe } from '../../../lib/build-cpp.mjs'
+import { LineProcess } from '../../../lib/line-process.mjs'
 import { loadPeer } from '../peers/index.mjs'
-import { buildProbe } from '../raw/build.mjs'
 import { CLUSTER, runIdle } from '../run.mjs'
 import { readArguments, report, runProgram, sleep, startSubject } from './program.mjs'
 
@@ -36,7 +37,7 @@ runProgram('idle-memory', async (argv) => {
 /** Returns KiB per association. */
 async function associations(count, withLanes) {
   const subject = await startSubject([], ['--expose-gc'])
-  const peers = new Child(buildProbe(), [subject.address, CLUSTER, 'idle'])
+  const peers = new LineProcess(buildProbe(), [subject.address, CLUSTER, 'idle'])
   const open = async (number) => {
     await peers.ask(`links ${number}`, OPEN_TIMEOUT_MS)
     if (withLanes) await peers.ask('lanes', OPEN_TIMEOUT_MS)

@@ -8,7 +8,7 @@ import { certificates } from '../certificates.mjs'
 
 const tls = process.argv[2] === 'tls' ? certificates() : undefined
 const nodes = []
-const told = { suspicions: 0, unreachable: 0, stalled: 0, linkDegraded: 0 }
+const counts = { suspicions: 0, unreachable: 0, stalled: 0, linkDegraded: 0 }
 let started = 0
 let failure
 
@@ -17,9 +17,11 @@ const commands = {
     for (const port of ports.split(',')) {
       started += 1
       const place = { name: 'bench', listen: `127.0.0.1:${port}`, seeds: seeds.split(',') }
-      joinCluster({ ...place, tls, transport: overheard, downing: manual(), setup }).catch((error) => {
-        failure = error.message
-      })
+      joinCluster({ ...place, tls, transport: countingTransport, downing: manual(), setup }).catch(
+        (error) => {
+          failure = error.message
+        },
+      )
     }
     return {}
   },
@@ -28,7 +30,7 @@ const commands = {
       state.members.filter(({ status }) => status === 'up').length === Number(count)
     const { user, system } = process.cpuUsage()
     const isFormed = nodes.length === started && nodes.every(seesAll)
-    return { isFormed, failure, ...told, cpuSeconds: (user + system) / 1e6 }
+    return { isFormed, failure, ...counts, cpuSeconds: (user + system) / 1e6 }
   },
 }
 
@@ -44,18 +46,18 @@ function setup(node) {
   nodes.push(node)
   for (const type of ['unreachable', 'stalled', 'linkDegraded']) {
     node.on(type, () => {
-      told[type] += 1
+      counts[type] += 1
     })
   }
 }
 
 /** Counts each observer's suspicions, including those that are outvoted and cause no event. */
-function overheard(options) {
+function countingTransport(options) {
   const transport = createNativeTransport(options)
   const start = transport.start.bind(transport)
   transport.start = (sink) =>
     start((batch) => {
-      for (const event of batch) if (event.type === 'suspicion' && event.suspected) told.suspicions += 1
+      for (const event of batch) if (event.type === 'suspicion' && event.suspected) counts.suspicions += 1
       sink(batch)
     })
   return transport

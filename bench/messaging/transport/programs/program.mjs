@@ -1,52 +1,44 @@
 // Flags, processes and reporting that the programs in this folder share.
 import { fileURLToPath } from 'node:url'
-import { parseArgs } from 'node:util'
-import { Child } from '../child.mjs'
-import { buildProbe } from '../raw/build.mjs'
+import { buildProbe } from '../../../lib/build-cpp.mjs'
+import { number, readFlags } from '../../../lib/flags.mjs'
+import { LineProcess } from '../../../lib/line-process.mjs'
 import { CLUSTER } from '../run.mjs'
 
 const SUBJECT = fileURLToPath(new URL('./subject.mjs', import.meta.url))
 const MEMBERS = fileURLToPath(new URL('./members.mjs', import.meta.url))
 
-export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+export { setTimeout as sleep } from 'node:timers/promises'
 
 /** Parses `--json` and one flag for each entry of `defaults`. */
 export function readArguments(argv, defaults) {
   const options = Object.fromEntries(
     Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: String(value) }]),
   )
-  const { values } = parseArgs({
-    args: argv,
-    options: { json: { type: 'boolean', default: false }, ...options },
-  })
+  const values = readFlags(argv, { json: { type: 'boolean', default: false }, ...options })
   for (const [name, value] of Object.entries(defaults)) {
-    if (typeof value !== 'number') continue
-    values[name] = Number(values[name])
-    if (!(values[name] > 0 && values[name] <= 86_400)) {
-      process.stderr.write(`bench: --${name} must be a number from above 0 to 86400\n`)
-      process.exit(2)
-    }
+    if (typeof value === 'number') values[name] = number(name, values[name], 0.001, 86_400)
   }
   return values
 }
 
 /** Starts the node under test: see `subject.mjs`. */
 export async function startSubject(words = [], nodeOptions = []) {
-  const child = new Child(process.execPath, [...nodeOptions, SUBJECT, ...words])
+  const child = new LineProcess(process.execPath, [...nodeOptions, SUBJECT, ...words])
   const { ready } = await child.next()
   return Object.assign(child, { address: ready })
 }
 
 /** Starts a process that hosts members. `way` is plain or tls. */
 export async function startMembers(way) {
-  const child = new Child(process.execPath, [MEMBERS, way])
+  const child = new LineProcess(process.execPath, [MEMBERS, way])
   await child.next()
   return child
 }
 
 /** Connects the C++ probe to `address`: see `probe/main.cc`. */
 export async function startProbe(address, watchMs, echoMs) {
-  const child = new Child(buildProbe(), [address, CLUSTER, String(watchMs), String(echoMs)])
+  const child = new LineProcess(buildProbe(), [address, CLUSTER, String(watchMs), String(echoMs)])
   await child.next()
   return child
 }
@@ -66,7 +58,7 @@ export function report(program, json, figures, bars) {
   for (const { what, value, unit, max, met } of judged) {
     const verdict = met ? 'met' : 'NOT MET'
     process.stdout.write(
-      `${program.padEnd(22)}${what.padEnd(58)} ${value} ${unit} (bar <= ${max})  ${verdict}\n`,
+      `${program.padEnd(22)}${what.padEnd(58)} ${value} ${unit} (target <= ${max})  ${verdict}\n`,
     )
   }
 }

@@ -6,7 +6,7 @@
 //   close              closes the transport; descriptors leaked
 import { readdirSync, readlinkSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { createTransport } from '../../../../dist/index.js'
+import { createTransport } from '../../../../dist/entries/index.js'
 import { freePort } from '../../../lib/free-port.mjs'
 import { Checker, generator, Plan } from './soak-plan.mjs'
 

@@ -22,7 +22,7 @@ export class Relay {
   }
 
   /** Injects one random fault into one random connection. */
-  hurt(random) {
+  injectFault(random) {
     const pairs = [...this.#pairs]
     if (pairs.length === 0) return
     const pair = pairs[Math.floor(random() * pairs.length)]

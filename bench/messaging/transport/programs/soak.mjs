@@ -1,7 +1,7 @@
 // Soak test: two nodes exchange messages on both lanes through fault-injecting relays. Reports lost,
 // duplicated, reordered and corrupted messages, and leaked file descriptors.
 import { fileURLToPath } from 'node:url'
-import { Child } from '../child.mjs'
+import { LineProcess } from '../../../lib/line-process.mjs'
 import { readArguments, report, runProgram, sleep } from './program.mjs'
 import { generator } from './soak-plan.mjs'
 import { Relay } from './soak-relay.mjs'
@@ -23,14 +23,20 @@ runProgram('soak', async (argv) => {
   const relays = [await new Relay().listen(), await new Relay().listen()]
   const ends = relays.map(
     (relay, i) =>
-      new Child(process.execPath, [END, transport, relay.address, String(seed + i), String(seed + 1 - i)]),
+      new LineProcess(process.execPath, [
+        END,
+        transport,
+        relay.address,
+        String(seed + i),
+        String(seed + 1 - i),
+      ]),
   )
   for (const [i, end] of ends.entries()) relays[i].target = (await end.next()).ready
   await Promise.all(ends.map((end, i) => end.ask(`start ${relays[1 - i].address}`)))
   const until = performance.now() + seconds * 1000
   while (performance.now() < until) {
     await sleep(FAULT_MIN_MS + random() * (FAULT_MAX_MS - FAULT_MIN_MS))
-    relays[random() < 0.5 ? 0 : 1].hurt(random)
+    relays[random() < 0.5 ? 0 : 1].injectFault(random)
   }
   const sent = await Promise.all(ends.map((end) => end.ask('sent')))
   await settle(ends, sent)
@@ -60,7 +66,7 @@ runProgram('soak', async (argv) => {
   const none = (what, value) => ({ what, value, unit: `of ${figures.messages} messages`, max: 0 })
   report('soak', json, figures, [
     none('lost', sum('lost')),
-    none('came twice', sum('duplicated')),
+    none('duplicated', sum('duplicated')),
     none('out of order', sum('reordered')),
     none('damaged', sum('corrupted')),
     { what: 'file descriptors leaked', value: leaked.length, unit: 'by both ends', max: 0 },

@@ -1,6 +1,6 @@
 // Compares a stream of small chunks with the same data as messages. Both ends run in this process, over TCP.
-import { createTransport } from '../../../../dist/index.js'
-import { median } from '../statistics.mjs'
+import { createTransport } from '../../../../dist/entries/index.js'
+import { median } from '../../../lib/statistics.mjs'
 import { readArguments, report, runProgram } from './program.mjs'
 
 /** Chunks per reading of the clock. */

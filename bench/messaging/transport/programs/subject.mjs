@@ -7,7 +7,8 @@
 //   deviations             p50, p99 and maximum of that jitter, in ms
 //   counts                 messages and bytes received, and RSS after garbage collection
 import { createInterface } from 'node:readline'
-import { createTransport, joinCluster, manual } from '../../../../dist/index.js'
+import { createTransport, joinCluster, manual } from '../../../../dist/entries/index.js'
+import { median, percentile } from '../../../lib/statistics.mjs'
 import { certificates } from '../certificates.mjs'
 
 const BURST_MIN_MS = 50
@@ -71,9 +72,13 @@ const commands = {
     say({ started: true })
   },
   deviations: () => {
-    const sorted = deviations.splice(0).sort((a, b) => a - b)
-    const at = (share) => sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? 0
-    say({ count: sorted.length, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) })
+    const samples = deviations.splice(0)
+    say({
+      count: samples.length,
+      p50Ms: median(samples),
+      p99Ms: percentile(samples, 0.99),
+      maxMs: percentile(samples, 1),
+    })
   },
   counts: () => {
     globalThis.gc?.()

@@ -3,8 +3,8 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import { median } from '../../../lib/statistics.mjs'
 import { certificates } from '../certificates.mjs'
-import { median } from '../statistics.mjs'
 import {
   readArguments,
   report,
@@ -42,13 +42,13 @@ runProgram('tls-blocked', async (argv) => {
       beside('deviation of beats', 'deviations'),
       beside('replies', 'echoes'),
       {
-        what: 'blocks with TLS that were not told as stalled',
+        what: 'blocks with TLS that were not reported as stalled',
         value: rounds - tls.stalls,
         unit: `of ${rounds}`,
         max: 0,
       },
       {
-        what: 'suspicions and events unreachable with TLS',
+        what: 'suspicions and unreachable events with TLS',
         value: seen.suspicions + seen.unreachable,
         unit: '',
         max: 0,

@@ -1,8 +1,8 @@
 // Starts 100 nodes at once, with and without TLS, and checks that the handshakes cause no suspicions.
 
 import { freePort } from '../../../lib/free-port.mjs'
+import { median } from '../../../lib/statistics.mjs'
 import { certificates } from '../certificates.mjs'
-import { median } from '../statistics.mjs'
 import { readArguments, report, runProgram, sleep, startMembers } from './program.mjs'
 
 const SEEDS = 3
@@ -18,7 +18,7 @@ runProgram('tls-crowd', async (argv) => {
     for (const way of ['plain', 'tls']) runs[way].push(await form(way, options))
   const sum = (way, field) => runs[way].reduce((all, run) => all + run[field], 0)
   const middle = (way, field) => median(runs[way].map((run) => run[field])).toFixed(1)
-  const took = (way) => `${middle(way, 'formSeconds')} s, ${middle(way, 'cpuSeconds')} s of processor`
+  const took = (way) => `${middle(way, 'formSeconds')} s, ${middle(way, 'cpuSeconds')} s CPU`
   const counted = (what, field) => ({
     what,
     value: sum('tls', field),

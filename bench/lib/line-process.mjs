@@ -1,18 +1,13 @@
-// Processes of a run: they speak lines of JSON on stdout, hear words on stdin, and never outlive this one.
-import { spawn, spawnSync } from 'node:child_process'
+// A process that reads commands on stdin and answers with JSON lines on stdout. Unlike `remote`, this
+// protocol also works for the C++ programs and the command line.
+import { spawnSync } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { createInterface } from 'node:readline'
-
-const running = new Set()
-
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130))
-process.on('exit', () => {
-  for (const child of running) child.kill()
-})
+import { launch } from './launch.mjs'
 
 const hasTaskset = spawnSync('taskset', ['--version']).error === undefined
 
-/** Why `pin` cannot be kept here, or undefined. */
+/** Why `pin` cannot be honoured on this machine, or undefined. */
 export function pinProblem(pin) {
   if (pin === 'free') return undefined
   if (!hasTaskset) return 'taskset was not found: both ends run unpinned'
@@ -20,13 +15,13 @@ export function pinProblem(pin) {
   return undefined
 }
 
-/** The core of one end, or undefined for none in particular. */
+/** The core to pin this end to, if any. */
 function coreOf(end, pin) {
   if (pin === 'free' || !hasTaskset) return undefined
   return pin === 'two' && end === 'server' && availableParallelism() > 1 ? 1 : 0
 }
 
-export class Child {
+export class LineProcess {
   #waiting = []
   #lines = []
   #stderr = ''
@@ -35,13 +30,8 @@ export class Child {
   /** `end` is server or client, for the pinning. */
   constructor(command, args, { end = 'client', pin = 'free', env = {} } = {}) {
     const core = coreOf(end, pin)
-    const [file, words] =
-      core === undefined ? [command, args] : ['taskset', ['-c', String(core), command, ...args]]
-    this.process = spawn(file, words, {
-      stdio: ['pipe', 'pipe', 'pipe'],
-      env: { ...process.env, ...env },
-    })
-    running.add(this)
+    const taskset = core === undefined ? [] : ['taskset', '-c', String(core)]
+    this.process = launch([...taskset, command, ...args], { env: { ...process.env, ...env } })
     this.process.stdin.on('error', () => {})
     this.process.stderr.on('data', (text) => {
       this.#stderr = (this.#stderr + text).slice(-2000)
@@ -67,7 +57,7 @@ export class Child {
       const entry = { resolve, reject }
       entry.timer = setTimeout(() => {
         this.#waiting = this.#waiting.filter((other) => other !== entry)
-        reject(new Error(`no answer for ${timeoutMs / 1000} s${this.#said()}`))
+        reject(new Error(`no answer for ${timeoutMs / 1000} s${this.#lastError()}`))
       }, timeoutMs)
       this.#waiting.push(entry)
     })
@@ -79,7 +69,6 @@ export class Child {
   }
 
   kill() {
-    running.delete(this)
     this.process.kill('SIGKILL')
   }
 
@@ -92,7 +81,6 @@ export class Child {
       await closed
       clearTimeout(timer)
     }
-    running.delete(this)
   }
 
   #take(line) {
@@ -104,15 +92,14 @@ export class Child {
   }
 
   #end(how) {
-    running.delete(this)
-    this.#ended = new Error(how + this.#said())
+    this.#ended = new Error(how + this.#lastError())
     for (const entry of this.#waiting.splice(0)) {
       clearTimeout(entry.timer)
       entry.reject(this.#ended)
     }
   }
 
-  #said() {
+  #lastError() {
     const text = this.#stderr.trim()
     return text === '' ? '' : `: ${text.split('\n').at(-1)}`
   }

@@ -1,4 +1,5 @@
 // Summarizes samples into rows: medians over rounds, and ratios between peers within a round.
+import { median, rounded } from '../../lib/statistics.mjs'
 
 /** The figure by which each kind of measurement ranks modes and computes ratios. */
 export const PRIMARY = {
@@ -9,13 +10,6 @@ export const PRIMARY = {
 }
 
 const FIELDS = ['p50Us', 'p99Us', 'p999Us', 'msgsPerSecond', 'cpuSecondsPerMillion', 'rssBytesPerConnection']
-
-export function median(values) {
-  if (values.length === 0) return null
-  const sorted = [...values].sort((a, b) => a - b)
-  const middle = sorted.length >> 1
-  return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2
-}
 
 /** Samples by cell, peer, mode and round. */
 export class Samples {
@@ -95,9 +89,4 @@ export function rowsOf(samples, cells, peers) {
       ]
     }),
   )
-}
-
-/** Four significant digits: more is noise. */
-export function rounded(value) {
-  return value === null ? null : Number(value.toPrecision(4))
 }

@@ -1,6 +1,7 @@
 // The member that generates the load. It is never restarted.
-import { setTimeout as sleep } from 'node:timers/promises'
-import { joinCluster, keepMajority } from '../../../dist/index.js'
+import { joinCluster, keepMajority } from '../../../dist/entries/index.js'
+import { serve } from '../../lib/serve.mjs'
+import { until } from '../../lib/until.mjs'
 import { CARTS } from './carts.mjs'
 
 const TICK_MS = 10
@@ -27,7 +28,7 @@ const WAYS = {
   },
 }
 
-const ORDERS = {
+const HANDLERS = {
   /** Waits until the workers with these uids are up. */
   up: ({ uids }) =>
     until(() =>
@@ -39,12 +40,7 @@ const ORDERS = {
   },
   end: () => endLoad(),
 }
-process.on('message', async (order) => process.send({ ...(await ORDERS[order.type](order)) }))
-process.send({})
-
-async function until(holds) {
-  while (!holds()) await sleep(TICK_MS)
-}
+serve(HANDLERS)
 
 /**
  * Starts open-loop load. The returned function stops it, awaits the open requests and returns the results.

@@ -4,9 +4,9 @@ import { existsSync, mkdirSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const buildDir = fileURLToPath(new URL('../../build/', import.meta.url))
-const rawDir = fileURLToPath(new URL('./', import.meta.url))
-const nativeCoreDir = fileURLToPath(new URL('../../../../native/core/', import.meta.url))
+const buildDir = fileURLToPath(new URL('../build/', import.meta.url))
+const rawDir = fileURLToPath(new URL('../messaging/transport/raw/', import.meta.url))
+const nativeCoreDir = fileURLToPath(new URL('../../native/core/', import.meta.url))
 
 /** Builds the raw peer. Throws with the compiler's output on failure. */
 export function buildRaw() {

@@ -1,16 +1,14 @@
 // Starts, monitors and stops the nodes of one case.
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { launchNode, terminate } from '../../lib/launch.mjs'
 import { Sockets } from './sockets.mjs'
 
-const AGENT = fileURLToPath(new URL('agent.mjs', import.meta.url))
+const AGENT = new URL('agent.mjs', import.meta.url)
 const START_MS = 180_000
 /** Sampling interval per node. Sampling more often would distort the measurement. */
 const SAMPLE_MS = 10
 
-export class Crew {
+export class Agents {
   #agents
   #sockets
   /** Each node's socket counts: the overall peak, the peak since `beginHalf`, and the last sample. */
@@ -102,22 +100,13 @@ export class Crew {
   }
 
   async end() {
-    await Promise.all(
-      this.#agents.map(async ({ process }) => {
-        if (process.exitCode !== null || process.signalCode !== null) return
-        const gone = once(process, 'exit')
-        process.kill('SIGKILL')
-        await gone
-      }),
-    )
+    await Promise.all(this.#agents.map(({ process }) => terminate(process)))
   }
 }
 
 /** Starts a node. Its messages are merged into the returned object. */
 function startAgent(setting) {
-  const agent = {
-    process: fork(AGENT, [JSON.stringify(setting)], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] }),
-  }
+  const agent = { process: launchNode(AGENT, setting) }
   agent.process.on('message', (message) => Object.assign(agent, message))
   return agent
 }

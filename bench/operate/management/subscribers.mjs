@@ -1,6 +1,7 @@
 // Runs many event subscribers in a separate process, so that their cost is not charged to the server.
 import { get } from 'node:http'
 import { WebSocket } from 'ws'
+import { serve } from '../../lib/serve.mjs'
 
 const { port, count, form } = JSON.parse(process.argv[2])
 let items = 0
@@ -43,6 +44,4 @@ function asEventStream(open, failed) {
 
 const follow = form === 'stream' ? asEventStream : overWebSocket
 await Promise.all(Array.from({ length: count }, () => new Promise(follow)))
-process.send({ open: count })
-process.on('message', ({ id }) => process.send({ id, items, closed }))
-process.on('disconnect', () => process.exit())
+serve({ report: () => ({ items, closed }) })

@@ -1,0 +1,95 @@
+// The entry point of all benchmarks: `npm run bench -- NAME [options]`. Without a name it lists them.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
+import { usageError } from './lib/flags.mjs'
+
+const ROOT = fileURLToPath(new URL('..', import.meta.url))
+const ACCURACY = 'bench/membership/accuracy'
+
+/** By group and name: the arguments for Node.js, and what is measured. */
+const GROUPS = {
+  summary: {
+    headline: ['bench/summary/headline/main.mjs', 'the headline figures of bench/README.md'],
+    regression: ['bench/summary/regression.mjs', 'this checkout against another one'],
+  },
+  messaging: {
+    transport: ['bench/messaging/transport/main.mjs', 'latency and throughput against other transports'],
+    typed: ['bench/messaging/typed.mjs', 'overhead of types, headers and interceptors'],
+    'request-all': ['bench/messaging/request-all/main.mjs', 'requestAll to 1,000 members'],
+    sessions: ['bench/messaging/sessions/main.mjs', 'reliable sessions under faults'],
+    frameworks: ['bench/messaging/frameworks/main.mjs', 'Socket.IO, NestJS and moleculer on skein'],
+  },
+  membership: {
+    membership: [
+      '--max-semi-space-size=64 --max-old-space-size=12000 bench/membership/simulated/main.mjs',
+      'traffic and partitions of large simulated clusters',
+    ],
+    simulator: ['bench/membership/simulated/quiet.mjs', 'CPU time to simulate an idle cluster'],
+    'vs-serf': ['bench/membership/vs-serf/main.mjs', 'formation, detection and idle cost against serf'],
+    load: ['bench/membership/load/main.mjs', 'the load test on four emulated machines'],
+  },
+  'failure detection': {
+    accuracy: ['dist/cli/main.js accuracy', 'detectors and protocols on the same faults'],
+    'detector-speed': [`${ACCURACY}/speed.mjs`, 'heartbeats replayed per second'],
+    'beat-cost': [`${ACCURACY}/beat-cost.mjs`, 'native cost of one heartbeat'],
+    coverage: [`${ACCURACY}/coverage.mjs`, 'how often the confidence bounds hold'],
+    'two-seeds': [`${ACCURACY}/two-seeds.mjs`, 'whether the winners depend on the seed'],
+    'reference-curves': [`${ACCURACY}/reference-curves.mjs`, 'the replay engine against reference curves'],
+    'own-detector': [`${ACCURACY}/own-detector.mjs`, 'a custom detector with the installed package'],
+    chen: [`${ACCURACY}/published/chen.mjs`, 'the published results for NFD-S'],
+    phi: [`${ACCURACY}/published/phi.mjs`, 'the published results for the phi detector'],
+    lifeguard: [`${ACCURACY}/published/lifeguard.mjs`, 'the published results for Lifeguard'],
+    'one-way': [`${ACCURACY}/published/one-way.mjs`, 'the published results for Rapid'],
+  },
+  services: {
+    entities: ['--expose-gc bench/services/entities.mjs', 'memory left by passivated entities'],
+    locks: ['bench/services/locks/main.mjs', 'locks against a Redis lock'],
+    snapshots: ['bench/services/snapshots/main.mjs', 'snapshots under kills, damage and power loss'],
+    'virtual-failover': ['bench/services/virtual-failover.mjs', 'real time of a failover in testCluster'],
+  },
+  operate: {
+    management: ['bench/operate/management/main.mjs', 'event subscribers and malformed requests'],
+    dashboard: ['bench/operate/dashboard/main.mjs', 'frame rate with 1,000 members'],
+  },
+  scenarios: {
+    auction: ['bench/scenarios/auction/main.mjs', 'entities through crashes, a pause and restarts'],
+    bootstrap: ['bench/scenarios/bootstrap/main.mjs', 'cluster formation by discovery'],
+    'one-cluster': ['bench/scenarios/one-cluster/main.mjs', 'recovery from restarts and partitions'],
+    rejoin: ['bench/scenarios/rejoin/main.mjs', 'a node that restarts at another address'],
+    replace: ['bench/scenarios/replace/main.mjs', 'state while every machine is replaced'],
+    rolling: ['bench/scenarios/rolling/main.mjs', 'requests during a rolling restart'],
+    zones: ['bench/scenarios/zones/main.mjs', 'a lost host and a partitioned zone'],
+  },
+  micro: {
+    micro: [
+      'node_modules/vitest/vitest.mjs bench --run --dir bench/micro --project unit',
+      'single functions',
+    ],
+    import: ['bench/micro/import.mjs', "time and memory of `import 'skein'`"],
+  },
+}
+
+const [name, ...options] = process.argv.slice(2)
+if (name === undefined || name === '--help') {
+  console.log('Usage: npm run bench -- NAME [options]')
+  for (const [title, group] of Object.entries(GROUPS)) {
+    console.log(`\n${title}`)
+    for (const [name, [, description]] of Object.entries(group))
+      console.log(`  ${name.padEnd(18)}${description}`)
+  }
+} else {
+  const group = Object.values(GROUPS).find((group) => Object.hasOwn(group, name))
+  if (group === undefined) usageError(`unknown benchmark "${name}". "npm run bench" lists them.`)
+  await run(['scripts/build.mjs'])
+  await run([...group[name][0].split(' '), ...options])
+}
+
+/** Forwards signals instead of exiting, so that the benchmark can stop its own processes. */
+async function run(args) {
+  const child = spawn(process.execPath, args, { cwd: ROOT, stdio: 'inherit' })
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal))
+  const [code] = await once(child, 'exit')
+  if (code !== 0) process.exit(code ?? 1)
+}
