@@ -19,6 +19,6 @@ plt.fill_between(column("tdMeanMs"), column("mistakesLower95"), column("mistakes
 plt.plot(column("tdMeanMs"), column("mistakesPerNodeDay"), marker="o")
 plt.yscale("log")
 plt.xlabel("mean detection time (ms)")
-plt.ylabel("mistakes a day")
+plt.ylabel("false positives per day")
 plt.title(f"{detector}, {rows[0]['scenario']} (skein {rows[0]['version']})")
 plt.savefig(picture)

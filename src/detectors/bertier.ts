@@ -1,27 +1,31 @@
+/** Bertier's detector: an expected arrival time plus an adaptive margin. */
 import { ExpectedArrival } from './expected-arrival.js'
 import { FreshnessDetector } from './freshness.js'
 
 export interface BertierOptions {
-  /** Interval at which beats are sent, in milliseconds. */
+  /** Interval at which heartbeats are sent, in milliseconds. */
   readonly intervalMs: number
   /** Weight of the variation in the margin: 4 in the paper, as in TCP; 2 and 8 are published too. */
   readonly phi: number
-  /** Beats from which the expected arrival is estimated; 1000 in the paper. */
+  /** Heartbeats from which the expected arrival is estimated; 1000 in the paper. */
   readonly windowSize: number
 }
 
-/** How much one beat counts in the running estimates (gamma). */
+/** Weight of one heartbeat in the running estimates (gamma). */
 const GAIN = 0.1
 /** Weight of the mean lateness in the margin (beta). */
 const DELAY_WEIGHT = 1
-/** Floor of the variation, in milliseconds: on a link without any the level would be infinite. */
+/** Minimum variation in milliseconds. Keeps the level finite on a link without jitter. */
 const VARIATION_MS_MIN = 0.001
 
 /**
- * Bertier, Marin and Sens, "Implementation and performance evaluation of an adaptable failure detector" (2002): Chen's expected arrival with
- * the margin that Jacobson gave TCP's timeout. With `e = A - EA - delay` of each beat: `delay += 0.1 e`, `variation += 0.1 (|e| - variation)`,
- * suspect at `EA(n + 1) + delay + phi variation`. The level is the lateness past `EA + delay` in units of the variation.
- * It has no knob to make it as slow as one likes: it is a point, not a curve, and an aggressive one.
+ * Implements Bertier, Marin and Sens, "Implementation and performance evaluation of an adaptable failure
+ * detector" (2002): Chen's expected arrival with Jacobson's TCP timeout margin. For each heartbeat, `e = A -
+ * EA - delay`, `delay += 0.1 e` and `variation += 0.1 (|e| - variation)`. The peer is suspected at `EA(n + 1)
+ * + delay + phi variation`.
+ *
+ * The level is the lateness past `EA + delay` in units of the variation. All published settings are
+ * aggressive.
  */
 export class BertierDetector extends FreshnessDetector {
   private readonly expected: ExpectedArrival

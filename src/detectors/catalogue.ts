@@ -1,4 +1,4 @@
-/** Every failure detector under one roof: what the replay engine, the reports and the shadow detectors choose from. */
+/** Lists the built-in failure detectors with their defaults and the thresholds that the benchmark tests. */
 import { BertierDetector } from './bertier.js'
 import { ChenDetector } from './chen.js'
 import type { FailureDetector } from './detector.js'
@@ -16,18 +16,18 @@ import { WeibullDetector } from './weibull.js'
 export interface DetectorSettings {
   /** Interval at which the peer sends, in milliseconds. */
   readonly intervalMs: number
-  /** The detector's one knob, on the scale that its entry names. */
+  /** The main tuning parameter. `DetectorEntry.knob` gives its meaning. */
   readonly threshold: number
-  /** Samples kept; 1000, as in the literature, if left out. */
+  /** Number of samples to keep. Default: 1000, as in the literature. */
   readonly windowSize?: number
-  /** Whether the interval that ended a suspicion is learnt, by detectors that have the choice; false if left out. */
+  /** Whether to learn the interval that ended a suspicion, if the detector supports that. Default: false. */
   readonly learnOutages?: boolean
-  /** Floor of the deviation for `phi-akka`, in milliseconds; Akka's 100 if left out. */
+  /** Minimum standard deviation of `phi-akka`, in milliseconds. Default: 100, as in Akka. */
   readonly minStdDeviationMs?: number
 }
 
 export interface DetectorEntry {
-  /** In kebab-case, as options and results name it. */
+  /** The kebab-case name used in flags and results. */
   readonly name: string
   readonly title: string
   readonly source: string
@@ -35,16 +35,16 @@ export interface DetectorEntry {
   readonly knob: string
   /** Unit of the threshold; empty for a pure number. */
   readonly unit: string
-  /** As published or as shipped, where there is such a figure. */
+  /** The published default, if there is one. */
   defaultThreshold(intervalMs: number): number
   /**
-   * A sweep, rising, with the default in it: detection times from just above one interval to about ten where the detector can be made that
-   * slow.
+   * Thresholds to test, ascending and including the default. They give detection times from one to about ten
+   * intervals, if the detector can be that slow.
    */
   thresholds(intervalMs: number): readonly number[]
-  /** Other settings that are worth a sweep, each with its values, the default first. */
+  /** Other settings to test, each with its default value first. */
   readonly settings?: Readonly<Record<string, readonly number[]>>
-  /** The level from which on a detector with this threshold suspects: the threshold itself, unless the knob is another quantity. */
+  /** The level at which the detector suspects. Equals the threshold unless that measures something else. */
   suspicionLevel(threshold: number): number
   create(settings: DetectorSettings): FailureDetector
 }
@@ -55,14 +55,14 @@ const INTERVALS = [1.05, 1.1, 1.2, 1.3, 1.5, 1.75, 2, 2.5, 3, 3.5, 4, 5, 6, 7, 8
 /** For detectors whose detection time depends on the link more than on the threshold. */
 const PHIS = [0.5, 1, 2, 3, 4, 6, 8, 10, 12, 16, 32, 64, 100, 200, 300, 1000]
 const PHI_DEFAULT = 8
-/** Akka's floor, in milliseconds. */
+/** Akka's minimum standard deviation, in milliseconds. */
 const MIN_STD_DEVIATION_MS = 100
-/** Of the histogram: beyond all but one in a hundred intervals. */
+/** The histogram detector uses the p99 of the observed intervals. */
 const SHARE_THRESHOLD = 0.99
 
 const itself = (threshold: number): number => threshold
 
-/** Rounded, since these figures are printed. */
+/** Sorts the thresholds, rounds them for display and adds the default. */
 function sweep(defaultThreshold: number, thresholds: readonly number[]): readonly number[] {
   const rounded = thresholds.map((threshold) => Number(threshold.toPrecision(4)))
   return [...new Set([...rounded, defaultThreshold])].sort((a, b) => a - b)
@@ -72,7 +72,7 @@ const FIXED: DetectorEntry = {
   name: 'fixed',
   title: 'Fixed deadline',
   source: 'common practice; default as in JGroups FD_ALL3',
-  knob: 'silence allowed',
+  knob: 'timeout',
   unit: 'ms',
   defaultThreshold: (intervalMs) => 5 * intervalMs,
   thresholds: (intervalMs) =>
@@ -84,7 +84,7 @@ const FIXED: DetectorEntry = {
   create: ({ threshold }) => new FixedDetector({ timeoutMs: threshold }),
 }
 
-/** Margins after the expected arrival. The literature gives no default: one interval forgives one lost beat. */
+/** The literature gives no default margin. One interval tolerates one lost heartbeat. */
 const MARGIN = {
   knob: 'margin after the expected arrival',
   unit: 'ms',
@@ -132,7 +132,7 @@ const SELF_TUNING: DetectorEntry = {
   name: 'self-tuning',
   title: 'Self-tuning (SFD)',
   source: 'Xiong et al. 2012',
-  knob: 'detection time asked for',
+  knob: 'target detection time',
   unit: 'ms',
   defaultThreshold: (intervalMs) => 3 * intervalMs,
   thresholds: (intervalMs) =>
@@ -145,7 +145,7 @@ const SELF_TUNING: DetectorEntry = {
     new SelfTuningDetector({ intervalMs, detectWithinMs: threshold, windowSize }),
 }
 
-/** Levels on the scale of phi: `-log10` of the probability that a living peer's beat comes later than now. */
+/** Phi is `-log10` of the probability that a live peer's heartbeat arrives later than now. */
 const PHI = {
   knob: 'phi',
   unit: '',
@@ -168,7 +168,9 @@ const PHI_NORMAL: DetectorEntry = {
     }),
 }
 
-/** Phi stays at 8 and the pause is swept: that is how Akka's manual has users tune it, and phi alone hardly moves it. */
+/**
+ * Keeps phi at 8 and varies the pause, as Akka's manual advises. Phi alone hardly changes the detection time.
+ */
 function acceptablePause(defaultThreshold: (intervalMs: number) => number) {
   return {
     knob: 'acceptable pause, at phi 8',
@@ -206,18 +208,18 @@ const PHI_AKKA: DetectorEntry = {
     }),
 }
 
-/** With the defaults of live nodes, which a test compares. */
+/** Uses the defaults of live nodes; a test checks that they match. */
 const SKEIN: DetectorEntry = {
   ...acceptablePause((intervalMs) => Math.max(300, 2 * intervalMs)),
   name: 'skein',
-  title: "skein's own: phi on the rhythm of sending",
+  title: 'Phi on send intervals (skein)',
   source: 'this project',
   create: ({ intervalMs, threshold, windowSize = 200, learnOutages = false }) =>
     new PhiSentDetector({
       phiThreshold: PHI_DEFAULT,
       expectedIntervalMs: intervalMs,
       acceptablePauseMs: threshold,
-      // As the live node derives it.
+      // Same derivation as in `readHeartbeat`.
       minStdDeviationMs: Math.max(5, intervalMs / 50),
       windowSize,
       learnOutages,
@@ -256,7 +258,7 @@ const HISTOGRAM: DetectorEntry = {
   name: 'histogram',
   title: 'Histogram',
   source: 'Satzger et al. 2007',
-  knob: 'stretch of the intervals seen',
+  knob: 'factor applied to observed intervals',
   unit: '',
   defaultThreshold: () => 1.11,
   thresholds: () => sweep(1.11, INTERVALS),
@@ -274,7 +276,7 @@ const KAPPA: DetectorEntry = {
   name: 'kappa',
   title: 'Kappa',
   source: 'Hayashibara 2004 (thesis)',
-  knob: 'beats that may be missing',
+  knob: 'missing heartbeats',
   unit: 'beats',
   defaultThreshold: () => 2.5,
   thresholds: () => [0.9, 0.99, 0.999, 1.5, 1.9, 1.99, 2.5, 2.9, 3.5, 4.5, 5.5, 6.5, 7.5, 8.5, 9.5],

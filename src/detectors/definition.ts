@@ -1,46 +1,52 @@
-/** A failure detector as a user brings it to the accuracy benchmark: `skein accuracy --detectors ./mine.mjs`. */
+/** The interface of custom detectors, for `skein accuracy --detectors ./mine.mjs`. */
 
 /**
- * Watches one peer. Times are in milliseconds and never run backwards. It takes them from its arguments, and draws nothing by chance:
- * then one seed gives the same figures.
+ * Monitors one peer. Times are monotonic milliseconds. For reproducible results, use only the times passed as
+ * arguments, and no random numbers.
  */
 export interface Detector {
   /**
-   * A beat arrived that is newer than all before it. `sequence` rises by one with each beat that is sent, so a gap is a loss. `sentMs` is on
-   * the sender's clock: only differences of it mean anything.
+   * Called for each heartbeat that is newer than all earlier ones. `sequence` increases by one per heartbeat
+   * sent, so a gap means loss. `sentMs` is on the sender's clock, so only its differences are meaningful.
    */
   heartbeat(arrivedMs: number, sequence: number, sentMs: number): void
-  /** The freshness point: from when on the peer is suspected if no other beat comes, on the clock of `arrivedMs`. Asked after each beat. */
+  /**
+   * Returns the time, on the clock of `arrivedMs`, at which the peer is suspected unless another heartbeat
+   * arrives (the freshness point). Called after each heartbeat.
+   */
   suspectAtMs(): number
-  /** The observer itself did not run between these two moments. Told where a scenario does not subtract such pauses from the clock. */
+  /**
+   * Reports a pause of the observing process. Called only in scenarios that do not subtract pauses from the
+   * clock.
+   */
   observerPaused?(fromMs: number, toMs: number): void
 }
 
-/** One value for each of a detector's own settings. */
+/** One value for each custom setting. */
 export type OwnSettings = Readonly<Record<string, number | string | boolean>>
 
-/** What every detector is made with. */
+/** The settings that every detector receives. */
 export interface SweptSettings {
-  /** At which the peer means to send. */
+  /** The nominal heartbeat interval, in milliseconds. */
   readonly intervalMs: number
   /** One of `thresholds`. */
   readonly threshold: number
 }
 
 export interface DetectorDefinition<Settings extends OwnSettings = OwnSettings> {
-  /** Small letters, digits and hyphens. */
+  /** Up to 40 lowercase letters, digits and hyphens, starting with a letter. */
   readonly name: string
-  /** Values of the one knob that makes it slower and more accurate. They are the points of its curve. */
+  /** Values of the parameter that trades detection time for accuracy. Each is one point on the curve. */
   readonly thresholds: readonly number[] | ((intervalMs: number) => readonly number[])
-  /** The middle one of `thresholds`, if left out. */
+  /** Default: the median of `thresholds`. */
   readonly defaultThreshold?: number | ((intervalMs: number) => number)
-  /** Other settings, each with the values to try, its default first. Each combination is a curve. */
+  /** Other settings to test, each with its default value first. Each combination produces one curve. */
   readonly settings?: { readonly [Name in keyof Settings]: readonly Settings[Name][] }
-  /** Called for each link and setting. */
+  /** Creates a detector. Called once per link, threshold and combination of settings. */
   create(settings: SweptSettings & Settings): Detector
 }
 
-/** Returns `definition` as it is. It is there for the editor, which then knows the types of all that is in it. */
+/** Returns `definition` unchanged. Use it to get type checking and completion in an editor. */
 export function defineDetector<Settings extends OwnSettings = Record<never, never>>(
   definition: DetectorDefinition<Settings>,
 ): DetectorDefinition<Settings> {

@@ -1,14 +1,14 @@
 /**
- * What the detector of one peer has achieved, in the terms of Chen, Toueg and Aguilera (2002), and what it would have achieved with
- * other thresholds. The C++ twin is `native/core/detection_tally.h`.
+ * Counts the false positives of one peer's detector, and those that other thresholds would have produced.
+ * Keep in sync with `native/core/detection_tally.h`.
  */
 
-/** Multiples of what is tolerated beyond the usual interval. */
+/** The alternative thresholds, as multiples of the silence tolerated beyond the usual interval. */
 export const SHADOW_FACTORS = [0.25, 0.5, 0.75, 1, 1.5, 2, 3, 4] as const
 
 export interface Shadow {
   readonly factor: number
-  /** Silences, ended by a beat, that this threshold would have taken for a failure, and for how long in all. */
+  /** The number of false positives that this threshold would have produced. */
   readonly mistakes: number
   readonly mistakenMs: number
 }
@@ -22,7 +22,7 @@ export class DetectionTally {
 
   constructor(readonly sinceMs: number) {}
 
-  /** A beat has ended a silence where the usual one is `usualMs` and `toleratedMs` would have been suspicious. */
+  /** Records a silence that a heartbeat ended. The real detector would have suspected after `toleratedMs`. */
   noteSilence(silentMs: number, usualMs: number, toleratedMs: number): void {
     this.beats += 1
     for (const [at, factor] of SHADOW_FACTORS.entries()) {

@@ -1,25 +1,32 @@
 /**
- * What every failure detector of one peer is: beats go in, a level of suspicion and a freshness point come out. Pure: the
- * time of each call is an argument, in milliseconds of one monotonic clock, and never runs backwards.
+ * A failure detector for one peer. It turns heartbeats into a suspicion level and a deadline (the freshness
+ * point). Detectors read no clock: callers pass monotonic times in milliseconds.
  */
 export interface FailureDetector {
   /**
-   * A beat arrived. The caller drops those that are not newer than the last. `sequence` is the sender's count, rising by one a beat sent;
-   * `sentMs` is the sender's own monotonic clock, whose origin is unknown: only differences of it mean anything.
-   * With `learn` false the beat ends the silence, but the interval that it ends is not learnt.
+   * Records a heartbeat. The caller must drop heartbeats that are not newer than the last one.
+   *
+   * `sequence` increases by one per heartbeat sent. `sentMs` is on the sender's monotonic clock, so only its
+   * differences are meaningful. If `learn` is false, the heartbeat ends the silence without becoming a
+   * sample.
    */
   heartbeat(arrivedMs: number, sequence: number, sentMs: number, learn?: boolean): void
-  /** Level of suspicion on the detector's own scale: finite, at least 0, and never falling between beats. 0 before the first beat. */
+  /**
+   * Level of suspicion on the detector's own scale: finite, at least 0, and never falling between heartbeats.
+   * 0 before the first heartbeat.
+   */
   level(nowMs: number): number
-  /** Whether the peer is suspected now; never before the first beat. */
+  /** Whether the peer is suspected now; never before the first heartbeat. */
   suspects(nowMs: number): boolean
-  /** The freshness point: from when on it will be suspected if no beat comes; Infinity before the first beat. */
+  /**
+   * The time at which the peer is suspected unless a heartbeat arrives. Infinity before the first heartbeat.
+   */
   suspectAtMs(): number
-  /** Time since the last beat; 0 before the first. */
+  /** Time since the last heartbeat; 0 before the first. */
   silentMs(nowMs: number): number
   /**
-   * The observer itself did not run between these two moments, as it measured: to be called before the beats that waited meanwhile. Left out by
-   * detectors that have no rule for it.
+   * Reports a pause of the observing process. Call it before delivering the heartbeats queued during the
+   * pause.
    */
   observerPaused?(fromMs: number, toMs: number): void
 }

@@ -1,8 +1,9 @@
+/** Estimates arrival times for Chen's detector and its variants. */
 import { SampleWindow } from './sample-window.js'
 
 /**
- * When beat `n` should arrive, after Chen, Toueg and Aguilera: `EA(n) = mean(A_i - eta i) + eta n` over the last beats, `eta` being the
- * interval at which they are sent. Lost beats do no harm: each beat is placed by its own sequence number.
+ * Computes `EA(n) = mean(A_i - eta i) + eta n` over recent heartbeats, where `eta` is the send interval
+ * (Chen, Toueg and Aguilera). Loss does not bias the estimate, because `i` is the sequence number.
  */
 export class ExpectedArrival {
   private readonly offsetsMs: SampleWindow
@@ -16,7 +17,7 @@ export class ExpectedArrival {
     this.offsetsMs = new SampleWindow(windowSize)
   }
 
-  /** Takes note of a beat. Offsets are counted from the first one, so that sums stay small whatever the clock's origin. */
+  /** Adds a sample. Offsets are relative to the first heartbeat, which keeps the sums small. */
   learn(arrivedMs: number, sequence: number): void {
     if (this.offsetsMs.count === 0) {
       this.originMs = arrivedMs
@@ -25,7 +26,7 @@ export class ExpectedArrival {
     this.offsetsMs.add(arrivedMs - this.originMs - this.intervalMs * (sequence - this.originSequence))
   }
 
-  /** Expected arrival of beat `sequence` on the observer's clock, once there was a first beat. */
+  /** Returns the expected arrival on the observer's clock. Requires at least one sample. */
   of(sequence: number): number {
     return this.originMs + this.offsetsMs.mean + this.intervalMs * (sequence - this.originSequence)
   }

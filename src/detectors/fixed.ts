@@ -1,3 +1,4 @@
+/** The fixed-timeout detector. */
 import { IntervalDetector } from './interval-detector.js'
 
 export interface FixedOptions {
@@ -6,8 +7,8 @@ export interface FixedOptions {
 }
 
 /**
- * A fixed deadline: suspect when `now - last arrival >= timeoutMs`. The level is the silence itself, in milliseconds. What most systems ship:
- * JGroups' FD_ALL3 allows 5 intervals (40 s at 8 s), Akka's cross-data-centre detector 13 s at 3 s.
+ * Suspects when `now - last arrival >= timeoutMs`. The level is the silence in milliseconds. JGroups' FD_ALL3
+ * (40 s at an 8 s interval) and Akka's cross-data-centre detector (13 s at 3 s) work this way.
  */
 export class FixedDetector extends IntervalDetector {
   constructor(private readonly options: FixedOptions) {

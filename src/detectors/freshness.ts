@@ -1,8 +1,9 @@
+/** The base class of all built-in detectors. */
 import type { FailureDetector } from './detector.js'
 
-/** What all detectors share: the time of the last beat, and the freshness point that it set. */
+/** Tracks the last heartbeat and the suspicion deadline (freshness point) that it set. */
 export abstract class FreshnessDetector implements FailureDetector {
-  /** NaN before the first beat. */
+  /** NaN before the first heartbeat. */
   protected lastBeatMs = Number.NaN
   protected freshUntilMs = Number.POSITIVE_INFINITY
 

@@ -1,9 +1,11 @@
 /**
- * Whether beats that came late again and again have stopped doing so. While a switch flaps, a detector is right to wait longer; afterwards it would
- * go on waiting for as long as its window is. Trouble is over when it has stayed away for twice its longest pause: what comes back by a rhythm, however
- * slow, is never over. The C++ twin is `native/core/hold_ups.h`.
+ * Detects the end of a period of repeatedly delayed heartbeats. An optimisation of detection time: a detector
+ * should wait longer while a switch flaps, but not for a whole window afterwards.
+ *
+ * The period ends when no delay has occurred for twice the longest gap between delays, so periodic delays
+ * never end it. Keep in sync with `native/core/hold_ups.h`.
  */
-/** Fewer show no rhythm, and widen the window by little. */
+/** Fewer delays show no pattern and hardly affect the deviation. */
 const COUNT_MIN = 3
 const CALM_PAUSES = 2
 const CALM_MS_MIN = 10_000
@@ -13,10 +15,10 @@ export class HoldUps {
   private lastMs = 0
   private pauseMsMax = 0
   private beatsSince = 0
-  /** As of the last beat. */
+  /** Updated on each heartbeat. */
   areOver = false
 
-  /** They are forgotten with the window, after so many beats. */
+  /** Earlier delays are forgotten after `windowSize` timely heartbeats. */
   constructor(private readonly windowSize: number) {}
 
   note(nowMs: number, isHeldUp: boolean): void {

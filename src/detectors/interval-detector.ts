@@ -1,13 +1,14 @@
+/** The base class of detectors that learn inter-arrival times. */
 import { FreshnessDetector } from './freshness.js'
 
-/** Floor of a mean interval, in milliseconds, for detectors that divide by it: beats that waited together arrive together. */
+/** Minimum mean interval in milliseconds. Avoids division by zero when queued heartbeats arrive together. */
 export const INTERVAL_MS_MIN = 0.001
 
-/** A detector whose suspicion depends on nothing but the silence since the last beat and the intervals between beats. */
+/** A detector that depends only on the current silence and on past intervals. */
 export abstract class IntervalDetector extends FreshnessDetector {
   /**
-   * With `learnOutages` false the interval that ended a suspicion is not learnt: one outage would otherwise widen the window's
-   * deviation for as long as it stays in there. What is learnt is thereby never longer than the silence that was allowed.
+   * Unless `learnOutages` is set, the interval that ends a suspicion is not learned. One outage would
+   * otherwise inflate the deviation for a whole window.
    */
   constructor(private readonly learnOutages: boolean) {
     super()

@@ -1,35 +1,37 @@
+/** An accrual detector that counts missing heartbeats. */
 import { INTERVAL_MS_MIN, IntervalDetector } from './interval-detector.js'
 import { logOdds, logOddsInverse } from './logistic-normal.js'
 import { SampleWindow } from './sample-window.js'
 
 export interface KappaOptions {
-  /** How many beats may be missing; above 0. Fractions are useful: at 2.9 the third is late beyond reasonable doubt. */
+  /** Tolerated number of missing heartbeats; above 0. At 2.9, the third must be clearly overdue. */
   readonly missingThreshold: number
-  /** Beat interval assumed before there are samples, in milliseconds. */
+  /** Heartbeat interval assumed before there are samples, in milliseconds. */
   readonly expectedIntervalMs: number
   /** Inter-arrival samples kept; 1000 in the literature. */
   readonly windowSize: number
-  /** Whether the interval that ended a suspicion is learnt; false if left out. */
+  /** Whether the interval that ended a suspicion is learned; default: false. */
   readonly learnOutages?: boolean
 }
 
 const DEVIATION_MS_MIN = 0.1
-/** In deviations: closer to when it is due than this, a beat counts in part; outside, not at all or wholly, to the last bit. */
+/** A heartbeat counts fractionally within this many deviations of its due time, and as 0 or 1 beyond. */
 const REACH = 8
 const STEPS_MAX = 64
-/** Of the level, relative to the threshold. */
+/** Tolerance of the root search, relative to the threshold. */
 const TOLERANCE = 1e-12
 
 /**
- * The kappa accrual detector of Hayashibara's thesis, "Accrual failure detectors" (2004): the level is the number of beats that are missing,
- * `sum over j of P(Z <= (t - j mean) / deviation)` after a silence of `t`, each beat's part rising from 0 to 1 around the time it is due.
- * So a burst of losses raises it by one each, not by the ever larger steps of phi. The thesis leaves the shape of a part open; this
- * one is a normal distribution, as wide as the intervals seen.
+ * Implements the kappa detector of Hayashibara's thesis, "Accrual failure detectors" (2004). After a silence
+ * of `t`, the level is `sum over j of P(Z <= (t - j mean) / deviation)`. Each lost heartbeat therefore adds
+ * 1, whereas phi grows ever faster. The thesis leaves the distribution open; this class uses a normal one.
  */
 export class KappaDetector extends IntervalDetector {
   private readonly intervals: SampleWindow
   private readonly threshold: number
-  /** The missing beat that crosses the threshold, and how many deviations past its time it does so if no other is missing in part. */
+  /**
+   * The missing heartbeat that crosses the threshold. With `crossingDeviations`, it gives the initial guess.
+   */
   private readonly crossingBeat: number
   private readonly crossingDeviations: number
   private meanMs = 0
@@ -61,8 +63,8 @@ export class KappaDetector extends IntervalDetector {
   }
 
   /**
-   * The crossing beat alone gives the answer where beats do not overlap. Where they do, false position closes in on it; an end that stays
-   * is given half its weight (Illinois), or the other one would only creep.
+   * Solves for the threshold by regula falsi (Illinois variant). The initial guess is exact if the
+   * distributions of consecutive heartbeats do not overlap.
    */
   protected suspectAfterMs(): number {
     let lowMs = 0
@@ -91,7 +93,10 @@ export class KappaDetector extends IntervalDetector {
     return atMs
   }
 
-  /** The deviation is at most half an interval: more would count beats as missing as soon as the last one arrived. */
+  /**
+   * Caps the deviation at half an interval. Otherwise heartbeats would count as missing right after an
+   * arrival.
+   */
   private fit(): void {
     this.meanMs = Math.max(this.intervals.mean, INTERVAL_MS_MIN)
     this.deviationMs = Math.min(this.intervals.deviation(DEVIATION_MS_MIN), this.meanMs / 2)

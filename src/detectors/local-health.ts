@@ -1,40 +1,48 @@
 /**
- * How far a node should trust its own impression that others are silent: a continuous form of Lifeguard's local health multiplier
- * (Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", 2018, section IV). Evidence
- * of trouble at home adds up and decays; while there is some, the silence of others is forgiven for longer.
- * The C++ twin is `native/core/local_health.h`.
+ * Extends timeouts while this node shows signs of being unhealthy itself, to avoid false positives. The
+ * evidence accumulates and decays exponentially.
+ *
+ * This is a continuous form of the local health multiplier in Dadgar, Phillips and Currey, "Lifeguard: Local
+ * Health Awareness for More Accurate Failure Detection" (2018), section IV. Keep in sync with
+ * `native/core/local_health.h`.
  */
 const MEMORY_MS = 30_000
-/** Whoever is late for half of the time, for long, is as strained as can be. */
+/** A process that is late half of the time approaches `STRAIN_MAX`. */
 const LATE_WEIGHT = 4
-/** One long pause is over when it is noticed, and is charged to nobody; many short ones are not. */
+/**
+ * Caps the effect of one long pause, which is discounted separately. Many short pauses indicate lasting
+ * trouble.
+ */
 const LATE_MS_MAX = 2000
 const HELD_UP_WEIGHT = 0.5
 const STRAIN_MAX = 2
 
 export class LocalHealth {
   private strain = 0
-  /** Of it, what comes from being late itself. */
+  /** The part of `strain` caused by this process's own lateness. */
   private ownStrain = 0
   private atMs = 0
   private heldUp: string | undefined
 
-  /** This process came too late by so much. */
+  /** Records that this process ran `lateMs` late. */
   noteLate(lateMs: number, nowMs: number): void {
     const strain = (LATE_WEIGHT * Math.min(lateMs, LATE_MS_MAX)) / MEMORY_MS
     this.add(strain, strain, nowMs)
   }
 
   /**
-   * A peer was suspected whose beats had been sent in time: they were held up on their way, or here. One peer after another says
-   * something about us; the same one again is about its link.
+   * Records a suspicion of a peer whose heartbeats were sent on time. Delays from different peers indicate a
+   * local problem. Repeated delays from one peer indicate a bad link and add no strain.
    */
   noteHeldUp(uid: string, nowMs: number): void {
     if (this.heldUp !== undefined && this.heldUp !== uid) this.add(HELD_UP_WEIGHT, 0, nowMs)
     this.heldUp = uid
   }
 
-  /** By how much the tolerated pause is stretched: 1 in good health, at most 3. What was held up says nothing of a link that `hasCalmed` since. */
+  /**
+   * Returns the multiplier of the acceptable pause, from 1 to 3. For a link that `hasCalmed`, only this
+   * process's own lateness counts.
+   */
   patience(nowMs: number, hasCalmed = false): number {
     return 1 + Math.min(this.decayed(hasCalmed ? this.ownStrain : this.strain, nowMs), STRAIN_MAX)
   }

@@ -1,6 +1,6 @@
 /**
- * The logistic approximation of the standard normal distribution by Bowling et al. (2009): `P(Z <= y) = 1 / (1 + exp(-s))` with
- * `s = 1.5976 y + 0.070566 y^3`, at most 0.00014 off.
+ * The logistic approximation of the standard normal distribution by Bowling et al. (2009): `P(Z <= y) = 1 /
+ * (1 + exp(-s))` with `s = 1.5976 y + 0.070566 y^3`, at most 0.00014 off.
  */
 const LINEAR = 1.5976
 const CUBIC = 0.070566
@@ -11,7 +11,7 @@ export function logOdds(y: number): number {
   return y * (LINEAR + CUBIC * y * y)
 }
 
-/** The `y` with these odds: Newton's method on a strictly rising cubic. */
+/** Inverts `logOdds` by Newton's method. The cubic is strictly increasing. */
 export function logOddsInverse(s: number): number {
   let y = s / LINEAR
   for (let step = 0; step < NEWTON_STEPS_MAX; step += 1) {

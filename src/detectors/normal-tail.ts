@@ -1,7 +1,9 @@
-/** The upper tail of the standard normal distribution in logarithms, so that it neither underflows nor loses digits however far out. */
+/** Computes the upper tail of the standard normal distribution in logarithms, to avoid underflow. */
 
 const HALF_LN_2PI = Math.log(2 * Math.PI) / 2
-/** Below, the series is summed; above, the continued fraction converges within its depth. */
+/**
+ * Below this `z` the series is used; from here on the continued fraction converges within `FRACTION_DEPTH`.
+ */
 const SERIES_BELOW = 3
 const FRACTION_DEPTH = 64
 const NEWTON_STEPS_MAX = 64
@@ -18,7 +20,7 @@ export function normalTailLn(z: number): number {
 export function normalTailInverse(phi: number): number {
   const targetLn = -phi * Math.LN10
   let z = Math.sqrt(-2 * targetLn)
-  // The logarithm is concave: from wherever it starts, Newton's method overshoots at most once and then closes in from one side.
+  // The logarithm is concave, so Newton's method overshoots at most once and then converges.
   for (let step = 0; step < NEWTON_STEPS_MAX; step += 1) {
     const tailLn = normalTailLn(z)
     const hazard = Math.exp((-z * z) / 2 - HALF_LN_2PI - tailLn)

@@ -1,7 +1,7 @@
 /**
- * The phi accrual failure detector (Hayashibara, Defago, Yared, Katayama, "The phi accrual failure detector",
- * 2004) in the form that Akka made common: arrivals taken as normal, the normal tail by the logistic
- * approximation of Bowling et al. (2009), mean shifted by an acceptable pause, deviation floored.
+ * Akka's variant of Hayashibara, Defago, Yared and Katayama, "The phi accrual failure detector" (2004). It
+ * approximates the normal tail (Bowling et al. 2009), adds an acceptable pause to the mean, and sets a
+ * minimum deviation.
  */
 import { IntervalDetector } from './interval-detector.js'
 import { logOdds, logOddsInverse } from './logistic-normal.js'
@@ -10,7 +10,7 @@ import { SampleWindow } from './sample-window.js'
 export interface PhiAkkaOptions {
   /** Suspicion threshold on the scale of phi; above 0. */
   readonly phiThreshold: number
-  /** Beat interval assumed before there are samples, in milliseconds. */
+  /** Heartbeat interval assumed before there are samples, in milliseconds. */
   readonly expectedIntervalMs: number
   /** Added to the mean, in milliseconds. */
   readonly acceptablePauseMs: number
@@ -18,26 +18,27 @@ export interface PhiAkkaOptions {
   readonly minStdDeviationMs: number
   /** Inter-arrival samples kept; at least 2. */
   readonly windowSize: number
-  /** Whether the interval that ended a suspicion is learnt; false, as in Akka, if left out. */
+  /** Whether to learn the interval that ended a suspicion. Default: false, as in Akka. */
   readonly learnOutages?: boolean
 }
 
 /**
  * `phi = -log10 P(an arrival is later than elapsedMs)`. With `y = (elapsed - mean) / deviation` the tail is
  * `e / (1 + e)`, `e = exp(-s)`, `s = y (1.5976 + 0.070566 y^2)`, hence `phi = log10(1 + exp(s))`. Computed as
- * `(max(s, 0) + log1p(exp(-|s|))) / ln 10` it neither overflows nor loses the far tail: finite for any finite input.
+ * `(max(s, 0) + log1p(exp(-|s|))) / ln 10` it neither overflows nor loses the far tail: finite for any finite
+ * input.
  */
 export function phiAkka(elapsedMs: number, meanMs: number, stdDeviationMs: number): number {
   const s = logOdds((elapsedMs - meanMs) / stdDeviationMs)
   return (Math.max(s, 0) + Math.log1p(Math.exp(-Math.abs(s)))) / Math.LN10
 }
 
-/** The `y` at which phi reaches `phi`: the inverse of the above. */
+/** Inverts `phiAkka`: returns the `y` that gives `phi`. */
 export function phiAkkaInverse(phi: number): number {
   return logOddsInverse(phi * Math.LN10 + Math.log1p(-(10 ** -phi)))
 }
 
-/** O(1) a call, as its window is. */
+/** Each call takes constant time. */
 export class PhiAkkaDetector extends IntervalDetector {
   private readonly intervals: SampleWindow
   private readonly yAtThreshold: number
@@ -49,7 +50,7 @@ export class PhiAkkaDetector extends IntervalDetector {
     this.yAtThreshold = phiAkkaInverse(options.phiThreshold)
   }
 
-  /** Phi now; 0 before the first beat. */
+  /** Phi now; 0 before the first heartbeat. */
   phi(nowMs: number): number {
     return this.level(nowMs)
   }
@@ -59,7 +60,7 @@ export class PhiAkkaDetector extends IntervalDetector {
     return this.intervals.mean
   }
 
-  /** Deviation of the samples (of the whole window, as Akka's), not below its floor. */
+  /** The population standard deviation, as in Akka, and at least `minStdDeviationMs`. */
   get stdDeviationMs(): number {
     return this.intervals.deviation(this.options.minStdDeviationMs)
   }

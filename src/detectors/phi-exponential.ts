@@ -1,24 +1,24 @@
+/** Cassandra's phi accrual detector. */
 import { INTERVAL_MS_MIN, IntervalDetector } from './interval-detector.js'
 import { SampleWindow } from './sample-window.js'
 
 export interface PhiExponentialOptions {
   /** Suspicion threshold on the scale of phi; above 0, 8 in Cassandra. */
   readonly phiThreshold: number
-  /** Interval at which beats are sent, in milliseconds. */
+  /** Interval at which heartbeats are sent, in milliseconds. */
   readonly intervalMs: number
   /** Inter-arrival samples kept; 1000 in Cassandra. */
   readonly windowSize: number
-  /** Whether intervals above two of the sender's are learnt; false, as in Cassandra, if left out. */
+  /** Whether to learn intervals longer than twice `intervalMs`. Default: false, as in Cassandra. */
   readonly learnOutages?: boolean
 }
 
-/** A pause of the observer that is longer than this keeps it from suspecting, and for as long again after it. */
+/** A longer local pause suppresses new suspicions until this long after the pause. */
 const LOCAL_PAUSE_MS_MAX = 5000
 
 /**
- * Phi with arrivals taken as a Poisson process, as in Apache Cassandra's `FailureDetector`: `P(later than t) = exp(-t / mean)`, hence
- * `phi = t / (mean ln 10)` and a silence of `phi ln 10 mean`: 18.4 mean intervals at the default of 8. What it has never seen
- * it takes for two intervals, and longer ones it does not learn.
+ * Models arrivals as a Poisson process: `P(later than t) = exp(-t / mean)`, so `phi = t / (mean ln 10)`. The
+ * default threshold of 8 tolerates 18.4 mean intervals. The initial mean is two intervals.
  */
 export class PhiExponentialDetector extends IntervalDetector {
   private readonly intervals: SampleWindow
@@ -36,7 +36,7 @@ export class PhiExponentialDetector extends IntervalDetector {
     return Math.max(this.freshUntilMs, this.heldUntilMs)
   }
 
-  /** Cassandra's guard against its own pauses. It takes nothing back that was said before the pause. The level does not know of it. */
+  /** Cassandra's guard against local pauses. It affects neither an existing suspicion nor the level. */
   observerPaused(fromMs: number, toMs: number): void {
     if (toMs - fromMs > LOCAL_PAUSE_MS_MAX && !this.suspects(fromMs))
       this.heldUntilMs = toMs + LOCAL_PAUSE_MS_MAX

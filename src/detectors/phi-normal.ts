@@ -1,7 +1,7 @@
 /**
- * The phi accrual failure detector as published: Hayashibara, Defago, Yared, Katayama, "The phi accrual failure detector" (2004), sections 4
- * and 5. `phi(t) = -log10 P(an arrival is later than t)`, intervals between arrivals taken as normal; suspect after a silence of
- * `mean + z deviation`, `z` being the quantile that belongs to the threshold.
+ * The original detector of Hayashibara, Defago, Yared and Katayama, "The phi accrual failure detector"
+ * (2004), sections 4 and 5. It assumes normally distributed intervals and suspects after `mean + z
+ * deviation`, where `z` is the quantile for the threshold.
  */
 import { IntervalDetector } from './interval-detector.js'
 import { normalTailInverse, normalTailLn } from './normal-tail.js'
@@ -10,15 +10,17 @@ import { SampleWindow } from './sample-window.js'
 export interface PhiNormalOptions {
   /** Suspicion threshold on the scale of phi; above 0. */
   readonly phiThreshold: number
-  /** Beat interval assumed before there are samples, in milliseconds. */
+  /** Heartbeat interval assumed before there are samples, in milliseconds. */
   readonly expectedIntervalMs: number
   /** Inter-arrival samples kept; 1000 in the paper. */
   readonly windowSize: number
-  /** Whether the interval that ended a suspicion is learnt, as in the paper; false if left out. */
+  /** Whether the interval that ended a suspicion is learned, as in the paper; default: false. */
   readonly learnOutages?: boolean
 }
 
-/** The paper has no floor. Without any, a link that keeps perfect time would be suspected on time, to the last bit. */
+/**
+ * The paper has no minimum. Without one, a peer with no jitter is suspected the moment its heartbeat is due.
+ */
 const DEVIATION_MS_MIN = 0.1
 
 export class PhiNormalDetector extends IntervalDetector {

@@ -1,7 +1,7 @@
 /**
- * Phi accrual as in Akka, on the rhythm at which beats were sent: skein's own estimator. TCP turns a lost segment into a silence
- * and then a burst; the beats of the burst count with the gaps between their sending, for how close together they came says nothing of
- * the peer. Its C++ twin, which live nodes run, is `native/core/phi_accrual.h`.
+ * skein's detector: Akka's phi accrual, corrected with send times. TCP turns a lost segment into a silence
+ * followed by a burst. The arrival gaps within a burst say nothing about the peer, so the detector learns the
+ * send gaps instead. Keep in sync with `native/core/phi_accrual.h`.
  */
 import { HoldUps } from './hold-ups.js'
 import { IntervalDetector } from './interval-detector.js'
@@ -9,29 +9,29 @@ import { type PhiAkkaOptions, phiAkka, phiAkkaInverse } from './phi-akka.js'
 import { SampleWindow } from './sample-window.js'
 
 export interface PhiSentOptions extends PhiAkkaOptions {
-  /** False: a burst counts as it arrives. Default true. */
+  /** If false, only arrival times are used. Default: true. */
   readonly sendTimes?: boolean
 }
 
-/** A beat that comes so many intervals after the one before was held up. */
+/** A heartbeat counts as delayed after this many intervals. */
 const HELD_UP_INTERVALS = 1.5
 
 /**
- * Among fewer samples one outage widens the deviation so much that a longer one is learnt next, and then a crash goes unnoticed. So until then none
- * counts for more than the interval and the acceptable pause, or than so many intervals.
+ * Caps samples while the window has fewer than `samples`. Otherwise one outage inflates the deviation, a
+ * longer one is learned next, and eventually a crash goes undetected.
  */
 const YOUNG = { samples: 30, intervalsMax: 3 } as const
 
-/** O(1) a beat, without allocation. */
+/** Each heartbeat takes constant time and allocates nothing. */
 export class PhiSentDetector extends IntervalDetector {
   private options: PhiSentOptions
   private intervals: SampleWindow
-  /** Without those that were held up: what counts once that is over. */
+  /** The samples without delayed heartbeats. Used once the delays have ended. */
   private timely: SampleWindow
   private holdUps: HoldUps
   private yAtThreshold: number
   private lastSentMs = 0
-  /** Time between the sending of the last beat and of the one before, on the sender's clock. */
+  /** The gap between the last two send times, on the sender's clock. */
   sentGapMs = 0
 
   constructor(options: PhiSentOptions) {
@@ -43,7 +43,7 @@ export class PhiSentDetector extends IntervalDetector {
     this.yAtThreshold = phiAkkaInverse(options.phiThreshold)
   }
 
-  /** Other options from here on; the silence so far goes on. */
+  /** Applies new options and discards the samples. The current silence continues. */
   reconfigure(options: PhiSentOptions): void {
     this.options = options
     this.intervals = seeded(options)
@@ -60,13 +60,13 @@ export class PhiSentDetector extends IntervalDetector {
     super.heartbeat(arrivedMs, sequence, sentMs, learn)
   }
 
-  /** Phi now; 0 before the first beat. `patience` stretches the acceptable pause. */
+  /** Returns phi, or 0 before the first heartbeat. `patience` multiplies the acceptable pause. */
   phi(nowMs: number, patience = 1): number {
     if (!this.hasBeat) return 0
     return phiAkka(this.silentMs(nowMs), this.shiftedMeanMs(patience), this.flooredDeviationMs)
   }
 
-  /** Beats were held up again and again, and that has ended. */
+  /** True once a period of repeated delays has ended. */
   get hasCalmed(): boolean {
     return this.holdUps.areOver
   }
@@ -91,7 +91,7 @@ export class PhiSentDetector extends IntervalDetector {
 
   protected learn(intervalMs: number): void {
     const { sendTimes = true, expectedIntervalMs } = this.options
-    // Bounded by what was asked for, since the sender's clock is its own word.
+    // The sender's clock is not trusted, so cap the gap at the requested interval.
     const rhythmMs = sendTimes ? Math.min(this.sentGapMs, expectedIntervalMs) : 0
     const sampleMs = Math.max(Math.min(intervalMs, this.sampleMsMax), rhythmMs)
     this.intervals.add(sampleMs)

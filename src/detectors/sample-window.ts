@@ -1,4 +1,6 @@
-/** The last samples of one quantity, with their mean and variance. O(1) a sample, and nothing is allocated after the start. */
+/**
+ * A sliding window with mean and variance. Adding a sample takes amortised constant time and no allocation.
+ */
 export class SampleWindow {
   private readonly samples: Float64Array
   private next = 0
@@ -16,7 +18,7 @@ export class SampleWindow {
     return this.sum / this.count
   }
 
-  /** Of the whole window, not of a sample of it; never negative, whatever rounding does to the sums. */
+  /** The population variance, clamped because rounding can make it negative. */
   get variance(): number {
     const mean = this.mean
     return Math.max(0, this.squareSum / this.count - mean * mean)
@@ -40,11 +42,11 @@ export class SampleWindow {
     this.sum += sample
     this.squareSum += sample * sample
     this.next = this.next + 1 === samples.length ? 0 : this.next + 1
-    // Once a revolution, so that rounding cannot pile up.
+    // Recompute once per pass through the buffer, so that rounding errors cannot accumulate.
     if (this.next === 0) this.rebuildSums()
   }
 
-  /** What a detector of intervals assumes before it has seen any: two of them, a quarter shorter and a quarter longer. */
+  /** Seeds the window with two samples, 25% below and above the expected interval. */
   addExpected(intervalMs: number): void {
     this.add(intervalMs * 0.75)
     this.add(intervalMs * 1.25)

@@ -1,26 +1,29 @@
+/** A variant of Chen's detector that adjusts its margin by feedback. */
 import { ExpectedArrival } from './expected-arrival.js'
 import { FreshnessDetector } from './freshness.js'
 
 export interface SelfTuningOptions {
-  /** Interval at which beats are sent, in milliseconds. */
+  /** Interval at which heartbeats are sent, in milliseconds. */
   readonly intervalMs: number
-  /** The detection time that is asked for, in milliseconds, from the arrival of the last beat; above `intervalMs`. */
+  /** Target detection time from the last arrival, in milliseconds; above `intervalMs`. */
   readonly detectWithinMs: number
-  /** Beats from which the expected arrival is estimated; 1000 in the paper. */
+  /** Heartbeats from which the expected arrival is estimated; 1000 in the paper. */
   readonly windowSize: number
 }
 
-/** Beats after which the margin is looked at again. */
+/** Heartbeats between adjustments of the margin. */
 const SLOT_BEATS = 100
-/** What one look changes the margin by, in intervals (alpha beta in the paper). */
+/** Size of one adjustment, in intervals (alpha beta in the paper). */
 const STEP = 0.1
 
 /**
- * SFD of Xiong, Vasilakos, Wu, Yang, Rindos, Zhou, Song and Pan, "A self-tuning failure detection scheme for cloud computing service" (2012): Chen's rule,
- * suspecting at `EA(n + 1) + margin`, with a margin that follows the quality measured. After every 100 beats it grows by a step if
- * there were mistakes and detection is fast enough, shrinks by a step if there were none and it is too slow, and stays otherwise: both are
- * met, or neither can be. Here any mistake is one too many, so that the one target left, the detection time, is the knob.
- * The level is the share of the margin that the lateness has used up; it suspects at 1.
+ * Implements SFD from Xiong, Vasilakos, Wu, Yang, Rindos, Zhou, Song and Pan, "A self-tuning failure
+ * detection scheme for cloud computing service" (2012). It suspects at `EA(n + 1) + margin`. Every 100
+ * heartbeats, the margin:
+ * - grows if there were false positives and detection meets its target;
+ * - shrinks if there were none and detection is too slow.
+ *
+ * The accuracy target is fixed at zero false positives. The level is `lateness / margin`.
  */
 export class SelfTuningDetector extends FreshnessDetector {
   private readonly expected: ExpectedArrival
@@ -31,7 +34,7 @@ export class SelfTuningDetector extends FreshnessDetector {
   private mistakes = 0
   private detectionSumMs = 0
 
-  /** The margin starts at one interval, or at what the detection time leaves if that is less. */
+  /** The margin starts at one interval, or less if the target requires it. */
   constructor(private readonly options: SelfTuningOptions) {
     super()
     const { intervalMs, detectWithinMs, windowSize } = options
@@ -59,7 +62,7 @@ export class SelfTuningDetector extends FreshnessDetector {
     const isAccurate = this.mistakes === 0
     const isFast = this.detectionSumMs <= this.beats * this.options.detectWithinMs
     if (!isAccurate && isFast) this.marginMs += this.stepMs
-    // Never below one step: at no margin at all every second beat would be late.
+    // Keep at least one step. Without a margin, half of all heartbeats would be late.
     if (isAccurate && !isFast) this.marginMs = Math.max(this.stepMs, this.marginMs - this.stepMs)
     this.beats = 0
     this.mistakes = 0

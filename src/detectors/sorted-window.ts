@@ -1,4 +1,4 @@
-/** The last samples of one quantity in order of size. A sample costs two binary searches and a move of at most the whole window. */
+/** A sliding window kept in sorted order. Adding a sample costs two binary searches and one array move. */
 export class SortedWindow {
   private readonly arrived: Float64Array
   private readonly sorted: Float64Array
@@ -14,7 +14,7 @@ export class SortedWindow {
   add(sample: number): void {
     const { arrived, sorted } = this
     const isFull = this.count === arrived.length
-    // The hole that the oldest sample leaves, or the end, moves to where the new one belongs.
+    // Shift the samples between the freed slot and the position of the new sample.
     const hole = isFull ? this.countUpTo(arrived[this.next]!) - 1 : this.count
     const upTo = this.countUpTo(sample)
     const place = upTo > hole ? upTo - 1 : upTo

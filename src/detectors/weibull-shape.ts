@@ -1,19 +1,19 @@
 /** The shape of a Weibull distribution from its coefficient of variation (deviation / mean). */
 
 const HALF_LN_2PI = Math.log(2 * Math.PI) / 2
-/** From here on Stirling's series is exact to the last digits with the terms below. */
+/** From this argument on, the terms of Stirling's series below reach full precision. */
 const STIRLING_FROM = 12
 const BISECTIONS = 25
 
-/** Logarithms of the variations between which shapes are tabulated: 6e-6 to 148, more than a window of 20,000 samples can have. */
+/** The table covers variations from 6e-6 to 148, more than a window of 20,000 samples can produce. */
 const LN_FROM = -12
 const LN_TO = 5
-/** Entries per unit of the logarithm: interpolated in a line, they are right to 4 digits. */
+/** Table entries per unit of the logarithm. Linear interpolation is then accurate to 4 digits. */
 const DENSITY = 32
 
 let table: Float64Array | undefined
 
-/** `ln gamma(x)` for `x` above 0: carried up by `gamma(x + 1) = x gamma(x)` to where Stirling's series holds. */
+/** Computes `ln gamma(x)` for `x > 0`, using `gamma(x + 1) = x gamma(x)` to reach `STIRLING_FROM`. */
 export function lnGamma(x: number): number {
   let carried = 1
   while (x < STIRLING_FROM) {
@@ -27,7 +27,7 @@ export function lnGamma(x: number): number {
   return (x - 0.5) * Math.log(x) - x + HALF_LN_2PI + series - Math.log(carried)
 }
 
-/** `1 / shape` of the distribution with this variation, from a table that is made at the first call. */
+/** Returns `1 / shape` for a coefficient of variation. Builds the table on first use. */
 export function inverseShape(variation: number): number {
   table ??= makeTable()
   const place = (Math.min(LN_TO, Math.max(LN_FROM, Math.log(variation))) - LN_FROM) * DENSITY
@@ -37,8 +37,9 @@ export function inverseShape(variation: number): number {
 }
 
 /**
- * For each variation the `ln x` at which `gamma(1 + 2x) / gamma(1 + x)^2 = 1 + variation^2`, by bisection, since the left side rises with
- * `x`. It starts at `x = variation sqrt(6) / pi`, the limit for small ones, and never rises twice as fast as the variation.
+ * For each variation the `ln x` at which `gamma(1 + 2x) / gamma(1 + x)^2 = 1 + variation^2`, by bisection,
+ * since the left side rises with `x`. It starts at `x = variation sqrt(6) / pi`, the limit for small ones,
+ * and never rises twice as fast as the variation.
  */
 function makeTable(): Float64Array {
   const entries = new Float64Array((LN_TO - LN_FROM) * DENSITY + 1)

@@ -1,3 +1,4 @@
+/** A phi accrual detector that assumes Weibull-distributed intervals. */
 import { INTERVAL_MS_MIN, IntervalDetector } from './interval-detector.js'
 import { SampleWindow } from './sample-window.js'
 import { inverseShape, lnGamma } from './weibull-shape.js'
@@ -5,21 +6,20 @@ import { inverseShape, lnGamma } from './weibull-shape.js'
 export interface WeibullOptions {
   /** Suspicion threshold on the scale of phi; above 0. */
   readonly phiThreshold: number
-  /** Beat interval assumed before there are samples, in milliseconds. */
+  /** Heartbeat interval assumed before there are samples, in milliseconds. */
   readonly expectedIntervalMs: number
   /** Inter-arrival samples kept; 1000 in the literature. */
   readonly windowSize: number
-  /** Whether the interval that ended a suspicion is learnt; false if left out. */
+  /** Whether the interval that ended a suspicion is learned; default: false. */
   readonly learnOutages?: boolean
 }
 
 const DEVIATION_MS_MIN = 0.1
 
 /**
- * Liu, Wu, Wu, Dong, Zhao and Wen, "A Weibull distribution accrual failure detector for cloud computing" (2017): phi with intervals taken as Weibull,
- * `P(later than t) = exp(-(t / scale)^shape)`, hence `phi = (t / scale)^shape / ln 10` and a silence of `scale (phi ln 10)^(1 / shape)`.
- * Shape and scale are those that give the window's mean and deviation, which running sums have at hand; a maximum of likelihood
- * would go over all of the window again at every beat, and trust no burst.
+ * Implements Liu, Wu, Wu, Dong, Zhao and Wen, "A Weibull distribution accrual failure detector for cloud
+ * computing" (2017): `phi = (t / scale)^shape / ln 10`. It fits shape and scale by the method of moments. A
+ * maximum-likelihood fit would scan the window on every heartbeat and is sensitive to bursts.
  */
 export class WeibullDetector extends IntervalDetector {
   private readonly intervals: SampleWindow

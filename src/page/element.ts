@@ -1,4 +1,4 @@
-/** An element with attributes and children. Text stays text: nothing is read as HTML. */
+/** Creates a DOM element. String children become text nodes and are never parsed as HTML. */
 export function element<K extends keyof HTMLElementTagNameMap>(
   tag: K,
   attributes: Readonly<Record<string, string | undefined>> = {},

@@ -1,10 +1,10 @@
-/** Light or dark: the system's choice, unless the reader makes one. */
+/** The light and dark theme switch. It follows the system setting by default. */
 import { element } from './element.js'
 
 const CHOICES = { auto: 'System', light: 'Light', dark: 'Dark' } as const
 const KEY = 'skein-theme'
 
-/** Three buttons, of which one is pressed. */
+/** Builds the System, Light and Dark buttons. */
 export function themeSwitch(): HTMLElement {
   const buttons = Object.entries(CHOICES).map(([choice, label]) => {
     const button = element('button', { type: 'button', value: choice }, label)
@@ -20,7 +20,7 @@ export function themeSwitch(): HTMLElement {
   return element('div', { class: 'choice', role: 'group', 'aria-label': 'Colours' }, ...buttons)
 }
 
-/** A page from a file may have no storage. */
+/** Reads the saved theme. Storage may be unavailable on a `file:` page. */
 function remembered(): string {
   try {
     const choice = localStorage.getItem(KEY)
@@ -34,6 +34,6 @@ function remember(choice: string): void {
   try {
     localStorage.setItem(KEY, choice)
   } catch {
-    // It holds for as long as the page is open.
+    // Without storage, the choice lasts until the page closes.
   }
 }

@@ -1,4 +1,4 @@
-/** Times and counts for people, the same on the terminal and on pages. */
+/** Formats durations and counts for the terminal and for HTML pages. */
 export const MISSING = '–'
 
 export function timeText(ms: number): string {

@@ -1,4 +1,4 @@
-/** `skein accuracy`: failure detectors against each other. */
+/** Defines `skein accuracy`, which compares failure detectors. */
 import { Command } from 'commander'
 import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
 import type { EngineName } from '../../lab/accuracy/result.js'
@@ -32,6 +32,7 @@ interface AccuracyFlags {
   readonly seed: number
   readonly repeat: number
   readonly json: boolean
+  readonly details: boolean
   readonly csv?: string
   readonly report?: string
   readonly list?: boolean
@@ -41,28 +42,24 @@ const ENGINES: readonly EngineName[] = ['A', 'B', 'C']
 
 export function accuracyCommand(): Command {
   const command = new Command('accuracy')
-    .description('measure how fast and how often wrong failure detectors are, and compare them')
+    .description('compare failure detectors by detection time and false-positive rate')
     .enablePositionalOptions()
-    .option('--quick', 'a sample of everything, within a minute', false)
+    .option('--quick', 'run a short sample of every scenario (about a minute)', false)
     .option(
       '--scenarios <ids>',
-      'only these, as S0,S5a (default: all), or files of your own, as ./wifi.json',
+      'scenario ids or files, such as S0,S5a,./wifi.json (default: all)',
       scenariosIn,
     )
     .option(
       '--engines <names>',
-      'only these: A replays beats, B simulates clusters, C runs live processes (default: all)',
+      'A replays heartbeats, B simulates clusters, C runs live processes (default: all)',
       listOf(ENGINES),
     )
     .option('--detectors <names>', DETECTORS_HELP, namesIn)
-    .option('--seed <number>', 'decides everything that is drawn', whole, 1)
-    .option(
-      '--repeat <times>',
-      'so many times as many recordings and runs, for narrower intervals',
-      repeats,
-      1,
-    )
+    .option('--seed <number>', 'random seed', whole, 1)
+    .option('--repeat <times>', 'multiply the number of runs, for narrower confidence intervals', repeats, 1)
   return withOutputs(command)
+    .option('--details', 'print the result tables as well as the conclusion', false)
     .option('--list', 'list the scenarios')
     .addHelpText('after', HELP)
     .addCommand(replayCommand())
@@ -75,14 +72,15 @@ export function accuracyCommand(): Command {
       const { engines: able, ...chosen } = await detectorsNamed(this, flags.detectors)
       const all = jobsOf({ scenarios, engines, quick, seed, repeat, ...chosen })
       if (all.length === 0)
-        this.error('error: none of these engines plays any of these scenarios: see --list')
+        this.error('error: the selected engines run none of the selected scenarios. See --list')
       const jobs = all.filter(({ engine }) => able.includes(engine))
       if (jobs.length === 0)
         this.error(
-          `error: only engine ${able.join(', ')} plays these detectors, and no scenario of it is chosen: see --list`,
+          `error: only engine ${able.join(', ')} runs these detectors, and none of its scenarios is selected. See --list`,
         )
       const origin = { seed, ...(quick ? { isQuick: true } : {}) }
       process.exitCode = await accuracy(jobs, {
+        details: flags.details,
         json,
         csv,
         report,
@@ -92,13 +90,13 @@ export function accuracyCommand(): Command {
     })
 }
 
-const QUICK_REMARK = 'A quick sample, to see that everything works: no figure here is one to quote.'
+const QUICK_REMARK = 'This is a small sample. Run without --quick before relying on a result.'
 
 const HELP = exitHelp({
   done: 'done',
-  failed: 'something broke down, the rest was measured',
-  notBegun: 'wrong usage',
-  SIGINT: 'interrupted, with what was known by then',
+  failed: 'a job failed; the other results are reported',
+  notBegun: 'invalid usage or input',
+  SIGINT: 'interrupted; partial results are reported',
 })
 
 function printScenarios(json: boolean): void {

@@ -1,4 +1,4 @@
-/** Runs the benchmark, and tells what it measured. */
+/** Runs the accuracy benchmark and writes its results to the terminal and to files. */
 import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { accuracyReport } from '../../lab/accuracy/report/accuracy-report.js'
@@ -9,54 +9,83 @@ import { notesOf, timingNotes } from '../../lab/accuracy/summary/notes.js'
 import { describeMachine, machineText } from '../../lab/report/machine.js'
 import { linePrinter } from '../line-printer.js'
 import { painter, wantsColours } from '../style.js'
+import { wrapText } from '../wrap-text.js'
+import { conclusionLines } from './conclusion-lines.js'
 import type { Job } from './jobs.js'
 import { measure } from './measure.js'
+import { recommendationLines } from './recommendation-lines.js'
 import { resultLines } from './results-table.js'
 
 const { version } = createRequire(import.meta.url)('../../../package.json') as { version: string }
 
 export interface AccuracyOutput {
   readonly json: boolean
-  /** What each line of JSON and each row of the table says of its run. */
+  /** Prints the detailed tables before the conclusion. */
+  readonly details: boolean
+  /** Identifies the run in every JSON line and CSV row. */
   readonly origin: Pick<AccuracyResult, 'seed' | 'trace' | 'isQuick'>
-  /** A file for the table. */
+  /** Path of the CSV file to write. */
   readonly csv?: string | undefined
-  /** A file for the page. */
+  /** Path of the HTML report to write. */
   readonly report?: string | undefined
-  /** What a reader has to know first, a sentence each. */
+  /** Caveats to show with the results, one sentence each. */
   readonly remarks: readonly string[]
 }
 
-/** Resolves with the exit code. A signal ends it early, with what is known by then. */
+/** Resolves with the exit code. A signal ends the run early with partial results. */
 export async function accuracy(
   jobs: readonly Job[],
-  { json, origin, csv, report, remarks }: AccuracyOutput,
+  { json, details, origin, csv, report, remarks }: AccuracyOutput,
 ): Promise<number> {
   const startedAt = new Date()
   const machine = machineText(describeMachine())
   const print = linePrinter()
   const signed = (result: AccuracyResult): AccuracyResult => ({ ...result, ...origin, version })
-  const { results, troubles, exit } = await measure(jobs, (result) => {
+  const { results, recommendations, troubles, exit } = await measure(jobs, (result) => {
     if (json)
       print(resultJson(signed(result.isDefault === false ? { ...result, tdQuantilesMs: [] } : result)))
   })
   const notes = [...remarks, ...notesOf(results)]
+  const advice = recommendations.map(recommendationLines)
   if (!json && results.length > 0) {
-    const columns = process.stdout.columns ?? Number.POSITIVE_INFINITY
-    const lines = resultLines(results, painter(wantsColours(process.stdout)), columns)
-    for (const line of [...lines, ...notes]) print(line)
+    const lines = [
+      ...resultText(results, details),
+      ...notes.flatMap((note) => wrapText(note)),
+      ...advice.flatMap((own) => ['', ...own]),
+    ]
+    for (const line of lines) print(line)
   }
-  if (json) for (const note of timingNotes(results)) console.error(note)
+  if (json) for (const note of [...timingNotes(results), ...advice.flat()]) console.error(note)
   if (csv !== undefined && results.length > 0) {
     writeFileSync(csv, resultsCsv(results.map(signed)))
-    console.error(`the table is in ${csv}`)
+    console.error(`Wrote the results to ${csv}`)
   }
   if (report !== undefined) {
     const command = ['skein', ...process.argv.slice(2)].join(' ')
     const tookMs = Date.now() - startedAt.getTime()
     const run = { command, startedAt: startedAt.toISOString(), tookMs, machine }
-    writeFileSync(report, accuracyReport({ results, run: { ...run, notes: [...troubles, ...notes] } }))
-    console.error(`the report is in ${report}`)
+    writeFileSync(
+      report,
+      accuracyReport({
+        results,
+        conclusion: [...conclusionLines(results, painter(false)), ...advice.flat()],
+        run: { ...run, notes: [...troubles, ...notes] },
+      }),
+    )
+    console.error(`Wrote the report to ${report}`)
   }
   return exit
+}
+
+/** Falls back to the tables if there is nothing to compare, for example with a single detector. */
+function resultText(results: readonly AccuracyResult[], details: boolean): string[] {
+  const paint = painter(wantsColours(process.stdout))
+  const conclusion = conclusionLines(results, paint)
+  if (!details && conclusion.length > 0)
+    return [...conclusion, 'For all figures, add --details or --report <file.html>.']
+  return [
+    ...resultLines(results, paint, process.stdout.columns ?? Number.POSITIVE_INFINITY),
+    '',
+    ...conclusion,
+  ]
 }

@@ -1,18 +1,21 @@
-/** Runs the pieces of the benchmark on as many cores as there are, and those that need a quiet machine alone, afterwards. */
+/** Runs benchmark jobs in parallel worker threads, then the jobs that need an idle machine one at a time. */
 import { Worker } from 'node:worker_threads'
-import type { AccuracyResult } from '../../lab/accuracy/result.js'
+import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
 import { type Job, needsQuiet } from './jobs.js'
 import type { WorkerMessage } from './worker.js'
 
 export interface CrewListener {
   result(job: Job, result: AccuracyResult): void
+  recommendation(recommendation: Recommendation): void
   progress(job: Job, share: number, doing: string): void
-  /** The others go on. */
+  /** A failed job does not stop the others. */
   failed(job: Job, error: Error): void
   ended(job: Job): void
 }
 
-/** For the processes of a live cluster to be ended; a thread that computes does not hear of it and is cut off then. */
+/**
+ * Time for a worker to end its live processes. A CPU-bound worker never sees the request and is terminated.
+ */
 const STOP_GRACE_MS = 1000
 
 export class BenchmarkCrew {
@@ -22,7 +25,7 @@ export class BenchmarkCrew {
 
   constructor(private readonly listener: CrewListener) {}
 
-  /** Resolves when all jobs have ended, or the crew was stopped: with those that had not run to their end. */
+  /** Resolves with the unfinished jobs once all jobs have ended or the pool was stopped. */
   async run(jobs: readonly Job[], workers: number): Promise<readonly Job[]> {
     const together = jobs.filter((job) => !needsQuiet(job)).values()
     await Promise.all(Array.from({ length: workers }, () => this.work(together)))
@@ -30,7 +33,7 @@ export class BenchmarkCrew {
     return jobs.filter((job) => !this.finished.has(job))
   }
 
-  /** Jobs that run are given up; their results so far have been told. */
+  /** Cancels running jobs. The listener has already received their results so far. */
   stop(): void {
     this.isStopped = true
     for (const worker of this.workers) {
@@ -39,7 +42,7 @@ export class BenchmarkCrew {
     }
   }
 
-  /** Several of these share one iterator. */
+  /** Runs jobs from an iterator that concurrent calls share. */
   private async work(jobs: Iterator<Job>): Promise<void> {
     while (!this.isStopped) {
       const next = jobs.next()
@@ -53,6 +56,7 @@ export class BenchmarkCrew {
     this.workers.add(worker)
     worker.on('message', (message: WorkerMessage) => {
       if (message.type === 'result') this.listener.result(job, message.result)
+      else if (message.type === 'recommendation') this.listener.recommendation(message.recommendation)
       else this.listener.progress(job, message.share, message.doing)
     })
     worker.on('error', (error) => this.listener.failed(job, error))

@@ -1,4 +1,4 @@
-/** `skein accuracy export`: the beats of a trace or of a scenario as CSV, for other programs. */
+/** Defines `skein accuracy export`, which writes a trace or a scenario's heartbeats as CSV. */
 import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { Command, Option } from 'commander'
@@ -26,13 +26,13 @@ interface ExportFlags {
 
 export function exportCommand(): Command {
   return new Command('export')
-    .description('write the beats of a trace, or of a scenario of single links, as CSV')
+    .description('write the heartbeats of a trace or an engine A scenario as CSV')
     .addOption(new Option('--trace <file>', TRACE_HELP).conflicts(['scenario', 'case', 'seed']))
-    .option('--allow-truncated', 'take what there is of a file that was cut short', false)
-    .option('--scenario <id>', 'one of engine A, as S5a, or a file', scenariosIn)
-    .option('--case <number>', 'which of its cases, from 1 on', whole)
-    .option('--seed <number>', 'decides everything that is drawn', whole, 1)
-    .requiredOption('--out <file.csv>', 'the file, which must not exist')
+    .option('--allow-truncated', 'accept a truncated file', false)
+    .option('--scenario <id>', 'an engine A scenario, such as S5a, or a scenario file', scenariosIn)
+    .option('--case <number>', 'case of the scenario, starting at 1', whole)
+    .option('--seed <number>', 'random seed', whole, 1)
+    .requiredOption('--out <file.csv>', 'output file; must not exist')
     .action(async function (this: Command, flags: ExportFlags) {
       const { trace, out } = flags
       expectFolder(this, out, 'trace')
@@ -43,17 +43,18 @@ export function exportCommand(): Command {
         linePrinter()(summaryOf(out, links))
       } catch (error) {
         const { message } = error as Error
-        if (!(error instanceof SkeinError)) this.error(`error: the trace cannot be written: ${message}`)
+        if (!(error instanceof SkeinError)) this.error(`error: cannot write the trace: ${message}`)
         tellCoded(error)
         process.exitCode = EXIT.notBegun
       }
     })
 }
 
-/** The very beats that the benchmark plays with this seed. */
+/** Generates the same heartbeats that the benchmark uses with this seed. */
 async function drawn(command: Command, { scenario = [], seed, ...flags }: ExportFlags): Promise<LinkTrace[]> {
   const [wanted] = scenario
-  if (wanted === undefined || scenario.length > 1) command.error('error: give --trace, or one --scenario')
+  if (wanted === undefined || scenario.length > 1)
+    command.error('error: pass --trace or exactly one --scenario')
   const { linksOf, scenariosOf } = await import('../../lab/accuracy/replay/engine.js')
   const options = {
     quick: false,
@@ -62,13 +63,13 @@ async function drawn(command: Command, { scenario = [], seed, ...flags }: Export
   }
   const [{ name, cases } = { name: '', cases: [] }] = scenariosOf(options)
   if (cases.length === 0)
-    command.error('error: this scenario has no single links: see `skein accuracy --list`')
+    command.error('error: only engine A scenarios can be exported. See `skein accuracy --list`')
   const one = cases[(flags.case ?? (cases.length === 1 ? 1 : 0)) - 1]
   if (one === undefined) {
     const names = cases.map(({ parameters }, i) => `${i + 1} (${caseText(parameters)})`)
     command.error(`error: choose a --case of ${name}: ${names.join(', ')}`)
   }
-  // Each replicate has an observer of its own: they have no cause in common.
+  // Replicates are independent, so each gets its own observer.
   return (await linksOf(name, one, options)).map((link, i) => ({
     ...link,
     observer: `${link.observer}-${i + 1}`,
@@ -78,12 +79,10 @@ async function drawn(command: Command, { scenario = [], seed, ...flags }: Export
 function summaryOf(out: string, links: readonly LinkTrace[]): string {
   const beats = links.reduce((sum, { sentMs }) => sum + sentMs.length, 0)
   return [
-    `${out}: ${beats} beats of ${links.length} link(s)`,
+    `${out}: ${beats} heartbeats on ${links.length} link(s)`,
     ...(links.every(({ oneClock }) => oneClock)
-      ? ['its times are of one clock: replay it with --one-clock']
+      ? ['all times use one clock, so replay it with --one-clock']
       : []),
-    ...(links.some(({ pausesMs }) => pausesMs.length > 0)
-      ? ['the pauses of its observers are not in it']
-      : []),
+    ...(links.some(({ pausesMs }) => pausesMs.length > 0) ? ['observer pauses were omitted'] : []),
   ].join('; ')
 }

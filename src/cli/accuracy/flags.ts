@@ -1,4 +1,4 @@
-/** What `skein accuracy` and its subcommands are told, checked. Wrong words end them before anything runs. */
+/** Parses and validates the flags of `skein accuracy` and its subcommands before anything runs. */
 import { accessSync, existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -16,32 +16,32 @@ import { detectorNames } from './play.js'
 
 export const SCENARIO_IDS = SCENARIOS.map(({ id }) => id)
 export const DETECTORS_HELP =
-  'only these, as fixed,phi-akka (default: all); a module, as ./mine.mjs, is added'
+  'detector names, such as fixed,phi-akka (default: all); a path, such as ./mine.mjs, adds your own'
 export const TRACE_HELP =
-  'what `skein accuracy record` wrote, CSV with seq,send_us,recv_us, or the text of `ping -D` or `tshark -T fields`; gzip or not'
+  'a file from `skein accuracy record`, CSV (seq,send_us,recv_us or timestamp,rtt_ms), or the output of `ping -D` or `tshark -T fields`; may be gzipped'
 
-/** No name of a detector or a scenario has a dot or a slash. */
+/** Recognises a path: detector and scenario names contain no dot or slash. */
 const FILE = /[./\\]/
 
-/** Names with commas between them, in any case. */
+/** Returns a parser for a comma-separated, case-insensitive list of known names. */
 export function listOf<T extends string>(known: readonly T[]): (value: string) => T[] {
   return (value) => namesIn(value).map((name) => existing(name, known))
 }
 
 export function namesIn(value: string): string[] {
   const names = value.split(',').map((name) => name.trim())
-  if (names.includes('')) throw new InvalidArgumentError('expected names with commas between them')
+  if (names.includes('')) throw new InvalidArgumentError('expected names separated by commas')
   return names
 }
 
-/** Ids of the benchmark's scenarios, and the contents of files. */
+/** Parses a list of built-in scenario ids and scenario files, and reads the files. */
 export function scenariosIn(value: string): (ScenarioId | OwnScenario)[] {
   const taken = new Set<string>([...SCENARIO_IDS, 'trace'])
   return [...new Set(namesIn(value))].map((name) => {
     if (!FILE.test(name)) return existing(name, SCENARIO_IDS)
     try {
       const own = readScenarioFile(name)
-      if (taken.has(own.name)) throw new Error(`${name}: there is a scenario '${own.name}' already`)
+      if (taken.has(own.name)) throw new Error(`${name}: a scenario named '${own.name}' already exists`)
       taken.add(own.name)
       return own
     } catch (error) {
@@ -57,11 +57,14 @@ export function repeats(value: string): number {
 }
 
 export interface Chosen extends Selection {
-  /** Those that have any of the chosen to play. */
+  /** The engines that can run at least one selected detector. */
   readonly engines: readonly EngineName[]
 }
 
-/** Looked up only when asked for: their list brings the simulator along. Modules are loaded once, to find what is wrong with them. */
+/**
+ * Resolves `--detectors`, and loads custom modules once to validate them. Imports lazily, because the list of
+ * protocols pulls in the simulator.
+ */
 export async function detectorsNamed(
   command: Command,
   words: readonly string[] | undefined,
@@ -87,15 +90,15 @@ export async function detectorsNamed(
   }
 }
 
-/** The flags by which results are asked for. */
+/** Adds the output flags. */
 export function withOutputs(command: Command): Command {
   return command
-    .option('--json', 'one JSON object a line: each result', false)
-    .option('--csv <file.csv>', 'write a table with a row for each result')
-    .option('--report <file.html>', 'write a page with all curves, which needs no network')
+    .option('--json', 'print one JSON object per result', false)
+    .option('--csv <file.csv>', 'write one CSV row per result')
+    .option('--report <file.html>', 'write a self-contained HTML report with all curves')
 }
 
-/** Before a long run, not after it. `inputs` are files that must not be overwritten. */
+/** Checks the output paths before a long run. `inputs` must not be overwritten. */
 export function expectOutputs(
   command: Command,
   { csv, report }: Pick<AccuracyOutput, 'csv' | 'report'>,
@@ -106,7 +109,9 @@ export function expectOutputs(
     if (file === undefined) continue
     expectFolder(command, file, what)
     if (taken.includes(resolve(file)) || (existsSync(file) && statSync(file).isDirectory()))
-      command.error(`error: the ${what} cannot be written: ${file} is a folder, or another file of this run`)
+      command.error(
+        `error: the ${what} cannot be written: ${file} is a directory or another file of this run`,
+      )
     taken.push(resolve(file))
   }
 }
@@ -115,6 +120,6 @@ function existing<T extends string>(name: string, known: readonly T[]): T {
   const found = known.find((candidate) => candidate.toLowerCase() === name.toLowerCase())
   if (found !== undefined) return found
   const near = nearest(name, known)
-  const hint = near === undefined ? `there are ${known.join(', ')}` : `did you mean ${near}?`
-  throw new InvalidArgumentError(`no '${name}': ${hint}`)
+  const hint = near === undefined ? `Choose from ${known.join(', ')}` : `Did you mean ${near}?`
+  throw new InvalidArgumentError(`Unknown name '${name}'. ${hint}`)
 }

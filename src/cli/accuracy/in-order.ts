@@ -1,6 +1,8 @@
-/** Hands on what jobs yield in the order of the jobs, whichever is done first: so one seed gives the same bytes on any number of cores. */
+/**
+ * Emits the items of parallel jobs in job order, so that a seed gives the same output on any number of cores.
+ */
 export class InOrder<Job, Item> {
-  /** Jobs whose items have not all been handed on, in order. */
+  /** Jobs that are running or have buffered items, in order. */
   private readonly waiting: Map<Job, { readonly items: Item[]; hasEnded: boolean }>
 
   constructor(

@@ -1,4 +1,4 @@
-/** The benchmark in pieces that can run beside each other. */
+/** Splits the benchmark into jobs that can run in parallel. */
 import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
 import type { ReplayTraceOptions } from '../../lab/accuracy/replay/engine.js'
 import type { EngineName, EngineOptions } from '../../lab/accuracy/result.js'
@@ -11,7 +11,7 @@ export interface ScenarioJob {
   readonly options: EngineOptions
 }
 
-/** Beats that a user has recorded. */
+/** The replay of a user's trace. */
 export interface TraceJob extends ReplayTraceOptions {
   readonly name: string
   readonly trace: string
@@ -24,7 +24,7 @@ export interface Wanted extends Omit<EngineOptions, 'scenarios'> {
   readonly engines: readonly EngineName[]
 }
 
-/** In the order in which they are run. */
+/** Returns the selected jobs in execution order. */
 export function jobsOf({ scenarios, engines, ...options }: Wanted): ScenarioJob[] {
   const jobs: ScenarioJob[] = SCENARIOS.filter(({ id }) => scenarios.includes(id)).flatMap(
     ({ id, engines: players }) =>
@@ -39,7 +39,7 @@ export function jobsOf({ scenarios, engines, ...options }: Wanted): ScenarioJob[
     .sort((a, b) => Number(needsQuiet(a)) - Number(needsQuiet(b)))
 }
 
-/** Live processes measure the machine, so that nothing else may run on it. */
+/** True for live runs, whose timings would be distorted by other jobs. */
 export function needsQuiet(job: Job): boolean {
   return 'engine' in job && job.engine === 'C'
 }

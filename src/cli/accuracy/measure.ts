@@ -1,8 +1,8 @@
-/** Runs jobs to their end, or until a signal, and gathers what comes of them. */
+/** Runs benchmark jobs until they finish or a signal arrives, and collects their results. */
 
 import { availableParallelism } from 'node:os'
 import type { SkeinError } from '../../errors.js'
-import type { AccuracyResult } from '../../lab/accuracy/result.js'
+import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
 import { type Failure, tellFailure } from '../failure.js'
 import { BenchmarkCrew } from './crew.js'
@@ -12,22 +12,24 @@ import { AccuracyProgress } from './progress.js'
 
 export interface Measured {
   readonly results: readonly AccuracyResult[]
-  /** What went wrong, a sentence each; told on standard error already. */
+  /** Error messages, already printed to standard error. */
   readonly troubles: readonly string[]
+  readonly recommendations: readonly Recommendation[]
   readonly exit: number
 }
 
-/** `onResult` hears of each as soon as those before it are known. The first signal ends the jobs, the second one the process. */
+/** Calls `onResult` in job order. The first signal stops the jobs; a second one ends the process. */
 export async function measure(
   jobs: readonly Job[],
   onResult: (result: AccuracyResult) => void,
 ): Promise<Measured> {
   const results: AccuracyResult[] = []
+  const recommendations: Recommendation[] = []
   const troubles: string[] = []
   const progress = new AccuracyProgress(jobs)
   let exit: number = EXIT.done
   const complain = (failure: Failure, plain = failure.message): void => {
-    // A user's detector fails in the same way in every scenario.
+    // A broken custom detector fails identically in every scenario, so report it once.
     if (troubles.includes(plain)) return
     troubles.push(plain)
     progress.clear()
@@ -40,15 +42,16 @@ export async function measure(
   })
   const crew = new BenchmarkCrew({
     result: (job, result) => inOrder.add(job, result),
+    recommendation: (recommendation) => recommendations.push(recommendation),
     progress: (job, share, doing) => progress.at(job, share, doing),
     failed: (job, error) => {
-      // Between threads an error keeps its code, and nothing else that makes it one of ours.
+      // An error from a worker thread keeps its code but loses its class.
       const { code = 'ERR_UNKNOWN' } = error as Partial<SkeinError>
       const { message } = error
       const isCoded = code.startsWith('ERR_SKEIN_')
       exit = isCoded ? EXIT.notBegun : EXIT.failed
       if (isCoded) complain({ code, message }, `${code}: ${message}`)
-      else complain({ code, message: `${nameOf(job)} broke down: ${message}` })
+      else complain({ code, message: `${nameOf(job)} failed: ${message}` })
     },
     ended: (job) => {
       progress.ended(job)
@@ -65,12 +68,12 @@ export async function measure(
   for (const job of left) inOrder.end(job)
   progress.close()
   if (left.length > 0) {
-    // No error: somebody wanted it.
-    const remark = `Interrupted: ${left.length} of ${jobs.length} parts had not run to their end.`
+    // An interruption is deliberate, so it has no error code.
+    const remark = `Interrupted: ${left.length} of ${jobs.length} jobs did not finish.`
     troubles.push(remark)
     console.error(remark)
   }
-  return { results, troubles, exit }
+  return { results, recommendations, troubles, exit }
 }
 
 function nameOf(job: Job): string {

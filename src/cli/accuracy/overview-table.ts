@@ -1,11 +1,11 @@
-/** Many traces at a glance: a row for each, a column for each detector, its detection time at equal mistakes. */
+/** Formats detection times at an equal false-positive rate: one row per case, one column per detector. */
 import type { Panel } from '../../lab/accuracy/summary/panel.js'
 import { rateOf, standingsOf } from '../../lab/accuracy/summary/standing.js'
 import { countText, withinText } from '../../lab/accuracy/summary/words.js'
 import type { Paint } from '../style.js'
 import { columnWidths, tableLines } from '../table.js'
 
-/** `columns`: as wide as the terminal; Infinity if it is none. */
+/** `columns` is the terminal width, or Infinity without a terminal. */
 export function overviewLines(panels: readonly Panel[], paint: Paint, columns: number): string[] {
   const detectors = [...new Set(panels.flatMap(({ series }) => series.map(({ detector }) => detector)))]
   const rows = panels.map((panel) => [panel.scenario.id, panel.case, ...timesOf(panel, detectors)])
@@ -20,17 +20,17 @@ export function overviewLines(panels: readonly Panel[], paint: Paint, columns: n
   return [
     paint(
       'bold',
-      'Where the mean detection time lies at the same number of mistakes a node and day, each at its best settings',
+      'Mean detection time (confidence interval) at an equal false-positive rate, with the best settings',
     ),
     ...lines,
     ...(hidden.length === 0
       ? []
-      : [`no room for ${hidden.join(', ')}: widen the terminal, or take --detectors`]),
+      : [`Not shown: ${hidden.join(', ')}. Widen the terminal or use --detectors.`]),
     '',
   ]
 }
 
-/** The rate at which they are compared, then each detector's interval. */
+/** Returns the false-positive rate of the comparison, followed by each detector's interval. */
 function timesOf(panel: Panel, detectors: readonly string[]): string[] {
   const standings = standingsOf(panel)
   const cells = detectors.map((detector) => {

@@ -1,4 +1,4 @@
-/** Who does the jobs. Loaded only when needed: each brings a simulator or a cluster along. */
+/** Runs one job on its engine. Engines are imported lazily because they are large. */
 import type { Engine, EngineName, Reporter } from '../../lab/accuracy/result.js'
 import type { Job } from './jobs.js'
 
@@ -17,7 +17,7 @@ export async function play(job: Job, reporter: Reporter): Promise<void> {
   await engine(job.options, reporter)
 }
 
-/** Of the detectors and protocols that each engine can be asked for. */
+/** Lists the detectors and protocols that each engine supports. */
 export async function detectorNames(): Promise<Readonly<Record<EngineName, readonly string[]>>> {
   const { DETECTORS } = await import('../../detectors/catalogue.js')
   const { PROTOCOLS, SKEIN } = await import('../../lab/accuracy/protocols/protocols.js')

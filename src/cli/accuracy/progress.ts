@@ -1,9 +1,9 @@
-/** How far `skein accuracy` is, on a terminal. */
+/** Shows the progress of `skein accuracy` on a terminal. */
 import { durationText } from '../../cluster/text/duration.js'
 import { StatusLine } from '../status-line.js'
 import type { Job } from './jobs.js'
 
-/** Before so much is done nobody can say how long the rest takes. */
+/** Minimum progress for a useful estimate of the remaining time. */
 const SHARE_TO_TELL = 0.05
 
 export class AccuracyProgress extends StatusLine {

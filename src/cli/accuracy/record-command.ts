@@ -1,4 +1,4 @@
-/** `skein accuracy record`: the beats that arrive at a running agent, as a trace for `skein accuracy replay`. */
+/** Defines `skein accuracy record`, which saves the heartbeats that a running node receives as a trace. */
 import type { Command } from 'commander'
 import { TraceWriter } from '../../lab/accuracy/trace/trace-file.js'
 import { TraceRecorder } from '../../lab/accuracy/trace/trace-recorder.js'
@@ -20,18 +20,18 @@ type Print = (line: string) => void
 export function recordCommand(): Command {
   return localCommand<RecordFlags>(
     'record',
-    'write the arrival of beats at a running agent to a file, for `skein accuracy replay`',
+    'record the heartbeats that a running node receives, for `skein accuracy replay`',
     recordBeats,
   )
-    .option('--seconds <seconds>', 'how long; Ctrl-C ends it earlier, and keeps what there is', whole, 60)
-    .requiredOption('--out <file>', 'the file, which must not exist; compressed, about 5 bytes a beat')
+    .option('--seconds <seconds>', 'duration; Ctrl-C stops early and keeps the recording', whole, 60)
+    .requiredOption('--out <file>', 'output file; must not exist (gzipped, about 5 bytes per heartbeat)')
 }
 
 async function recordBeats(_: string | undefined, flags: RecordFlags, print: Print): Promise<void> {
   const { place: path, who } = await findAgent(flags.agent)
   const observer = who?.nodeId ?? path
   const writer = await TraceWriter.create(flags.out, {
-    title: who === undefined ? `beats at ${path}` : `beats at ${who.nodeId} of ${who.cluster}`,
+    title: who === undefined ? `heartbeats at ${path}` : `heartbeats at ${who.nodeId} of ${who.cluster}`,
     recordedBy: 'skein accuracy record',
     recordedAt: new Date().toISOString(),
   })
@@ -46,14 +46,16 @@ async function recordBeats(_: string | undefined, flags: RecordFlags, print: Pri
     await writer.close()
   }
   const { beats, subjects } = recorder
-  if (beats === 0) throw new OperatorError(`no beats have arrived at ${observer}; ${flags.out} has none`)
+  if (beats === 0)
+    throw new OperatorError(
+      `${observer} received no heartbeats, so ${flags.out} is empty. Check that it has peers`,
+    )
   if (flags.json) return print(JSON.stringify({ file: flags.out, observer, beats, subjects, missed }))
-  const lost =
-    missed === 0 ? '' : `; ${missed} more were left out, since they came faster than they were read`
-  print(`${flags.out}: ${beats} beats of ${subjects} members, as they arrived at ${observer}${lost}`)
+  const lost = missed === 0 ? '' : `; ${missed} more were dropped because the recorder fell behind`
+  print(`${flags.out}: ${beats} heartbeats from ${subjects} members, received by ${observer}${lost}`)
 }
 
-/** Until the time is over, somebody presses Ctrl-C, or the agent has ended. */
+/** Receives heartbeats until the time is up, a signal arrives or the node ends. */
 async function take(path: string, seconds: number, onBatch: (batch: RecordedBeats) => void): Promise<void> {
   const stop = new AbortController()
   const onSignal = () => stop.abort()

@@ -1,4 +1,4 @@
-/** `skein accuracy replay`: what each detector would have made of a user's own network. */
+/** Defines `skein accuracy replay`, which runs detectors on a trace of the user's network. */
 import { Command } from 'commander'
 import { accuracy } from './accuracy.js'
 import { DETECTORS_HELP, detectorsNamed, expectOutputs, namesIn, TRACE_HELP, withOutputs } from './flags.js'
@@ -16,13 +16,13 @@ interface ReplayFlags {
 
 export function replayCommand(): Command {
   const command = new Command('replay')
-    .description('put detectors through beats that were recorded, with all their settings')
+    .description('compare detectors on a recorded trace and recommend joinCluster options')
     .requiredOption('--trace <file>', TRACE_HELP)
     .option('--detectors <names>', DETECTORS_HELP, namesIn)
-    .option('--allow-truncated', 'take what there is of a file that was cut short', false)
+    .option('--allow-truncated', 'accept a truncated file', false)
     .option(
       '--one-clock',
-      'times of sending and of arrival are of one clock, so that their difference is the delay',
+      'send and arrival times use the same clock, so their difference is the delay',
       false,
     )
   return withOutputs(command).action(async function (this: Command, flags: ReplayFlags) {
@@ -33,9 +33,16 @@ export function replayCommand(): Command {
     const protocol = detectors?.find((name) => !(replayed as readonly string[]).includes(name))
     if (protocol !== undefined)
       this.error(
-        `error: ${protocol} is a whole protocol, and a trace is played to detectors: ${replayed.join(', ')}`,
+        `error: ${protocol} is a membership protocol and cannot replay a trace. Choose from ${replayed.join(', ')}`,
       )
     const job = { name: trace, trace, detectors, modules, allowTruncated, oneClock }
-    process.exitCode = await accuracy([job], { json, csv, report, origin: { trace }, remarks: [] })
+    process.exitCode = await accuracy([job], {
+      json,
+      details: true,
+      csv,
+      report,
+      origin: { trace },
+      remarks: [],
+    })
   })
 }

@@ -1,4 +1,4 @@
-/** What was measured, for people: detectors below each other, and a star for one that is surely the best. */
+/** Formats the detailed result tables. A star marks a detector that is significantly the best. */
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import {
   conditionsText,
@@ -21,21 +21,22 @@ import {
 } from '../../lab/accuracy/summary/words.js'
 import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
+import { wrapText } from '../wrap-text.js'
 import { overviewLines } from './overview-table.js'
 
-/** So many are told in full, whatever they are. */
+/** With more cases, replay results are condensed into an overview. */
 const FULL_MAX = 3
 
 const EXPLANATION = [
-  'T_D: from a crash to its detection. T_M: how long a mistake lasts. P_A: share of time in which a living peer is trusted.',
-  'UP TO, and each end of an interval, holds with 95 % confidence. < no mistake was seen. <= or >: the settings played, or the time watched, end there.',
-  '* surely the best: the fastest at equal mistakes; of protocols at equal messages, better in speed or mistakes and worse in neither.',
-  'No star: the first cannot be told apart. --repeat narrows the intervals of scenarios.',
+  'AT n/DAY: mean detection time when tuned to n false positives (FP) per day. WITHIN: its confidence interval. Other columns use the default threshold.',
+  'P50, P99: detection time. UP TO: 95% upper bound of FP/DAY. FP LASTS: mean duration. ACCURACY: share of time in which a live peer is trusted.',
+  '<: no FP was observed. <= or >: limit of the tested thresholds or of the trace length.',
+  '*: significantly better than all others.',
 ]
 
-const FIGURES = ['T_D P50', 'P99', 'MISTAKES/DAY', 'UP TO', 'T_M', 'P_A', 'BYTES/S']
+const FIGURES = ['P50', 'P99', 'FP/DAY', 'UP TO', 'FP LASTS', 'ACCURACY']
 
-/** `columns`: as wide as the terminal; Infinity if it is none. */
+/** `columns` is the terminal width, or Infinity without a terminal. */
 export function resultLines(results: readonly AccuracyResult[], paint: Paint, columns: number): string[] {
   const panels = panelsOf(results)
   const replayed = panels.filter(({ engine }) => engine === 'A')
@@ -45,13 +46,17 @@ export function resultLines(results: readonly AccuracyResult[], paint: Paint, co
   return [
     ...(hasOverview ? overviewLines(replayed, paint, columns) : []),
     ...inFull.flatMap((panel) => panelLines(panel, paint)),
-    ...EXPLANATION,
+    ...wrapText(EXPLANATION.join(' ')),
   ]
 }
 
 interface Table {
   readonly headings: readonly string[]
-  readonly rows: readonly { readonly isWinner: boolean; readonly cells: readonly string[] }[]
+  readonly rows: readonly {
+    readonly isWinner: boolean
+    readonly settings?: string
+    readonly cells: readonly string[]
+  }[]
 }
 
 function panelLines(panel: Panel, paint: Paint): string[] {
@@ -60,19 +65,21 @@ function panelLines(panel: Panel, paint: Paint): string[] {
   const lines = tableLines(
     ['', 'DETECTOR', ...headings],
     rows.map(({ isWinner, cells }) => [isWinner ? '*' : '', ...cells]),
-    (text, row) => (rows[row]!.isWinner ? paint('green', text) : text),
+    (text, row) => (rows[row]!.isWinner && text.trim() !== '' ? paint('green', text) : text),
   )
   const title = `${paint('bold', `${scenario.id}  ${scenario.title}`)} (${conditionsText(panel)})`
-  return [title, ...lines, ...machineLines(series, paint), '']
+  // The settings of a tuned row take the place of its empty columns.
+  const labelled = lines.map((line, i) => [line, rows[i - 1]?.settings].filter(Boolean).join('  '))
+  return [title, ...labelled, ...machineLines(series, paint), '']
 }
 
-/** Times of live processes are those of the machine, too. */
+/** Warns if the machine was overloaded during a live run. */
 function machineLines(series: readonly Series[], paint: Paint): string[] {
   const faults = new Set(series.map(({ standard }) => standard.parameters?.['machine']))
   return [...faults].filter((fault) => fault !== undefined).map((fault) => paint('yellow', `! ${fault}`))
 }
 
-/** Each detector at equal mistakes and at its default; below it its other settings, where they are faster. */
+/** One row per detector, plus a row for its best other settings if they are faster. */
 function sweptTable(panel: Panel): Table {
   const rows = standingsOf(panel).flatMap(({ series, usual, best, bestCurve, isWinner }) => {
     const cells = [series.detector, atRateText(usual), withinText(usual), ...figureCells(series.standard)]
@@ -81,19 +88,15 @@ function sweptTable(panel: Panel): Table {
       { isWinner: false, cells },
       {
         isWinner,
-        cells: [
-          `- ${settingsText(bestCurve[0]!)}`,
-          atRateText(best),
-          withinText(best),
-          ...FIGURES.map(() => ''),
-        ],
+        settings: settingsText(bestCurve[0]!),
+        cells: ['- tuned', atRateText(best), withinText(best), ...FIGURES.map(() => '')],
       },
     ]
   })
   return { headings: [`AT ${countText(rateOf(panel))}/DAY`, 'WITHIN', ...FIGURES], rows }
 }
 
-/** Each protocol as it comes, at its other paces, with other constants, and without its parts. */
+/** One row for each protocol's defaults, other intervals, tunings and ablations. */
 function protocolTable(panel: Panel): Table {
   const winner = winnerOf(panel)
   const row = (name: string, result: AccuracyResult) => ({
@@ -102,6 +105,7 @@ function protocolTable(panel: Panel): Table {
       name,
       meanDetectionText(result),
       ...figureCells(result),
+      countText(result.bytesPerNodeSecond),
       countText(result.messagesPerNodeSecond ?? Number.NaN),
     ],
   })
@@ -112,7 +116,7 @@ function protocolTable(panel: Panel): Table {
     ),
     ...crippled.map((result) => row(`- without ${wordsOf(String(result.parameters?.['without']))}`, result)),
   ])
-  return { headings: ['T_D MEAN', ...FIGURES, 'MESSAGES/S'], rows }
+  return { headings: ['MEAN DETECTION', ...FIGURES, 'BYTES/S', 'MESSAGES/S'], rows }
 }
 
 function figureCells(result: AccuracyResult): string[] {
@@ -123,6 +127,5 @@ function figureCells(result: AccuracyResult): string[] {
     countText(result.mistakesUpper95),
     timeText(result.tmMeanMs),
     shareText(result.pA),
-    countText(result.bytesPerNodeSecond),
   ]
 }

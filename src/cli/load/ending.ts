@@ -1,4 +1,4 @@
-/** How `skein load` ends, as a coordinator and as a host: by its work, by an error, or by a signal. */
+/** Maps the completion, failure or interruption of `skein load` to an exit code. */
 import { isSkeinError } from '../../errors.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
 import type { Failure } from '../failure.js'
@@ -8,7 +8,7 @@ export interface Ending {
   readonly failure?: Failure
 }
 
-/** `work` is given what tells it of a signal. */
+/** Runs `work` with an `AbortSignal` that fires on a termination signal. */
 export async function endingOf(work: (signal: AbortSignal) => Promise<void>): Promise<Ending> {
   const stop = new AbortController()
   let signalled: number | undefined

@@ -1,4 +1,4 @@
-/** The flags of `skein load`, and what they ask for together. */
+/** Validates the flags of `skein load` and turns them into test plans. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -13,7 +13,7 @@ import { limitLines } from '../../lab/load/verdicts/limits.js'
 import { parseJson, readTextFile } from '../../options/text-file.js'
 import { type DowningFlags, misplacedFlag } from '../downing-flags.js'
 
-/** A limit as it was written, and where, if that was in a file. */
+/** An unparsed limit, with its file and line if it has one. */
 export interface WrittenLimit {
   readonly text: string
   readonly place?: string
@@ -46,18 +46,18 @@ export interface LoadFlags extends DowningFlags {
 }
 
 export interface LoadWishes {
-  /** One test after the other, each with a cluster of its own. */
+  /** The plans run in sequence, each with a new cluster. */
   readonly plans: readonly LoadPlan[]
   readonly limits: readonly WrittenLimit[]
-  /** Undefined: on this machine. */
+  /** Undefined if the nodes run on this machine. */
   readonly coordinator: CoordinatorWishes | undefined
 }
 
-/** What a node costs is compared while nothing happens. */
+/** A sweep compares the cost per node in an idle cluster. */
 const QUIET = 'quiet:10s'
 const OF_A_HOST = ['host', 'listen', 'secretFile', 'allowCuts', 'timeout', 'json']
 
-/** Ends the command where flags do not fit together. */
+/** Exits with a usage error if flags conflict. */
 export function wishesOf(command: Command, flags: LoadFlags): LoadWishes {
   const limits = [...(flags.limits ?? []), ...(flags.expect ?? []).map((text) => ({ text }))]
   const wrong =
@@ -65,11 +65,13 @@ export function wishesOf(command: Command, flags: LoadFlags): LoadWishes {
     wrongHostFlag(flags) ??
     wrongOutput(flags) ??
     (flags.programOptions !== undefined && flags.program === undefined
-      ? '--program-options goes with --program'
+      ? '--program-options requires --program'
       : undefined) ??
     (flags.rest < 1 || flags.lateMs < 1 ? '--rest and --late-ms must be 1 or more' : undefined) ??
     wrongSeconds(flags) ??
-    (limits.length > LOAD_BOUNDS.limitsMax ? `there may be ${LOAD_BOUNDS.limitsMax} limits` : undefined)
+    (limits.length > LOAD_BOUNDS.limitsMax
+      ? `at most ${LOAD_BOUNDS.limitsMax} limits are allowed`
+      : undefined)
   if (wrong !== undefined) command.error(`error: ${wrong}`)
   const { hosts, listen, secretFile: secret, timeout } = flags
   const coordinator =
@@ -77,7 +79,7 @@ export function wishesOf(command: Command, flags: LoadFlags): LoadWishes {
   return { plans: plansOf(flags), limits, coordinator }
 }
 
-/** The same for a host: what is tested is the coordinator's to say. */
+/** Validates the flags of `--host`. Only the coordinator accepts flags that define the test. */
 export function hostWishesOf(command: Command, flags: LoadFlags): HostWishes {
   const stray = command.options.find((option) => {
     const name = option.attributeName()
@@ -86,32 +88,32 @@ export function hostWishesOf(command: Command, flags: LoadFlags): HostWishes {
   const wrong =
     stray === undefined
       ? wrongAddress(flags, [flags.host, flags.listen])
-      : `${stray.long} does not go with --host: give it to the coordinator`
+      : `${stray.long} cannot be used with --host. Pass it to the coordinator`
   if (wrong !== undefined) command.error(`error: ${wrong}`)
   const { host, listen, secretFile: secret, allowCuts = false, timeout } = flags
   return { coordinator: host!, listen, secret, allowsCuts: allowCuts, timeoutMs: 1000 * timeout }
 }
 
-/** Without a port, any. */
+/** Parses an address. A missing port becomes 0, which means any free port. */
 export function address(text: string): Address {
   const parsed = parseAddress(text) ?? parseAddress(`${text}:1`)
   if (parsed === undefined) throw new InvalidArgumentError('expected host:port')
   return parseAddress(text) ?? { host: parsed.host, port: 0 }
 }
 
-/** The path of a module as it is: that is loaded where the nodes are. */
+/** Reads a JSON settings file. For a module, returns the path for the node processes to import. */
 export function settingsIn(file: string): NodeSetup['settings'] {
   if (/\.[cm]?[jt]s$/.test(file)) return file
   const settings = parseJson(readTextFile(file, LOAD_BOUNDS.fileBytesMax))
   if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
-    throw new Error('expected an object with options of joinCluster')
+    throw new Error('expected an object of joinCluster options')
   return settings as Record<string, unknown>
 }
 
-/** `before`: those of the files that were named earlier. */
+/** Appends the limits in `file` to those of earlier files. */
 export function limitsIn(file: string, before: readonly WrittenLimit[] = []): readonly WrittenLimit[] {
   const lines = limitLines(readTextFile(file, LOAD_BOUNDS.fileBytesMax))
-  if (lines.length === 0) throw new Error('there is no limit in it')
+  if (lines.length === 0) throw new Error('the file contains no limits')
   return [...before, ...lines.map(([line, text]) => ({ text, place: `${file}, line ${line}` }))]
 }
 
@@ -121,18 +123,18 @@ function wrongSeconds({ timeout, rest }: LoadFlags): string | undefined {
   return `--timeout and --rest are in seconds, up to ${secondsMax}`
 }
 
-/** Before a long run, not after it. */
+/** Checks the output paths before a long run. */
 function wrongOutput({ report, results }: LoadFlags): string | undefined {
   if (report !== undefined && existsSync(report) && statSync(report).isDirectory())
-    return `the report cannot be written: ${report} is a folder; name a file, as load.html`
+    return `the report cannot be written: ${report} is a directory. Pass a file name, such as load.html`
   if (results === undefined) return undefined
-  // What is missing of it is made at the end.
+  // Missing directories are created later, so check the nearest existing one.
   let folder = resolve(results)
   while (!existsSync(folder) && dirname(folder) !== folder) folder = dirname(folder)
   try {
     accessSync(folder, constants.W_OK)
     if (statSync(folder).isDirectory()) return undefined
-    return `the results cannot be written: ${folder} is a file, and --results takes a folder`
+    return `the results cannot be written: ${folder} is a file, but --results requires a directory`
   } catch (error) {
     return `the results cannot be written: ${(error as Error).message}`
   }
@@ -140,13 +142,14 @@ function wrongOutput({ report, results }: LoadFlags): string | undefined {
 
 function wrongHostFlag(flags: LoadFlags): string | undefined {
   const { hosts, listen, secretFile, allowCuts } = flags
-  if (allowCuts !== undefined) return '--allow-cuts goes with --host: each host says it for itself'
+  if (allowCuts !== undefined) return '--allow-cuts requires --host. Pass it on each host'
   if (hosts === undefined)
     return (listen ?? secretFile) === undefined
       ? undefined
-      : '--listen and --secret-file go with --hosts or --host'
+      : '--listen and --secret-file require --hosts or --host'
   if (hosts < 1 || hosts > LOAD_BOUNDS.hostsMax) return `--hosts must be from 1 to ${LOAD_BOUNDS.hostsMax}`
-  if (listen === undefined) return '--hosts needs --listen: an address of this machine that they reach'
+  if (listen === undefined)
+    return '--hosts requires --listen with an address at which the hosts can reach this machine'
   return wrongAddress(flags, [listen])
 }
 
@@ -155,13 +158,13 @@ function wrongAddress(
   given: readonly (Address | undefined)[],
 ): string | undefined {
   const names = given.flatMap((address) => address?.host ?? [])
-  if (host?.port === 0) return '--host needs the port on which the coordinator listens'
+  if (host?.port === 0) return "--host requires the coordinator's port"
   if (names.some((name) => name === '0.0.0.0' || name === '::'))
-    return 'give an address that the others can dial, not 0.0.0.0 or ::'
+    return 'use an address that other machines can connect to, not 0.0.0.0 or ::'
   const isHere = names.every((name) => /^(127\.[\d.]+|::1|localhost)$/.test(name))
   return isHere || secretFile !== undefined
     ? undefined
-    : 'beyond loopback --secret-file is needed: a host runs the program that its coordinator names'
+    : '--secret-file is required outside loopback, because a host runs any program that its coordinator names'
 }
 
 function plansOf(flags: LoadFlags): readonly LoadPlan[] {
@@ -184,7 +187,7 @@ function plansOf(flags: LoadFlags): readonly LoadPlan[] {
   return sweep.map((count) => ({ ...plan, nodes: count, scenarios }))
 }
 
-/** A quiet time alone means the default strategy. */
+/** `--stable-after-ms` without `--downing` selects `keepMajority`. */
 function namedDowning(flags: DowningFlags): NamedDowning | undefined {
   const { downing, stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs, countRole: role } = flags
   if (downing === undefined && stableAfterMs === undefined) return undefined

@@ -1,6 +1,6 @@
-/** `skein load`: a thousand real nodes on this machine or on several, with the user's program in them, and what is done to them. */
+/** Defines `skein load`, which runs many real nodes on one or more machines and injects faults. */
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { readScenarios, SCENARIO_USAGES } from '../../lab/load/scenarios.js'
+import { type NamedScenario, readScenarios, SCENARIO_USAGES } from '../../lab/load/scenarios.js'
 import { PROFILES } from '../../lab/load/setup/node-setup.js'
 import { LIMIT_USAGE } from '../../lab/load/verdicts/limits.js'
 import { FLOW_USAGE, LATE_DEFAULT_MS, readFlow } from '../../lab/load/work/flows.js'
@@ -10,6 +10,7 @@ import { exitHelp } from '../exit.js'
 import { expectFolder } from '../expect-folder.js'
 import { clusterSecretsIn } from '../secret-file.js'
 import { whole } from '../whole.js'
+import { wrapText } from '../wrap-text.js'
 import {
   address,
   hostWishesOf,
@@ -24,12 +25,12 @@ import { load } from './load.js'
 
 export function loadCommand(): Command {
   const command = new Command('load').description(
-    'load-test a cluster of many real nodes, with your program in them',
+    'load-test a cluster of real nodes, optionally running your program',
   )
   addTestFlags(command)
-  addWorkFlags(command.optionsGroup('What the nodes do:'))
-  addSettingsFlags(command.optionsGroup('How they are set up:'))
-  addHostFlags(command.optionsGroup('Several machines:'))
+  addWorkFlags(command.optionsGroup('Workload:'))
+  addSettingsFlags(command.optionsGroup('Node options:'))
+  addHostFlags(command.optionsGroup('Multiple machines:'))
   return command.addHelpText('after', HELP).action(async function (this: Command, flags: LoadFlags) {
     if (flags.report !== undefined) expectFolder(this, flags.report, 'report')
     process.exitCode = await (flags.host === undefined
@@ -40,91 +41,98 @@ export function loadCommand(): Command {
 
 function addTestFlags(command: Command): void {
   command
-    .option('--nodes <count>', 'nodes, each with a listener, a state and sockets of its own', whole, 1000)
+    .option('--nodes <count>', 'number of nodes, each with its own listener and sockets', whole, 1000)
     .option(
       '--processes <count>',
-      'processes they share (default: one for each core, or as many as they need)',
+      'number of node processes (default: one per core, more if file descriptors require it)',
       whole,
     )
     .addOption(
-      new Option('--scenario <list>', 'what happens, in this order, as form,crash:10')
-        .argParser(orUsageError(readScenarios))
+      new Option('--scenario <list>', 'scenarios to run in order, such as form,crash:10; may be repeated')
+        .argParser(moreScenarios)
         .default(readScenarios('form'), 'form'),
     )
     .option(
       '--timeout <seconds>',
-      'for each scenario until all agree, beyond the time it takes by itself; and for hosts to join',
+      'time limit for each scenario beyond its planned duration, for recovery, for open calls and for hosts to join',
       whole,
       120,
     )
     .option(
       '--sweep <counts>',
-      'clusters of so many nodes, one after the other, as 50,100,200: what a node costs in each',
+      'repeat the test at these cluster sizes, such as 50,100,200, and compare the cost per node',
       counts,
     )
-    .option('--expect <limit>', `what must hold, as '${LIMIT_USAGE}'; may be repeated`, more)
-    .option('--limits <file>', 'the same, one a line; may be repeated', moreLimits)
-    .option('--json', 'one JSON object a line: each scenario', false)
-    .option('--report <file.html>', 'write a page with plots, which needs no network')
-    .option('--results <folder>', 'keep everything that was measured there, in a file named after the date')
+    .option(
+      '--expect <limit>',
+      `fail unless this limit is met, such as '${LIMIT_USAGE}'; may be repeated`,
+      more,
+    )
+    .option('--limits <file>', 'file with one limit per line; may be repeated', moreLimits)
+    .option('--json', 'print one JSON object per scenario', false)
+    .option('--report <file.html>', 'write a self-contained HTML report')
+    .option('--results <folder>', 'save all measurements in a timestamped JSON file in this directory')
 }
 
 function addWorkFlags(command: Command): void {
   command
     .option(
       '--program <module>',
-      'runs in every node: exports setup, traffic, options, or a default function',
+      'module to run in every node; exports setup, traffic, options or a default function',
     )
-    .option('--program-options <json>', 'what it finds as context.options', orUsageError(parseJson))
-    .option('--traffic <flow>', `calls at a steady rate, as ${FLOW_USAGE}; may be repeated`, flows)
-    .option('--late-ms <ms>', 'a call that takes longer is late', whole, LATE_DEFAULT_MS)
+    .option('--program-options <json>', 'value of context.options in the program', orUsageError(parseJson))
     .option(
-      '--rest <seconds>',
-      'how long calls are measured after each scenario, and so before the next',
-      whole,
-      5,
+      '--traffic <flow>',
+      `generate calls at a fixed rate, such as ${FLOW_USAGE}; may be repeated`,
+      flows,
     )
+    .option('--late-ms <ms>', 'latency above which a call counts as late', whole, LATE_DEFAULT_MS)
+    .option('--rest <seconds>', 'time for which calls are measured after each scenario', whole, 5)
 }
 
 function addSettingsFlags(command: Command): void {
   command
     .addOption(
-      new Option('--profile <name>', 'fast: beats five times a second')
+      new Option('--profile <name>', 'heartbeat preset; fast sends one every 200 ms')
         .choices(Object.keys(PROFILES))
         .default('default'),
     )
-    .option('--settings <file>', 'options of joinCluster, as JSON or as a module', orUsageError(settingsIn))
-    .option('--data-dir <folder>', 'each node gets a dataDir below it, which is removed at the end')
+    .option('--settings <file>', 'joinCluster options, as JSON or a module', orUsageError(settingsIn))
+    .option('--data-dir <folder>', 'give each node a temporary dataDir under this directory')
   addDowningFlags(command)
 }
 
 function addHostFlags(command: Command): void {
   command
-    .option('--hosts <count>', 'wait for so many hosts, and run the nodes there', whole)
-    .option('--host <host:port>', 'be a host of the test that listens there', address)
+    .option('--hosts <count>', 'coordinate a test on this many hosts', whole)
+    .option('--host <host:port>', 'run nodes for the coordinator at this address', address)
     .option(
       '--listen <host:port>',
-      'with --hosts: where they join; with --host: the address of this one',
+      "with --hosts, the coordinator's address; with --host, this host's address",
       address,
     )
     .option(
       '--secret-file <path>',
-      'what coordinator and hosts must know; needed beyond loopback',
+      'secret shared by the coordinator and hosts; required outside loopback',
       clusterSecretsIn,
     )
-    .option('--allow-cuts', 'with --host: partition and loss may drop packets of its nodes, by nftables')
+    .option('--allow-cuts', 'with --host, let partition and loss drop packets using nftables')
 }
 
 const HELP = `
-Scenarios: ${SCENARIO_USAGES.join(', ')}. Seconds may be left out; after crash and silent they say how long the dead stay away.
-Traffic: request, send, unit, session or publish, and a rate; then bytes=, to=, topic=, entities=, shards=, subscribers=, name=, lateMs=, timeoutMs=.${exitHelp(
-  {
-    done: 'every scenario ended in one view, and every limit holds',
-    failed: 'one did not, or broke down',
-    notBegun: 'wrong usage, or no room for it on this machine',
-    SIGINT: 'interrupted',
-  },
-)}`
+Scenarios:
+${wrapText(`  ${SCENARIO_USAGES.join(', ')}`, '  ').join('\n')}
+  Durations are optional. For crash and silent, a duration sets the minimum downtime.
+
+Traffic:
+  KIND:RATE/s[,OPTION=VALUE...], where KIND is request, send, unit, session or publish.
+  Options: bytes, to, topic, entities, shards, subscribers, name, lateMs, timeoutMs.
+${exitHelp({
+  done: 'all scenarios converged, all flows had a successful call and all limits were met',
+  failed: 'the test failed or timed out',
+  notBegun: 'invalid usage, or the machine is too small',
+  SIGINT: 'interrupted',
+})}`
 
 function orUsageError<T>(read: (text: string) => T): (text: string) => T {
   return (text) => {
@@ -140,6 +148,11 @@ function more(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text]
 }
 
+/** A repeated `--scenario` appends its steps. */
+function moreScenarios(text: string, before: readonly NamedScenario[]): readonly NamedScenario[] {
+  return [...before, ...orUsageError(readScenarios)(text).slice(1)]
+}
+
 function moreLimits(file: string, before?: readonly WrittenLimit[]): readonly WrittenLimit[] {
   return orUsageError((named) => limitsIn(named, before))(file)
 }
@@ -150,5 +163,9 @@ function flows(text: string, before?: readonly string[]): readonly string[] {
 }
 
 function counts(text: string): readonly number[] {
+  if (/(^|,)\s*0/.test(text))
+    throw new InvalidArgumentError(
+      'expected sizes of 1 or more without thousands separators, such as 500,1000',
+    )
   return text.split(',').map((count) => whole(count.trim()))
 }

@@ -1,4 +1,4 @@
-/** Runs load tests, and tells what they measured. */
+/** Runs load tests and writes their results to the terminal and to files. */
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -27,13 +27,13 @@ import { growthLine, hostLine, resultLines, setupLines, verdictLines } from './r
 
 export interface LoadOutput {
   readonly json: boolean
-  /** A file for the page. */
+  /** Path of the HTML report to write. */
   readonly report?: string | undefined
-  /** A folder for everything that was measured, as JSON. */
+  /** Directory for the JSON file with all measurements. */
   readonly results?: string | undefined
 }
 
-/** Resolves with the exit code. A signal ends it early, with what is known by then. */
+/** Resolves with the exit code. A signal ends the test early with partial results. */
 export function load(wishes: LoadWishes, output: LoadOutput): Promise<number> {
   return new Telling(wishes, output).run()
 }
@@ -62,8 +62,12 @@ class Telling {
     const { growth, verdicts, results } = measured
     const summary = summaryOf(measured)
     if (growth !== undefined) this.print([json ? JSON.stringify({ growth }) : growthLine(growth)])
-    if (verdicts.length > 0 && (results.length > 0 || exit !== EXIT.notBegun))
-      this.print(json ? [JSON.stringify({ verdicts })] : verdictLines(verdicts, summary, this.paint))
+    if (results.length > 0 || exit !== EXIT.notBegun) {
+      if (!json) this.print(verdictLines(verdicts, summary, this.paint))
+      else if (verdicts.length > 0) this.print([JSON.stringify({ verdicts })])
+      if (json && failure === undefined && (!summary.hasPassed || summary.hasWarnings))
+        this.remark(summary.verdict)
+    }
     keep({ ...measured, summary }, this.output)
     if (failure !== undefined) tellCoded(failure)
     return exit === EXIT.done && !summary.hasPassed ? EXIT.failed : exit
@@ -90,7 +94,7 @@ class Telling {
   private listener(): LoadListener {
     const { progress, wishes, output } = this
     const { setup } = wishes.plans[0]!
-    // Scripts that know the plain line get that, until there is more to tell.
+    // For compatibility, a membership-only test prints only the fields of `LoadLine`.
     const isPlain = !hasWholeNodes(setup) && setup.downing === undefined && wishes.limits.length === 0
     return {
       doing: (scenario) => progress.doing(scenario),
@@ -109,8 +113,8 @@ class Telling {
     const { startedAt, machine, facts, results, hosts } = this
     const { settings = {}, flows = [], replaced = [] } = facts ?? {}
     const notes = [
-      ...(breakdown === undefined ? [] : [`The test broke off: ${breakdown}.`]),
-      ...(replaced.length === 0 ? [] : [`The test has set these options itself: ${replaced.join(', ')}.`]),
+      ...(breakdown === undefined ? [] : [`The test was aborted: ${breakdown}.`]),
+      ...(replaced.length === 0 ? [] : [`The test overrode these options: ${replaced.join(', ')}.`]),
     ]
     const command = ['skein', ...process.argv.slice(2).map(quoted)].join(' ')
     return {
@@ -142,7 +146,7 @@ class Telling {
   }
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. */
+/** Parses the limits. Throws `ERR_SKEIN_INVALID_OPTION`. */
 function limitsOf({ limits, plans }: LoadWishes, { flows }: SetupFacts): readonly Limit[] {
   const { scenarios, setup } = plans[0]!
   const measurable = {
@@ -159,12 +163,12 @@ function limitsOf({ limits, plans }: LoadWishes, { flows }: SetupFacts): readonl
   })
 }
 
-/** As a shell takes it. */
+/** Quotes an argument for a POSIX shell. */
 function quoted(word: string): string {
   return /^[\w%+,./:=@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }
 
-/** By the last scenario: it is the quiet one, unless the user wants it otherwise. */
+/** Compares cluster sizes in the last scenario, which is `quiet` in a sweep. */
 function growthAmong(results: readonly LoadResult[]): Growth | undefined {
   const last = results.at(-1)?.line.scenario
   const comparable = results.filter(({ line }) => line.scenario === last && line.ok)
@@ -174,11 +178,11 @@ function growthAmong(results: readonly LoadResult[]): Growth | undefined {
 function keep(data: LoadReport, { report, results }: LoadOutput): void {
   if (report !== undefined) {
     writeFileSync(report, loadReport(data))
-    console.error(`the report is in ${report}`)
+    console.error(`Wrote the report to ${report}`)
   }
   if (results === undefined) return
   mkdirSync(results, { recursive: true })
   const file = join(results, `load-${data.run.startedAt.replaceAll(':', '-').slice(0, 19)}.json`)
   writeFileSync(file, `${JSON.stringify(data)}\n`)
-  console.error(`the results are in ${file}`)
+  console.error(`Wrote the results to ${file}`)
 }

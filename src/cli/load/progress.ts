@@ -1,4 +1,4 @@
-/** How the cluster is doing while it is tested, on a terminal. */
+/** Shows the live status of a load test on a terminal. */
 import { durationText } from '../../cluster/text/duration.js'
 import type { Pulse } from '../../lab/load/host-protocol.js'
 import { StatusLine } from '../status-line.js'
@@ -29,16 +29,16 @@ export class LoadProgress extends StatusLine {
     const before = this.last ?? now
     this.last = now
     const seconds = Math.max(1, now.atMs - before.atMs) / 1000
-    // A process that has gone takes its counts along.
+    // The totals drop when a process exits.
     const rate = (key: 'cpuMs' | 'messages'): number => Math.max(0, (now[key] - before[key]) / seconds)
     const lagMs = Math.max(...pulses.map(({ loopLagP99Ms }) => loopLagP99Ms))
     this.figures = `: ${[
       `${nodes} nodes`,
-      `${Math.floor((100 * sum(({ agreeing }) => agreeing)) / Math.max(1, nodes))} % agree`,
+      `${Math.floor((100 * sum(({ agreeing }) => agreeing)) / Math.max(1, nodes))} % converged`,
       `${Math.round(rate('messages'))} messages/s`,
       `CPU ${Math.round(rate('cpuMs') / 10)} %`,
       `${Math.round(sum(({ rssKiB }) => rssKiB) / 1024)} MiB`,
-      `loops late by ${Math.round(lagMs)} ms`,
+      `event loop lag ${Math.round(lagMs)} ms`,
     ].join(', ')}`
   }
 }

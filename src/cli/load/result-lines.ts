@@ -1,4 +1,4 @@
-/** What `skein load` tells people of one scenario. */
+/** Formats the setup, scenario results and verdict of `skein load` for the terminal. */
 import { durationText } from '../../cluster/text/duration.js'
 import type { Growth } from '../../lab/load/growth.js'
 import type { Summary } from '../../lab/load/report/report-data.js'
@@ -7,6 +7,7 @@ import type { SetupFacts } from '../../lab/load/setup/node-setup.js'
 import {
   countsText,
   downedText,
+  outcomeText,
   settingsText,
   unitsText,
   valueText,
@@ -16,18 +17,19 @@ import { flowText } from '../../lab/load/work/flows.js'
 import { timeText } from '../../page/words.js'
 import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
+import { wrapText } from '../wrap-text.js'
 
 export function setupLines({ settings, flows, replaced }: SetupFacts): string[] {
   return [
-    `each node has ${settingsText(settings)}`,
-    ...(replaced.length === 0 ? [] : [`the test sets these options itself: ${replaced.join(', ')}`]),
+    ...wrapText(`Node options: ${settingsText(settings)}`, '  '),
+    ...(replaced.length === 0 ? [] : [`The test overrides these options: ${replaced.join(', ')}`]),
     ...flows.map((flow) => `${flow.name}: ${flowText(flow)}`),
   ]
 }
 
 export function hostLine({ address, roundTripMs, clockOffsetMs, clockErrorMs }: HostFacts): string {
-  const clock = `its clock differs by ${timeText(Math.abs(clockOffsetMs))}, known within ${timeText(clockErrorMs)}`
-  return `host ${address}: a round trip takes ${timeText(roundTripMs)}; ${clock}`
+  const clock = `clock offset ${timeText(Math.abs(clockOffsetMs))} ± ${timeText(clockErrorMs)}`
+  return `Host ${address}: round trip ${timeText(roundTripMs)}, ${clock}`
 }
 
 export function resultLines(result: LoadResult, paint: Paint): string[] {
@@ -35,33 +37,35 @@ export function resultLines(result: LoadResult, paint: Paint): string[] {
   const { scenario, nodes, ok, views, falseUnreachable, flaps } = line
   const steps = [
     ['first', line.firstMs],
-    ['half', line.p50Ms],
-    ['99 %', line.p99Ms],
+    ['p50', line.p50Ms],
+    ['p99', line.p99Ms],
     ['last', line.lastMs],
   ] as const
   const times = steps.map(([name, ms]) => `${name} ${ms === null ? 'never' : durationText(ms)}`).join(', ')
-  const verdict = ok ? paint('green', 'one view') : paint('red', 'no one view')
+  const verdict = paint(ok ? 'green' : 'red', outcomeText(result))
   const wrong = `${falseUnreachable} false unreachables, ${flaps} flaps`
   const cost = [
     `${line.bytesPerNodeSecond} bytes/s`,
     `${line.cpuMsPerNodeSecond} ms CPU/s`,
     `${line.rssKiBPerNode} KiB`,
-    `${line.fdsPerNode} descriptors (at most ${fdsMaxPerNode})`,
+    `${line.fdsPerNode} file descriptors (peak ${fdsMaxPerNode})`,
   ]
   return [
-    `${paint('bold', scenario)}: ${verdict} of ${nodes} nodes; ${times}`,
+    `${paint('bold', scenario)}: ${nodes} nodes ${verdict}; ${times}`,
     `  ${views} views, ${disagreementNodeSeconds} node-seconds of disagreement, ${falseUnreachable + flaps > 0 ? paint('red', wrong) : wrong}`,
-    `  each node: ${cost.join(', ')}; loops late by ${line.loopLagP99Ms} ms (p99)`,
+    ...(Number.isFinite(line.rssKiBPerNode)
+      ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
+      : []),
     ...falseReports
       .slice(0, 1)
       .map(
         ({ observer, subject, afterMs }) =>
-          `  the first: ${observer} lost ${subject}, ${Math.abs(afterMs)} ms ${afterMs < 0 ? 'before' : 'after'} the moment that times are taken from`,
+          `  first false unreachable: ${observer} reported ${subject} at ${afterMs} ms`,
       ),
     ...(remark === '' ? [] : [`  ${remark}`]),
     ...consequenceLines(result, paint).map((text) => `  ${text}`),
     ...(line.overloaded
-      ? [paint('yellow', '  this machine was overloaded: the figures are its own, not those of the protocol')]
+      ? [paint('yellow', '  The machine was overloaded, so these timings reflect CPU contention.')]
       : []),
     ...(advice === undefined ? [] : [paint('yellow', `  ${advice.text}`)]),
   ]
@@ -71,8 +75,8 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
   const { downed, decisions, users, units, stoodStillMs = 0, troubles, counts } = result
   const largest = decisions.toSorted((a, b) => b.members - a.members).slice(0, 1)
   const noticed = users?.noticedMs
-    ? paint('red', `users noticed for ${timeText(users.noticedMs)}`)
-    : 'users noticed nothing'
+    ? paint('red', `calls were affected for ${timeText(users.noticedMs)}`)
+    : 'no calls were affected'
   return [
     ...(downed.length === 0 ? [] : [paint('red', downedText(downed))]),
     ...largest.map(
@@ -80,10 +84,10 @@ function consequenceLines(result: LoadResult, paint: Paint): string[] {
     ),
     ...(users === undefined
       ? []
-      : [`${noticed}; work stood still for up to ${timeText(stoodStillMs)}`, ...callLines(users)]),
+      : [`${noticed}; longest wait ${timeText(stoodStillMs)}`, ...callLines(users)]),
     ...(units === undefined ? [] : [unitsText(units)]),
-    ...(Object.keys(troubles).length === 0 ? [] : [`the nodes told of ${countsText(troubles)}`]),
-    ...(Object.keys(counts).length === 0 ? [] : [`the program counted ${countsText(counts)}`]),
+    ...(Object.keys(troubles).length === 0 ? [] : [`error events: ${countsText(troubles)}`]),
+    ...(Object.keys(counts).length === 0 ? [] : [`program counters: ${countsText(counts)}`]),
   ]
 }
 
@@ -100,29 +104,29 @@ function callLines({ flows }: UserFigures): string[] {
       ]
     }),
   )
-  const headings = ['', '', 'calls', 'half', '99 %', 'longest', 'late', 'failed', 'lost', '']
+  const headings = ['', '', 'calls', 'p50', 'p99', 'max', 'late', 'failed', 'lost', '']
   return tableLines(headings, rows).map((text) => `  ${text}`)
 }
 
 export function verdictLines(
   verdicts: readonly Verdict[],
-  { hasPassed, verdict }: Summary,
+  { hasPassed, hasWarnings, verdict }: Summary,
   paint: Paint,
 ): string[] {
   const rows = verdicts.map((each) => [
-    ...[each.holds ? 'holds' : 'FAILS', each.limit, each.scenario],
+    ...[each.holds ? 'ok' : 'FAILED', each.limit, each.scenario],
     ...[`${each.size}`, valueText(each)],
   ])
   const colour = (text: string, row: number, column: number): string =>
     column === 0 ? paint(verdicts[row]!.holds ? 'green' : 'red', text) : text
   return [
     '',
-    ...tableLines(['', 'limit', 'scenario', 'nodes', 'measured'], rows, colour),
-    paint(hasPassed ? 'green' : 'red', verdict),
+    ...(rows.length === 0 ? [] : tableLines(['', 'limit', 'scenario', 'nodes', 'measured'], rows, colour)),
+    ...wrapText(verdict).map((line) => paint(hasPassed ? (hasWarnings ? 'yellow' : 'green') : 'red', line)),
   ]
 }
 
 export function growthLine({ nodes, exponents: { cpu, bytes, memory } }: Growth): string {
   const sizes = `${nodes.slice(0, -1).join(', ')} and ${nodes.at(-1)}`
-  return `with ${sizes} nodes, what each costs grows as their number to the power of ${cpu} (CPU), ${bytes} (bytes), ${memory} (memory)`
+  return `Growth exponent of the cost per node at ${sizes} nodes: CPU ${cpu}, bytes ${bytes}, memory ${memory}`
 }

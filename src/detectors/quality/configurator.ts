@@ -1,79 +1,90 @@
 /**
- * From the quality of service wanted to interval, silence and observers: the configurator of Chen, Toueg and Aguilera, "On the quality of service
- * of failure detectors" (IEEE ToC 51(5), 2002), section 5, for a network of which only mean and deviation are known. As theirs, it takes the
- * longest interval that keeps the targets, for that is the cheapest, and gives all the time there is to silence. Pure, and total for any input.
+ * Derives the heartbeat interval, timeout and observer count from quality-of-service targets. Follows Chen,
+ * Toueg and Aguilera, "On the quality of service of failure detectors" (IEEE ToC 51(5), 2002), section 5,
+ * which needs only the mean and deviation of the delay.
+ *
+ * It chooses the longest (cheapest) interval that meets the targets, and the longest timeout that the
+ * detection time allows. All functions are pure and accept any input.
  */
 import { type Lateness, linkQuality, RETRANSMIT_MS } from './lateness.js'
 import { falseVerdictsPerDay, type VerdictPolicy } from './verdict.js'
 
 export interface DetectionTargets {
-  /** From a silent crash until the others are told, whatever its phase: an upper bound, in milliseconds. */
+  /** Upper bound on the time from a silent crash until other members report it, in milliseconds. */
   readonly detectWithinMs: number
-  /** How often a member that lives may be reported unreachable, a day. */
+  /** Maximum false positives per member and day. */
   readonly mistakesPerNodeDay: number
-  /** What each node may send for it, a second. */
+  /** Maximum heartbeat traffic per node, in bytes per second. */
   readonly bytesPerSecond: number
 }
 
-/** What is known of the network, measured or assumed. */
+/** Measured or assumed properties of the network. */
 export interface Network extends Lateness {
-  /** Time that passes besides the silence: the way of the last beat, and that of the observers' words to all others. */
+  /**
+   * Detection time beyond the timeout: the delay of the last heartbeat plus the time to gossip the
+   * suspicions.
+   */
   readonly reportMs: number
 }
 
-/** What is given besides. */
+/** Constraints other than the targets. */
 export interface Terms {
-  /** Observers of each member, at least and at most. */
+  /** Minimum number of observers per member. */
   readonly observersMin: number
   readonly observersMax: number
-  /** The longest interval that may be run. */
+  /** The longest permitted heartbeat interval. */
   readonly intervalMaxMs: number
   readonly policy: VerdictPolicy
-  /** What one beat costs, answers included. */
+  /** Bytes per heartbeat, including replies. */
   readonly beatBytes: number
 }
 
-/** A way to run, and what it is expected to achieve: upper bounds. */
+/** A detector configuration, with upper bounds on its expected results. */
 export interface DetectionSetting {
   readonly intervalMs: number
-  /** Silence after the last beat that makes an observer suspect. */
+  /** Silence after the last heartbeat that makes an observer suspect. */
   readonly silenceMs: number
   readonly observers: number
   readonly expected: DetectionTargets & {
-    /** 1 - P_A of a single observer: share of time in which it suspects a member that lives. */
+    /** The share of time in which one observer suspects a live member (1 - P_A). */
     readonly mistakenShare: number
   }
 }
 
 export type Configuration =
   | { readonly feasible: true; readonly setting: DetectionSetting }
-  /** For each target what it would have to be if the others stay; one that is absent cannot help alone. */
+  /**
+   * The nearest feasible value of each target, with the others unchanged. Absent if relaxing it is not
+   * enough.
+   */
   | { readonly feasible: false; readonly nearest: Partial<DetectionTargets> }
 
 const INTERVAL_MIN_MS = 20
 export const INTERVAL_MAX_MS = 60_000
 const STEPS_PER_DECADE = 24
-/** The least time that suffices takes every byte there is, and moves with each measurement: a tenth more does not. */
+/**
+ * Adds 10% to the minimum feasible time, which uses the whole byte budget and changes with every measurement.
+ */
 const LATER = 1.1
-/** Of the time that is proposed. */
+/** Relative precision of a proposed detection time. */
 const PRECISION = 0.01
-/** The longest time that may be asked for, and that is proposed. */
+/** The longest detection time that can be requested or proposed. */
 export const DETECT_WITHIN_MAX_MS = 600_000
 
-/** Descending, and few: small changes of what is measured then change nothing. */
+/** Candidate intervals, descending. The coarse steps keep the choice stable under measurement noise. */
 const INTERVALS_MS: readonly number[] = Array.from(
   { length: Math.floor(Math.log10(INTERVAL_MAX_MS / INTERVAL_MIN_MS) * STEPS_PER_DECADE) + 1 },
   (_, step) => Math.round(INTERVAL_MIN_MS * 10 ** (step / STEPS_PER_DECADE)),
 ).reverse()
 
-/** The cheapest way to keep all targets or, where there is none, what could be kept. */
+/** Returns the cheapest setting that meets all targets, or else the nearest feasible targets. */
 export function configure(targets: DetectionTargets, network: Network, terms: Terms): Configuration {
   const setting = settingWithin(targets, network, terms)
   if (setting === undefined) return { feasible: false, nearest: nearestTo(targets, network, terms) }
   return { feasible: true, setting }
 }
 
-/** The longest interval that keeps all targets, with as many observers as the bytes pay for; undefined where there is none. */
+/** Returns the longest interval that meets all targets, with as many observers as the byte budget allows. */
 export function settingWithin(
   targets: DetectionTargets,
   network: Network,
@@ -84,8 +95,8 @@ export function settingWithin(
 }
 
 /**
- * What to run: the setting for the targets or, where they cannot be kept, one that is as accurate and as cheap as asked for, and slower. For a
- * crash is rare, and an accusation of somebody who lives disturbs every time. Undefined: not even that is possible.
+ * Returns the setting to run. If the targets are infeasible, it relaxes only the detection time, because
+ * crashes are rare and every false positive is disruptive. Returns undefined if that is not enough.
  */
 export function settingFor(
   targets: DetectionTargets,
@@ -100,7 +111,7 @@ export function settingFor(
   return settingWithin({ ...targets, detectWithinMs }, network, terms)
 }
 
-/** What is to be expected of a setting on another network, or with other observers. */
+/** Recomputes the expected results of a setting for another network or observer count. */
 export function judge(setting: DetectionSetting, network: Network, terms: Terms): DetectionSetting {
   return settingOf(setting, terms.observersMax, network, terms)
 }
@@ -111,7 +122,7 @@ function cheapest(targets: DetectionTargets, network: Network, terms: Terms): De
   return undefined
 }
 
-/** Accuracy gains by them, up to a point, and most where the network turns out worse than it was thought to be. */
+/** Adds observers within the budget. They improve accuracy most when the network is worse than estimated. */
 function withMoreObservers(
   setting: DetectionSetting,
   targets: DetectionTargets,
@@ -125,7 +136,7 @@ function withMoreObservers(
   return setting
 }
 
-/** All that may be run to detect in time, the cheapest first. */
+/** Yields all settings that meet the detection time, cheapest first. */
 function* settingsWithin(
   detectWithinMs: number,
   network: Network,
@@ -134,14 +145,14 @@ function* settingsWithin(
   if (detectWithinMs > DETECT_WITHIN_MAX_MS || !isSane(network)) return
   const silenceMs = Math.floor(detectWithinMs - network.reportMs)
   for (const intervalMs of INTERVALS_MS) {
-    // Two beats may be missing as a whole, or one segment lost, without an accusation.
+    // Tolerate at least two missing heartbeats, and one TCP retransmission.
     const slackMinMs = Math.max(2 * intervalMs, RETRANSMIT_MS + network.meanMs)
     if (intervalMs <= terms.intervalMaxMs && silenceMs - intervalMs >= slackMinMs)
       yield settingOf({ intervalMs, silenceMs }, terms.observersMin, network, terms)
   }
 }
 
-/** Nothing can be promised for a network of which nonsense is known. */
+/** Rejects measurements that are NaN or out of range. */
 function isSane({ meanMs, deviationMs, lostShare, reportMs }: Network): boolean {
   const bounded = Math.abs(meanMs) <= DETECT_WITHIN_MAX_MS && deviationMs <= DETECT_WITHIN_MAX_MS
   return bounded && deviationMs >= 0 && lostShare >= 0 && lostShare <= 1 && reportMs >= 0
@@ -163,7 +174,7 @@ function settingOf(
   return { intervalMs, silenceMs, observers, expected }
 }
 
-/** Whether what is expected is what was asked for, or better. */
+/** True if the setting's expected results meet all targets. */
 export function keeps({ expected }: DetectionSetting, targets: DetectionTargets): boolean {
   return (
     expected.detectWithinMs <= targets.detectWithinMs &&
@@ -186,7 +197,9 @@ function nearestTo(targets: DetectionTargets, network: Network, terms: Terms): P
   }
 }
 
-/** Rounded up to two digits, so that it can be said and is still kept. */
+/**
+ * Returns the minimum, rounded up to two significant digits so that the displayed value is still feasible.
+ */
 function least(values: readonly number[]): number | undefined {
   const value = Math.min(...values)
   if (!Number.isFinite(value)) return undefined
@@ -195,7 +208,7 @@ function least(values: readonly number[]): number | undefined {
   return Number((Math.ceil(value / unit) * unit).toPrecision(2))
 }
 
-/** More time is never worse: doubled until it suffices, then halved to within a hundredth. */
+/** Finds the minimum feasible detection time by doubling and bisection. Feasibility is monotonic in time. */
 function soonest(targets: DetectionTargets, network: Network, terms: Terms): number | undefined {
   const suffices = (detectWithinMs: number) =>
     cheapest({ ...targets, detectWithinMs }, network, terms) !== undefined

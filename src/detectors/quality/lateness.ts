@@ -1,48 +1,49 @@
 /**
- * How late a beat may come, and what that does to an observer who suspects after a fixed silence.
+ * Bounds the lateness of heartbeats, and from it the false-positive rate of a fixed timeout.
  *
- * Chen, Toueg and Aguilera, "On the quality of service of failure detectors" (IEEE ToC 51(5), 2002), section 5: where only mean and deviation
- * of the delay are known, `Pr(D > x) <= V / (V + (x - E)^2)` for `x > E` (Cantelli), and of messages sent at different times each has its own
- * chance to come in time. Theirs are the beats that follow. Over TCP those wait behind a lost one: what has a chance of its own is each
- * *retransmission*, after 200 ms, 600, 1400 and so on, so these take the place of `j * eta` in the product.
+ * Follows Chen, Toueg and Aguilera, "On the quality of service of failure detectors" (IEEE ToC 51(5), 2002),
+ * section 5: `Pr(D > x) <= V / (V + (x - E)^2)` for `x > E` (Cantelli). The paper treats each later heartbeat
+ * as an independent chance to arrive in time. Over TCP, later heartbeats queue behind a lost one, so the
+ * independent chances are the retransmissions (after 200, 600, 1400 ms and so on). They replace `j * eta` in
+ * the product.
  */
 
-/** What is measured or assumed of the way from a subject to its observer. Times in milliseconds. */
+/** Measured or assumed properties of the link from a subject to its observer, in milliseconds. */
 export interface Lateness {
-  /** Lateness of a beat: its arrival minus when it was due after the last. */
+  /** Mean of the inter-arrival time minus the interval. */
   readonly meanMs: number
   readonly deviationMs: number
-  /** Share of beats that come with a retransmission only, 0 to 1. */
+  /** Share of heartbeats that need a retransmission, from 0 to 1. */
   readonly lostShare: number
   /** Long silences that the network does not explain, the shortest and most frequent first. Default none. */
   readonly stalls?: readonly SeenStalls[]
 }
 
-/** So many times a day a subject stood still, and its next beat was later than `lateMs`. */
+/** How often per day a process pause delayed a subject's heartbeat by more than `lateMs`. */
 export interface SeenStalls {
   readonly lateMs: number
   readonly perDay: number
 }
 
-/** What an observer with one subject has to expect, as upper bounds. */
+/** Upper bounds for one observer of one subject. */
 export interface LinkQuality {
-  /** lambda_M: suspicions of a subject that lives, a day, as far as the network explains them. */
+  /** False positives per day caused by the network (lambda_M). */
   readonly mistakesPerDay: number
-  /** And those that were seen because the subject itself stood still. */
+  /** False positives per day caused by observed pauses of the subject. */
   readonly stallsPerDay: number
-  /** 1 - P_A: share of time spent in mistakes. */
+  /** 1 - P_A: share of time spent in false positives. */
   readonly mistakenShare: number
 }
 
-/** The shortest time after which Linux sends a lost segment again; each further one takes twice as long. */
+/** Linux's minimum retransmission timeout. It doubles with each attempt. */
 export const RETRANSMIT_MS = 200
 
 const DAY_MS = 86_400_000
-/** Silences are followed up to here; what is left beyond is nothing. */
+/** Upper limit of the integration. The tail beyond it is negligible. */
 const HORIZON_MS = 3_600_000
-/** Steps of the sum that stands for an integral, as shares of the time reached: taken at their beginning, so that it is no less. */
+/** Relative step of the integration. A left Riemann sum keeps the result an upper bound. */
 const STEP = 0.1
-/** Of the sum: what follows a step that is less is not worth adding. */
+/** The integration stops when a step adds less than this share of the sum. */
 const NEGLIGIBLE = 1e-4
 
 /** `Pr(lateness > lateMs)`, as an upper bound. */
@@ -57,7 +58,7 @@ export function latenessTail(lateMs: number, { meanMs, deviationMs, lostShare }:
   return chance
 }
 
-/** Of an observer who suspects after `silenceMs` what beats every `intervalMs`. */
+/** Bounds the errors of an observer with timeout `silenceMs` and heartbeats every `intervalMs`. */
 export function linkQuality(intervalMs: number, silenceMs: number, lateness: Lateness): LinkQuality {
   const slackMs = silenceMs - intervalMs
   return {
@@ -67,7 +68,7 @@ export function linkQuality(intervalMs: number, silenceMs: number, lateness: Lat
   }
 }
 
-/** The integral of the tail: for how long a beat is later than `slackMs`, on average over all beats. */
+/** Integrates the tail: the mean time by which a heartbeat's lateness exceeds `slackMs`. */
 function lateBeyondMs(slackMs: number, lateness: Lateness): number {
   let sumMs = 0
   for (let lateMs = Math.max(slackMs, 1); lateMs < HORIZON_MS; lateMs *= 1 + STEP) {

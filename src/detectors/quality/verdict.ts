@@ -1,20 +1,20 @@
 /**
- * From the mistakes of single observers to false verdicts on a member, by the beta-factor model of common causes (IEC 61508-6, annex D): a
- * fixed share of mistakes has one cause for all observers, as when the subject's host is busy; the others are independent of each other.
- * Stalls of the subject itself, where they were seen, are seen by all.
+ * Converts the false-positive rate of single observers into that of the cluster's verdict. Uses the
+ * beta-factor model (IEC 61508-6, annex D): a fixed share of errors has a common cause, such as a busy host,
+ * and the rest are independent. All observers see a pause of the subject.
  */
 import type { LinkQuality } from './lateness.js'
 
-/** How many observers it takes: `quorum` more than half, `any` one. */
+/** The observers needed for a verdict: a majority (`quorum`) or one (`any`). */
 export type VerdictPolicy = 'quorum' | 'any'
 
-/** Share of mistakes that all observers make together. The standard's range for equipment alike ends here. */
+/** Share of false positives with a common cause: the top of the standard's range for similar equipment. */
 export const COMMON_CAUSE_SHARE = 0.1
 
-/** Verdicts a day that one living member is unreachable, as an upper bound. */
+/** Returns an upper bound on how often per day a live member is marked unreachable. */
 export function falseVerdictsPerDay(link: LinkQuality, observers: number, policy: VerdictPolicy): number {
   const needed = policy === 'any' ? 1 : Math.floor(observers / 2) + 1
-  // A verdict begins when one more observer errs while all but one of those needed do already.
+  // A false verdict starts when one observer errs while `needed - 1` others already do.
   const others = choose(observers - 1, needed - 1) * link.mistakenShare ** (needed - 1)
   const apart = observers * Math.min(1, others)
   return link.mistakesPerDay * (COMMON_CAUSE_SHARE + (1 - COMMON_CAUSE_SHARE) * apart) + link.stallsPerDay

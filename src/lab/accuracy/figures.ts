@@ -1,10 +1,10 @@
-/** What was timed and counted, as the figures of a result. */
+/** Computes the statistics of a result from detection times and false-positive counts. */
 import { meanInterval, mistakesInterval } from './replay/confidence.js'
 import type { AccuracyResult, Level } from './result.js'
 
-/** Mistakes of one stall come together; they are one event to whoever asks how sure a rate is. */
+/** Block length for confidence intervals. False positives from one stall should fall into one block. */
 const BLOCK_MS = 10_000
-/** Of one member, by default. */
+/** Default number of observers per member. */
 const OBSERVERS = 10
 
 type DetectionFigures = Pick<
@@ -20,8 +20,8 @@ type DetectionFigures = Pick<
 >
 
 /**
- * Of the times from faults to their detection in each run, in milliseconds; `Infinity` for what was not detected. NaN where nothing failed.
- * The faults of one run may share their luck, so the mean is no surer than either the runs or the faults make it.
+ * Summarises the detection times of each run (`Infinity` if undetected; NaN results without faults). Faults
+ * within a run may be correlated, so the interval covers both the per-fault and the per-run estimate.
  */
 export function detectionFigures(runs: readonly (readonly number[])[]): DetectionFigures {
   const sorted = runs.flat().sort((a, b) => a - b)
@@ -45,7 +45,7 @@ export function detectionFigures(runs: readonly (readonly number[])[]): Detectio
   }
 }
 
-/** Of the mistakes in each block of time, as `mistakesInterval` takes them. */
+/** Computes the false-positive rate and its bounds. See `mistakesInterval` for the arguments. */
 export function mistakeFigures(blocks: readonly number[], together: number, nodeDays: number) {
   const mistakes = blocks.reduce((sum, count) => sum + count, 0)
   const { lower, upper } = mistakesInterval(blocks, together)
@@ -59,7 +59,7 @@ export function mistakeFigures(blocks: readonly number[], together: number, node
   }
 }
 
-/** How many mistakes were made in each block of the `forMs` from `fromMs` on, by when they were made. */
+/** Counts events in equal time blocks between `fromMs` and `fromMs + forMs`. */
 export function blocksOf(atMs: readonly number[], fromMs: number, forMs: number): number[] {
   const blocks = new Array<number>(Math.max(1, Math.round(forMs / BLOCK_MS))).fill(0)
   for (const ms of atMs) {
@@ -69,7 +69,7 @@ export function blocksOf(atMs: readonly number[], fromMs: number, forMs: number)
   return blocks
 }
 
-/** How many mistakes it makes when one of `size` members is wrongly missed: one of each observer, of each view, or of the cluster. */
+/** The number of false positives that one wrongly suspected member causes at this level. */
 export function mistakesOfOneCause(level: Level, size: number): number {
   return { link: Math.min(OBSERVERS, size - 1), node: size - 1, cluster: 1 }[level]
 }
@@ -78,7 +78,7 @@ function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length
 }
 
-/** By the nearest rank: each is a value that was seen. */
+/** Uses the nearest-rank method. */
 function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN
 }

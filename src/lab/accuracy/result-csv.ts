@@ -1,10 +1,10 @@
-/** Results as a tidy table: a row for each, a column for each variable. */
+/** Serialises results as CSV, with one row per result. */
 import type { AccuracyResult } from './result.js'
 import { resultJson } from './result-json.js'
 
 type Cell = number | string | boolean | null | undefined
 
-/** Columns that every table has, whatever was measured. Those of settings and cases follow. */
+/** The fixed columns. Columns for settings and case parameters follow them. */
 const COLUMNS = [
   'version',
   'seed',
@@ -39,7 +39,7 @@ const COLUMNS = [
   'viewChanges',
 ] as const satisfies readonly (keyof AccuracyResult)[]
 
-/** With the digits of the lines of JSON. What was not measured is empty. */
+/** Rounds as `resultJson` does. Values that were not measured are empty. */
 export function resultsCsv(results: readonly AccuracyResult[]): string {
   const rows = results.map(
     (result) => JSON.parse(resultJson({ ...result, tdQuantilesMs: [] })) as AccuracyResult,
@@ -58,7 +58,7 @@ export function resultsCsv(results: readonly AccuracyResult[]): string {
     .join('')
 }
 
-/** A text stays a text: a spreadsheet would run one that begins like a formula. */
+/** Quotes a cell, and escapes a string that a spreadsheet would execute as a formula. */
 export function csvCell(value: Cell): string {
   if (typeof value !== 'string') return String(value ?? '')
   const text = /^[=+\-@\t\r]/.test(value) ? `'${value}` : value

@@ -1,12 +1,12 @@
-/** Results as they are written: first what every result has, in this order, then what only some have. */
+/** Serialises results as JSON, with the required fields first and in a fixed order. */
 import type { AccuracyResult } from './result.js'
 
-/** Nobody measures more exactly. */
+/** Significant digits of a measurement. */
 const DIGITS = 5
-/** Beyond them a difference has the noise of binary fractions. */
+/** Further digits of a difference are floating-point noise. */
 const EXACT_DIGITS = 15
 
-/** On one line; NaN becomes null. */
+/** Returns a single line. NaN becomes null. */
 export function resultJson(result: AccuracyResult): string {
   return JSON.stringify(inOrder(result), (_, value) => (typeof value === 'number' ? rounded(value) : value))
 }
@@ -14,7 +14,7 @@ export function resultJson(result: AccuracyResult): string {
 function inOrder(result: AccuracyResult): AccuracyResult {
   const { scenario, engine, detector, threshold, level, mistakesPerNodeDay, mistakesUpper95 } = result
   const { tdP50Ms, tdP99Ms, tmMeanMs, pA, bytesPerNodeSecond, tdQuantilesMs, ...others } = result
-  // Of no crashes there is no distribution.
+  // A scenario without crashes has no distribution.
   const hasQuantiles = tdQuantilesMs?.some((timeMs) => !Number.isNaN(timeMs)) === true
   return {
     ...{ scenario, engine, detector, threshold, level, mistakesPerNodeDay, mistakesUpper95 },
@@ -24,7 +24,7 @@ function inOrder(result: AccuracyResult): AccuracyResult {
   }
 }
 
-/** Counts are whole, and a probability near 1 is told by what it lacks. */
+/** Keeps integers exact. For a probability near 1, rounds the complement. */
 function rounded(value: number): number {
   if (Number.isInteger(value)) return value
   return value > 0.9 && value < 1

@@ -1,100 +1,122 @@
-/** What the accuracy benchmark measures, and how its engines tell it. One result is one line of `--json`. */
+/**
+ * The result and engine types of the accuracy benchmark. One result is one line of `--json`. Field names
+ * follow Chen et al., who call a false positive a "mistake".
+ */
 import type { OwnScenario } from './own/scenario.js'
 
-/** A: detectors on traces. B: whole protocols in simulated time. C: live processes. */
+/** A replays traces, B simulates protocols, and C runs live processes. */
 export type EngineName = 'A' | 'B' | 'C'
 
-/** Who makes a mistake: one observer, a node's observers by their rule, or the view that every correct node ends up with. */
+/** Where a suspicion is counted: at one observer, in one node's view, or across the cluster. */
 export type Level = 'link' | 'node' | 'cluster'
 
-/** What the times of a trace are. Only with one clock do detection times have the delay of the link, no less and no more. */
+/** How a trace was timed. Only with one clock do detection times include exactly the one-way delay. */
 export type Timing = 'one clock' | 'two clocks' | 'arrivals' | 'round trips'
 
 /**
- * Quality of service after Chen, Toueg and Aguilera (2002). Detection times run from the crash to the suspicion that is never withdrawn,
- * for a crash right after a beat was sent where an engine can choose. NaN: this scenario has no such figure; `null` in JSON.
+ * Quality-of-service metrics after Chen, Toueg and Aguilera (2002). Detection time (`td`) runs from a crash
+ * to the permanent suspicion. Engine A crashes the peer right after it sends a heartbeat. A metric that does
+ * not apply is NaN, or `null` in JSON.
  */
 export interface AccuracyResult {
   readonly scenario: string
   readonly engine: EngineName
   readonly detector: string
-  /** The detector's one knob, on its own scale; NaN for a detector without one. */
+  /** The detector's main tuning parameter, or NaN if it has none. */
   readonly threshold: number
   readonly level: Level
-  /** Mistakes (suspicions of living peers) a node and day. */
+  /** False positives (suspicions of live peers) per node and day. */
   readonly mistakesPerNodeDay: number
-  /** With 95 % confidence there are no more; see `replay/confidence.ts`. */
+  /** The 95% upper bound of the rate. See `replay/confidence.ts`. */
   readonly mistakesUpper95: number
   readonly tdP50Ms: number
   readonly tdP99Ms: number
-  /** Mean duration of a mistake. */
+  /** Mean duration of a false positive. */
   readonly tmMeanMs: number
-  /** Probability that a peer that lives is trusted at a random moment. */
+  /** Query accuracy: the probability that a live peer is trusted at a random moment. */
   readonly pA: number
   readonly bytesPerNodeSecond: number
-  /** With 95 % confidence there are no fewer. */
+  /** The 95% lower bound of the false-positive rate. */
   readonly mistakesLower95?: number
-  /** So many mistakes one cause can make at once: one for each link of an observer, or for each view of a cluster. */
+  /** False positives that one event can cause: one per link of an observer, or one per view of a cluster. */
   readonly mistakesPerCause?: number
   readonly tdMeanMs?: number
   /**
-   * Each holds with 95 % confidence. Of simulated and live faults, if they were three at least. Where some were never detected there is no
-   * upper end, and the lower one is the fastest detection.
+   * One-sided 95% bounds of the mean, given at least three simulated or live faults. If some faults went
+   * undetected, there is no upper bound and the lower one is the fastest detection.
    */
   readonly tdMeanLowerMs?: number
   readonly tdMeanUpperMs?: number
-  /** Simulated or live faults that were to be detected, and those of them that never were. */
+  /** The number of simulated or live faults to detect. */
   readonly faults?: number
   readonly undetected?: number
-  /** Recordings or runs that are taken together here, each with a seed of its own. */
+  /** The number of independently seeded traces or runs in this result. */
   readonly replicates?: number
-  /** What was seen, from which rates are made. */
+  /** The observed count from which the rate is computed. */
   readonly mistakes?: number
   readonly nodeDays?: number
-  /** Mistakes by healthy observers about healthy subjects. */
+  /** False positives by healthy observers about healthy subjects. */
   readonly mistakesAtHealthy?: number
   readonly messagesPerNodeSecond?: number
-  /** How often the view of a correct node has changed in one run, on average. */
+  /** Mean view changes per healthy node and run. */
   readonly viewChanges?: number
-  /** 0, 1, .. 100 % quantiles of the detection time, for its distribution. */
+  /** Percentiles 0 to 100 of the detection time. */
   readonly tdQuantilesMs?: readonly number[]
   /** This is the detector's default setting. */
   readonly isDefault?: boolean
-  /** A protocol at the pace at which it sends as many messages as skein, while nothing happens. */
+  /** True if the protocol's interval gives the same idle message rate as skein's. */
   readonly isAtBudget?: boolean
-  /** What is set beside the threshold: a detector's other settings, or the constants in which a protocol differs from its defaults. */
+  /** A detector's settings other than the threshold, or a protocol's non-default constants. */
   readonly settings?: Readonly<Record<string, number | string | boolean>>
-  /** Of the run, in lines of JSON and in CSV: the version of skein, and the seed or the file that the beats came from. */
+  /** The skein version. With `seed` or `trace`, it identifies the run in JSON and CSV output. */
   readonly version?: string
   readonly seed?: number
   readonly trace?: string
   readonly isQuick?: boolean
-  /** Of a user's trace. */
+  /** Set for a user's trace. */
   readonly timing?: Timing
-  /** What was varied within the scenario, such as `frozenMs`, `runningMs`, `concurrent`, `without`. */
+  /** Identifies the case within the scenario, for example by `frozenMs` or `without`. */
   readonly parameters?: Readonly<Record<string, number | string>>
 }
 
 export interface EngineOptions {
-  /** A sample of everything within seconds, instead of the whole. */
+  /** Runs a short sample of each scenario. */
   readonly quick: boolean
-  /** Decides everything that is drawn. */
+  /** Seeds all random numbers. */
   readonly seed: number
-  /** Which scenarios (`S0` .. `S18`, `S5a`), by name; all if undefined. */
+  /** Scenario ids, such as `S5a`. Default: all. */
   readonly scenarios?: readonly string[] | undefined
-  /** Which detectors or protocols, by name; all if undefined. */
+  /** Detector or protocol names. Default: all. */
   readonly detectors?: readonly string[] | undefined
-  /** Files with detectors of a user's own, which engine A plays besides. */
+  /** Paths of custom detector modules, which engine A runs in addition. */
   readonly modules?: readonly string[] | undefined
-  /** A user's scenario, which is played instead of `scenarios`. */
+  /** A custom scenario to run instead of `scenarios`. */
   readonly own?: OwnScenario | undefined
-  /** Engines A and B play so many times as many replicates. Default 1. */
+  /** Multiplies the replicates of engines A and B. Default: 1. */
   readonly repeat?: number | undefined
 }
 
+/** Heartbeat options for the links of a trace that share one interval. */
+export interface Recommendation {
+  readonly intervalMs: number
+  /** Heartbeats in these links, and how many of them were lost. */
+  readonly beats: number
+  readonly lost: number
+  /**
+   * Evidence for the target of one false positive per link and day:
+   * - `proven`: the 95% upper bound meets it;
+   * - `observed`: the observed rate meets it, but the trace is too short for the bound to do so;
+   * - `missed`: no setting meets it.
+   */
+  readonly target: 'proven' | 'observed' | 'missed'
+  /** The replay of skein's detector with the recommended `acceptablePauseMs` as its threshold. */
+  readonly result: AccuracyResult
+}
+
 export interface Reporter {
+  recommendation?(recommendation: Recommendation): void
   result(result: AccuracyResult): void
-  /** Share of this engine's work that is done, 0 to 1, and what it is at. */
+  /** Reports the engine's progress from 0 to 1, and its current activity. */
   progress(share: number, doing: string): void
 }
 

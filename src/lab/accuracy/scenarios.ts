@@ -1,159 +1,157 @@
-/** What the accuracy benchmark puts detectors through. All engines name their results by these. */
+/** The catalogue of accuracy scenarios. All engines label their results with these ids. */
 import type { EngineName } from './result.js'
 
 export interface Scenario {
   readonly id: string
-  /** In a few words. */
   readonly title: string
-  /** What is done, and to whom. */
+  /** Describes the injected conditions. */
   readonly happens: string
-  /** What a perfect detector would say: every other word is a mistake. */
+  /** What a perfect detector would report. */
   readonly truth: string
-  /** Who plays it; nobody, where another part of the project measures it. */
+  /** The engines that implement the scenario. */
   readonly engines: readonly EngineName[]
 }
 
-/** In the order in which they are shown. */
+/** In display order. */
 export const SCENARIOS = [
   {
     id: 'S0',
     title: 'quiet network',
-    happens: 'one data centre, short collections of garbage, a packet in 500,000 lost; some peers crash',
-    truth: 'all alive but those that crashed',
+    happens: 'one data centre, short GC pauses, 1 packet in 500,000 lost; some peers crash',
+    truth: 'only crashed nodes have failed',
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S1',
-    title: 'recorded, starved host',
-    happens: 'beats recorded on a loopback between processes that other jobs kept from running, up to 8 s',
+    title: 'starved host trace',
+    happens: 'recorded loopback heartbeats from CPU-starved processes, with pauses of up to 8 s',
     truth: 'all alive',
     engines: ['A'],
   },
   {
     id: 'S2',
     title: 'wide area',
-    happens: 'drifting delay between continents, losses in bursts of up to two minutes',
-    truth: 'all alive but those that crashed',
+    happens: 'drifting intercontinental delay, with loss bursts of up to two minutes',
+    truth: 'only crashed nodes have failed',
     engines: ['A', 'B'],
   },
   {
     id: 'S3',
     title: 'random loss',
-    happens: '0 to 30 % of all packets lost, as datagrams and as retransmissions of TCP',
+    happens: '1 to 30% packet loss, over datagrams and over TCP',
     truth: 'all alive',
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S4',
-    title: 'delay changes level',
-    happens: 'the round trip doubles and returns, or a new route adds 40 ms',
+    title: 'route changes',
+    happens: 'the round-trip time doubles and recovers, or a new route adds 40 ms',
     truth: 'all alive',
     engines: ['A'],
   },
   {
     id: 'S5a',
-    title: 'sender: loop stalls',
-    happens:
-      "the subject's JavaScript loop stands still, median 0.4 s, one in 10 min; its native thread runs",
+    title: 'event loop stalls',
+    happens: "the sender's event loop blocks every 10 min (median 0.4 s); its native thread runs",
     truth: 'all alive',
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S5b',
-    title: 'sender: process freezes',
-    happens: 'the whole subject freezes, native thread included, for as long and as often',
+    title: 'sender pauses',
+    happens: 'the whole sender process pauses, including its native thread',
     truth: 'all alive',
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S6',
-    title: 'observer stalls',
-    happens: 'the observer itself stands still for up to 10 s, then reads all that has waited',
-    truth: 'all alive: the fault is its own',
+    title: 'observer pauses',
+    happens: 'the observer pauses for up to 10 s, then reads the queued heartbeats',
+    truth: 'all alive; the fault is in the observer',
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S7',
-    title: 'starved of CPU',
-    happens: 'some of 128 nodes freeze and run in turns, native threads included',
+    title: 'CPU starvation',
+    happens: 'some of 128 nodes alternate between blocked and running, including native threads',
     truth: 'all alive',
     engines: ['B'],
   },
   {
     id: 'S8',
     title: 'overloaded host',
-    happens: 'all nodes of one host starve at the same moments',
+    happens: 'all nodes of one host pause at the same time',
     truth: 'all alive',
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S9',
     title: 'one bad link',
-    happens: 'nothing passes between two nodes, one way or both; everybody else reaches them',
+    happens: 'the link between two nodes fails in one or both directions; other links work',
     truth: 'both alive; the link is bad',
     engines: ['B'],
   },
   {
     id: 'S10',
     title: 'flapping links',
-    happens: 'one node of 50 hears nothing and hears again, by turns of 20 s, 5 s, 2 s and 0.2 s',
-    truth: 'one decision about it, which stands',
+    happens: 'one node of 50 loses and regains inbound traffic every 20 s, 5 s, 2 s or 0.2 s',
+    truth: 'one stable decision about the node',
     engines: ['B'],
   },
   {
     id: 'S11',
-    title: 'heavy loss at a few',
-    happens: '1 % of the nodes lose 80 % of what they send, or of what they should receive',
-    truth: 'these are faulty, and stay out',
+    title: 'lossy nodes',
+    happens: '1% of the nodes lose 80% of their outbound or inbound packets',
+    truth: 'the lossy nodes are removed',
     engines: ['B'],
   },
   {
     id: 'S12',
-    title: 'kinds of crashes',
-    happens: 'killed, stopped, without power, or cut off: with and without a word from the kernel',
+    title: 'crash types',
+    happens: 'a node is killed, stopped or partitioned, with or without its connections closing',
     truth: 'dead',
     engines: ['B', 'C'],
   },
   {
     id: 'S13',
-    title: 'clocks jump',
-    happens: 'wall clocks step by an hour, clocks drift, machines sleep and wake up',
+    title: 'clock jumps',
+    happens: 'wall clocks jump by an hour, clocks drift, machines suspend and resume',
     truth: 'all alive',
     engines: ['A', 'B'],
   },
   {
     id: 'S14',
-    title: 'a rack vanishes',
-    happens: 'one node in 25 is gone within 0.2 s',
-    truth: 'these are dead, and one change of view says so',
+    title: 'rack failure',
+    happens: 'one node in 25 fails within 0.2 s',
+    truth: 'the failed nodes are removed in one view change',
     engines: ['B'],
   },
   {
     id: 'S15',
     title: 'rolling restart',
-    happens: 'nodes restart at their address one by one, some faster than any detector',
+    happens: 'nodes restart one by one at the same address, some before they are suspected',
     truth: 'old incarnations dead, all others alive',
     engines: ['B'],
   },
   {
     id: 'S16',
-    title: 'a new version',
-    happens: 'every 20 s one node in ten restarts, all at one moment',
+    title: 'batch deployment',
+    happens: '10% of the nodes restart together every 20 s',
     truth: 'old incarnations dead, all others alive',
     engines: ['B'],
   },
   {
     id: 'S17',
-    title: 'accepts, never reads',
-    happens: 'the connection stands and its buffers are full: the peer takes nothing in',
-    truth: 'as good as dead',
+    title: 'peer stops reading',
+    happens: 'the connection stays open, but the peer reads nothing and its buffers fill',
+    truth: 'the peer has failed',
     engines: ['B', 'C'],
   },
   {
     id: 'S18',
-    title: 'dead application',
-    happens: "the subject's JavaScript loop never returns, while its native thread answers",
-    truth: 'stalled first, unreachable in the end',
+    title: 'hung application',
+    happens: 'the event loop blocks permanently while the native thread keeps running',
+    truth: 'first stalled, then unreachable',
     engines: ['B', 'C'],
   },
 ] as const satisfies readonly Scenario[]

@@ -1,4 +1,4 @@
-/** Processes that do nothing but keep the processors busy. Each ends by itself when its time is over, or when whoever started it has ended. */
+/** Starts CPU-bound processes. Each exits when its time is up or its parent exits. */
 import { type ChildProcess, spawn } from 'node:child_process'
 
 const PROGRAM = `

@@ -1,6 +1,6 @@
 /**
- * Lets some processes have so much of the processors together, and no more: a control group of their own, below the one that this process
- * is in. Linux with the first version of control groups, and the right to make one.
+ * Limits the total CPU time of some processes through a child cgroup. Requires Linux with cgroup v1 and
+ * permission to create a group.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
@@ -8,15 +8,15 @@ import { join } from 'node:path'
 
 const CONTROLLER = '/sys/fs/cgroup/cpu'
 const PERIOD_US = 100_000
-/** The kernel takes no less. */
+/** The kernel's minimum. */
 const QUOTA_MIN_US = 1000
-/** Removes the group when whoever made it is gone, however that ended: the processes in it end first. */
+/** A watchdog script that removes the cgroup after this process exits, even by SIGKILL. */
 const KEEPER = `trap '' INT TERM HUP; read -r _; n=0
 until rmdir "$1" || [ $n -ge 300 ]; do n=$((n + 1)); sleep 0.1; done`
 
-/** Why there can be no quota here; undefined when there can. */
+/** Returns why CPU quotas are unavailable, or undefined if they are available. */
 export function noCpuQuota(): string | undefined {
-  if (process.platform !== 'linux') return 'a quota of processor time needs Linux'
+  if (process.platform !== 'linux') return 'a CPU quota requires Linux'
   try {
     const probe = join(ownGroup(), `skein-probe-${process.pid}`)
     mkdirSync(probe)
@@ -27,7 +27,7 @@ export function noCpuQuota(): string | undefined {
     }
     return undefined
   } catch (error) {
-    return `no control group for processor time (version 1, ${CONTROLLER}) can be made: ${(error as Error).message}`
+    return `cannot create a v1 cgroup in ${CONTROLLER}: ${(error as Error).message}`
   }
 }
 
@@ -36,7 +36,7 @@ export class CpuQuota {
   readonly #group = join(ownGroup(), `skein-${process.pid}`)
   readonly #keeper: ChildProcess
 
-  /** `cores`: of all processors together, in cores; at least a hundredth of one. */
+  /** `cores` is the total quota, with a minimum of 0.01. */
   constructor(pids: readonly number[], cores: number) {
     this.#pids = pids
     mkdirSync(this.#group)
@@ -49,7 +49,7 @@ export class CpuQuota {
     this.#move(this.#group)
   }
 
-  /** From now on they have what they want. */
+  /** Removes the quota. */
   close(): void {
     this.#move(ownGroup())
     rmdirSync(this.#group)
@@ -61,16 +61,16 @@ export class CpuQuota {
       try {
         writeFileSync(join(group, 'cgroup.procs'), `${pid}`)
       } catch (error) {
-        // It has ended, and is in no group any more.
+        // ESRCH means that the process has already exited.
         if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
       }
     }
   }
 }
 
-/** Where this process is, among the groups for processor time. */
+/** Returns the path of this process's CPU cgroup. */
 function ownGroup(): string {
   const path = /^\d+:(?:[^:]*,)?cpu(?:,[^:]*)?:(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1]
-  if (path === undefined) throw new Error('/proc/self/cgroup names none')
+  if (path === undefined) throw new Error('/proc/self/cgroup lists no cpu controller')
   return join(CONTROLLER, path)
 }

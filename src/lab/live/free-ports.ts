@@ -1,13 +1,13 @@
-/** Ports for many nodes at once. */
+/** Finds free TCP ports for many nodes at once. */
 import { createServer } from 'node:net'
 
-/** Below the range from which kernels take the ports of outgoing connections, so that no dial of a node takes one. */
+/** The range is below the ephemeral ports, so outgoing connections cannot take a chosen port. */
 const PORT_MIN = 20_000
 const PORT_MAX = 32_000
-/** For each port that is wanted. */
+/** Attempts per requested port. */
 const TRIES_MAX = 20
 
-/** Distinct ports that nobody listens on now at `host`, and that are not among `except`. */
+/** Returns distinct ports that are currently free on `host` and not in `except`. */
 export async function freePorts(
   count: number,
   host = '127.0.0.1',
@@ -16,14 +16,14 @@ export async function freePorts(
   const ports = new Set<number>()
   for (let tries = 0; ports.size < count; tries++) {
     if (tries > TRIES_MAX * count)
-      throw new Error(`no ${count} free ports between ${PORT_MIN} and ${PORT_MAX}`)
+      throw new Error(`cannot find ${count} free ports between ${PORT_MIN} and ${PORT_MAX}`)
     const port = PORT_MIN + Math.floor(Math.random() * (PORT_MAX - PORT_MIN))
     if (!except.has(port) && (await isFree(port, host))) ports.add(port)
   }
   return [...ports].sort((a, b) => a - b)
 }
 
-/** Asks by binding: the only answer that holds. */
+/** Tests a port by binding it. */
 function isFree(port: number, host: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer()

@@ -1,14 +1,14 @@
 /**
- * Lets stopped processes go on when the one that stopped them has died, however it died. They then notice that nobody holds them any more,
- * and end. A signal to go on does nothing to a process that runs.
+ * Resumes stopped child processes if this process dies, so that they notice the lost parent and exit. SIGCONT
+ * has no effect on a running process.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 
-/** Reads pids until nobody can write any more. Signals from a terminal are meant for whoever holds it. */
+/** Collects pids until stdin closes. Ignores terminal signals, which are meant for the parent. */
 const SCRIPT = `trap '' INT TERM HUP; while read -r pid; do pids="$pids $pid"; done; kill -CONT $pids`
 
 export class Guardian {
-  /** Windows stops no process, and has no such shell. */
+  /** Not needed on Windows, which cannot stop processes. */
   readonly #shell: ChildProcess | undefined =
     process.platform === 'win32'
       ? undefined
@@ -18,7 +18,7 @@ export class Guardian {
     this.#shell?.stdin?.write(`${pid}\n`)
   }
 
-  /** No longer needed: nobody is stopped. */
+  /** Ends the watchdog. Call it once no child is stopped. */
   dismiss(): void {
     this.#shell?.kill('SIGKILL')
   }

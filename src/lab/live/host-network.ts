@@ -1,12 +1,12 @@
 /**
- * Several hosts on one machine: network namespaces joined by a bridge that lives in a namespace of its own, so that nothing of the
- * machine's own network is touched. Packets between hosts can be dropped, as a failed switch drops them. Each namespace is held by a shell
- * that ends with this process, however that ends, and goes when the last process in it has gone. Linux, with iproute2 and nftables.
+ * Emulates several hosts with network namespaces, and drops packets between them. The bridge has its own
+ * namespace, so the machine's network is untouched. A shell that exits with this process holds each namespace
+ * open. Requires Linux, iproute2 and nftables.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 
-/** A namespace of another user needs one of users around it, where the system allows that. */
+/** A non-root user needs an enclosing user namespace. */
 const isRoot = process.getuid?.() === 0
 const HOLD = 'echo held; read -r _'
 /** Addresses of each host: 10.64.0.0/16, 10.65.0.0/16 and so on. */
@@ -16,14 +16,14 @@ const TABLE = 'skein'
 /** Deletes the table whether it is there or not. */
 const CLEAR = `add table inet ${TABLE}\ndelete table inet ${TABLE}\n`
 
-/** Why there can be no hosts here; undefined when there can. */
+/** Returns why network namespaces are unavailable, or undefined if they are available. */
 export function noHostNetwork(): string | undefined {
-  if (process.platform !== 'linux') return 'hosts of their own need Linux'
+  if (process.platform !== 'linux') return 'network namespaces require Linux'
   for (const tool of ['ip', 'nft', 'unshare', 'nsenter']) {
     try {
       execFileSync('sh', ['-c', `command -v ${tool}`], { stdio: 'ignore' })
     } catch {
-      return `hosts of their own need ${tool}, which is not installed`
+      return `network namespaces require ${tool}, which is not installed`
     }
   }
   try {
@@ -31,7 +31,7 @@ export function noHostNetwork(): string | undefined {
     execFileSync(command, args, { stdio: 'pipe' })
     return undefined
   } catch (error) {
-    return `no network namespace can be made: ${(error as Error).message.trim()}`
+    return `cannot create a network namespace: ${(error as Error).message.trim()}`
   }
 }
 
@@ -40,7 +40,7 @@ export class HostNetwork {
 
   private constructor() {}
 
-  /** So many hosts that reach each other. */
+  /** Creates `count` connected hosts. */
   static async open(count: number): Promise<HostNetwork> {
     const network = new HostNetwork()
     try {
@@ -52,12 +52,12 @@ export class HostNetwork {
     }
   }
 
-  /** Each host has 65,000 addresses; the first is where its own connections come from. */
+  /** Returns one of the host's 65,000 addresses. Outgoing connections use the first. */
   address(host: number, number = 0): string {
     return `10.${FIRST_NETWORK + host}.${(number + 1) >> 8}.${(number + 1) & 255}`
   }
 
-  /** The command that runs `words` on a host. */
+  /** Wraps a command so that it runs on a host. */
   command(host: number, words: readonly string[]): readonly string[] {
     return inside(this.#holders[host + 1], words)
   }
@@ -70,7 +70,7 @@ export class HostNetwork {
     for (const host of right) this.#filter(host, dropFrom(left))
   }
 
-  /** Drops this share of all packets between hosts, each way, by chance, until healed. */
+  /** Randomly drops this share of packets between hosts, in both directions, until healed. */
   lose(share: number): void {
     const rule = `iifname "eth0" numgen random mod 10000 < ${Math.round(10_000 * share)} counter drop`
     for (let host = 0; host < this.#holders.length - 1; host++) this.#filter(host, rule)
@@ -80,7 +80,7 @@ export class HostNetwork {
     for (let host = 0; host < this.#holders.length - 1; host++) this.#filter(host)
   }
 
-  /** What still runs on the hosts is cut off from everything else. */
+  /** Releases the namespaces, which disconnects any process still in them. */
   close(): void {
     for (const holder of this.#holders.splice(0)) holder.kill('SIGKILL')
   }
@@ -90,7 +90,7 @@ export class HostNetwork {
     this.#run(hub, 'ip link add bridge type bridge && ip link set bridge up')
     const hosts: ChildProcess[] = []
     for (let host = 0; host < count; host++) {
-      // Beside the hub: whoever owns both may move a link from one to the other.
+      // Create the host inside the hub's user namespace: moving a link requires ownership of both ends.
       hosts.push(await this.#hold((words) => split(inside(hub, ['unshare', '--net', ...words]))))
       const veth = `ip link add port${host} type veth peer name eth0 netns ${hosts[host]!.pid}`
       this.#run(hub, `${veth} && ip link set port${host} master bridge up`)
@@ -115,11 +115,11 @@ export class HostNetwork {
     const [command, args] = enter(['sh', '-c', HOLD])
     const holder = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     this.#holders.push(holder)
-    // A signal from a terminal goes to all: the hosts must outlive the processes on them.
+    // Wait until the shell is running inside its namespace.
     await Promise.race([
       once(holder.stdout, 'data'),
       once(holder, 'exit').then(() => {
-        throw new Error('a network namespace could not be held')
+        throw new Error('the process that holds a network namespace exited during startup')
       }),
     ])
     return holder
@@ -141,12 +141,12 @@ function prefix(host: number): string {
   return `10.${FIRST_NETWORK + host}.0.0/16`
 }
 
-/** Runs in a network namespace of its own. */
+/** Wraps a command so that it runs in a new network namespace. */
 function separate(words: readonly string[]): readonly [string, readonly string[]] {
   return ['unshare', [...(isRoot ? [] : ['--user', '--map-root-user']), '--net', ...words]]
 }
 
-/** Runs where `holder` does. */
+/** Wraps a command so that it runs in the namespace of `holder`. */
 function inside(holder: ChildProcess | undefined, words: readonly string[]): readonly string[] {
   const user = isRoot ? [] : ['--user', '--preserve-credentials']
   return ['nsenter', '--target', `${holder?.pid}`, ...user, '--net', ...words]

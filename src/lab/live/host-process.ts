@@ -1,10 +1,10 @@
-/** A process with live nodes, as the one that started it holds it. The program at its other end is made with `obey`. */
+/** The parent's handle to a child process with live nodes. The child answers commands through `obey`. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { HostReply } from './obey.js'
 
-/** What did not happen in time, or not at all. */
+/** A live process failed, exited or timed out. */
 export class LiveFailure extends Error {}
 
 export class HostProcess<Command extends { readonly cmd: string }, Answer> {
@@ -14,7 +14,10 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
   /** Resolves when the process is gone. */
   readonly ended: Promise<void>
 
-  /** Node.js gets the options that this process was started with: `--prof` profiles all. `wrap` may put another program before the command, such as one that enters a network namespace. What the program prints goes to standard error, beside its errors. */
+  /**
+   * The child inherits this process's Node.js options, such as `--prof`, and prints to standard error. `wrap`
+   * can prefix the command, for example to enter a network namespace.
+   */
   constructor(
     readonly name: string,
     program: URL,
@@ -34,7 +37,7 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
     return this.#child.pid
   }
 
-  /** Rejects with `LiveFailure` when the process refuses, ends, or takes longer than `timeoutMs`. */
+  /** Sends a command. Rejects with `LiveFailure` if it fails or times out, or if the process exits. */
   async ask(command: Command, timeoutMs: number): Promise<Answer> {
     const id = ++this.#requests
     const what = `${this.name}: ${command.cmd}`
@@ -49,12 +52,12 @@ export class HostProcess<Command extends { readonly cmd: string }, Answer> {
       clearTimeout(timer)
       this.#waiting.delete(id)
     })
-    if (reply === undefined) throw new LiveFailure(`${what}: the process has ended`)
+    if (reply === undefined) throw new LiveFailure(`${what}: the process exited`)
     if (!reply.ok) throw new LiveFailure(`${what}: ${reply.message}`)
     return reply.answer
   }
 
-  /** By its handle: a pid that was taken again is never hit. */
+  /** Signals through the child handle, so a reused pid is never hit. */
   signal(signal: NodeJS.Signals): void {
     if (signal === 'SIGSTOP' && process.platform === 'win32')
       throw new LiveFailure(

@@ -1,4 +1,4 @@
-/** The other end of `HostProcess`: a program that obeys the process that started it, and ends with it, however that one ends. */
+/** The child's side of `HostProcess`: executes commands from the parent and exits when the parent does. */
 
 export interface HostRequest<Command> {
   readonly id: number
@@ -9,13 +9,13 @@ export type HostReply<Answer> =
   | { readonly id: number; readonly ok: true; readonly answer: Answer }
   | { readonly id: number; readonly ok: false; readonly message: string }
 
-/** `answered` is called once an answer is on its way. */
+/** Calls `answered` after a successful reply has been sent. */
 export function obey<Command, Answer>(
   run: (command: Command) => Promise<Answer>,
   answered: (command: Command) => void = () => {},
 ): void {
   process.on('disconnect', () => process.exit(0))
-  // It may have ended while this program was loading, which nobody tells of again.
+  // If the parent exited while this module was loading, the event has already fired.
   if (!process.connected) process.exit(0)
   process.on('message', ({ id, command }: HostRequest<Command>) => {
     run(command).then(
@@ -26,7 +26,7 @@ export function obey<Command, Answer>(
   })
 }
 
-/** Whoever started this process may have gone meanwhile. */
+/** Sends a reply unless the parent has exited. */
 function reply<Answer>(message: HostReply<Answer>, then = () => {}): void {
   if (process.connected) process.send?.(message, undefined, undefined, then)
 }

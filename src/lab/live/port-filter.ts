@@ -1,6 +1,6 @@
 /**
- * Drops what comes to this machine from certain addresses, to or from certain ports, and nothing else: a table of nftables of its own. A shell
- * holds the table, and deletes it when this process has ended, however that was. Linux, and the right to administer the network.
+ * Drops inbound packets by source address and port, using a private nftables table. A watchdog shell deletes
+ * the table when this process exits. Requires Linux and CAP_NET_ADMIN.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -10,13 +10,13 @@ export interface PacketRule {
   /** IP addresses. */
   readonly from: readonly string[]
   readonly ports: readonly number[]
-  /** Of these packets, by chance; 1 is all. */
+  /** Drop probability, from 0 to 1. */
   readonly share: number
 }
 
 const KEEPER = `trap '' INT TERM HUP; read -r _; nft delete table inet "$1"`
 
-/** Why no packets can be dropped here; undefined when they can. Changes nothing. */
+/** Returns why nftables is unavailable, or undefined if it is available. Changes nothing. */
 export function noPortFilter(): string | undefined {
   try {
     execFileSync('nft', ['list', 'tables'], { stdio: 'pipe' })
@@ -26,10 +26,10 @@ export function noPortFilter(): string | undefined {
   }
 }
 
-/** As nftables reads it. Throws for what is no address or no port: they come from another machine. */
+/** Formats nftables rules. Validates addresses and ports, because they come from another machine. */
 export function ruleLines({ from, ports, share }: PacketRule): string[] {
   if (!from.every(isIP) || !ports.every(Number.isInteger))
-    throw new Error('a rule takes IP addresses and ports')
+    throw new Error('a packet rule requires IP addresses and integer ports')
   const chance = share >= 1 ? '' : ` numgen random mod 10000 < ${Math.round(10_000 * share)}`
   return [...new Set(from)].flatMap((address) =>
     ['sport', 'dport'].map(
@@ -43,7 +43,7 @@ export class PortFilter {
   readonly #table = `skein_load_${randomBytes(4).toString('hex')}`
   #keeper: ChildProcess | undefined
 
-  /** In place of the rule before. */
+  /** Replaces the current rule. */
   set(rule: PacketRule): void {
     const chain = ['chain input {', 'type filter hook input priority 0', ...ruleLines(rule), '}'].join('\n')
     this.#keeper ??= spawn('/bin/sh', ['-c', KEEPER, 'sh', this.#table], {

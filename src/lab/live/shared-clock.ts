@@ -1,4 +1,4 @@
-/** Monotonic, and the same in all processes of this machine, in milliseconds. */
+/** Returns monotonic milliseconds that are comparable across the processes of this machine. */
 export function sharedClockMs(): number {
   const [seconds, nanoseconds] = process.hrtime()
   return seconds * 1000 + nanoseconds / 1e6

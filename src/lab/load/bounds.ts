@@ -1,21 +1,21 @@
-/** How much a load test takes from its user, and keeps of what it sees. */
+/** Bounds on the input and the recorded data of a load test. */
 export const LOAD_BOUNDS = {
   hostsMax: 128,
-  /** Described ones, those of a program, and the names that it measures under, together. */
+  /** Total of `--traffic` flows, program flows and `context.measure` names. */
   flowsMax: 64,
-  /** Names that a program counts under. */
+  /** Distinct `context.count` names. */
   countsMax: 256,
   callsPerSecondMax: 200_000,
-  /** Of one process. Further ones fail with `tooManyOpen`. */
+  /** Open calls per process. Further calls fail with `tooManyOpen`. */
   openCallsMax: 200_000,
   callBytesMax: 16 * 2 ** 20,
-  /** Kinds of failure of one flow that a process tells apart; further ones are `other`. */
+  /** Distinct failure reasons per flow and process. Further reasons count as `other`. */
   reasonsMax: 32,
   limitsMax: 1000,
-  /** Of a scenario, of its timeout and of its rest, each: a week. A timer for more than 24 days would fire at once. */
+  /** One week for each of a scenario, `--timeout` and `--rest`. A timer above 24 days would overflow. */
   secondsMax: 604_800,
-  /** Each is a process. */
+  /** Processes in the `hogs` scenario. */
   hogsMax: 1024,
-  /** Of settings as JSON, and of limits. */
+  /** Size of a JSON settings file or a limits file. */
   fileBytesMax: 2 ** 20,
 } as const

@@ -1,23 +1,23 @@
-/** What a machine has room for, and what a load test needs: known before anything is started. And what it can answer for once it was too slow. */
+/** Checks before a load test that the machine has enough resources, and gives advice if it was overloaded. */
 import { availableParallelism, freemem } from 'node:os'
 import { SkeinError } from '../../errors.js'
 import type { Advice, ViewResult } from './result.js'
 
-/** By which a node is reckoned. Of 60 quiet ones each has 27 descriptors and takes 2 MiB, and what it knows grows with the cluster. */
+/** Resource estimates with headroom. In an idle cluster of 60, a node uses 27 descriptors and 2 MiB. */
 export const NEEDS = {
-  /** Links to those it watches and those that watch it, a listener, and lanes for application messages to and from four partners. */
+  /** Monitoring links, a listener, and lanes to and from four partners. */
   descriptorsPerNode: 36,
-  /** A process without a node in it: pipes, the loops of its threads, files. */
+  /** The baseline of a process without nodes. */
   descriptorsPerProcess: 64,
   memoryMiBPerNode: 6,
   memoryMiBPerProcess: 80,
 } as const
 
 export interface Capacity {
-  /** Of one process. */
+  /** The file descriptor limit per process. */
   readonly descriptors: number
   readonly memoryMiB: number
-  /** Default: those of this machine. */
+  /** Default: the cores of this machine. */
   readonly cores?: number
 }
 
@@ -26,19 +26,19 @@ export function capacityOfMachine(): Capacity {
   return { descriptors: descriptorLimit(), memoryMiB, cores: availableParallelism() }
 }
 
-/** So many processes hold `nodes` nodes at least. `lanes`: with how many others each exchanges messages, beyond its partners. */
+/** Returns the minimum number of processes. `lanes` is the number of extra data connections per node. */
 export function processesNeeded(nodes: number, { descriptors }: Capacity, lanes = 0): number {
   const each = NEEDS.descriptorsPerNode + lanes
   const room = Math.floor((descriptors - NEEDS.descriptorsPerProcess) / each)
   if (room < 1)
     throw tooSmall(
-      `one node needs ${each} descriptors, and a process may have ${descriptors}`,
+      `one node needs ${each} file descriptors, but the process limit is ${descriptors}`,
       `raise the limit to ${NEEDS.descriptorsPerProcess + nodes * each} (ulimit -n)`,
     )
   return Math.ceil(nodes / room)
 }
 
-/** `nodesOfProcesses`: of each process that will run at once on one machine. Throws `ERR_SKEIN_CAPACITY`. */
+/** Checks the processes of one machine, given their node counts. Throws `ERR_SKEIN_CAPACITY`. */
 export function checkCapacity(nodesOfProcesses: readonly number[], capacity: Capacity, lanes = 0): void {
   const { length: processes } = nodesOfProcesses
   const nodes = nodesOfProcesses.reduce((total, count) => total + count, 0)
@@ -48,8 +48,8 @@ export function checkCapacity(nodesOfProcesses: readonly number[], capacity: Cap
   if (descriptors > capacity.descriptors) {
     const room = Math.max(0, Math.floor((capacity.descriptors - NEEDS.descriptorsPerProcess) / each))
     throw tooSmall(
-      `${fullest} nodes in one process need some ${descriptors} descriptors, and it may have ${capacity.descriptors}: room for ${room}`,
-      `${processesNeeded(nodes, capacity, lanes)} processes would do (--processes), or ulimit -n ${descriptors}`,
+      `${fullest} nodes in one process need about ${descriptors} file descriptors, but the limit of ${capacity.descriptors} leaves room for ${room}`,
+      `use --processes ${processesNeeded(nodes, capacity, lanes)} or ulimit -n ${descriptors}`,
     )
   }
   const memoryMiB = processes * NEEDS.memoryMiBPerProcess + nodes * NEEDS.memoryMiBPerNode
@@ -57,18 +57,18 @@ export function checkCapacity(nodesOfProcesses: readonly number[], capacity: Cap
   // Fewer nodes need fewer processes, too.
   const room = Math.floor((nodes * capacity.memoryMiB) / memoryMiB)
   throw tooSmall(
-    `${nodes} nodes in ${processes} processes need some ${memoryMiB} MiB, and ${capacity.memoryMiB} MiB are free: room for about ${room} nodes`,
-    `take so many, or ${Math.ceil(memoryMiB / Math.max(1, capacity.memoryMiB))} such machines (--hosts)`,
+    `${nodes} nodes in ${processes} processes need about ${memoryMiB} MiB, but ${capacity.memoryMiB} MiB are free: room for about ${room} nodes`,
+    `use fewer nodes or ${Math.ceil(memoryMiB / Math.max(1, capacity.memoryMiB))} such machines (--hosts)`,
   )
 }
 
 export function cannotPlay(why: string): SkeinError {
-  return tooSmall(why, 'leave these scenarios out')
+  return tooSmall(why, 'remove these scenarios')
 }
 
 /**
- * Where loops were late by more than `lagMaxMs`. Each node hears of each change, and there are the more changes the more nodes there are: so the
- * work of a core, and with it the lateness, is taken to grow with the square of the nodes, and to fall with the number of cores.
+ * Returns advice if event loop lag exceeded `lagMaxMs`. The deprecated numeric fields assume that lag grows
+ * with the square of the node count and falls with the core count.
  */
 export function adviceFor(
   { line: { nodes, loopLagP99Ms }, coresUsed }: ViewResult,
@@ -79,20 +79,20 @@ export function adviceFor(
   const cores = machines.reduce((sum, machine) => sum + (machine.cores ?? 1), 0)
   const excess = loopLagP99Ms / lagMaxMs
   const nodesMax = Math.max(1, roundedDown(nodes / Math.sqrt(excess)))
-  // Who is late beside idle cores has not had them.
+  // Lag at low CPU use means that the nodes could not get the cores.
   const isStarved = coresUsed < cores / 2
   const coresNeeded = Math.max(1, Math.ceil((isStarved ? coresUsed : cores) * excess))
-  const count = Math.ceil((machines.length * coresNeeded) / cores)
   const text = [
-    `loops were late by ${loopLagP99Ms} ms, and up to ${lagMaxMs} ms the figures can be trusted.`,
-    isStarved ? `The nodes had only ${coresUsed} of ${cores} cores, which` : `At this rate ${cores} cores`,
-    `answer for about ${nodesMax} nodes; ${nodes} take about ${coresNeeded} ${coresNeeded === 1 ? 'core' : 'cores'}${count > machines.length ? `, on ${count} such machines (--hosts ${count})` : ''}.`,
-    ...(isStarved ? ['End other programs first, or take more --processes.'] : []),
+    `Event loop lag was ${loopLagP99Ms} ms (p99); timings are reliable up to ${lagMaxMs} ms.`,
+    `The nodes used ${coresUsed} of ${cores} cores.`,
+    isStarved
+      ? 'Stop other programs, or raise --processes.'
+      : 'Use fewer --nodes, or more machines (--hosts).',
   ].join(' ')
   return { nodesMax, coresNeeded, text }
 }
 
-/** To two digits: it is an estimate. */
+/** Rounds down to two significant digits. */
 function roundedDown(value: number): number {
   const unit = 10 ** Math.max(0, Math.floor(Math.log10(value)) - 1)
   return unit * Math.floor(value / unit)
@@ -102,10 +102,10 @@ function tooSmall(why: string, remedy: string): SkeinError {
   return new SkeinError('ERR_SKEIN_CAPACITY', `${why}. Nothing was started; ${remedy}`)
 }
 
-/** Node.js raises the soft limit to the hard one when it starts, in the processes of the test too. */
+/** Returns the hard limit, to which Node.js raises the soft limit at startup. */
 function descriptorLimit(): number {
   const { report } = process
-  // Without this the report looks every local address up in the DNS.
+  // Prevent the report from making a DNS lookup for every local address.
   const former = Reflect.get(report, 'excludeNetwork')
   Reflect.set(report, 'excludeNetwork', true)
   const { userLimits } = report.getReport() as {

@@ -1,4 +1,4 @@
-/** Scenarios in which nothing breaks: nodes come and go, or send messages, or do nothing. */
+/** Load scenarios for routine operation: joins, leaves, restarts, churn, traffic and idling. */
 import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
@@ -10,9 +10,9 @@ import { PARTNERS_AT } from './work/own-calls.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 
-const SPARED = 'seeds and the nodes that faults are done to are spared'
+const SPARED = 'seeds and fault targets are excluded'
 
-/** Timed from when the last of them was started. */
+/** Starts the nodes of `hosts`. Convergence is timed from the last start. */
 export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
@@ -36,7 +36,7 @@ export function quiet(test: LoadTest, { forMs }: Of<'quiet'>): Promise<ViewResul
   })
 }
 
-/** Stays on for whatever comes next. */
+/** Starts background messages, which continue through later scenarios. */
 export async function traffic(test: LoadTest, { perSecond, forMs }: Of<'traffic'>): Promise<ViewResult> {
   const { cluster } = test
   const { uids } = cluster
@@ -54,7 +54,7 @@ export async function traffic(test: LoadTest, { perSecond, forMs }: Of<'traffic'
   return { ...result, remark: `${left} messages/s sent, ${arrived} arrived` }
 }
 
-/** All at once. */
+/** Makes `count` nodes leave at once. */
 export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<ViewResult> {
   const { cluster } = test
   const leaving = new Set(someOf(test, 'leave', count).map(({ uid }) => uid))
@@ -64,25 +64,34 @@ export function leave(test: LoadTest, { count }: Of<'leave'>): Promise<ViewResul
     await cluster.expect(() => allUp(cluster.uids))
     const atMs = sharedClockMs()
     await Promise.all(going.map(({ host, uids }) => cluster.ask(host, { cmd: 'leave', uids })))
-    return { atMs, remark: leaving.size < count ? fewerText(leaving.size, count, 'have left') : '' }
+    return {
+      atMs,
+      isPartial: leaving.size < count,
+      remark: leaving.size < count ? fewerText(leaving.size, count, 'left') : '',
+    }
   })
 }
 
-/** Timed from when the last one was started again. */
+/** Restarts nodes one at a time, each with a new timeout. Convergence is timed from the last restart. */
 export function rollingRestart(test: LoadTest, { count }: Of<'rolling-restart'>): Promise<ViewResult> {
   return test.measure(async () => {
     const startedMs = sharedClockMs()
     let atMs = startedMs
     const nodes = someOf(test, 'rolling-restart', count)
-    for (const node of nodes) atMs = await replace(test, node, 'leave')
+    for (const node of nodes) {
+      atMs = await replace(test, node, 'leave')
+      test.cluster.deadline.start(test.scenario)
+    }
     await test.cluster.expect(() => allUp(test.cluster.uids))
-    const each = `${((atMs - startedMs) / nodes.length / 1000).toFixed(1)} s for each`
+    const each = `${((atMs - startedMs) / nodes.length / 1000).toFixed(1)} s per node`
     if (nodes.length === count) return { atMs, remark: each }
-    return { atMs, remark: `${each}; ${fewerText(nodes.length, count, 'were restarted')}` }
+    return { atMs, isPartial: true, remark: `${each}; ${fewerText(nodes.length, count, 'were restarted')}` }
   })
 }
 
-/** Every other one dies, the rest leave. Timed from when the last one was replaced. */
+/**
+ * Replaces nodes at a steady rate, alternating graceful and abrupt exits. Timed from the last replacement.
+ */
 export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
@@ -100,7 +109,7 @@ export function churn(test: LoadTest, { sharePerMinute, forMs }: Of<'churn'>): P
     await cluster.expect(() => allUp(cluster.uids))
     const remark =
       nodes.length < count ? fewerText(nodes.length, count, 'were replaced') : `${count} nodes replaced`
-    return { atMs: Math.max(sharedClockMs(), ...times), remark }
+    return { atMs: Math.max(sharedClockMs(), ...times), remark, isPartial: nodes.length < count }
   })
 }
 
@@ -109,7 +118,7 @@ interface SteadyNode {
   readonly uid: Uid
 }
 
-/** Those that no fault is done to, and no seeds; neighbours in the list are on different hosts where possible. */
+/** Lists the nodes that are neither seeds nor fault targets, interleaved across processes. */
 function steadyNodes({ cluster }: LoadTest): readonly SteadyNode[] {
   return cluster.hosts
     .filter(({ victimsOf }) => victimsOf === undefined)
@@ -117,16 +126,16 @@ function steadyNodes({ cluster }: LoadTest): readonly SteadyNode[] {
     .sort((a, b) => a.place - b.place)
 }
 
-/** As many as there are, up to `count`. A scenario that is done to nobody must not pass. */
+/** Picks up to `count` eligible nodes. Throws if there are none, so that an empty scenario cannot pass. */
 function someOf(test: LoadTest, kind: Scenario['kind'], count: number): readonly SteadyNode[] {
   const nodes = steadyNodes(test).slice(0, count)
   if (nodes.length === 0 && count > 0)
-    throw new LiveFailure(`nobody is left for ${kind}: ${SPARED}. Take more --nodes`)
+    throw new LiveFailure(`no node is eligible for ${kind}: ${SPARED}. Raise --nodes`)
   return nodes
 }
 
 function fewerText(done: number, count: number, what: string): string {
-  return `only ${done} of ${count} ${what}: no node is taken twice, and ${SPARED}`
+  return `only ${done} of ${count} ${what}: no node is chosen twice, and ${SPARED}`
 }
 
 async function replace(test: LoadTest, { host, uid }: SteadyNode, end: 'leave' | 'close'): Promise<number> {

@@ -1,4 +1,4 @@
-/** Scenarios in which something breaks: processes that die, stand still or stutter, and networks that drop packets. */
+/** Load scenarios that inject faults: crashes, process pauses, partitions and packet loss. */
 import type { Uid } from '../../core/model/address.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
@@ -11,10 +11,10 @@ import type { Scenario } from './scenarios.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 
-/** As in the tests of Lifeguard: still for 3 to 8 s, awake for half a second. */
-const FLAP = { stillMinMs: 3000, stillMaxMs: 8000, awakeMs: 500 }
+/** As in the Lifeguard experiments: paused for 3 to 8 s, then running for 0.5 s. */
+export const FLAP = { stillMinMs: 3000, stillMaxMs: 8000, awakeMs: 500 }
 
-/** The dead stay members until a strategy downs them, and are started again afterwards. */
+/** Kills or stops the victims, measures their detection, then restarts them. */
 export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): Promise<ViewResult> {
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
@@ -34,7 +34,7 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
   return result
 }
 
-/** Timed from when they go on. */
+/** Pauses the victims. Convergence is timed from when they resume. */
 export function pause(test: LoadTest, scenario: Of<'pause'>): Promise<ViewResult> {
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
@@ -47,7 +47,7 @@ export function pause(test: LoadTest, scenario: Of<'pause'>): Promise<ViewResult
   }, victims)
 }
 
-/** Each on its own. Timed from when the last one goes on for good. */
+/** Pauses each victim repeatedly and independently. Timed from the last resume. */
 export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> {
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
@@ -68,7 +68,10 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> 
   }, victims)
 }
 
-/** Timed from the end of the cut. Both sides must have seen all of the other unreachable by then. Who was downed meanwhile must be a member again. */
+/**
+ * Partitions the cluster, and times convergence from healing. Each side must have detected all of the other
+ * before then, and downed nodes must rejoin.
+ */
 export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<ViewResult> {
   const { cluster } = test
   const { ground } = test.parts
@@ -85,12 +88,12 @@ export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<V
     await ground.heal()
     const remark = hasSeen
       ? `each side saw the other unreachable after ${seconds(seenMs - cutMs)}`
-      : `the sides did not see all of each other unreachable within ${seconds(forMs)}`
+      : `the sides did not fully detect the partition within ${seconds(forMs)}`
     return { atMs: sharedClockMs(), remark, hasFailed: !hasSeen }
   })
 }
 
-/** Nobody is to be unreachable for it. */
+/** Drops a share of the packets. No member should become unreachable. */
 export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<ViewResult> {
   const { cluster } = test
   const { ground } = test.parts
@@ -107,7 +110,7 @@ export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<View
 function victimsOf(cluster: LoadCluster, scenario: Scenario): readonly LoadHost[] {
   const key = victimsKey(scenario)
   const victims = cluster.hosts.filter((host) => host.victimsOf === key)
-  if (victims.length === 0) throw new LiveFailure(`nobody is left for ${scenario.kind}`)
+  if (victims.length === 0) throw new LiveFailure(`no node is eligible for ${scenario.kind}`)
   return victims
 }
 
@@ -115,7 +118,7 @@ function uidsOf(hosts: readonly LoadHost[]): readonly Uid[] {
   return hosts.flatMap(({ uids }) => uids)
 }
 
-/** All are members, and these cannot be reached. */
+/** Expects the members `up`, of which `unreachable` have failed. */
 function without(up: readonly Uid[], unreachable: readonly Uid[]): Expectation {
   return { up, unreachable, excused: unreachable }
 }

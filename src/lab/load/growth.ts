@@ -1,10 +1,10 @@
-/** How what one node costs grows with their number. */
+/** Fits how the cost per node grows with cluster size. */
 import type { LoadResult } from './result.js'
 
 export interface Growth {
-  /** Of the clusters compared. */
+  /** The cluster sizes compared. */
   readonly nodes: readonly number[]
-  /** Cost of a node ~ (number of nodes) ^ exponent: 0 is as good as it gets, 1 is a cluster that costs the square. */
+  /** Cost per node ~ size ^ exponent. 0 is constant; 1 makes the total cost quadratic. */
   readonly exponents: Readonly<Record<CostName, number>>
 }
 
@@ -16,7 +16,7 @@ export const COSTS = {
 
 export type CostName = keyof typeof COSTS
 
-/** `results`: one for each size of the cluster, all of the same scenario. */
+/** `results` has one result of the same scenario per cluster size. */
 export function growthOf(results: readonly LoadResult[]): Growth {
   const nodes = results.map(({ line }) => line.nodes)
   const exponentOf = (cost: (result: LoadResult) => number): number =>
@@ -31,7 +31,7 @@ export function growthOf(results: readonly LoadResult[]): Growth {
   }
 }
 
-/** Of the straight line that is nearest to the points, by least squares. */
+/** Returns the least-squares slope. */
 function slope(xs: readonly number[], ys: readonly number[]): number {
   const mean = (values: readonly number[]): number =>
     values.reduce((sum, value) => sum + value, 0) / values.length

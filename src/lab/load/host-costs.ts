@@ -1,13 +1,13 @@
-/** What the nodes of this process cost: processor, memory, descriptors, traffic, and how late its JavaScript loop is. */
+/** Measures the CPU, memory, file descriptors, traffic and event loop lag of a node process. */
 import { statSync } from 'node:fs'
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Membership } from '../../cluster/membership.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { HostCosts, NodeTraffic, Pulse } from './host-protocol.js'
 
-/** Distance of the timers whose lateness is measured. At 10 ms they would cost as much as three nodes, at 50 ms a third of one. */
+/** Sampling interval for lag. At 10 ms sampling costs as much as three nodes; at 50 ms, a third of one. */
 const LAG_RESOLUTION_MS = { many: 50, few: 250 }
-/** What a process has open without a node in it is no node's. */
+/** The baseline before any node starts. */
 const OWN_DESCRIPTORS = openDescriptors()
 const OWN_RSS_KIB = rssKiB()
 
@@ -21,7 +21,7 @@ export class CostMeter {
 
   constructor(private readonly nodes: ReadonlySet<Membership>) {}
 
-  /** From now on the lateness of the loop is measured, for many nodes in closer steps. */
+  /** Starts measuring event loop lag, at a finer resolution if the process has many nodes. */
   watchLoop(hasMany: boolean): void {
     this.lag?.disable()
     this.lagResolutionMs = hasMany ? LAG_RESOLUTION_MS.many : LAG_RESOLUTION_MS.few
@@ -37,7 +37,7 @@ export class CostMeter {
     this.atStart = new Map([...this.nodes].map((node) => [node, trafficOf(node)]))
   }
 
-  /** Some descriptors are open for a moment only. */
+  /** Updates the peak descriptor count. */
   sample(): void {
     this.descriptorsMax = Math.max(this.descriptorsMax, openDescriptors() - OWN_DESCRIPTORS)
   }
@@ -77,7 +77,10 @@ function rssKiB(): number {
   return process.memoryUsage.rss() / 1024
 }
 
-/** Zero where the system does not tell. Counting them one by one would take as long as a hundred beats. */
+/**
+ * Returns 0 if the system does not report the count. Listing the directory would cost as much as 100
+ * heartbeats.
+ */
 function openDescriptors(): number {
   try {
     return statSync('/proc/self/fd').size
@@ -86,7 +89,7 @@ function openDescriptors(): number {
   }
 }
 
-/** Frames are all that leaves a node on its control links: beats, gossip, and the few that open and close links. */
+/** `framesOut` covers the control links: heartbeats, gossip and handshakes. */
 function trafficOf(node: Membership): NodeTraffic {
   const counters = node.counters()
   const of = (name: string): number => counters[name] ?? 0

@@ -1,4 +1,7 @@
-/** The nodes of one process: started, ended and replaced as it is told. One that ends by itself is started again, as a supervisor would. */
+/**
+ * Starts, stops and replaces the nodes of one process. Like a supervisor, it restarts a node that exits
+ * unasked.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Membership } from '../../cluster/membership.js'
 import type { Uid } from '../../core/model/address.js'
@@ -7,18 +10,18 @@ import type { NodePlace, Roster, Started } from './host-protocol.js'
 import type { HostWork, Joined } from './host-work.js'
 import { testClockMs } from './work/test-clock.js'
 
-/** Of a node that is to come back: without an end of the old one there is no new one. */
+/** Generous, because a replacement cannot start until the old node has left. */
 const LEAVE_TIMEOUT_MS = 120_000
-/** Between the starts of a node that is not let in again. */
+/** Delay between failed restarts. */
 const RETRY_MS = 1000
 
-/** A name and an address, which one incarnation has after the other. */
+/** A node id and address that successive incarnations share. */
 interface Seat {
   readonly place: NodePlace
-  /** Of the last one that has listened. */
+  /** The last incarnation that started listening. */
   uid: Uid | undefined
   isListening: boolean
-  /** The test has told it to end. */
+  /** True once the test has asked the node to stop. */
   isEnding: boolean
   isGivenUp: boolean
   listens: Deferred<Uid>
@@ -26,10 +29,10 @@ interface Seat {
 }
 
 export class HostNodes {
-  /** Members; others may be joining. */
+  /** The nodes that have finished joining. */
   readonly members = new Set<Membership>()
   private readonly seats = new Map<string, Seat>()
-  /** Earlier incarnations too: the test may not have heard of a restart yet. */
+  /** Includes old incarnations, because the coordinator may not know of a restart yet. */
   private readonly seatOf = new Map<Uid, Seat>()
 
   constructor(private readonly work: HostWork) {}
@@ -42,7 +45,10 @@ export class HostNodes {
     seat.listens.resolve(uid)
   }
 
-  /** The incarnation that has ended, and whether the test had asked for that. Undefined where none was listening. */
+  /**
+   * Records that a node ended. Returns its incarnation and whether that was unasked, or undefined if it never
+   * listened.
+   */
   ends(nodeId: string): { readonly uid: Uid; readonly isUnasked: boolean } | undefined {
     const seat = this.seats.get(nodeId)!
     if (!seat.isListening) return undefined
@@ -58,7 +64,7 @@ export class HostNodes {
     }
   }
 
-  /** Resolves when all of them listen; rejects when one cannot. */
+  /** Resolves when all nodes are listening. Rejects if one fails to start. */
   async start(places: readonly NodePlace[]): Promise<Started> {
     const uids = places.map((place) => {
       const flags = { isListening: false, isEnding: false, isGivenUp: false }
@@ -71,7 +77,7 @@ export class HostNodes {
     return { uids: await Promise.race([Promise.all(uids), this.work.failed]), startedMs }
   }
 
-  /** Whoever does not get away goes on having a view, and is missed there. */
+  /** Starts graceful leaves. A node that fails to leave shows up as a failure to converge. */
   leave(uids: readonly Uid[]): void {
     for (const uid of uids) {
       const seat = this.seated(uid)
@@ -101,11 +107,11 @@ export class HostNodes {
 
   private seated(uid: Uid): Seat {
     const seat = this.seatOf.get(uid)
-    if (seat === undefined) throw new Error(`no node ${uid} has been here`)
+    if (seat === undefined) throw new Error(`node ${uid} never ran in this process`)
     return seat
   }
 
-  /** Until the test ends it. Rejects when the first one cannot join. */
+  /** Keeps a node running until the test stops it. Rejects if the first join fails. */
   private async keep(seat: Seat): Promise<void> {
     let node = await this.work.join(seat.place)
     for (;;) {
@@ -119,7 +125,7 @@ export class HostNodes {
     }
   }
 
-  /** Until the test is over: it gives up by its own timeout. */
+  /** Retries indefinitely. The coordinator's timeout ends the test. */
   private async joinAgain(place: NodePlace): Promise<Joined> {
     for (;;) {
       try {

@@ -1,4 +1,4 @@
-/** What a process with nodes of a load test is asked, and what it answers. Times are milliseconds of the clock of whoever runs the test. */
+/** The commands and replies between a load test and its node processes. Times use the coordinator's clock. */
 import type { Uid } from '../../core/model/address.js'
 import type { Expectation, Observed } from './observer.js'
 import type { NodeSetup, SetupFacts } from './setup/node-setup.js'
@@ -13,48 +13,51 @@ export interface NodePlace {
 export interface JoinTerms {
   readonly cluster: string
   readonly seeds: readonly string[]
-  /** Of the cluster as it is formed. */
+  /** The initial cluster size. */
   readonly nodes: number
   readonly setup: NodeSetup
-  /** The machine of this process, from 0. */
+  /** The index of this process's machine. */
   readonly host: number
-  /** No other process of the test has had this number. */
+  /** A process number that is unique within the test. */
   readonly process: number
 }
 
 export type HostCommand =
-  /** Loads what the user has brought, and checks it. Nothing else is asked of this process. */
+  /** Loads and validates the user's modules. Sent to a process that does nothing else. */
   | { readonly cmd: 'describe'; readonly terms: JoinTerms }
-  /** Loads it, for these nodes. Before all that follows. */
+  /** Loads the user's modules. Must precede all commands below. */
   | { readonly cmd: 'prepare'; readonly nodes: readonly NodePlace[]; readonly terms: JoinTerms }
-  /** Answered when all of them listen, with their incarnations. They join by themselves. */
+  /** Starts nodes. Replies with their incarnations once they listen, without waiting for them to join. */
   | { readonly cmd: 'start'; readonly nodes: readonly NodePlace[] }
-  /** Everything is counted afresh. `offsetMs`: how far the clock of the test is ahead of this machine's. */
+  /** Resets the measurements. `offsetMs` is the test clock minus this machine's clock. */
   | { readonly cmd: 'begin'; readonly offsetMs: number }
   | { readonly cmd: 'expect'; readonly expectation: Expectation }
-  /** Something is about to be done to these, too. */
+  /** Adds fault targets, whose unreachability is not a false positive. */
   | { readonly cmd: 'excuse'; readonly uids: readonly Uid[] }
-  /** Answered at once; they close when they have left. */
+  /** Starts graceful leaves and replies immediately. */
   | { readonly cmd: 'leave'; readonly uids: readonly Uid[] }
-  /** Ends a node and starts another under its name and address; answered when that one listens. */
+  /** Replaces a node with a new incarnation at the same address. Replies once that listens. */
   | { readonly cmd: 'replace'; readonly uid: Uid; readonly end: 'leave' | 'close' }
-  /** From now on each node sends so many messages a second, in turn to those named. */
+  /** Makes each node send messages to its partners in round-robin order. */
   | {
       readonly cmd: 'traffic'
       readonly perNodeSecond: number
       readonly partners: Readonly<Record<Uid, readonly Uid[]>>
     }
-  /** From now on this share of the calls of all flows begins here. */
+  /** Starts generating this share of every flow's calls. */
   | { readonly cmd: 'call'; readonly share: number }
-  /** What was noted since the last time. `isLast`: the process is about to be ended, and does nothing more, so that nothing goes unnoted. */
+  /**
+   * Drains the journal. With `isLast`, the process then blocks until it is killed, so no event goes
+   * unrecorded.
+   */
   | { readonly cmd: 'notes'; readonly offsetMs: number; readonly isLast: boolean }
-  /** Who is here now. */
+  /** Returns the current incarnations. */
   | { readonly cmd: 'roster' }
-  /** Answered as soon as every node here sees what is expected. */
+  /** Replies once every local node has the expected view. */
   | { readonly cmd: 'agree' }
-  /** What has been counted since `begin`. */
+  /** Returns the measurements since `begin`. */
   | { readonly cmd: 'collect' }
-  /** How it goes, for whoever watches. */
+  /** Returns a sample for the progress line. */
   | { readonly cmd: 'pulse' }
 
 export interface HostAnswer {
@@ -62,7 +65,7 @@ export interface HostAnswer {
   readonly collected?: Collected
   readonly pulse?: Pulse
   readonly facts?: SetupFacts
-  /** `folders`: those that its nodes will write to, and that go when the test ends. */
+  /** `folders` are the data directories to remove when the test ends. */
   readonly prepared?: { readonly digest: string; readonly folders: readonly string[] }
   readonly notes?: Notes
   readonly roster?: Roster
@@ -71,13 +74,13 @@ export interface HostAnswer {
 export interface Roster {
   /** The last incarnation of each node, in the order of their first start. */
   readonly uids: readonly Uid[]
-  /** None of them has ended, and waits for its restart. */
+  /** False while any node is waiting to restart. */
   readonly isWhole: boolean
 }
 
 export interface Started {
   readonly uids: readonly Uid[]
-  /** The last of them was started then. */
+  /** When the last node was started. */
   readonly startedMs: number
 }
 
@@ -86,17 +89,17 @@ export interface Collected {
   readonly costs: HostCosts
 }
 
-/** Of one process since `begin`. */
+/** The resource use of one process since `begin`. */
 export interface HostCosts {
   readonly elapsedMs: number
   readonly cpuMs: number
   readonly rssKiB: number
-  /** Before it had any node. */
+  /** Memory before any node started. */
   readonly ownRssKiB: number
   readonly descriptors: number
   readonly descriptorsMax: number
   readonly loopLagP99Ms: number
-  /** For each node here, what it has sent. */
+  /** The traffic of each local node. */
   readonly nodes: readonly NodeTraffic[]
 }
 
@@ -105,7 +108,7 @@ export interface NodeTraffic {
   readonly messages: number
   readonly beats: number
   readonly gossip: number
-  /** Of the application, sent and arrived. */
+  /** Application messages. */
   readonly sent: number
   readonly received: number
 }

@@ -1,17 +1,17 @@
-/** Application messages between nodes, as services send them: small, many, each to a few partners that stay the same. */
+/** Generates the `traffic` scenario: each node sends small messages to a few fixed partners. */
 import type { Membership } from '../../cluster/membership.js'
 import type { Uid } from '../../core/model/address.js'
 import type { Peer } from '../../messaging/messaging.js'
 
 const TICK_MS = 10
 const MESSAGE_BYTES = 100
-/** Every node handles it. */
+/** Every node registers a handler for this topic. */
 export const TRAFFIC_TOPIC = 'load'
 
 export class Traffic {
   private timer: NodeJS.Timeout | undefined
 
-  /** Replaces what was asked for before. Nodes that end, and those whose partners have ended, send no more. */
+  /** Replaces any earlier traffic. Restarted nodes neither send nor receive it. */
   start(
     nodes: Iterable<Membership>,
     perNodeSecond: number,
@@ -29,11 +29,11 @@ export class Traffic {
   }
 }
 
-/** What cannot be sent is not sent: messages are counted where they arrive. */
+/** Ignores send errors. The scenario reports the rates actually sent and received. */
 function sendOne(peers: readonly Peer[], turn: number, bytes: Uint8Array): void {
   try {
     peers[turn % peers.length]?.send(TRAFFIC_TOPIC, bytes)
   } catch {
-    // The partner is gone, or takes less than is sent.
+    // The partner is gone or its queue is full.
   }
 }

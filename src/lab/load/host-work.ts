@@ -1,4 +1,4 @@
-/** What runs on the nodes of one process: the user's program, and the calls of the test. */
+/** Joins the nodes of one process and runs the user's program and the generated calls on them. */
 import { setMaxListeners } from 'node:events'
 import { dirname } from 'node:path'
 import { joinAsMember } from '../../cluster/join-as-member.js'
@@ -19,7 +19,7 @@ import { testClockMs } from './work/test-clock.js'
 
 export interface Joined {
   readonly cluster: Membership
-  /** It gets no more calls to make; resolves when it has finished those that it has. */
+  /** Stops new calls on this node and resolves when its open calls have finished. */
   drained(): Promise<void>
 }
 
@@ -36,7 +36,7 @@ export class HostWork {
     this.failure.promise.catch(() => {})
   }
 
-  /** Rejects when a node could not become a member, or its program has failed: nobody need wait for it. */
+  /** Rejects if a node fails to join or the program throws. */
   get failed(): Promise<never> {
     return this.failure.promise
   }
@@ -45,13 +45,13 @@ export class HostWork {
     this.failure.reject(error)
   }
 
-  /** What the test makes for the `dataDir` of these nodes. */
+  /** Returns the parent directories that the test creates for these nodes' `dataDir`. */
   foldersOf(places: readonly NodePlace[]): readonly string[] {
     const folders = places.flatMap((place) => nodeOptions(place, this.terms, this.brought).dataDir ?? [])
     return [...new Set(folders.map((folder) => dirname(folder)))]
   }
 
-  /** From now on this share of all calls begins here. */
+  /** Starts generating this share of all calls. */
   call(share: number): void {
     this.callers.start(this.brought.flows, share)
   }
@@ -110,14 +110,14 @@ export class HostWork {
     }
   }
 
-  /** What it throws once its node has ended is no failure. */
+  /** Runs the program's default export. Ignores errors thrown after its node has closed. */
   private async run(cluster: Cluster, context: ProgramContext): Promise<void> {
     try {
       await this.brought.run?.(cluster, context)
     } catch (cause) {
       const isEnd = context.signal.aborted || (cause as { code?: string } | null)?.code === 'ERR_SKEIN_CLOSED'
       const told = cause instanceof Error ? cause.stack : String(cause)
-      if (!isEnd) this.fail(new Error(`the program has failed on ${context.nodeId}: ${told}`, { cause }))
+      if (!isEnd) this.fail(new Error(`the program threw on ${context.nodeId}: ${told}`, { cause }))
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * A process with many nodes of a load test in it, each with a listener, an identity, a state and sockets of its own. They know nothing of
- * each other but what arrives on their sockets.
+ * The entry point of a load test's node process. Each node has its own listener, identity and state, and
+ * communicates with the others only through sockets.
  */
 import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
@@ -19,16 +19,16 @@ import { noteEvent } from './work/event-notes.js'
 import { Journal } from './work/journal.js'
 import { setTestClock, testClockMs } from './work/test-clock.js'
 
-/** With fewer nodes than this in its process, looking at them as often as at many would cost as much as they do. */
+/** A process with fewer nodes samples less often, so that sampling does not dominate its cost. */
 const MANY_NODES = 10
 const RARE_SAMPLE_INTERVAL_MS = 1000
-/** After its last notes a process does nothing until the signal comes, which is on its way. */
+/** How long a process blocks after its last journal request while it waits to be killed or stopped. */
 const LAST_WAIT_MS = 30_000
 
 const observer = new Observer()
 const journal = new Journal()
 const traffic = new Traffic()
-/** From `prepare` on, which is the first command. */
+/** Initialised by `prepare`. */
 let work: HostWork
 let nodes: HostNodes
 let meter: CostMeter
@@ -63,7 +63,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       return { roster: nodes.roster() }
     case 'notes':
       setTestClock(command.offsetMs)
-      // A failure that has happened wins the race.
+      // Throws if the workload has already failed, without waiting otherwise.
       await Promise.race([work.failed, undefined])
       return { notes: journal.take() }
     default:
@@ -74,13 +74,13 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
 
 async function prepare(terms: JoinTerms): Promise<string> {
   const brought = await loadBrought(terms.setup, terms.nodes)
-  // Now, so that the time for it is no node's.
+  // Import now, so that loading is not measured as part of formation.
   if (hasWholeNodes(terms.setup)) await importSkein()
   work = new HostWork(terms, brought, journal)
   nodes = new HostNodes(work)
   meter = new CostMeter(nodes.members)
   diagnostics.subscribe(EVENT_CHANNEL, (message) => {
-    // A program may have clusters of its own.
+    // Ignore other clusters that the program may have started.
     if ((message as DiagnosticsMessage).cluster === terms.cluster) hear(message as DiagnosticsMessage)
   })
   return brought.digest
@@ -96,11 +96,11 @@ function hear(message: DiagnosticsMessage): void {
     uid = end.uid
     journal.happened({ type: 'ended', atMs: testClockMs(), nodeId, reason: event.reason, ...end })
   } else noteEvent(journal, message)
-  // Only a false alarm is timed by itself, and forming has a million other events.
+  // For speed, read the clock only for events that need a timestamp. Formation emits a million others.
   const nowMs = event.type === 'unreachable' ? testClockMs() : 0
   if (!observer.note(uid, event, nowMs) || isSettling) return
   isSettling = true
-  // When the turn is over, so that what changed at once is one view.
+  // Evaluate after the batch, so that simultaneous changes count as one view.
   queueMicrotask(() => {
     isSettling = false
     observer.settle(testClockMs())

@@ -1,5 +1,6 @@
-/** Which node runs in which process, and on which host: decided before anything is started. */
+/** Assigns nodes to processes and machines, and validates the scenarios, before anything starts. */
 import { availableParallelism } from 'node:os'
+import { SkeinError } from '../../errors.js'
 import { InvalidOptionError } from '../../options/invalid-option.js'
 import { shares } from '../live/shares.js'
 import { type Capacity, checkCapacity, processesNeeded } from './capacity.js'
@@ -8,15 +9,15 @@ import type { Scenario } from './scenarios.js'
 export const SEEDS = 3
 
 export interface Spot {
-  /** Which side of a cut it is on. */
+  /** The side of a partition. */
   readonly side: number
-  /** Which machine. Where there are several, each is on one side. */
+  /** The machine index. With several machines, each belongs to one side. */
   readonly host: number
 }
 
 export interface ProcessPlan extends Spot {
   readonly nodes: number
-  /** The scenarios that are done to this process, by `victimsKey`: nothing else is in it then. */
+  /** The `victimsKey` of the faults that target this process. It then contains only victims. */
   readonly victimsOf?: string
 }
 
@@ -27,16 +28,16 @@ export interface Layout {
 
 export interface LayoutWishes {
   readonly nodes: number
-  /** On all machines together, without those of victims. */
+  /** The total on all machines, excluding victim processes. */
   readonly processes?: number | undefined
   readonly scenarios: readonly Scenario[]
-  /** With how many others a node exchanges messages, beyond its partners. */
+  /** Data connections per node beyond its four partners. */
   readonly lanes?: number
 }
 
 /**
- * One capacity for each machine. Throws `ERR_SKEIN_CAPACITY` when one has no room for its part, and `ERR_SKEIN_INVALID_OPTION` when the scenarios
- * do not fit the nodes.
+ * Throws `ERR_SKEIN_CAPACITY` if a machine is too small for its share, and `ERR_SKEIN_INVALID_OPTION` if the
+ * scenarios do not fit the cluster size.
  */
 export function layOut(wishes: LayoutWishes, ...machines: readonly Capacity[]): Layout {
   const { nodes, processes, scenarios, lanes } = wishes
@@ -44,11 +45,11 @@ export function layOut(wishes: LayoutWishes, ...machines: readonly Capacity[]): 
   const hurt = victims.reduce((sum, process) => sum + process.nodes, 0)
   const sizes = sidesOf(nodes, scenarios)
   if (2 * hurt >= nodes)
-    throw new InvalidOptionError('nodes', nodes, `more than twice the ${hurt} nodes that faults are done to`)
+    throw new InvalidOptionError('nodes', nodes, `more than twice the ${hurt} nodes that faults target`)
   if (sizes[0]! < 1 || sizes.at(-1)! <= hurt)
     throw invalidPartition(
       sizes,
-      `a node on each side, and on the second more than the ${hurt} that other faults are done to`,
+      `a node on each side, and on the second more than the ${hurt} that other faults target`,
     )
   const lots = lotsOf(sizes, hurt, machines.length)
   const plans = lots.map(({ nodes: size, ...spot }) => {
@@ -59,17 +60,43 @@ export function layOut(wishes: LayoutWishes, ...machines: readonly Capacity[]): 
     return shares(size, Math.max(1, Math.round(count))).map((own) => ({ nodes: own, ...spot }))
   })
   const { side, host } = lots.at(-1)!
-  // The seeds are in the first processes: on different machines, where there are several.
+  // The first processes hold the seeds, so interleave the machines.
   const steady = machines.length === 1 ? plans.flat() : inTurns(plans)
   const all = [...steady, ...victims.map((process) => ({ ...process, side, host }))]
   for (const [i, machine] of machines.entries()) {
     const own = all.filter((plan) => plan.host === i).map((plan) => plan.nodes)
     checkCapacity([...own, ...(i === 0 ? added(scenarios) : [])], machine, lanes)
   }
-  return { processes: all, sides: sizes.length }
+  const layout = { processes: all, sides: sizes.length }
+  checkSteps(
+    scenarios,
+    nodes,
+    seedsIn(layout).reduce((sum, seeds) => sum + seeds, hurt),
+  )
+  return layout
 }
 
-/** The nodes that no fault is done to, by side and machine. Victims live beside the last lot, which is the smaller for them where it can be. */
+/**
+ * Follows the cluster size through the scenarios, and rejects one that could not affect any node.
+ * `reserved` counts the seeds and fault targets, which never leave or restart.
+ */
+function checkSteps(scenarios: readonly Scenario[], initialNodes: number, reserved: number): void {
+  let nodes = initialNodes
+  for (const scenario of scenarios) {
+    const { kind } = scenario
+    const impossible = (why: string) =>
+      new SkeinError('ERR_SKEIN_INVALID_OPTION', `Scenario ${kind} can never happen: ${why}`)
+    if (['leave', 'rolling-restart', 'churn'].includes(kind) && nodes <= reserved)
+      throw impossible(`all ${nodes} remaining nodes are seeds or fault targets. Raise --nodes`)
+    if (kind === 'churn' && scenario.forMs < 60_000 / (scenario.sharePerMinute * nodes))
+      throw impossible(`it would replace less than one of ${nodes} nodes. Raise its rate or duration`)
+    if (kind === 'traffic' && nodes < 2) throw impossible('a single node has no peer. Raise --nodes')
+    if (kind === 'add') nodes += scenario.count
+    if (kind === 'leave') nodes = Math.max(reserved, nodes - scenario.count)
+  }
+}
+
+/** Groups the non-victim nodes by side and machine. The last group shrinks to make room for the victims. */
 function lotsOf(sizes: readonly number[], hurt: number, machines: number): readonly ProcessPlan[] {
   const [left = 0, right = 0] = sizes
   const onLeft = right === 0 ? machines : Math.round((machines * left) / (left + right))
@@ -84,8 +111,8 @@ function lotsOf(sizes: readonly number[], hurt: number, machines: number): reado
 }
 
 /**
- * How many seeds each process has: none where faults are done. Of two sides the smaller has one, as an operator would want it: seeds that are
- * started again behind a cut, remember nothing and are the most, found a second cluster.
+ * Returns the number of seeds per process. Victim processes have none. The smaller side of a partition gets
+ * only one, because a majority of seeds restarted there without state could form a second cluster.
  */
 export function seedsIn({ processes }: Layout): readonly number[] {
   const sizeOf = (side: number): number =>
@@ -100,18 +127,18 @@ export function seedsIn({ processes }: Layout): readonly number[] {
   return processes.map((plan) => seeds.filter((seed) => seed === plan).length)
 }
 
-/** The first of each list, then the second of each, and so on. */
+/** Interleaves the lists. */
 function inTurns<T>(lists: readonly (readonly T[])[]): readonly T[] {
   const ranked = lists.flatMap((list) => list.map((item, rank) => ({ item, rank })))
   return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item)
 }
 
-/** Nodes that join later, each lot in a process of its own. */
+/** Returns the size of each `add` scenario. Each gets its own process. */
 export function added(scenarios: readonly Scenario[]): readonly number[] {
   return scenarios.flatMap((scenario) => (scenario.kind === 'add' ? [scenario.count] : []))
 }
 
-/** Scenarios with the same key are done to the same processes, which are restored in between. Undefined: to none in particular. */
+/** Scenarios with the same key share victim processes. Returns undefined for a scenario without victims. */
 export function victimsKey(scenario: Scenario): string | undefined {
   switch (scenario.kind) {
     case 'crash':
@@ -134,7 +161,7 @@ function victimsOf(scenarios: readonly Scenario[]): readonly Omit<ProcessPlan, k
   })
 }
 
-/** Halves where packets are to be lost between them; one side where none are. */
+/** Returns the sizes of the sides: those of `partition`, two halves for `loss`, or else one side. */
 function sidesOf(nodes: number, scenarios: readonly Scenario[]): readonly number[] {
   const cuts = scenarios.flatMap((scenario) => (scenario.kind === 'partition' ? [scenario.sides] : []))
   const [first] = cuts

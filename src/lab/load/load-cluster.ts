@@ -1,9 +1,12 @@
-/** The processes of a load test, and what is done to them. */
+/**
+ * Controls the node processes of a load test: starts them, sends commands and signals, and collects results.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Uid } from '../../core/model/address.js'
 import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
+import { DEADLINE_GRACE_MS, Deadline } from './deadline.js'
 import type { Collected, HostAnswer, HostCommand, JoinTerms, NodePlace, Pulse } from './host-protocol.js'
 import type { Spot } from './layout.js'
 import type { Ground, NodeProcess } from './machines/ground.js'
@@ -11,54 +14,70 @@ import type { Expectation } from './observer.js'
 import { hasWork, type SetupFacts } from './setup/node-setup.js'
 import { Ledger } from './work/ledger.js'
 
-/** Hundreds of nodes that start or leave at once on an overloaded machine keep their process busy. */
+/** Minimum timeout of one command. The deadline of the current step usually expires first. */
 const ANSWER_TIMEOUT_MS = 180_000
-/** While nodes do not agree, so often it is asked whether one of them has been started again. */
+/** Interval at which to check for restarted nodes while waiting for convergence. */
 const ROSTER_EVERY_MS = 1000
-/** While somebody calls: so that no answer grows with the length of a scenario. */
+/** Interval at which to drain the journals, which bounds the size of a reply. */
 const NOTES_EVERY_MS = 1000
 
-/** What stays the same when a process is started again. */
+/** The properties of a process that survive its restart. */
 export interface HostSpec extends Spot {
   readonly name: string
   readonly places: readonly NodePlace[]
-  /** So many of them, the first, are seeds: they stay. */
+  /** The first `seeds` nodes are seeds, which scenarios never remove. */
   readonly seeds: number
   readonly victimsOf?: string | undefined
 }
 
 export interface LoadHost extends HostSpec {
   readonly process: NodeProcess
-  /** Incarnations of the members here. */
+  /** The current incarnations in this process. */
   uids: readonly Uid[]
-  /** Answers nothing until it goes on. */
+  /** True while the process is paused and cannot answer. */
   isStopped: boolean
 }
 
+export interface HostMeasurement {
+  readonly host: LoadHost
+  readonly collected: Collected
+}
+
 export class LoadCluster {
+  readonly deadline: Deadline
   readonly ledger: Ledger
-  /** As many as were last expected. */
+  /** The expected cluster size. */
   members = 0
   readonly #terms: Omit<JoinTerms, 'host' | 'process'>
   readonly #digest: string
   readonly #ground: Ground
   readonly #hosts = new Set<LoadHost>()
-  /** Rejects when a process ends by itself, a machine is lost, or the test is interrupted. */
+  /** Rejects if a process exits unexpectedly, a machine is lost, or the test times out or is interrupted. */
   readonly #broken = new Deferred<never>()
   readonly #noting: NodeJS.Timeout | undefined
-  /** Those that have been asked for their notes, and have not answered yet. */
+  /** Processes with a pending journal request. */
   readonly #asked = new Set<LoadHost>()
   #expectation: ((host: LoadHost) => Expectation) | undefined
   #processes = 0
+  /** The latest measurements of each process since `begin`. */
+  #checkpoints = new Map<LoadHost, Collected>()
+  /** Processes that have not answered a checkpoint request yet. */
+  readonly #unresponsive = new Set<LoadHost>()
 
-  /** When `signal` fires, whatever is under way rejects. */
+  /** Aborting `signal` rejects all pending operations. */
   constructor(
     terms: Omit<JoinTerms, 'host' | 'process'>,
     facts: SetupFacts,
     ground: Ground,
     signal: AbortSignal,
+    timeoutMs: number,
   ) {
+    this.deadline = new Deadline(timeoutMs, {
+      checkpoint: () => this.#checkpoint(),
+      expired: this.#broken.reject,
+    })
     this.#terms = terms
+    this.members = terms.nodes
     this.#digest = facts.digest
     this.#ground = ground
     this.ledger = new Ledger(facts.flows)
@@ -70,17 +89,17 @@ export class LoadCluster {
     if (hasWork(terms.setup)) this.#noting = setInterval(() => this.#takeNotesMeanwhile(), NOTES_EVERY_MS)
   }
 
-  /** In order of their start. */
+  /** The processes in start order. */
   get hosts(): readonly LoadHost[] {
     return [...this.#hosts]
   }
 
-  /** Of all members, those in stopped processes too. */
+  /** The incarnations of all members, including those in stopped processes. */
   get uids(): readonly Uid[] {
     return this.hosts.flatMap(({ uids }) => uids)
   }
 
-  /** Starts a process without nodes; resolves when it has loaded what the user brings. */
+  /** Starts a process without nodes. Resolves when it has loaded the user's modules. */
   async addHost(spec: HostSpec): Promise<LoadHost> {
     const process = this.#ground.start(spec.name, spec)
     const host: LoadHost = { ...spec, process, uids: [], isStopped: false }
@@ -88,16 +107,16 @@ export class LoadCluster {
     const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms })
     if (prepared!.digest !== this.#digest)
       throw new LiveFailure(
-        `${process.name} has another program, or other settings: copy the same files there`,
+        `${process.name} has a different program or settings module. Copy the same files to every host`,
       )
     this.#hosts.add(host)
     void process.ended.then(() => {
-      if (this.#hosts.has(host)) this.#broken.reject(new LiveFailure(`${process.name} has ended by itself`))
+      if (this.#hosts.has(host)) this.#broken.reject(new LiveFailure(`${process.name} exited unexpectedly`))
     })
     return host
   }
 
-  /** Starts the nodes of these processes, all at once. Resolves when all of them listen: with when the last one was started. */
+  /** Starts all nodes of these processes. Once they listen, resolves with the time of the last start. */
   async startNodes(hosts: readonly LoadHost[]): Promise<number> {
     const times = hosts.map(async (host) => {
       const { started } = await this.ask(host, { cmd: 'start', nodes: host.places })
@@ -107,12 +126,13 @@ export class LoadCluster {
     return Math.max(...(await Promise.all(times)))
   }
 
-  /** Everything is counted afresh from now on. */
+  /** Resets the measurements in all processes. */
   async begin(): Promise<void> {
+    this.#checkpoints = new Map()
     await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#ground.offsetMs(host) }))
   }
 
-  /** Each side may be in for something else. `of` is asked again when a node has been started again meanwhile. */
+  /** Sets the view that each process should converge to. Calls `of` again whenever a node restarts. */
   async expect(of: (host: LoadHost) => Expectation): Promise<void> {
     this.members = this.uids.length
     this.#expectation = of
@@ -123,7 +143,7 @@ export class LoadCluster {
     await this.#askAll(() => ({ cmd: 'excuse', uids }))
   }
 
-  /** Resolves with false when not all nodes see what is expected until then. */
+  /** Resolves with whether all nodes reached the expected view before `untilMs`. */
   async agree(untilMs: number): Promise<boolean> {
     let agreed: Promise<boolean> | undefined
     for (let leftMs = untilMs - sharedClockMs(); leftMs > 0; leftMs = untilMs - sharedClockMs()) {
@@ -139,18 +159,24 @@ export class LoadCluster {
     return false
   }
 
-  async collect(): Promise<readonly { readonly host: LoadHost; readonly collected: Collected }[]> {
+  /** Returns the measurements already received, without waiting for any process. */
+  lastCheckpoint(): { readonly measurements: readonly HostMeasurement[]; readonly unresponsive: number } {
+    const measurements = [...this.#checkpoints].map(([host, collected]) => ({ host, collected }))
+    return { measurements, unresponsive: this.#unresponsive.size }
+  }
+
+  async collect(): Promise<readonly HostMeasurement[]> {
     const hosts = this.#awake
     const answers = await this.#askAll(() => ({ cmd: 'collect' }))
     return answers.map(({ collected }, i) => ({ host: hosts[i]!, collected: collected! }))
   }
 
-  /** Into the ledger. */
+  /** Drains the journals into the ledger. */
   async takeNotes(): Promise<void> {
     await Promise.all(this.#awake.map((host) => this.#takeNotesOf(host, false)))
   }
 
-  /** Of processes that are killed or stopped for good next. They do nothing more until then. */
+  /** Drains the journals of processes that are about to be killed. They block afterwards. */
   async takeLastNotes(hosts: readonly LoadHost[]): Promise<void> {
     if (this.#noting === undefined) return
     for (const host of hosts) host.isStopped = true
@@ -162,8 +188,12 @@ export class LoadCluster {
     return answers.map(({ pulse }) => pulse!)
   }
 
-  /** Rejects with `LiveFailure` when the process refuses, takes too long, or any process has ended by itself. */
-  ask({ process }: LoadHost, command: HostCommand, timeoutMs = ANSWER_TIMEOUT_MS): Promise<HostAnswer> {
+  /** Sends a command. Rejects with `LiveFailure` if the command fails or the test is aborted. */
+  ask(
+    { process }: LoadHost,
+    command: HostCommand,
+    timeoutMs = Math.max(ANSWER_TIMEOUT_MS, this.deadline.timeoutMs + 2 * DEADLINE_GRACE_MS),
+  ): Promise<HostAnswer> {
     return Promise.race([this.#broken.promise, process.ask(command, timeoutMs)])
   }
 
@@ -173,7 +203,7 @@ export class LoadCluster {
     await Promise.race([slept, this.#broken.promise]).finally(() => over.abort())
   }
 
-  /** Stops a process, native threads included: the kernel goes on answering for it. */
+  /** Pauses a process, including its native threads. Its sockets stay open. */
   stop(host: LoadHost): void {
     host.isStopped = true
     host.process.signal('SIGSTOP')
@@ -186,7 +216,7 @@ export class LoadCluster {
     host.isStopped = false
   }
 
-  /** Ends a process without a word. Its nodes stay members. */
+  /** Kills a process. Its nodes remain members. */
   kill(host: LoadHost): void {
     this.#hosts.delete(host)
     host.process.signal('SIGKILL')
@@ -196,6 +226,7 @@ export class LoadCluster {
   /** Ends all processes. */
   async close(): Promise<void> {
     clearInterval(this.#noting)
+    this.deadline.cancel()
     this.#hosts.clear()
     await this.#ground.close()
   }
@@ -208,11 +239,28 @@ export class LoadCluster {
     return Promise.all(this.#awake.map((host) => this.ask(host, command(host), timeoutMs)))
   }
 
+  #checkpoint(): void {
+    const checkpoints = this.#checkpoints
+    for (const host of this.#awake) {
+      this.#unresponsive.add(host)
+      this.ask(host, { cmd: 'collect' }).then(
+        ({ collected }) => {
+          checkpoints.set(host, collected!)
+          this.#unresponsive.delete(host)
+        },
+        () => {
+          // The scenario reports the failure. A process that it killed is not unresponsive.
+          if (!this.#hosts.has(host)) this.#unresponsive.delete(host)
+        },
+      )
+    }
+  }
+
   async #tellExpectation(): Promise<void> {
     await this.#askAll((host) => ({ cmd: 'expect', expectation: this.#expectation!(host) }))
   }
 
-  /** Learns of nodes that have ended by themselves and were started again, and expects their new incarnations. */
+  /** Finds nodes that have restarted, and updates the expected view with their new incarnations. */
   async #callRoll(): Promise<{ readonly isWhole: boolean; readonly isChanged: boolean }> {
     const hosts = this.#awake
     const rosters = (await this.#askAll(() => ({ cmd: 'roster' }))).map(({ roster }) => roster!)

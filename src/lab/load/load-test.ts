@@ -1,39 +1,42 @@
-/** The cluster under test, and how one scenario is measured on it. */
+/** Measures one scenario at a time on the cluster under test. */
 import { readFileSync } from 'node:fs'
 import type { Uid } from '../../core/model/address.js'
-import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
-import type { HostSpec, LoadCluster, LoadHost } from './load-cluster.js'
+import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
+import type { HostMeasurement, HostSpec, LoadCluster, LoadHost } from './load-cluster.js'
 import type { Ground } from './machines/ground.js'
 import { resultOf } from './measure.js'
 import type { Expectation } from './observer.js'
 import type { ViewResult } from './result.js'
 
-/** What is still to come of a change has come by then. */
+/** How long the expected view must persist to count as converged. */
 const CALM_MS = 1000
 
 export interface Happened {
-  /** On the test's clock. Who sees all that is expected from then on has agreed at once. */
+  /** The origin of convergence times, on the test clock. A node that converged earlier counts as 0. */
   readonly atMs: number
-  /** For people, if it came to more than the figures say. */
+  /** An explanation to print with the result. */
   readonly remark?: string
   readonly hasFailed?: boolean
+  /** Fewer nodes were eligible than the scenario asked for. */
+  readonly isPartial?: boolean
 }
 
 export interface TestParts {
   readonly cluster: LoadCluster
   readonly beatIntervalMs: number
-  /** For each scenario, beyond the time that it takes by itself. */
-  readonly timeoutMs: number
+
   readonly ground: Ground
-  /** Makes places for nodes that are added. */
+  /** Allocates a process and addresses for added nodes. */
   readonly moreHosts: (count: number) => HostSpec
 }
 
 export class LoadTest {
   private readonly timeWaitBefore = timeWait()
-  /** The one under way, as it was written. */
+  /** The name of the current scenario. */
   scenario = 'form'
+  /** How far the current scenario has come, for `timedOut`. */
+  private progress: { atMs: number; hurt: readonly LoadHost[]; result?: ViewResult } = { atMs: 0, hurt: [] }
 
   constructor(readonly parts: TestParts) {}
 
@@ -41,25 +44,45 @@ export class LoadTest {
     return this.parts.cluster
   }
 
-  /** `act` does it, tells the nodes what they are to see, and returns when it had happened. */
+  /** Runs `act`, which applies the change and sets the expected view, then waits for convergence. */
   async measure(act: () => Promise<Happened>, hurt: readonly LoadHost[] = []): Promise<ViewResult> {
+    this.progress = { atMs: sharedClockMs(), hurt }
     await this.cluster.begin()
     const happened = await act()
-    const isWhole = await this.settled(happened.atMs + this.parts.timeoutMs)
-    return this.resultOf({ ...happened, hasFailed: !isWhole || happened.hasFailed === true }, hurt)
+    this.progress.atMs = happened.atMs
+    const hasConverged = await this.settled(this.cluster.deadline.atMs)
+    const hasFailed = !hasConverged || happened.hasFailed === true
+    this.progress.result = await this.collectResult({ ...happened, hasFailed }, hurt)
+    return this.progress.result
   }
 
-  /** What the nodes see and cost while nothing is done to them, until `wait` resolves. */
+  /** Builds the failed result of a scenario that timed out, from the measurements already received. */
+  timedOut({ message }: LoadTimeout): ViewResult {
+    const { atMs, hurt } = this.progress
+    const { measurements, unresponsive } = this.cluster.lastCheckpoint()
+    const result = this.progress.result ?? this.resultOf({ atMs }, hurt, measurements)
+    const silent = `${unresponsive} process(es) did not answer for ${DEADLINE_GRACE_MS / 1000} s`
+    return {
+      ...result,
+      isTimedOut: true,
+      line: { ...result.line, ok: false, overloaded: result.line.overloaded || unresponsive > 0 },
+      remark: [result.remark, `incomplete: ${message}`, unresponsive > 0 && silent]
+        .filter(Boolean)
+        .join('; '),
+    }
+  }
+
+  /** Measures views and costs without injecting anything, until `wait` resolves. */
   async watch(wait: () => Promise<void>): Promise<ViewResult> {
     const { cluster } = this
     const atMs = sharedClockMs()
     await cluster.begin()
     await cluster.expect(() => allUp(cluster.uids))
     await wait()
-    return this.resultOf({ atMs }, [])
+    return this.collectResult({ atMs }, [])
   }
 
-  /** Waits until all nodes see what is expected, and still do a while later. False when they do not in time. */
+  /** Waits until all nodes have the expected view and still do after `CALM_MS`. Returns false on timeout. */
   async settled(untilMs: number): Promise<boolean> {
     while (await this.cluster.agree(untilMs)) {
       await this.sleep(CALM_MS)
@@ -69,9 +92,10 @@ export class LoadTest {
     return false
   }
 
-  /** Starts processes again that were killed or stopped, with the same names and addresses, and waits for one view. */
+  /** Restarts killed or stopped processes at the same addresses, and waits for convergence. */
   async restore(hosts: readonly LoadHost[]): Promise<void> {
-    const { cluster, timeoutMs } = this.parts
+    const { cluster } = this
+    cluster.deadline.start(`recovery from ${this.scenario}`)
     for (const host of hosts) cluster.kill(host)
     const restored = await Promise.all(
       hosts.map(({ process, uids, isStopped, ...spec }) => cluster.addHost(spec)),
@@ -79,24 +103,37 @@ export class LoadTest {
     await cluster.begin()
     await cluster.startNodes(restored)
     await cluster.expect(() => allUp(cluster.uids))
-    if (!(await this.settled(sharedClockMs() + timeoutMs)))
-      throw new LiveFailure(`the cluster did not come together again within ${timeoutMs / 1000} s`)
+    if (!(await this.settled(cluster.deadline.atMs)))
+      throw new LoadTimeout(`the cluster did not recover from ${this.scenario} within --timeout`)
   }
 
-  /** Rejects with `LiveFailure` when it is interrupted, or a process has ended by itself. */
+  /** Rejects with `LiveFailure` if the test is aborted. */
   sleep(ms: number): Promise<void> {
     return this.cluster.sleep(ms)
   }
 
-  private async resultOf(happened: Happened, hurt: readonly LoadHost[]): Promise<ViewResult> {
+  private async collectResult(happened: Happened, hurt: readonly LoadHost[]): Promise<ViewResult> {
+    const collected = await this.cluster.collect()
+    await this.cluster.takeNotes()
+    const result = this.resultOf(happened, hurt, collected)
+    return happened.isPartial === true ? { ...result, isPartial: true } : result
+  }
+
+  private resultOf(
+    happened: Happened,
+    hurt: readonly LoadHost[],
+    collected: readonly HostMeasurement[],
+  ): ViewResult {
     const { cluster, beatIntervalMs } = this.parts
-    const collected = await cluster.collect()
-    await cluster.takeNotes()
     const { atMs, remark = '', hasFailed = false } = happened
+    const unmeasured = cluster.hosts.filter(
+      (own) => !own.isStopped && !collected.some(({ host }) => host === own),
+    )
     return resultOf(
       {
         scenario: this.scenario,
         nodes: cluster.members,
+        unmeasured: unmeasured.reduce((sum, { places }) => sum + places.length, 0),
         atMs,
         remark,
         ok: !hasFailed,
@@ -110,12 +147,12 @@ export class LoadTest {
   }
 }
 
-/** Everybody up, nobody unreachable. */
+/** Expects all members to be up and reachable. */
 export function allUp(up: readonly Uid[], excused: readonly Uid[] = []): Expectation {
   return { up, unreachable: [], excused }
 }
 
-/** Connections of this machine in TIME_WAIT; zero where the system does not tell. */
+/** Counts this machine's sockets in TIME_WAIT, or returns 0 if the system does not report them. */
 function timeWait(): number {
   try {
     return Number(/^TCP:.* tw (\d+)/m.exec(readFileSync('/proc/net/sockstat', 'utf8'))?.[1] ?? 0)

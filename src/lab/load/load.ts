@@ -1,10 +1,12 @@
-/** A load test from its plan to its last result. */
+/** Runs a load test plan: starts the cluster, runs each scenario and cleans up. */
 import { randomBytes } from 'node:crypto'
 import { SkeinError } from '../../errors.js'
 import { LiveFailure } from '../live/host-process.js'
+import { sharedClockMs } from '../live/shared-clock.js'
 import { adviceFor } from './capacity.js'
 import { add, churn, leave, quiet, rollingRestart, start, traffic } from './changes.js'
-import { crash, flap, loss, partition, pause } from './faults.js'
+import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
+import { crash, FLAP, flap, loss, partition, pause } from './faults.js'
 import type { Pulse } from './host-protocol.js'
 import { type Layout, layOut, SEEDS, seedsIn } from './layout.js'
 import { type HostSpec, LoadCluster } from './load-cluster.js'
@@ -12,7 +14,7 @@ import { LoadTest } from './load-test.js'
 import type { Ground, Machines } from './machines/ground.js'
 import { OwnProcesses } from './machines/own-processes.js'
 import { Phases } from './phases.js'
-import { hogs, quota } from './pressure.js'
+import { hogs, NEED_MS, quota } from './pressure.js'
 import type { LoadResult, ViewResult } from './result.js'
 import type { NamedScenario, Scenario } from './scenarios.js'
 import { hasWork, type NodeSetup, type SetupFacts } from './setup/node-setup.js'
@@ -20,44 +22,44 @@ import type { Flow } from './work/flows.js'
 
 export interface LoadPlan {
   readonly nodes: number
-  /** Default: one for each core, and more where one process may not open enough sockets. */
+  /** Default: one per core, or more if the file descriptor limit requires it. */
   readonly processes?: number | undefined
   readonly setup: NodeSetup
   readonly scenarios: readonly NamedScenario[]
-  /** For each scenario, beyond the time that it takes by itself. */
+  /** The time limit of each step beyond its planned duration. */
   readonly timeoutMs: number
-  /** After each scenario, where somebody calls. */
+  /** How long calls are measured after each scenario. */
   readonly restMs: number
 }
 
 export interface LoadListener {
   doing(scenario: string): void
   result(result: LoadResult): void
-  /** Once a second, from each process. Left out, nobody is asked. */
+  /** Receives a sample from each process every second. If omitted, no samples are taken. */
   readonly pulse?: ((pulses: readonly Pulse[]) => void) | undefined
 }
 
 const PULSE_INTERVAL_MS = 1000
-/** For the user's modules to load. */
-const DESCRIBE_TIMEOUT_MS = 120_000
 
-/** Loads what the user brings, in a process of its own. Rejects with `ERR_SKEIN_INVALID_OPTION` for what no node would start with. */
-export async function describeLoad({ setup, nodes }: LoadPlan, signal: AbortSignal): Promise<SetupFacts> {
+/**
+ * Validates the user's modules and options in a separate process. Rejects with `ERR_SKEIN_INVALID_OPTION`.
+ */
+export async function describeLoad(
+  { setup, nodes, timeoutMs }: LoadPlan,
+  signal: AbortSignal,
+): Promise<SetupFacts> {
   const own = new OwnProcesses()
   const stop = () => void own.close()
   signal.addEventListener('abort', stop)
-  // Nothing listens there: options are checked with some addresses.
+  // Placeholder addresses for validation. Nothing connects to them.
   const seeds = Array.from({ length: SEEDS }, (_, i) => `127.0.0.1:${i + 1}`)
   const terms = { cluster: 'load', seeds, nodes, setup, host: 0, process: 0 }
   try {
-    return (await own.start('setup').ask({ cmd: 'describe', terms }, DESCRIBE_TIMEOUT_MS)).facts!
+    return (await own.start('setup').ask({ cmd: 'describe', terms }, timeoutMs + DEADLINE_GRACE_MS)).facts!
   } catch (error) {
     if (signal.aborted) throw new LiveFailure('interrupted')
     const why = (error as Error).message.replace(/^setup: describe:? /, '')
-    throw new SkeinError(
-      'ERR_SKEIN_INVALID_OPTION',
-      `the nodes cannot be set up: ${why}. Nothing was started`,
-    )
+    throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `cannot set up the nodes: ${why}. Nothing was started`)
   } finally {
     signal.removeEventListener('abort', stop)
     await own.close()
@@ -72,8 +74,8 @@ export interface LoadRun {
 }
 
 /**
- * Rejects with `ERR_SKEIN_CAPACITY` or `ERR_SKEIN_INVALID_OPTION` before anything is started, and with `LiveFailure` when a process ends by
- * itself, the cluster does not recover from a fault, or `signal` fires. However it ends, nothing it started is left.
+ * Rejects with `ERR_SKEIN_CAPACITY` or `ERR_SKEIN_INVALID_OPTION` before starting anything. Rejects with
+ * `LiveFailure` if a process exits, a step times out or `signal` fires. Always ends the processes it started.
  */
 export async function runLoad(plan: LoadPlan, { facts, machines, listener, signal }: LoadRun): Promise<void> {
   const { nodes, setup, timeoutMs } = plan
@@ -84,7 +86,7 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
   const specs = specsOf(layout, ground)
   const seeds = specs.flatMap((spec) => spec.places.slice(0, spec.seeds).map(({ listen }) => listen))
   const name = `load-${randomBytes(3).toString('hex')}`
-  const cluster = new LoadCluster({ cluster: name, seeds, nodes, setup }, facts, ground, signal)
+  const cluster = new LoadCluster({ cluster: name, seeds, nodes, setup }, facts, ground, signal, timeoutMs)
   const moreHosts = (count: number): HostSpec => {
     const spot = { side: 0, host: 0 }
     return {
@@ -94,18 +96,30 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
       ...spot,
     }
   }
-  const test = new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, timeoutMs, ground, moreHosts })
+  const test = new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, ground, moreHosts })
   const phases = new Phases(test, hasWork(setup) ? plan.restMs : undefined)
   const lagMaxMs = Math.min(facts.beatIntervalMs, ...facts.flows.map(({ lateMs }) => lateMs * 2)) / 2
   const pulse = watchPulse(cluster, listener)
   try {
+    cluster.deadline.start('starting the node processes')
     const hosts = await Promise.all(specs.map((spec) => cluster.addHost(spec)))
     for (const { name, scenario } of plan.scenarios) {
       test.scenario = name
       listener.doing(name)
       const isFirst = scenario.kind === 'form'
-      const result = await phases.around(() => (isFirst ? start(test, hosts) : play(test, scenario)), isFirst)
-      // These starve the nodes on purpose.
+      const fromMs = sharedClockMs()
+      cluster.deadline.start(name, plannedMs(scenario))
+      const result = await phases
+        .around(() => (isFirst ? start(test, hosts) : play(test, scenario)), isFirst)
+        .catch((error: unknown) => {
+          if (error instanceof LoadTimeout) {
+            const toMs = sharedClockMs()
+            const consequences = cluster.ledger.close({ beforeMs: undefined, fromMs, toMs, endMs: toMs })
+            listener.result({ ...test.timedOut(error), ...consequences, size: nodes })
+          }
+          throw error
+        })
+      // These scenarios cause event loop lag on purpose.
       const isStarved = scenario.kind === 'hogs' || scenario.kind === 'quota'
       listener.result({
         ...result,
@@ -113,12 +127,19 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
         advice: isStarved ? undefined : adviceFor(result, lagMaxMs, machines.distinct()),
       })
       if (isFirst && !result.line.ok && plan.scenarios.length > 1)
-        throw new LiveFailure('the cluster has not formed: nothing else can be measured on it')
+        throw new LiveFailure('the cluster did not form, so the remaining scenarios were skipped')
     }
   } finally {
     clearInterval(pulse)
     await cluster.close()
   }
+}
+
+/** The time that a scenario takes by design, which does not count against `--timeout`. */
+function plannedMs(scenario: Scenario): number {
+  if (scenario.kind === 'quota') return NEED_MS + scenario.forMs
+  if (scenario.kind === 'flap') return scenario.forMs + FLAP.stillMaxMs + FLAP.awakeMs
+  return 'forMs' in scenario ? scenario.forMs : 0
 }
 
 function specsOf(layout: Layout, ground: Ground): readonly HostSpec[] {
@@ -128,7 +149,7 @@ function specsOf(layout: Layout, ground: Ground): readonly HostSpec[] {
   })
 }
 
-/** With how many others a node exchanges messages on average, beyond its partners. Of a program's own calls nothing is known. */
+/** Estimates the extra data connections per node. The targets of a program's calls are unknown. */
 function lanesFor(flows: readonly Flow[], nodes: number): number {
   const lanes = flows.map(({ kind, to, shards, subscribers }) => {
     if (kind === 'unit' || kind === 'publish') return 2 * (kind === 'unit' ? shards : subscribers)
@@ -173,7 +194,7 @@ function watchPulse(cluster: LoadCluster, { pulse }: LoadListener): NodeJS.Timeo
   if (pulse === undefined) return undefined
   return setInterval(() => {
     cluster.pulse().then(pulse, () => {
-      // Whoever runs the scenario hears of it too.
+      // The running scenario reports the same failure.
     })
   }, PULSE_INTERVAL_MS)
 }

@@ -1,4 +1,4 @@
-/** What the processes have counted, as one result. */
+/** Aggregates the measurements of all processes into one scenario result. */
 import type { Uid } from '../../core/model/address.js'
 import type { Collected, HostCosts, NodeTraffic } from './host-protocol.js'
 import {
@@ -12,21 +12,23 @@ import type { Spread, Suspected, ViewResult } from './result.js'
 
 export interface Outcome {
   readonly scenario: string
-  /** Members, those that cannot be reached too. */
+  /** The member count, including unreachable members. */
   readonly nodes: number
-  /** When it happened, on the test's clock. */
+  /** Nodes whose process delivered no measurements. They count as not converged. */
+  readonly unmeasured?: number
+  /** The origin of convergence times, on the test clock. */
   readonly atMs: number
   readonly ok: boolean
   readonly remark: string
   readonly timeWait: number
   readonly beatIntervalMs: number
-  /** The nodeIds that something was done to: they may have been started again meanwhile. */
+  /** The fault targets, by node id because they may have restarted. */
   readonly hurt: ReadonlySet<string>
   /** When incarnations were downed. */
   readonly downedMs: ReadonlyMap<Uid, number>
 }
 
-/** `isHurt`: something was done to this process, so that what it said of others does not count. */
+/** `isHurt` marks a process that was a fault target. Its reports about other nodes are ignored. */
 export function resultOf(
   outcome: Outcome,
   collected: readonly (Collected & { readonly isHurt: boolean })[],
@@ -37,13 +39,13 @@ export function resultOf(
   const agreedMs = observed.flatMap((host) => host.agreedMs.map((ms) => Math.max(0, ms - atMs)))
   agreedMs.sort((a, b) => a - b)
   const observers = agreedMs.length + sum(observed, ({ disagreeing }) => disagreeing)
-  const at = (rank: number): number | null => {
-    const ms = agreedMs[Math.max(1, Math.ceil(rank)) - 1]
+  const at = (share: number): number | null => {
+    const ms = agreedMs[Math.max(1, Math.ceil(share * (observers + (outcome.unmeasured ?? 0)))) - 1]
     return ms === undefined ? null : Math.round(ms)
   }
-  // Who was stopped was late for that.
+  // Exclude paused processes, whose lag was injected.
   const untouched = collected.filter(({ isHurt }) => !isHurt)
-  const loopLagP99Ms = Math.round(Math.max(...untouched.map((host) => host.costs.loopLagP99Ms)))
+  const loopLagP99Ms = Math.round(Math.max(0, ...untouched.map((host) => host.costs.loopLagP99Ms)))
   const bytes = spreadOf(costs, (node) => node.bytes)
   const suspected = suspectedAmong(
     untouched.flatMap((host) => host.observed.suspicions),
@@ -55,10 +57,10 @@ export function resultOf(
       scenario,
       nodes,
       ok,
-      firstMs: at(1),
-      p50Ms: at(observers / 2),
-      p99Ms: at(0.99 * observers),
-      lastMs: at(observers),
+      firstMs: at(0),
+      p50Ms: at(0.5),
+      p99Ms: at(0.99),
+      lastMs: at(1),
       views: new Set(observed.flatMap(({ views }) => views)).size,
       falseUnreachable: sum(suspected, ({ reports }) => reports),
       flaps: sum(observed, ({ flaps }) => flaps),
@@ -97,7 +99,7 @@ export function resultOf(
   }
 }
 
-/** A member that is first missed after it was downed has really gone. One that was missed before stays a mistake. */
+/** Selects the false positives. A member that was first reported after being downed had really gone. */
 function suspectedAmong(suspicions: readonly Suspicion[], { hurt, downedMs }: Outcome): readonly Suspected[] {
   const merged = new Map<Uid, Suspicion>()
   for (const suspicion of suspicions.toSorted((a, b) => a.firstMs - b.firstMs)) {
@@ -124,7 +126,7 @@ function firstReports(
     .map(({ atMs: toldMs, observer, subject }) => ({ afterMs: Math.round(toldMs - atMs), observer, subject }))
 }
 
-/** Processes look at their nodes each in its own time: what they saw within the same interval is put together. */
+/** Merges the samples of different processes that fall into the same interval. */
 function sizesSeen(seen: readonly SizeSeen[], atMs: number): ViewResult['sizes'] {
   const nodesOf = new Map<string, number>()
   for (const { atMs: seenMs, members, nodes } of seen) {

@@ -1,6 +1,6 @@
 /**
- * What many nodes see, counted from their events as they come: a change costs the same among ten members as among a thousand, and no
- * node is ever asked for its state. A view is who is up, and who of all is unreachable.
+ * Tracks the membership views of many nodes from their events. A view is the set of up members and the set of
+ * unreachable ones. Each event takes constant time, so observing hardly disturbs a large test.
  */
 
 import type { ShellEvent } from '../../cluster/events/events.js'
@@ -8,39 +8,39 @@ import type { Uid } from '../../core/model/address.js'
 import { half, mix } from '../../core/model/hash.js'
 import type { Member } from '../../core/model/model.js'
 
-/** Two views with the same members have the same digest, however they came about. */
+/** Summarises a view. Digests do not depend on the order of changes. */
 export interface ViewSize {
   readonly up: number
   readonly unreachable: number
   readonly digest: number
-  /** The same of those that are up and can be reached. */
+  /** The digest of the members that are up and reachable. */
   readonly reachedDigest: number
 }
 
-/** What the nodes of one process are to see in the end. */
+/** The view that the nodes of one process should converge to. */
 export interface Expectation {
   readonly up: readonly Uid[]
-  /** A strategy may have downed them since: that is as good. */
+  /** These members may also have been downed or removed. */
   readonly unreachable: readonly Uid[]
-  /** Who may be told unreachable without an error, until the next `begin`: those to whom something is done. */
+  /** Fault targets. Until the next `begin`, reporting them as unreachable is not a false positive. */
   readonly excused: readonly Uid[]
 }
 
-/** How many nodes saw so many members that can be reached, at one moment. */
+/** At `atMs`, this many `nodes` saw this many reachable `members`. */
 export interface SizeSeen {
   readonly atMs: number
   readonly members: number
   readonly nodes: number
 }
 
-/** A node was told that this member is unreachable, and nothing had been done to it. Both are nodeIds. */
+/** An `unreachable` event about a healthy member. `observer` and `subject` are node ids. */
 export interface FalseReport {
   readonly atMs: number
   readonly observer: string
   readonly subject: string
 }
 
-/** The same reports, by the member that they were about. */
+/** The false reports about one member. */
 export interface Suspicion {
   readonly uid: Uid
   readonly nodeId: string
@@ -49,32 +49,31 @@ export interface Suspicion {
 }
 
 export interface Observed {
-  /** Of every node that agrees with what was expected: since when. */
+  /** When each converged node reached the expected view. */
   readonly agreedMs: readonly number[]
   readonly disagreeing: number
-  /** Node-milliseconds with another view than the expected one. */
+  /** Node-milliseconds spent with a view other than the expected one. */
   readonly disagreedMs: number
-  /** Members told unreachable once more after they had come back, by all nodes together. */
+  /** Repeated `unreachable` events about a member that had recovered, summed over all nodes. */
   readonly flaps: number
-  /** Members told unreachable, by all nodes together, to whom nothing had been done. */
+  /** `unreachable` events about healthy members, summed over all nodes. */
   readonly falseUnreachable: number
-  /** The first of them, at most `FALSE_REPORTS_MAX`. */
+  /** The first `FALSE_REPORTS_MAX` of these events. */
   readonly falseReports: readonly FalseReport[]
   readonly suspicions: readonly Suspicion[]
   /** Digests of all views that any node had, at most `VIEWS_MAX`. */
   readonly views: readonly number[]
-  /** One for each size and `sample`. */
+  /** One entry per sample and distinct size. */
   readonly sizes: readonly SizeSeen[]
 }
 
-/** Enough to see who, and when. */
 export const FALSE_REPORTS_MAX = 100
 
-/** More distinct views than this are not told apart: by then nobody asks how many exactly. */
+/** Bounds memory use. Further distinct views are not counted. */
 export const VIEWS_MAX = 20_000
 
 export const SAMPLE_INTERVAL_MS = 250
-/** Of an hour and more, while all agree. */
+/** Enough for over an hour of a converged cluster. */
 const SIZES_MAX = 20_000
 
 const UP = 1
@@ -90,25 +89,25 @@ interface Known {
 interface NodeView {
   readonly uid: Uid
   readonly nodeId: string
-  /** Flags by number of the member. */
+  /** Indexed by member number. */
   flags: Uint8Array
   up: number
   unreachable: number
   digest: number
   changedMs: number
-  /** Up, and not unreachable. */
+  /** The number of members that are up and reachable. */
   reached: number
   reachedDigest: number
-  /** `reachedDigest` as it was last looked at, and since when it is that. */
+  /** The value of `reachedDigest` at the last evaluation. */
   settledDigest: number
   reachedChangedMs: number
   agrees: boolean
-  /** Of a node that does not agree: since when. */
+  /** When the node last left the expected view. */
   disagreesSinceMs: number
 }
 
 export class Observer {
-  /** Every member that any node here has heard of has a number. */
+  /** Assigns a number to each member that any local node has seen. */
   private readonly known = new Map<Uid, Known>()
   private readonly nodes = new Map<Uid, NodeView>()
   private readonly changed = new Set<NodeView>()
@@ -125,7 +124,7 @@ export class Observer {
   private sizes: SizeSeen[] = []
   private waiting: (() => void)[] = []
 
-  /** Counts afresh. What was expected holds no longer. */
+  /** Resets the measurements and the expected view. */
   begin(nowMs: number): void {
     this.expected = undefined
     this.excused = new Set()
@@ -148,7 +147,7 @@ export class Observer {
     }
   }
 
-  /** From now on, and for all that has happened since `begin`: who sees this already has seen it since its last change. */
+  /** Sets the expected view. A node that already has it counts as converged since its last change. */
   expect({ up, unreachable, excused }: Expectation): void {
     const sum = (uids: readonly Uid[], flag: number): number =>
       uids.reduce((digest, uid) => digest ^ mix(hashOf(uid) + flag), 0)
@@ -166,12 +165,12 @@ export class Observer {
     this.wake()
   }
 
-  /** To these something is about to be done as well. */
+  /** Adds fault targets. */
   excuse(uids: readonly Uid[]): void {
     this.excused = new Set([...this.excused, ...uids])
   }
 
-  /** An event of the node `observer`. True when its view has to be looked at: `settle` does, once the batch is complete. */
+  /** Records an event of `observer`. If it returns true, call `settle` at the end of the batch. */
   note(observer: Uid, event: ShellEvent, nowMs: number): boolean {
     if (event.type === 'listening') {
       this.nodes.set(observer, newView(observer, event.self.nodeId, this.sinceMs))
@@ -222,7 +221,7 @@ export class Observer {
     this.wake()
   }
 
-  /** Keeps for how many nodes the cluster has which size now. */
+  /** Records how many nodes currently see each cluster size. */
   sample(nowMs: number): void {
     const nodesOf = new Map<number, number>()
     for (const { reached } of this.nodes.values()) nodesOf.set(reached, (nodesOf.get(reached) ?? 0) + 1)
@@ -230,7 +229,7 @@ export class Observer {
       if (this.sizes.length < SIZES_MAX) this.sizes.push({ atMs: nowMs, members, nodes })
   }
 
-  /** Resolves as soon as every node here sees what is expected. */
+  /** Resolves once every local node has the expected view. */
   agreed(): Promise<void> {
     return new Promise((resolve) => {
       this.waiting.push(resolve)
@@ -238,7 +237,7 @@ export class Observer {
     })
   }
 
-  /** How many nodes there are, and how many of them see what is expected. */
+  /** Counts the local nodes, and those with the expected view. */
   share(): { readonly nodes: number; readonly agreeing: number } {
     return { nodes: this.nodes.size, agreeing: this.agreeing }
   }
@@ -318,12 +317,14 @@ export class Observer {
     else node.disagreesSinceMs = node.changedMs
   }
 
-  /** Where some are to be missed, their downing changes nothing that counts. */
+  /**
+   * Returns when the view last changed. Downing a member that is expected to fail does not count as a change.
+   */
   private changedMsOf(node: NodeView): number {
     return Math.max(this.expected!.unreachable > 0 ? node.reachedChangedMs : node.changedMs, this.sinceMs)
   }
 
-  /** Its own view of its end is nobody's concern. */
+  /** Stops tracking a node that has closed or is rejoining. */
   private forget(node: NodeView): void {
     this.nodes.delete(node.uid)
     if (node.agrees) this.agreeing -= 1

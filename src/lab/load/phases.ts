@@ -1,4 +1,4 @@
-/** The time around each scenario, for those who call: before it, during it, and after it. What is after one is before the next. */
+/** Measures calls before, during and after a scenario. One scenario's `after` is the next one's `before`. */
 import { sharedClockMs } from '../live/shared-clock.js'
 import type { LoadTest } from './load-test.js'
 import type { Consequences, ViewResult } from './result.js'
@@ -6,13 +6,16 @@ import type { Consequences, ViewResult } from './result.js'
 const LOOK_AGAIN_MS = 250
 
 export class Phases {
-  /** `restMs`: how long each `after` is; undefined where nobody calls. */
+  /** `restMs` is the length of `after`, or undefined if the test makes no calls. */
   constructor(
     private readonly test: LoadTest,
     private readonly restMs: number | undefined,
   ) {}
 
-  /** `during` lasts until the scenario is over, and the calls that were made in it have ended. That of the first one has the cold start of the calls. */
+  /**
+   * Runs a scenario. `during` lasts until its calls have been answered; for `form` it includes their cold
+   * start.
+   */
   async around(play: () => Promise<ViewResult>, isFirst: boolean): Promise<ViewResult & Consequences> {
     const { test, restMs } = this
     const { ledger } = test.cluster
@@ -23,11 +26,13 @@ export class Phases {
       const nowMs = sharedClockMs()
       return { ...result, ...ledger.close({ beforeMs: undefined, fromMs, toMs: nowMs, endMs: nowMs }) }
     }
+    test.cluster.deadline.start(`measuring the calls of ${test.scenario}`, isFirst ? restMs : 0)
     const recovery = await test.watch(async () => {
       if (isFirst) await this.startCalls().then(() => test.sleep(restMs))
       await this.awaitCalls(sharedClockMs(), 'answered')
     })
     const toMs = sharedClockMs()
+    test.cluster.deadline.start(`measuring the calls after ${test.scenario}`, restMs)
     const rest = await test.watch(() => test.sleep(restMs))
     const endMs = sharedClockMs()
     await this.awaitCalls(endMs, 'all')
@@ -42,7 +47,7 @@ export class Phases {
     return { ...withLater(result, [recovery, rest]), ...consequences, atRest }
   }
 
-  /** In the processes that are never killed or stopped, so that the rate stays whole. */
+  /** Starts calls only in processes that are never killed or paused, which keeps the rate constant. */
   private async startCalls(): Promise<void> {
     const { cluster } = this.test
     const steady = cluster.hosts.filter(({ victimsOf }) => victimsOf === undefined)
@@ -52,19 +57,23 @@ export class Phases {
     )
   }
 
-  /** Each call has a timeout, so this ends. Notes are taken twice: a process may tell of an arrival before its sender has told of the call. */
+  /**
+   * Waits for open calls until their timeout or the test's deadline. Drains the journals twice, because a
+   * receiver may report an arrival before the sender has reported the call.
+   */
   private async awaitCalls(untilMs: number, which: 'answered' | 'all'): Promise<void> {
     const { cluster } = this.test
     await cluster.takeNotes()
     for (;;) {
       await cluster.takeNotes()
       if (!cluster.ledger.calls.isWaiting(untilMs, sharedClockMs(), which)) return
+      if (sharedClockMs() >= cluster.deadline.atMs) return
       await cluster.sleep(LOOK_AGAIN_MS)
     }
   }
 }
 
-/** Mistakes, and loops that are late, count until the last call of a scenario has been measured. */
+/** Adds the false positives and event loop lag from the later phases of a scenario. */
 function withLater(result: ViewResult, later: readonly ViewResult[]): ViewResult {
   const all = [result, ...later]
   const suspected = all.flatMap((part) => part.suspected)

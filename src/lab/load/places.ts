@@ -1,9 +1,9 @@
-/** Where the nodes of a load test listen: each on an address of its own where all of 127.0.0.0/8 is loopback, else on a port of its own. */
+/** Allocates node addresses: one loopback IP address per node on Linux, one port per node elsewhere. */
 import { freePorts } from '../live/free-ports.js'
 import type { HostNetwork } from '../live/host-network.js'
 import type { NodePlace } from './host-protocol.js'
 
-/** Second byte of the addresses: tests that run at once draw different ones. */
+/** The range of the second address byte, chosen at random so that concurrent tests rarely collide. */
 const BLOCK_MIN = 16
 const BLOCK_MAX = 254
 
@@ -12,7 +12,7 @@ export class Places {
 
   private constructor(private readonly listenAt: (side: number, number: number) => string) {}
 
-  /** On the hosts of a network of their own, if there is one. */
+  /** Uses the addresses of `network`, if given. */
   static async open(network: HostNetwork | undefined, portsMax: number): Promise<Places> {
     const ports = await freePorts(process.platform === 'linux' ? 1 : portsMax)
     if (network !== undefined)
@@ -22,7 +22,7 @@ export class Places {
     return new Places((_, number) => `127.${block}.${(number + 1) >> 8}.${(number + 1) & 255}:${ports[0]}`)
   }
 
-  /** Places that nobody has had before. */
+  /** Allocates unused node ids and addresses. */
   take(side: number, count: number): readonly NodePlace[] {
     return Array.from({ length: count }, () => {
       const number = this.count++

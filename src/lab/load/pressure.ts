@@ -1,4 +1,4 @@
-/** Scenarios in which nothing breaks, and the nodes get less of the processors than they would take. */
+/** Load scenarios that starve the nodes of CPU. No member should become unreachable. */
 import { CpuHogs } from '../live/cpu-hogs.js'
 import { CpuQuota } from '../live/cpu-quota.js'
 import { sharedClockMs } from '../live/shared-clock.js'
@@ -8,10 +8,10 @@ import type { Scenario } from './scenarios.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 
-/** How long is measured what the nodes need while nothing happens. */
+/** How long the idle CPU use is measured before a quota applies. */
 export const NEED_MS = 10_000
 
-/** Nobody is to be unreachable for it. Timed from their end. */
+/** Runs busy processes next to the nodes. Convergence is timed from their end. */
 export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {
@@ -26,7 +26,7 @@ export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<View
   })
 }
 
-/** Of all nodes together. Nobody is to be unreachable for it. Timed from its end. */
+/** Limits the total CPU time of the nodes. Convergence is timed from the end of the quota. */
 export function quota(test: LoadTest, { share, forMs }: Of<'quota'>): Promise<ViewResult> {
   const { cluster } = test
   return test.measure(async () => {

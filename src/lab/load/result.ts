@@ -1,38 +1,41 @@
-/** What a load test measures of each scenario. */
+/** The result types of a load test. Their field names are the format of `--json` and `--results`. */
 
-/** The line that `--json` prints, and the heart of each result. */
+/** The fields that `--json` prints for every scenario. */
 export interface LoadLine {
   readonly scenario: string
-  /** At its end. */
+  /** The cluster size at the end of the scenario. */
   readonly nodes: number
-  /** Every node came to see what it had to see, in time. */
+  /** True if every node reached the expected view in time. */
   readonly ok: boolean
-  /** From the event until the first, half, 99 % and the last of all nodes agreed on it for good. Null when so many never did. */
+  /**
+   * Convergence time of the first node, followed by p50, p99 and the last. Null if that share never
+   * converged.
+   */
   readonly firstMs: number | null
   readonly p50Ms: number | null
   readonly p99Ms: number | null
   readonly lastMs: number | null
-  /** Distinct views that any node had meanwhile. */
+  /** The number of distinct views seen on any node. */
   readonly views: number
-  /** Members told unreachable to whom nothing had been done, summed over all nodes that were told. */
+  /** `unreachable` events about healthy members, summed over all nodes. */
   readonly falseUnreachable: number
-  /** Members told unreachable once more after they had come back, summed over all nodes. */
+  /** Repeated `unreachable` events about a member that had recovered, summed over all nodes. */
   readonly flaps: number
-  /** Sent, without the headers of TCP and IP. */
+  /** Bytes sent, excluding TCP and IP headers. */
   readonly bytesPerNodeSecond: number
   readonly cpuMsPerNodeSecond: number
-  /** All memory of all processes, shared among their nodes. */
+  /** The resident memory of all processes, divided by the node count. */
   readonly rssKiBPerNode: number
   readonly fdsPerNode: number
-  /** Connections of the machine that wait for their end in the kernel, beyond those that did before the test. */
+  /** The increase in this machine's TIME_WAIT sockets since the test started. */
   readonly timeWait: number
-  /** Of the process where it was worst. */
+  /** Event loop lag in the worst process. */
   readonly loopLagP99Ms: number
-  /** Loops were late by more than half the interval of heartbeats: the machine was measured, not the protocol. */
+  /** True if lag exceeded half the heartbeat interval, or a process did not answer by the deadline. */
   readonly overloaded: boolean
 }
 
-/** Over all nodes, each by its mean for a second. */
+/** The distribution over nodes of a mean rate per second. */
 export interface Spread {
   readonly mean: number
   readonly p99: number
@@ -40,73 +43,77 @@ export interface Spread {
 }
 
 export interface LoadResult extends ViewResult, Consequences {
-  /** Of the cluster as it was formed: tells the clusters of a sweep apart. */
+  /** The initial cluster size, which identifies the cluster in a sweep. */
   readonly size: number
-  /** Where the machine was overloaded. */
+  /** Set if event loop lag made the timings unreliable. */
   readonly advice?: Advice | undefined
 }
 
-/** What the nodes saw of each other, and what they cost meanwhile. */
+/** The membership and cost measurements of a scenario. */
 export interface ViewResult {
   readonly line: LoadLine
-  /** For people: what the figures do not say. May be empty. */
+  /** An explanation to print with the result. May be empty. */
   readonly remark: string
-  /** Sorted: when each node agreed, in milliseconds after the event. */
+  /** Set if fewer nodes were eligible than the scenario asked for. */
+  readonly isPartial?: boolean
+  /** Set if `--timeout` aborted the scenario. The figures cover only what was received by then. */
+  readonly isTimedOut?: boolean
+  /** Each node's convergence time in milliseconds, sorted. */
   readonly agreedMs: readonly number[]
-  /** The first members told unreachable by mistake, in milliseconds after the event; both are nodeIds. */
+  /** The first false `unreachable` events. `observer` and `subject` are node ids. */
   readonly falseReports: readonly {
     readonly afterMs: number
     readonly observer: string
     readonly subject: string
   }[]
-  /** All of them by the member that they were about, the earliest first. */
+  /** All false reports, grouped by member, earliest first. */
   readonly suspected: readonly Suspected[]
-  /** Seconds, summed over all nodes, with another view than the one all came to. */
+  /** Time spent with a view other than the expected one, summed over all nodes. */
   readonly disagreementNodeSeconds: number
-  /** Seconds after the event, members that can be reached, and how many nodes saw so many. */
+  /** Samples of how many nodes saw each number of reachable members. */
   readonly sizes: readonly (readonly [second: number, members: number, nodes: number])[]
-  /** Without what the processes took before there was a node in them. */
+  /** Memory per node, excluding the baseline of its process. */
   readonly marginalRssKiBPerNode: number
-  /** The most that were open at once. */
+  /** Peak file descriptors per node. */
   readonly fdsMaxPerNode: number
   readonly bytes: Spread
   readonly messages: Spread
-  /** Messages for each node and second, by what they were. `sent` and `received` are those of the application. */
+  /** Messages per node and second by kind. `sent` and `received` count application messages. */
   readonly messageKinds: Readonly<Record<'beats' | 'gossip' | 'sent' | 'received', number>>
-  /** The processor time of all nodes together, in cores. */
+  /** The CPU use of all nodes, in cores. */
   readonly coresUsed: number
 }
 
 export interface Suspected {
   readonly nodeId: string
-  /** How often any node was told. */
+  /** The number of `unreachable` events about this member. */
   readonly reports: number
 }
 
-/** What this machine can answer for, estimated from how late its loops were. */
+/** Describes an overload and its remedy. */
 export interface Advice {
+  /** @deprecated Varies too much between runs to be useful. Kept for readers of 0.2.0 result files. */
   readonly nodesMax: number
-  /** For the cluster as it was asked for. */
+  /** @deprecated See `nodesMax`. */
   readonly coresNeeded: number
-  /** For people. */
   readonly text: string
 }
 
-/** What a scenario did to members and their work. Times count from its beginning. */
+/** The effect of a scenario on members, calls and units. Times are relative to its start. */
 export interface Consequences {
   readonly downed: readonly Downed[]
   readonly decisions: readonly Decision[]
-  /** Where somebody has called. */
+  /** Set if any calls were made. */
   readonly users?: UserFigures | undefined
-  /** There, too: what a node cost in the time `after`, with its calls. */
+  /** The cost per node in the `after` phase, including calls. */
   readonly atRest?: Costs | undefined
-  /** Where a unit has run. */
+  /** Set if any unit ran. */
   readonly units?: UnitFigures | undefined
-  /** The longest that a call has waited, or that a unit had no owner. */
+  /** The longest time for which a call waited or a unit had no owner. */
   readonly stoodStillMs?: number | undefined
-  /** Dead letters by their reason, and other events that tell of work gone wrong. */
+  /** Counts of dead letters by reason, and of other error events. */
   readonly troubles: Readonly<Record<string, number>>
-  /** What the program has counted. */
+  /** The program's `context.count` totals. */
   readonly counts: Readonly<Record<string, number>>
 }
 
@@ -117,12 +124,12 @@ export type Costs = Pick<
 
 export interface Downed {
   readonly nodeId: string
-  /** The nodeIds of those whose strategy has decided so, or `itself`. None where it ended for another reason. */
+  /** The ids of the deciding nodes, or `itself`. Empty if the node ended for another reason. */
   readonly by: readonly string[]
   readonly afterMs: number
-  /** Null where its process was dead or stopped already. */
+  /** Null if the process was already dead or stopped. */
   readonly endedAfterMs: number | null
-  /** Null where it was no member again by the end. */
+  /** Null if the node had not rejoined by the end. */
   readonly backAfterMs: number | null
 }
 
@@ -131,22 +138,22 @@ export interface Decision {
   readonly by: string
   readonly strategy: string
   readonly decision: string
-  /** How many it has downed. */
+  /** The number of members downed. */
   readonly members: number
   readonly why: string
 }
 
-/** Calls count where they were due. */
+/** A call belongs to the phase in which it was due. */
 export interface Phases {
-  /** Nobody calls before the cluster has formed. */
+  /** Absent for `form`, because calls start after it. */
   readonly before?: CallFigures | undefined
   readonly during: CallFigures
   readonly after: CallFigures
 }
 
-/** Its own phases are those of all flows together. */
+/** Call statistics. The inherited phases aggregate all flows. */
 export interface UserFigures extends Phases {
-  /** The quarters of a second, during and after, with a call that was late, failed or was lost. */
+  /** The total of the 250 ms slots, during and after the scenario, with a late, failed or lost call. */
   readonly noticedMs: number
   readonly flows: Readonly<Record<string, Phases>>
   readonly duringMs: number
@@ -157,24 +164,24 @@ export interface UserFigures extends Phases {
 export interface CallFigures {
   readonly calls: number
   readonly perSecond: number
-  /** Done, but after `lateMs`. */
+  /** Calls that succeeded after `lateMs`. */
   readonly late: number
-  /** The caller was told. */
+  /** Calls that threw or rejected. */
   readonly failed: number
-  /** Neither done nor failed. */
+  /** Calls that neither succeeded nor failed. */
   readonly lost: number
-  /** Arrivals of a number that had arrived before. */
+  /** Messages that arrived more than once. */
   readonly duplicates: number
-  /** Arrivals after a higher number of the same sender. */
+  /** Messages that arrived after a later one from the same sender. */
   readonly disordered: number
-  /** Of those that were done; null where none was. */
+  /** Percentiles cover successful calls only, and are null without any. */
   readonly p50Ms: number | null
   readonly p90Ms: number | null
   readonly p99Ms: number | null
   readonly p999Ms: number | null
-  /** Of those that failed, too. */
+  /** Includes failed calls. */
   readonly maxMs: number
-  /** Those that failed or were lost, by the code of their error, or another word. */
+  /** Failed and lost calls, by error code or reason. */
   readonly why: Readonly<Record<string, number>>
 }
 
@@ -187,13 +194,13 @@ export interface UnitFigures {
   /** Hosted units, singletons and shards that have run so far. */
   readonly units: number
   readonly starts: number
-  /** The most that one unit had at once. */
+  /** The maximum number of simultaneous owners of one unit. */
   readonly ownersMax: number
-  /** With more than one, summed over all units. */
+  /** Time with more than one owner, summed over all units. */
   readonly twoOwnersMs: number
-  /** The longest that one had none. */
+  /** The longest time for which a unit had no owner. */
   readonly ownerlessMs: number
-  /** Starts whose fence was not above all earlier ones of the unit. */
+  /** Starts whose fencing token did not exceed all earlier tokens of the unit. */
   readonly fencesFallen: number
   /** Units that had no owner at the end. */
   readonly withoutOwner: number
@@ -202,22 +209,22 @@ export interface UnitFigures {
 /** A machine that has joined the test. */
 export interface HostFacts {
   readonly address: string
-  /** In words. */
+  /** A description of the hardware. */
   readonly machine: string
-  /** The shortest to whoever runs the test. */
+  /** The shortest round trip to the coordinator. */
   readonly roundTripMs: number
-  /** How far its monotonic clock was behind that one's, and by how much that was uncertain at worst. */
+  /** The coordinator's monotonic clock minus the host's. `clockErrorMs` is its worst-case error. */
   readonly clockOffsetMs: number
   readonly clockErrorMs: number
 }
 
-/** Of one limit in one scenario. */
+/** The outcome of one limit in one scenario. */
 export interface Verdict {
   readonly limit: string
   readonly scenario: string
-  /** Of the cluster as it was formed. */
+  /** The initial cluster size. */
   readonly size: number
-  /** Null where it was not measured, or never happened. */
+  /** Null if the metric was not measured or the event never happened. */
   readonly value: number | boolean | null
   readonly holds: boolean
 }

@@ -1,44 +1,44 @@
-/** What can happen to the cluster of a load test, and how it is written on the command line. */
+/** Defines the load scenarios and parses their command-line syntax. */
 import { LOAD_BOUNDS } from './bounds.js'
 
 export type Scenario =
-  /** All nodes start at once and join by three seeds. Always first. */
+  /** All nodes start at once and join through three seeds. Always first. */
   | { readonly kind: 'form' }
   | { readonly kind: 'quiet'; readonly forMs: number }
-  /** So many more join at once. */
+  /** `count` more nodes join at once. */
   | { readonly kind: 'add'; readonly count: number }
-  /** Their process is killed: the kernel closes their sockets. They stay away for `forMs` at least. */
+  /** The victims' process is killed, which closes its sockets. It restarts after `forMs` at the earliest. */
   | { readonly kind: 'crash'; readonly count: number; readonly forMs: number }
-  /** Their process is stopped for good: nothing comes from them any more, no end of a connection either. */
+  /** Like `crash`, but the process is stopped, so its sockets stay open. */
   | { readonly kind: 'silent'; readonly count: number; readonly forMs: number }
-  /** Their process is stopped, and goes on after a while. */
+  /** The victims' process is paused for `forMs`. */
   | { readonly kind: 'pause'; readonly count: number; readonly forMs: number }
-  /** Each is stopped again and again: 3 to 8 s still, half a second awake. */
+  /** Each victim alternates between 3 to 8 s paused and 0.5 s running. */
   | { readonly kind: 'flap'; readonly count: number; readonly forMs: number }
   /** Every packet between the two sides is dropped. */
   | { readonly kind: 'partition'; readonly sides: readonly [number, number]; readonly forMs: number }
   /** A share of all packets between two halves of the cluster is dropped. */
   | { readonly kind: 'loss'; readonly share: number; readonly forMs: number }
-  /** So many busy processes run beside the nodes. */
+  /** `count` busy processes compete with the nodes. */
   | { readonly kind: 'hogs'; readonly count: number; readonly forMs: number }
-  /** The nodes get this share of the processor time that they need while nothing happens, and no more. */
+  /** The nodes are limited to `share` of their idle CPU use. */
   | { readonly kind: 'quota'; readonly share: number; readonly forMs: number }
-  /** One after the other leaves, and joins again as a new incarnation. */
+  /** Nodes leave one at a time and rejoin as new incarnations. */
   | { readonly kind: 'rolling-restart'; readonly count: number }
-  /** All the time some nodes leave or die, and others take their names. */
+  /** Nodes continuously leave or crash, and are replaced. */
   | { readonly kind: 'churn'; readonly sharePerMinute: number; readonly forMs: number }
   /** From here on each node sends application messages to four others. */
   | { readonly kind: 'traffic'; readonly perSecond: number; readonly forMs: number }
   | { readonly kind: 'leave'; readonly count: number }
 
 export interface NamedScenario {
-  /** As it was written. */
+  /** The scenario as written on the command line. */
   readonly name: string
   readonly scenario: Scenario
 }
 
 interface Form {
-  /** What is expected, for whoever wrote something else. */
+  /** An example for help and error messages. */
   readonly usage: string
   readonly pattern: RegExp
   make(...words: readonly string[]): Scenario
@@ -86,15 +86,16 @@ const FORMS: Readonly<Record<Scenario['kind'], Form>> = {
   leave: counted('leave'),
 }
 
-/** Each as it may be written. */
+/** An example of each scenario. */
 export const SCENARIO_USAGES = Object.values(FORMS).map(({ usage }) => usage)
 
-/** Words with commas between them. Throws an `Error` that says what is wrong with the first bad one. `form` comes first, written or not. */
+/** Parses a comma-separated list and prepends `form` if it is missing. Throws on the first invalid entry. */
 export function readScenarios(text: string): readonly NamedScenario[] {
   const words = text
     .split(',')
     .map((word) => word.trim())
-    .filter((word) => word !== 'form')
+    .filter((word, i) => i > 0 || word !== 'form')
+  if (words.includes('form')) throw new Error("'form' can only be the first scenario: a cluster forms once")
   return ['form', ...words].map((name) => ({ name, scenario: readScenario(name) }))
 }
 
@@ -105,24 +106,33 @@ function readScenario(word: string): Scenario {
     const scenario = make(...found.slice(1))
     const wrong = wrongAmount(scenario)
     if (wrong === undefined) return scenario
-    throw new Error(`no scenario '${word}': ${wrong}`)
+    throw new Error(`Invalid scenario '${word}': ${wrong}`)
   }
   const kind = /^[a-z-]+/.exec(word)?.[0] ?? ''
   const known = Object.hasOwn(FORMS, kind) ? FORMS[kind as Scenario['kind']] : undefined
-  const hint = known === undefined ? `there are ${SCENARIO_USAGES.join(', ')}` : `write it as ${known.usage}`
-  throw new Error(`no scenario '${word}': ${hint}`)
+  const hint =
+    known === undefined ? `choose from ${SCENARIO_USAGES.join(', ')}` : `write it as ${known.usage}`
+  throw new Error(`Invalid scenario '${word}': ${hint}`)
 }
 
 function wrongAmount(scenario: Scenario): string | undefined {
   const { secondsMax, hogsMax } = LOAD_BOUNDS
-  if ('forMs' in scenario && scenario.forMs > 1000 * secondsMax) return `it may last ${secondsMax} s`
-  if ('count' in scenario && scenario.count === 0) return 'it takes one node at least'
-  if (scenario.kind === 'hogs' && scenario.count > hogsMax) return `there may be ${hogsMax} of them`
-  if (scenario.kind === 'loss' && scenario.share > 1) return 'no more than 100 % can be lost'
+  if ('forMs' in scenario && scenario.forMs > 1000 * secondsMax)
+    return `the maximum duration is ${secondsMax} s`
+  if ('count' in scenario && scenario.count === 0) return 'it requires at least one node'
+  if ('forMs' in scenario && scenario.forMs === 0 && !['crash', 'silent', 'quiet'].includes(scenario.kind))
+    return 'it would do nothing in 0 s'
+  if (
+    (scenario.kind === 'loss' && scenario.share === 0) ||
+    (scenario.kind === 'traffic' && scenario.perSecond === 0)
+  )
+    return 'it would do nothing at a rate of 0'
+  if (scenario.kind === 'hogs' && scenario.count > hogsMax) return `the maximum is ${hogsMax} processes`
+  if (scenario.kind === 'loss' && scenario.share > 1) return 'the maximum loss is 100%'
   return undefined
 }
 
-/** How many nodes it is done to. */
+/** The syntax `kind:count`. */
 function counted(kind: 'add' | 'rolling-restart' | 'leave'): Form {
   return {
     usage: `${kind}:10`,
@@ -131,13 +141,15 @@ function counted(kind: 'add' | 'rolling-restart' | 'leave'): Form {
   }
 }
 
-/** `:30s` may follow: so long they are not started again. */
+/** The syntax `kind:count`, with an optional minimum downtime such as `:30s`. */
 function fatal(kind: 'crash' | 'silent'): Form {
   const form = timed(`${kind}:10`, kind, ':([1-9]\\d*)', 0, (count, forMs) => ({ kind, count, forMs }))
   return { ...form, usage: `${kind}:10` }
 }
 
-/** `:20s` may follow. `amount` is a pattern with a group for its number, or empty. */
+/**
+ * A syntax with an optional duration such as `:20s`. `amount` is empty or a pattern with one capture group.
+ */
 function timed(
   usage: string,
   kind: string,

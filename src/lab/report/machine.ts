@@ -1,4 +1,4 @@
-/** Where figures were taken: absolute ones mean little without it. */
+/** Describes the machine on which results were measured. */
 import { cpus, loadavg, release, totalmem } from 'node:os'
 
 export interface MachineDescription {
@@ -7,7 +7,7 @@ export interface MachineDescription {
   readonly memoryGiB: number
   readonly kernel: string
   readonly node: string
-  /** Processes that wanted to run in the last minute. */
+  /** The one-minute load average. */
   readonly load: number
 }
 

@@ -1,12 +1,12 @@
 /**
- * HTML reports as one file that needs no network: skeleton, styles, script and data all inside. What is common to all of them is in
- * `page/` here; each report has a folder `page` of its own, with `body.html`, `page.css` and `main.ts`. The build makes one script of all.
+ * Renders a self-contained HTML report. The shared shell is in `page/`. Each report has its own `page` folder
+ * with `body.html`, `page.css` and `main.ts`. The build bundles all scripts into one.
  */
 import { readFileSync } from 'node:fs'
 
 export interface Page {
   readonly title: string
-  /** The folder of the laboratory whose report it is. */
+  /** The tool's folder under `src/lab`. */
   readonly name: 'accuracy' | 'load'
   /** Given to the script as JSON: NaN and infinities become null. */
   readonly data: unknown
@@ -16,13 +16,13 @@ const SHELL = new URL('./page/', import.meta.url)
 
 export function renderPage({ title, name, data }: Page): string {
   const folder = new URL(`../${name}/report/page/`, import.meta.url)
-  /** What goes before which end tag of the skeleton, in its order. */
+  /** The content to insert before each end tag of the shell, in document order. */
   const contents: readonly (readonly [string, string])[] = [
     ['</title>', escaped(title)],
     ['</style>', read(SHELL, 'shell.css') + read(folder, 'page.css')],
     ['</main>', read(folder, 'body.html')],
     ['</pre>', escaped(read(SHELL, 'main.licenses.txt'))],
-    // Inside a script element only an end tag or a comment could end it, and both begin so.
+    // Escaping `<` prevents the data from closing the script element or opening a comment.
     ['</script>', JSON.stringify(data).replaceAll('<', '\\u003c')],
     ['</script>', `const PAGE = '${name}';${read(SHELL, 'main.js').replaceAll('</script', '<\\/script')}`],
   ]

@@ -1,12 +1,12 @@
-/** Of the run that a report tells of. */
+/** Describes the run behind a report. */
 export interface RunFacts {
-  /** As it would be typed again. */
+  /** The command line that reproduces the run. */
   readonly command: string
   /** ISO 8601. */
   readonly startedAt: string
   readonly tookMs: number
-  /** In words. */
+  /** A description of the hardware. */
   readonly machine: string
-  /** What a reader has to know to judge the results, a sentence each. */
+  /** Caveats, one sentence each. */
   readonly notes: readonly string[]
 }

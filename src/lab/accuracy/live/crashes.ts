@@ -1,4 +1,4 @@
-/** S12: processes that die, and how long it takes until the others know. */
+/** Scenarios S12 and S17 on live nodes: crashes processes and measures the detection time. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
@@ -7,33 +7,33 @@ import type { LiveSettings, Sighting } from './host-protocol.js'
 import { LiveCluster, type LiveHost } from './live-cluster.js'
 
 /**
- * `SIGKILL`: the kernel closes the sockets of the process, and refuses whoever dials its port. `SIGSTOP`: the kernel goes on as if nothing
- * had happened, and only silence tells.
+ * After `SIGKILL` the kernel closes the sockets and refuses connections. After `SIGSTOP` the sockets stay
+ * open, so only missing heartbeats reveal the failure.
  */
 export type CrashKind = 'SIGKILL' | 'SIGSTOP'
 
 export interface CrashPlan {
   readonly kind: CrashKind
-  /** The cluster has at least so many members at every crash. */
+  /** Minimum cluster size at each crash. */
   readonly nodes: number
   readonly crashes: number
   readonly settings: LiveSettings
 }
 
-/** From the crash on. */
+/** Times since the crash. */
 export interface CrashTimes {
-  /** The first observer suspects it. */
+  /** Until the first observer suspects the node. */
   readonly firstMs: number
-  /** The last of all other nodes has told its users that it is unreachable. */
+  /** Until every other node has emitted `unreachable`. */
   readonly allMs: number
 }
 
-/** Victims that are started at once: less often than one by one is the cluster disturbed by what only the benchmark needs. */
+/** Victims join in batches, so that joins disturb the cluster less often. */
 const BATCH = 10
-/** What a change has set off is over by then. */
+/** Time for the traffic from a membership change to subside. */
 const CALM_MS = 400
 
-/** One after the other, at any moment between two beats. */
+/** Crashes processes one at a time, each at a random phase of the heartbeat interval. */
 export async function crashProcesses(
   plan: CrashPlan,
   random: Random,

@@ -1,4 +1,6 @@
-/** S18: applications whose JavaScript loop never returns, while their native threads go on answering. */
+/**
+ * Scenario S18 on live nodes: blocks event loops permanently while native threads keep sending heartbeats.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { shares } from '../../live/shares.js'
@@ -11,15 +13,15 @@ export interface DeadLoopPlan {
   readonly settings: LiveSettings
 }
 
-/** From when the loop stood still. */
+/** Times since the event loop was blocked. */
 export interface DeadLoopTimes {
-  /** All others tell their users that the member is stalled. */
+  /** Until every other node has emitted `stalled`. */
   readonly stalledMs: number
-  /** And then that it is unreachable. */
+  /** Until every other node has emitted `unreachable`. */
   readonly unreachableMs: number
 }
 
-/** Between two loops: a member that has just stopped answering holds up the news of another, until it is known to be stalled. */
+/** Gap between victims. Until a blocked member is known to be stalled, it delays reports about others. */
 const APART_MS = 3500
 
 export async function blockForEver(plan: DeadLoopPlan): Promise<readonly DeadLoopTimes[]> {

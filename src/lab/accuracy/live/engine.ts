@@ -1,4 +1,4 @@
-/** Engine C: live processes on this machine, and real faults. One cluster after the other, since they measure the machine as well. */
+/** Engine C: injects real faults into live processes. Runs one cluster at a time to avoid CPU contention. */
 import { mix } from '../../../core/model/hash.js'
 import { createRandom } from '../../../time/random.js'
 import type { Engine } from '../result.js'

@@ -1,4 +1,4 @@
-/** What is done to processes that stay alive. */
+/** Non-fatal faults for live processes: stalls, freezes and CPU contention. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -8,10 +8,10 @@ import { exponential, lognormal } from '../trace/distributions.js'
 import type { LiveHost } from './live-cluster.js'
 import type { Fault } from './living.js'
 
-/** After long collections of garbage and synchronous work in services: half of them below 0.4 s, one in 100 above 4 s. */
+/** Models long garbage collections and synchronous work: p50 0.4 s, p99 4 s. */
 const STALL = { medianMs: 400, sigma: 1, maxMs: 20_000 }
 
-/** Hits each of `hosts` again and again, `everyMs` on average after the last time; resolves when all is over. */
+/** Stalls each host repeatedly, with a mean gap of `everyMs`. Resolves after the last stall. */
 export async function stallAtRandom(
   hosts: readonly LiveHost[],
   { forMs, everyMs }: { readonly forMs: number; readonly everyMs: number },
@@ -32,7 +32,7 @@ export async function stallAtRandom(
   await Promise.all([sleep(forMs), ...hosts.map((host) => keepHitting(host, forkRandom(random)))])
 }
 
-/** Freezes the first process again and again, for 1 to 10 s, with as much time between. */
+/** Repeatedly freezes the first process for 1 to 10 s, then lets it run for the same time. */
 export const freezeObserver: Fault = async (cluster, [first], forMs, random) => {
   const untilMs = sharedClockMs() + forMs
   while (sharedClockMs() < untilMs) {
@@ -42,12 +42,12 @@ export const freezeObserver: Fault = async (cluster, [first], forMs, random) => 
   }
 }
 
-/** Ends by itself, and with the process that started it. */
+/** A busy loop that ends after its time or when its parent exits. */
 const HOG =
   'const parent = process.ppid; while (process.ppid === parent && performance.now() < +process.argv[1]);'
 const HOGS_PER_CORE = 4
 
-/** Lets programs that only compute compete with the cluster for every core. */
+/** Runs busy processes that compete with the cluster for every core. */
 export async function hogProcessors(forMs: number): Promise<void> {
   const hogs: ChildProcess[] = []
   const onExit = (): void => {

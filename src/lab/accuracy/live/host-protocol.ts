@@ -1,4 +1,4 @@
-/** What a process with live nodes is asked, and what it answers. Times are milliseconds of the clock that all processes of a machine share. */
+/** The commands and replies between engine C and its node processes. Times use `sharedClockMs`. */
 import type { MemberOptions } from '../../../cluster/options/member-options.js'
 
 export interface NodePlace {
@@ -7,14 +7,14 @@ export interface NodePlace {
   readonly listen: string
 }
 
-/** What the scenarios vary; all else is as joinCluster has it by default. */
+/** The options that scenarios vary. All others keep their defaults. */
 export type LiveSettings = Pick<
   MemberOptions,
   'heartbeat' | 'dial' | 'aggregation' | 'observersMax' | 'maxLoopStallMs' | 'fenceAfterMs' | 'transport'
 >
 
 export type HostCommand =
-  /** Answered once all of them are members. */
+  /** Replies once all nodes have joined. */
   | {
       readonly cmd: 'join'
       readonly cluster: string
@@ -22,31 +22,28 @@ export type HostCommand =
       readonly seeds: readonly string[]
       readonly settings: LiveSettings
     }
-  /** Answered as soon as every node here sees so many members, all of them up, and so many of these unreachable. */
+  /** Replies once every local node sees `members` members up, of which `unreachable` are unreachable. */
   | { readonly cmd: 'agree'; readonly members: number; readonly unreachable: number }
-  /** An operator's word, said by the first node here. */
+  /** Downs a member through the first local node. */
   | { readonly cmd: 'down'; readonly nodeId: string }
-  /** Answered first; then the JavaScript loop of this process stands still for so long. */
+  /** Replies, then blocks the event loop for `ms`. */
   | { readonly cmd: 'block'; readonly ms: number }
-  /** What was seen since this was asked last. */
+  /** Returns the events recorded since the previous request. */
   | { readonly cmd: 'sightings' }
 
 export interface HostAnswer {
   readonly sightings?: readonly Sighting[]
-  /** With sightings: what all nodes here have ever sent, beats included. */
+  /** Total bytes sent by the local nodes, including heartbeats. */
   readonly bytesOut?: number
 }
 
-/**
- * `suspected`, `trusted`: one observer's detector about a peer that it watches. The others are what a node tells its users, after the
- * observers' words have been counted.
- */
+/** `suspected` and `trusted` come from one observer's detector. The others are public cluster events. */
 export type SightingKind = 'suspected' | 'trusted' | 'unreachable' | 'reachable' | 'stalled' | 'recovered'
 
 export interface Sighting {
   readonly atMs: number
   readonly kind: SightingKind
-  /** Both are nodeIds. */
+  /** `observer` and `subject` are node ids. */
   readonly observer: string
   readonly subject: string
 }

@@ -1,6 +1,5 @@
 /**
- * A process with live nodes in it, each with a listener, an identity and a state of its own. It obeys the process that started it, and
- * ends with it, however that one ends.
+ * The entry point of an engine C node process. It executes its parent's commands and exits with the parent.
  */
 import { joinAsMember } from '../../../cluster/join-as-member.js'
 import type { Membership } from '../../../cluster/membership.js'
@@ -11,7 +10,7 @@ import { obey } from '../../live/obey.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import type { HostAnswer, HostCommand, Sighting, SightingKind } from './host-protocol.js'
 
-/** How often a view is compared with the one that is waited for. */
+/** Polling interval of the `agree` command. */
 const LOOK_INTERVAL_MS = 10
 const VERDICTS = ['unreachable', 'reachable', 'stalled', 'recovered'] as const satisfies SightingKind[]
 
@@ -25,7 +24,7 @@ obey<HostCommand, HostAnswer>(answer, (command) => {
 function block(ms: number): void {
   const untilMs = sharedClockMs() + ms
   while (sharedClockMs() < untilMs) {
-    // Busy on purpose: this is the fault.
+    // This busy loop is the injected fault.
   }
 }
 
@@ -72,7 +71,7 @@ async function join({ cluster, nodes: places, seeds, settings }: Extract<HostCom
   nodes.push(...(await Promise.all(joins)))
 }
 
-/** Notes each verdict of this node's own detectors when the node hears of it. */
+/** Wraps a transport to record its detectors' suspicions as they reach the node. */
 function overheard(transport: Transport, observer: string): Transport {
   const names = new Map<string, string>()
   const listen = (event: TransportEvent): void => {

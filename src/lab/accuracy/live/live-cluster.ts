@@ -1,4 +1,4 @@
-/** A cluster of live nodes: some processes with many nodes each, others with one, to be killed. On loopback, or each process on a host of its own. */
+/** Controls a cluster of live node processes, on loopback or in one network namespace per process. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../live/free-ports.js'
@@ -9,13 +9,13 @@ import type { HostAnswer, HostCommand, LiveSettings, Sighting } from './host-pro
 
 const PROGRAM = new URL('./host.js', import.meta.url)
 
-/** Bounds of waiting. What takes longer has failed, whatever the machine is busy with. */
+/** These timeouts are generous enough for a busy machine. */
 const JOIN_TIMEOUT_MS = 60_000
 const AGREE_TIMEOUT_MS = 60_000
 const ANSWER_TIMEOUT_MS = 30_000
-/** Longer than any scenario, and short enough for a process that was forgotten to end by itself. */
+/** Outlasts every scenario, but still lets an orphaned process exit. */
 const BLOCK_MS_MAX = 120_000
-/** On a host of its own every node has an address of its own. */
+/** In a network namespace each node has its own address, so all can use one port. */
 const HOST_PORT = 7000
 
 export interface LiveHost {
@@ -26,7 +26,7 @@ export interface LiveHost {
 export interface Observed {
   /** In order of time. */
   readonly sightings: readonly Sighting[]
-  /** By all living nodes together, since they started. */
+  /** Total bytes sent by all running nodes. */
   readonly bytesOut: number
 }
 
@@ -34,30 +34,32 @@ export class LiveCluster {
   readonly #name = `live-${randomBytes(3).toString('hex')}`
   readonly #settings: LiveSettings
   readonly #network: HostNetwork | undefined
-  /** Those that answer. */
+  /** Processes that still answer commands. */
   readonly #hosts = new Set<LiveHost>()
   readonly #silent = new Set<LiveHost>()
   readonly #guardian = new Guardian()
   #seeds: readonly string[] = []
-  /** The last resort, when whoever runs this ends by an error: synchronous, as an exit handler must be. */
+  /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
   readonly #onExit = () => {
     for (const host of [...this.#hosts, ...this.#silent]) this.kill(host)
     this.#guardian.dismiss()
   }
 
-  /** `network` has a host for each process of the one `start` that there is then; without it all are on loopback. */
+  /**
+   * With `network`, call `start` only once, with one process per host. Without it, all nodes use loopback.
+   */
   constructor(settings: LiveSettings, network?: HostNetwork) {
     this.#settings = settings
     this.#network = network
     process.on('exit', this.#onExit)
   }
 
-  /** Nodes whose processes run. */
+  /** The number of nodes in running processes. */
   get size(): number {
     return [...this.#hosts].reduce((sum, { nodeIds }) => sum + nodeIds.length, 0)
   }
 
-  /** One process for each of `counts`, with so many nodes; resolves when all of them are members. */
+  /** Starts one process per entry of `counts` with that many nodes. Resolves when all have joined. */
   async start(prefix: string, counts: readonly number[]): Promise<readonly LiveHost[]> {
     const places = await this.#places(counts)
     if (this.#seeds.length === 0) this.#seeds = places[0]!.slice(0, 1)
@@ -77,12 +79,12 @@ export class LiveCluster {
     return Promise.all(starts)
   }
 
-  /** Waits until every node sees so many members, all up, and so many of them unreachable. */
+  /** Waits until every node sees `members` members up, of which `unreachable` are unreachable. */
   async agree(members: number, unreachable: number): Promise<void> {
     await this.#askAll({ cmd: 'agree', members, unreachable }, AGREE_TIMEOUT_MS)
   }
 
-  /** What all processes have seen since this was asked last. */
+  /** Collects the events recorded since the previous call. */
   async observed(): Promise<Observed> {
     const answers = await this.#askAll({ cmd: 'sightings' }, ANSWER_TIMEOUT_MS)
     return {
@@ -98,40 +100,40 @@ export class LiveCluster {
     this.#network?.heal()
   }
 
-  /** Ends a member whose process is gone, as an operator would. */
+  /** Downs a member, as an operator would after a crash. */
   async down(nodeId: string): Promise<void> {
     const [first] = this.#hosts
     await first?.process.ask({ cmd: 'down', nodeId }, ANSWER_TIMEOUT_MS)
   }
 
-  /** Ends a process without a word. Its nodes stay members. */
+  /** Kills a process. Its nodes remain members. */
   kill(host: LiveHost): void {
     host.process.signal('SIGKILL')
     this.#hosts.delete(host)
     this.#silent.delete(host)
   }
 
-  /** Stops a process for good: it is silent, and the kernel goes on answering for it. Its nodes stay members. */
+  /** Stops a process permanently. Its sockets stay open and its nodes remain members. */
   stop(host: LiveHost): void {
     host.process.signal('SIGSTOP')
     this.#hosts.delete(host)
     this.#silent.add(host)
   }
 
-  /** Stops a process, native threads included, and lets it go on. */
+  /** Pauses a process, including its native threads, for `ms`. */
   async freeze(host: LiveHost, ms: number): Promise<void> {
     host.process.signal('SIGSTOP')
     await sleep(ms)
     host.process.signal('SIGCONT')
   }
 
-  /** Keeps the JavaScript loop of a process busy, and lets it go on. */
+  /** Blocks the event loop of a process for `ms`. */
   async block(host: LiveHost, ms: number): Promise<void> {
     await host.process.ask({ cmd: 'block', ms }, ANSWER_TIMEOUT_MS)
     await sleep(ms)
   }
 
-  /** Keeps it busy for good: it does not answer any more, and its nodes stay members. Resolves when that has begun. */
+  /** Blocks the event loop for the rest of the run. Resolves when the block starts. */
   async blockForEver(host: LiveHost): Promise<void> {
     await host.process.ask({ cmd: 'block', ms: BLOCK_MS_MAX }, ANSWER_TIMEOUT_MS)
     this.#hosts.delete(host)

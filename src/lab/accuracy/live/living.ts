@@ -1,4 +1,4 @@
-/** Scenarios in which nobody dies: whoever is suspected is suspected by mistake. */
+/** Runs live scenarios without crashes, in which every suspicion is a false positive. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import { HostNetwork } from '../../live/host-network.js'
@@ -7,7 +7,7 @@ import type { LiveSettings, Sighting } from './host-protocol.js'
 import { LiveCluster, type LiveHost } from './live-cluster.js'
 import { type Mistake, mistakesOf } from './mistakes.js'
 
-/** What is done to a cluster for `forMs`; resolves when it is over. */
+/** Injects a fault for `forMs` and resolves when it has ended. */
 export type Fault = (
   cluster: LiveCluster,
   hosts: readonly LiveHost[],
@@ -21,21 +21,21 @@ export interface LivingPlan {
   readonly forMs: number
   readonly settings: LiveSettings
   readonly fault: Fault
-  /** Each process is on a host of its own, with a network between them; else all are on loopback. */
+  /** Runs each process in its own network namespace instead of on loopback. */
   readonly apart?: boolean
-  /** Whose mistakes count: everybody's, or only those of the first process about all others. */
+  /** Whether to count all suspicions, or only those of the first process about other processes. */
   readonly judged: 'everybody' | 'firstProcess'
 }
 
 export interface Watched {
-  /** Those whose mistakes count. */
+  /** The number of nodes whose suspicions are counted. */
   readonly observers: number
   readonly watchedMs: number
   readonly mistakes: Readonly<Record<'link' | 'cluster', readonly Mistake[]>>
   readonly bytesPerNodeSecond: number
 }
 
-/** After forming, and after the last fault: what is still to come of it has come by then. */
+/** Settling time after formation and after the last fault. */
 const CALM_MS = 2000
 
 export async function watchLiving(plan: LivingPlan, random: Random): Promise<Watched> {

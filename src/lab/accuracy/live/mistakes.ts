@@ -1,10 +1,10 @@
-/** Suspicions of nodes that were alive all the time, out of what was seen. */
+/** Extracts false positives from the events of a run in which no node failed. */
 import type { Sighting, SightingKind } from './host-protocol.js'
 
 export interface Mistake {
   readonly fromMs: number
   readonly untilMs: number
-  /** NodeIds. With level `cluster` the first of all who were wrong at that time. */
+  /** A node id. At level `cluster`, the first node that reported the subject. */
   readonly observer: string
   readonly subject: string
 }
@@ -15,8 +15,8 @@ const EDGES = {
 } as const satisfies Record<string, readonly [SightingKind, SightingKind]>
 
 /**
- * `link`: each observer's own. `cluster`: from the first node that tells its users until none does any more. What has not ended by
- * `untilMs` ends then.
+ * At level `link`, each observer's suspicion counts separately. At level `cluster`, a false positive lasts
+ * from the first `unreachable` event until the last `reachable`. Open ones end at `untilMs`.
  */
 export function mistakesOf(
   sightings: readonly Sighting[],

@@ -1,4 +1,4 @@
-/** What was measured on live clusters, in the shape that all engines share. */
+/** Converts live measurements to `AccuracyResult`. */
 import { describeOptions } from '../../../cluster/options/describe.js'
 import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
@@ -30,13 +30,13 @@ function describe(
   level: AccuracyResult['level'],
 ): Omit<AccuracyResult, keyof typeof NOT_MEASURED> {
   const options = describeOptions({ name: scenario, listen: '127.0.0.1:0', ...settings })
-  // The scale of the catalogue of detectors.
+  // The catalogue also uses the acceptable pause as skein's threshold.
   const threshold = options['heartbeat.acceptablePauseMs']?.value as number
   const isDefault = settings.heartbeat?.without === undefined
   return { scenario, engine: 'C', detector: 'skein', threshold, level, isDefault, parameters }
 }
 
-/** `timesMs` from the fault to what `level` says who has seen it. */
+/** `timesMs` are the detection times at the given level. */
 export function detectionRow(
   row: Row,
   level: AccuracyResult['level'],
@@ -54,7 +54,7 @@ export function mistakesRow(
   const nodeDays = (observers * watchedMs) / DAY_MS
   const mistakenMs = mistakes.reduce((sum, { fromMs, untilMs }) => sum + untilMs - fromMs, 0)
   const atMs = mistakes.map(({ fromMs }) => fromMs)
-  // Where the blocks begin does not matter, as long as they cover all mistakes.
+  // The origin of the blocks is arbitrary, as long as they cover all false positives.
   const blocks = blocksOf(
     atMs,
     atMs.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY),

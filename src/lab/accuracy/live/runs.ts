@@ -1,4 +1,4 @@
-/** What engine C does: each run has a cluster of its own, and is over within a few minutes. */
+/** Lists the runs of engine C. Each uses a new cluster and takes at most a few minutes. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
@@ -18,10 +18,10 @@ export interface Run {
   play(random: Random, onShare: (share: number) => void): Promise<readonly AccuracyResult[]>
 }
 
-/** A silent crash is noticed within a second only where beats come more often than every second. */
+/** Detects a silent crash within a second. */
 const FAST: LiveSettings = { heartbeat: { intervalMs: 200 } }
 
-/** A mistake, if there is one, comes within seconds of its fault. */
+/** A false positive follows its cause within seconds, so short runs suffice. */
 const STALLS = { forMs: 30_000, everyMs: 4000 }
 
 const nothing: Fault = (_, __, forMs) => sleep(forMs)
@@ -51,15 +51,15 @@ export const WHOLE_RUNS: readonly Run[] = [
     { processes: small(8), fault: lossOf(0.2), apart: true },
     { loss: '20 %' },
   ),
-  living('S5a', 'loops are blocked', { processes: small(8), fault: blockedLoops }),
-  living('S5a', 'loops are blocked', {
+  living('S5a', 'blocked event loops', { processes: small(8), fault: blockedLoops }),
+  living('S5a', 'blocked event loops', {
     processes: small(8),
     fault: blockedLoops,
     settings: without('nativeBeats'),
   }),
-  living('S5b', 'processes freeze', { processes: small(8), fault: frozenProcesses }),
-  living('S6', 'one freezes', { processes: small(8), fault: freezeObserver, judged: 'firstProcess' }),
-  living('S8', 'others take the processors', { processes: small(8), fault: hogs }),
+  living('S5b', 'process pauses', { processes: small(8), fault: frozenProcesses }),
+  living('S6', 'observer pauses', { processes: small(8), fault: freezeObserver, judged: 'firstProcess' }),
+  living('S8', 'CPU contention', { processes: small(8), fault: hogs }),
   crashing('SIGKILL', { nodes: 100, crashes: 200 }),
   crashing('SIGSTOP', { nodes: 100, crashes: 100 }, FAST),
   crashing('SIGSTOP', { nodes: 20, crashes: 10 }, {}, 'S17'),
@@ -68,11 +68,11 @@ export const WHOLE_RUNS: readonly Run[] = [
 
 export const QUICK_RUNS: readonly Run[] = [
   living('S0', 'quiet', { processes: shares(20), fault: nothing, forMs: 1000 }),
-  living('S5a', 'loops are blocked', { processes: small(4), fault: blockedLoops, forMs: 4000 }),
+  living('S5a', 'blocked event loops', { processes: small(4), fault: blockedLoops, forMs: 4000 }),
   crashing('SIGKILL', { nodes: 20, crashes: 5 }),
 ]
 
-/** So many processes with four nodes each. */
+/** Returns a layout with four nodes per process. */
 function small(processes: number): number[] {
   return new Array(processes).fill(4)
 }
@@ -81,7 +81,7 @@ function without(part: DetectionPart): LiveSettings {
   return { heartbeat: { without: [part] } }
 }
 
-/** What differs from the defaults is named. */
+/** Returns the non-default settings as result parameters. */
 function namesOf({ heartbeat }: LiveSettings): Row['parameters'] {
   const { intervalMs, without: parts } = heartbeat ?? {}
   return {
@@ -155,7 +155,7 @@ function deadLoops(): Run {
   })
   return {
     row: row('unreachable'),
-    doing: 'loops never return',
+    doing: 'hung event loops',
     play: async () => {
       const times = await blockForEver({ nodes: 40, loops: 5, settings })
       return [

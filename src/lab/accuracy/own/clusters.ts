@@ -1,4 +1,4 @@
-/** The clusters of a user's scenario, as plays of engine B. */
+/** Converts the clusters of a custom scenario to engine B experiments. */
 import { ALL, type Arena } from '../protocols/arena.js'
 import type { Play } from '../protocols/play.js'
 import type { Fault, OwnScenario } from './scenario.js'
@@ -14,7 +14,7 @@ export function ownPlays({ name: scenario, clusters }: OwnScenario, quick: boole
     levels: ['node', 'cluster'],
     happen: (arena, random) => {
       arena.delay(delay)
-      // A fault at a round time would meet all runs in the same phase of their beats.
+      // Randomise the heartbeat phase at which faults occur.
       arena.clock.runFor(1000 * random())
       const stage = new Stage(arena)
       for (const fault of faults) arena.clock.schedule(fault.atMs, () => stage.begin(fault))
@@ -23,11 +23,11 @@ export function ownPlays({ name: scenario, clusters }: OwnScenario, quick: boole
   }))
 }
 
-/** Faults may overlap: one that ends does not end the others. */
+/** Applies faults that may overlap. Ending one fault leaves the others in effect. */
 class Stage {
   private readonly dead = new Set<number>()
   private readonly ofWays = new Set<Fault>()
-  /** By kind and node, until when it stands still. */
+  /** The end of the current pause, by fault kind and node. */
   private readonly stillUntilMs = new Map<string, number>()
 
   constructor(private readonly arena: Arena) {}
@@ -52,7 +52,7 @@ class Stage {
     if (how === 'silent') this.ofWays.add({ ...SILENCE, from: [node] }).add({ ...SILENCE, to: [node] })
   }
 
-  /** One that stands still already goes on doing so when that has ended. */
+  /** Pauses a node. If it is already paused, the new pause follows the current one. */
   private stop(kind: 'freeze' | 'blockLoop', node: number, untilMs: number): void {
     const { clock } = this.arena
     const key = `${kind} ${node}`
@@ -73,7 +73,7 @@ class Stage {
     })
   }
 
-  /** Where faults meet on a way, the worst counts. */
+  /** Applies the active network faults. The highest loss rate on a link wins. */
   private applyWays(): void {
     const { arena } = this
     for (const fault of [...this.ofWays].sort((a, b) => a.probability - b.probability))
@@ -87,7 +87,7 @@ function waysOf({ from = [ALL], to = [ALL] }: Fault): (readonly [number, number]
   return from.flatMap((sender) => to.map((receiver) => [sender, receiver] as const))
 }
 
-/** A machine without power stays silent, whatever else is healed. */
+/** Keeps a crashed machine disconnected when other faults heal. */
 const SILENCE: Fault = {
   do: 'cut',
   atMs: 0,

@@ -1,4 +1,4 @@
-/** The links of a user's scenario, as cases of engine A. */
+/** Converts the links of a custom scenario to engine A cases. */
 import { linkCase, type ReplayScenario } from '../replay/scenarios.js'
 import { exponential, lognormal } from '../trace/distributions.js'
 import type { LossModel } from '../trace/loss.js'
@@ -32,7 +32,7 @@ function timesOf(spells: Spells | undefined): StallModel {
   )
 }
 
-/** An outage takes the turns of the beats that are due in it. */
+/** An outage covers the whole interval of each heartbeat that is due during it. */
 function lossOf({ loss, outages, intervalMs }: OwnLink): LossModel {
   return (turns, random) => {
     const probabilities = new Float32Array(turns).fill(loss)

@@ -1,4 +1,4 @@
-/** A scenario as a user writes it down, in JSON: links for engine A, clusters for engine B. `docs/accuracy-own.md` has the format. */
+/** Reads and validates a custom scenario file. `docs/reference/accuracy.md` describes the format. */
 import { SkeinError } from '../../../errors.js'
 import { type Check, flag, integer, listOf, oneOf, real, text } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'
@@ -11,7 +11,7 @@ const { beatsMax, casesMax, durationMsMax, faultsMax, nodesMax, runsMax, spellsM
 const NAME = text(100)
 const SIGMA = real(0, 3)
 const SPELLS = ['outages', 'subjectStalls', 'observerStalls'] as const
-/** What each fault takes besides `do`, `atMs` and `faulty`. */
+/** The keys of each fault besides `do`, `atMs` and `faulty`. */
 const FAULT_KEYS = {
   kill: ['nodes'],
   crash: ['nodes'],
@@ -21,7 +21,7 @@ const FAULT_KEYS = {
   lose: ['from', 'to', 'probability', 'forMs', 'everyMs'],
 } as const satisfies Record<Fault['do'], readonly string[]>
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`, which names the file and the place in it. */
+/** Throws `ERR_SKEIN_INVALID_OPTION` with the file name and the path of the invalid value. */
 export function readScenarioFile(path: string): OwnScenario {
   try {
     return scenarioOf(parseJson(readTextFile(path, ACCURACY_LIMITS.scenarioBytesMax)))
@@ -38,7 +38,7 @@ function scenarioOf(value: unknown): OwnScenario {
   const name = reader.required('name', NAME)
   const links = reader.optional('links', casesOf(linkOf), [])
   const clusters = reader.optional('clusters', casesOf(clusterOf), [])
-  if (links.length + clusters.length === 0) throw new BadText('it has neither links nor clusters')
+  if (links.length + clusters.length === 0) throw new BadText('a scenario requires links or clusters')
   return { name, links, clusters }
 }
 
@@ -46,13 +46,13 @@ function readerOf(value: unknown, path: string, keys: readonly string[]): Reader
   return new Reader(value, `${path}.`, keys, new Map())
 }
 
-/** Results are told apart by the names of their cases. */
+/** Requires unique names, because they identify the cases in the results. */
 function casesOf<T extends { readonly name: string }>(check: Check<T>): Check<readonly T[]> {
   return (value, path) => {
     const cases = listOf(check, 0, casesMax, (one) => one)(value, path)
     const twice = cases.findIndex(({ name }, i) => cases.findIndex((other) => other.name === name) < i)
     if (twice < 0) return cases
-    throw new InvalidOptionError(`${path}[${twice}].name`, cases[twice]!.name, 'a name that no other has')
+    throw new InvalidOptionError(`${path}[${twice}].name`, cases[twice]!.name, 'a unique name')
   }
 }
 
@@ -107,8 +107,29 @@ const clusterOf: Check<OwnCluster> = (value, path) => {
     faults: reader.optional('faults', faults, []),
   }
   if (new Set(cluster.faults.flatMap(({ faulty }) => faulty)).size === size)
-    throw new BadText(`in ${path} all nodes fail, and nobody is left to notice`)
+    throw new BadText(`all nodes of ${path} fail. Leave at least one healthy node to detect them`)
+  for (const [i, fault] of cluster.faults.entries()) {
+    const why = whyImpossible(fault, cluster.faults)
+    if (why !== undefined) throw new BadText(`${path}.faults[${i}] can never happen: ${why}`)
+  }
   return cluster
+}
+
+function whyImpossible(fault: Fault, all: readonly Fault[]): string | undefined {
+  const { nodes, from, to, probability, atMs } = fault
+  if (probability === 0) return 'its probability is 0'
+  if (from !== undefined && to !== undefined && new Set([...from, ...to]).size === 1)
+    return 'from and to are the same node'
+  const earlier = all.filter(
+    (other, i) => other.atMs < atMs || (other.atMs === atMs && i < all.indexOf(fault)),
+  )
+  const dead = new Set(
+    earlier.flatMap((other) => (other.do === 'kill' || other.do === 'crash' ? other.nodes : [])),
+  )
+  const isDead = [nodes, from, to].some(
+    (some = []) => some.length > 0 && some.every((node) => dead.has(node)),
+  )
+  return isDead ? `its nodes have already crashed at ${atMs} ms` : undefined
 }
 
 function faultOf(size: number, durationMs: number): Check<Fault> {

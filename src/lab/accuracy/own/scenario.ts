@@ -1,4 +1,6 @@
-/** A user's own scenario, checked and with all defaults: plain data, which can be handed to another thread. */
+/**
+ * A validated custom scenario with defaults applied. It is plain data, so it can be sent to a worker thread.
+ */
 
 export interface OwnScenario {
   readonly name: string
@@ -12,7 +14,7 @@ export interface Lognormal {
   readonly sigma: number
 }
 
-/** They come at random, `everyMs` apart on average. */
+/** Episodes of lognormal length that occur at random, with a mean gap of `everyMs`. */
 export interface Spells extends Lognormal {
   readonly everyMs: number
 }
@@ -23,9 +25,9 @@ export interface OwnLink {
   readonly beats: number
   readonly carrier: 'stream' | 'datagrams'
   readonly delay: Lognormal
-  /** Of each packet on its own. */
+  /** Independent loss probability per packet. */
   readonly loss: number
-  /** Everything is lost. */
+  /** Periods in which all packets are lost. */
   readonly outages: Spells | undefined
   readonly subjectStalls: Spells | undefined
   readonly observerStalls: Spells | undefined
@@ -44,15 +46,15 @@ export interface OwnCluster {
 export interface Fault {
   readonly do: 'kill' | 'crash' | 'freeze' | 'blockLoop' | 'cut' | 'lose'
   readonly atMs: number
-  /** Undefined: to the end. */
+  /** Undefined if the fault lasts until the end of the run. */
   readonly forMs: number | undefined
-  /** Undefined: once. */
+  /** Undefined if the fault does not repeat. */
   readonly everyMs: number | undefined
   readonly nodes: readonly number[]
-  /** Ends of the ways that are cut or lossy; undefined: all. */
+  /** The senders whose packets are dropped. Undefined means all nodes, as it does for `to`. */
   readonly from: readonly number[] | undefined
   readonly to: readonly number[] | undefined
   readonly probability: number
-  /** Who is to be found out from then on. To miss anybody else is a mistake. */
+  /** The nodes that should be detected as failed. Reporting any other node is a false positive. */
   readonly faulty: readonly number[]
 }

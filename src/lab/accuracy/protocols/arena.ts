@@ -1,20 +1,20 @@
 /**
- * A cluster of one protocol in virtual time, and what can happen to it: scenarios are written against this, whatever the protocol.
- * Nodes are numbered from 0. All times are in milliseconds.
+ * The protocol-independent interface through which scenarios inject faults into a simulated cluster. Nodes
+ * are numbered from 0, and times are virtual milliseconds.
  */
 import type { VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/ways.js'
 import type { Meter } from './meter.js'
 
-/** One way: the round trip is that of two machines in one zone, 5 to 95 % of its distribution. */
+/** One-way delay within a cloud zone (p5 to p95). */
 export const ZONE_DELAY: LatencyRange = { minMs: 0.1, maxMs: 0.2 }
 
-/** Stands for every node, as one end of a way. */
+/** Selects every node as one end of a link. */
 export const ALL = -1
 
 export interface Traffic {
   readonly messages: number
-  /** Of payload: without the headers of IP, UDP and TCP. */
+  /** Payload bytes, without IP, UDP and TCP headers. */
   readonly bytes: number
 }
 
@@ -22,8 +22,8 @@ export interface ArenaOptions {
   readonly size: number
   readonly seed: number
   /**
-   * Whether members that are gone are removed in the end; views then miss those that were removed, else those that are unreachable. Protocols
-   * that remove at once know no difference.
+   * If true, a member counts as detected when it is removed, otherwise when it is unreachable. This makes no
+   * difference for protocols that remove members immediately.
    */
   readonly removes: boolean
 }
@@ -34,31 +34,30 @@ export interface Arena {
   readonly meter: Meter
   /** Sent by all nodes since the start. */
   traffic(): Traffic
-  /** Whom this node watches at present. */
+  /** Returns the nodes that `observer` currently monitors. */
   subjectsOf(observer: number): readonly number[]
-  /** The whole process stands still for so long: what arrives and what is due waits, then it catches up. */
+  /** Pauses the whole process. Messages and timers queue up until it resumes. */
   freeze(node: number, forMs: number): void
-  /** Only the application does, where a protocol has a thread of its own; else the same. */
+  /** Blocks only the application. Equals `freeze` for protocols without a separate thread. */
   blockLoop(node: number, forMs: number): void
-  /**
-   * For so long the process neither sends nor reads, while its timers run: how Lifeguard's authors starved members, whose threads went on
-   * without their messages.
-   */
+  /** Blocks sending and receiving while timers keep running, as in the Lifeguard paper's experiments. */
   block(node: number, forMs: number): void
-  /** `killed`: its kernel closes its connections, and refuses new ones. `silent`: nobody hears anything any more. */
+  /**
+   * With `killed`, the kernel closes and refuses connections. With `silent`, the machine stops responding.
+   */
   crash(node: number, how: 'killed' | 'silent'): void
-  /** A new process at the address of one that has crashed. */
+  /** Starts a new process at the address of a crashed node. */
   restart(node: number): void
-  /** Its monotonic clock is ahead by so much at once. */
+  /** Advances the node's monotonic clock by `ms`. */
   jumpClock(node: number, ms: number): void
-  /** It reads nothing any more, while its connections stand and it goes on sending. */
+  /** Stops the node from reading. Its connections stay open and it keeps sending. */
   stuff(node: number): void
-  /** Of all ways from now on, uniform within the range. At first that of one zone of a cloud. */
+  /** Sets a uniformly distributed delay on all links. The initial value is `ZONE_DELAY`. */
   delay(range: LatencyRange): void
-  /** Nothing passes from one to the other. */
+  /** Drops all packets in one direction. */
   cut(from: number, to: number): void
-  /** Each packet from one to the other is lost with this probability. */
+  /** Drops packets in one direction with the given probability. */
   lose(from: number, to: number, probability: number): void
-  /** Ends what `cut` or `lose` did to this way; with `ALL` at both ends, to every way. */
+  /** Undoes `cut` or `lose` for this direction. */
   heal(from: number, to: number): void
 }

@@ -1,9 +1,8 @@
 /**
- * Processes that send each other datagrams, on one virtual clock: what SWIM, Rapid and Akka's ring run on. One seed decides everything.
+ * A seeded datagram network in virtual time for the SWIM, Rapid and Akka models. Computation takes no time.
  *
- * A frozen process neither receives nor wakes. When it runs again its late timers fire first, in order, then what waited in its socket
- * is read, in order: so do the event loops of libuv and Go. One whose messages are blocked wakes in time, and is held up where it
- * sends. What a process does takes no time.
+ * A frozen process runs nothing. On resuming, it fires overdue timers and then reads queued messages, like
+ * the event loops of libuv and Go. A blocked process runs its timers but cannot send or receive.
  */
 
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
@@ -13,26 +12,26 @@ import { NodeClock } from '../../sim/node-clock.js'
 import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './arena.js'
 import { Meter } from './meter.js'
 
-/** A protocol's node: a state machine that is told what arrives, and is called back by timers of its own. */
+/** A protocol node: a state machine driven by messages and timers. */
 export interface Process<M> {
   start(): void
   receive(from: number, message: M): void
-  /** Whom it watches at present. */
+  /** Returns the nodes that this one currently monitors. */
   subjects(): readonly number[]
 }
 
-/** All that a process can do, and know. */
+/** The environment available to a protocol node. */
 export interface Port<M> {
   readonly self: number
-  /** Nodes of the cluster, itself included. */
+  /** The cluster size, including this node. */
   readonly size: number
   readonly random: Random
   nowMs(): number
   send(to: number, message: M, bytes: number): void
   after(delayMs: number, run: () => void): Timer
-  /** At once, unless messages are blocked: for what goes on only after something has been sent. */
+  /** Runs `run` now, or when messages are unblocked. Models code that follows a blocking send. */
   whenFree(run: () => void): void
-  /** Tells the meter. */
+  /** Reports a change of suspicion to the meter. */
   suspects(subject: number, on: boolean): void
   misses(subject: number, on: boolean): void
 }
@@ -43,7 +42,7 @@ export class DatagramWorld<M> implements Arena {
   readonly meter: Meter
   private readonly hosts: Host<M>[]
   private readonly random: Random
-  /** Of the way from `i` to `j`, at `i * size + j`; undefined while no way is bad. 1 is a cut. */
+  /** Loss probability from `i` to `j` at index `i * size + j`. Undefined while no link is lossy. */
   private losses: Float64Array | undefined
   private range = ZONE_DELAY
   private messages = 0
@@ -125,7 +124,7 @@ export class DatagramWorld<M> implements Arena {
     else if (this.losses !== undefined) this.lose(from, to, 0)
   }
 
-  /** For hosts. */
+  /** Counts a datagram and schedules its delivery, unless it is lost. */
   send(from: number, to: number, message: M, bytes: number): void {
     this.messages += 1
     this.bytes += bytes

@@ -1,4 +1,6 @@
-/** Engine B: whole protocols in simulated time. A figure is a function of scenario, protocol and seed, whatever else is played. */
+/**
+ * Engine B: runs membership protocols in virtual time. A result depends only on scenario, protocol and seed.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ownPlays } from '../own/clusters.js'
 import type { Engine } from '../result.js'
@@ -20,16 +22,16 @@ export const protocolEngine: Engine = async (options, reporter) => {
       reporter.progress((i + share) / turns.length, `${play.scenario}: ${setting.protocol.name}`)
     const runs = repeat * (setting.runs ?? play.runs)
     for (const result of playOut(play, { ...setting, runs }, seed, tell)) reporter.result(result)
-    // Whoever shows the progress may want a turn.
+    // Yield to the event loop so that progress can be shown.
     await nextTurn()
   }
   reporter.progress(1, 'protocols in simulated time')
 }
 
-/** As many beats as it takes to notice a silent crash within a second. */
+/** Detects a silent crash within a second. */
 const FAST_INTERVAL_MS = 200
 
-/** Everybody plays at the budget, so that there is always a comparison of like with like; a quick run has no more than that. */
+/** Every protocol runs at the common message budget, for a fair comparison. A quick run does nothing else. */
 function settingsOf({ aim = 'patient', parts = [], fastRuns = 0 }: Play, quick: boolean): Setting[] {
   const atBudget = PROTOCOLS.map((protocol) => ({ protocol, intervalMs: protocol.budgetIntervalMs }))
   if (quick) return atBudget

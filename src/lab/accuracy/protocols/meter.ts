@@ -1,27 +1,26 @@
 /**
- * Who holds whom for what, against what is true. Every protocol tells its opinions here as they change; what comes out are Chen's
- * metrics at three levels. Nodes are numbered from 0.
+ * Compares the suspicions that a protocol reports with the faults that a scenario injected, and computes
+ * Chen's metrics at three levels:
+ * - `link`: one observer suspects a subject on its own evidence;
+ * - `node`: one node's view marks the member as failed (each view counts, as in the Lifeguard paper);
+ * - `cluster`: a majority of the healthy nodes do so at the same time.
  *
- * - `link`: an observer's own evidence makes it suspect a subject.
- * - `node`: by the rule of its protocol a node's view misses a member. Each node's view counts, as in Lifeguard's tables.
- * - `cluster`: more than half of the nodes that are well miss it at once.
- *
- * The truth is told by whoever injects the faults. `dead`: right to miss, and wrong ever to see again. `impaired`: alive, but what it says
- * is to be told apart from what others say, and what is said of it is no mistake.
+ * A `dead` node must be detected. An `impaired` node is alive, but suspecting it is not a false positive, and
+ * its own false positives are excluded from `atHealthy`.
  */
 import type { Level } from '../result.js'
 
 export interface Mistakes {
-  /** When they were made. */
+  /** The start time of each false positive. */
   readonly atMs: readonly number[]
-  /** Of these, by observers that are well. */
+  /** How many came from healthy observers. */
   readonly atHealthy: number
   readonly totalMs: number
 }
 
 interface Fault {
   readonly subject: number
-  /** Of a bad link, the end that should notice; undefined where all should. */
+  /** For a bad link, the node that should detect it. Undefined if all nodes should. */
   readonly observer?: number
   readonly sinceMs: number
 }
@@ -29,9 +28,9 @@ interface Fault {
 const TRUSTS = -1
 const NEVER = Number.POSITIVE_INFINITY
 
-/** The opinions of all nodes at one level, and the mistakes among them. */
+/** The suspicions and false positives of all nodes at one level. */
 class Opinions {
-  /** By observer and subject; `TRUSTS`, or since when it does not. */
+  /** The start of the suspicion for each observer and subject, or `TRUSTS`. */
   readonly sinceMs: Float64Array
   readonly wrong: Uint8Array
   mistakesMs: number[] = []
@@ -51,7 +50,7 @@ class Opinions {
     if (isHealthy) this.atHealthy += 1
   }
 
-  /** The mistake is over, if it was one; the opinion may stay. */
+  /** Stops counting a suspicion as a false positive. The suspicion itself may continue. */
   endMistake(pair: number, nowMs: number): void {
     if (this.wrong[pair] === 0) return
     this.wrong[pair] = 0
@@ -71,7 +70,7 @@ export class Meter {
   private readonly dead: Uint8Array
   private readonly impaired: Uint8Array
   private faults: Fault[] = []
-  /** When the view of each node last changed, and how often it has. */
+  /** When each node's view last changed. */
   private readonly changedMs: Float64Array
   private readonly changes: Int32Array
 
@@ -80,7 +79,7 @@ export class Meter {
     private readonly nowMs: () => number,
   ) {
     const pairs = size * size
-    // The cluster has one opinion of each node: they are in the first row.
+    // The cluster level has one entry per subject.
     this.opinions = { link: new Opinions(pairs), node: new Opinions(pairs), cluster: new Opinions(size) }
     this.dead = new Uint8Array(size)
     this.impaired = new Uint8Array(size)
@@ -88,13 +87,13 @@ export class Meter {
     this.changes = new Int32Array(size)
   }
 
-  // --- told by protocols
+  // --- called by protocols
 
   suspects(observer: number, subject: number, on: boolean): void {
     this.turn('link', observer, subject, on)
   }
 
-  /** The observer's view holds the subject for gone, or no longer. */
+  /** Records whether the observer's view marks the subject as failed. */
   misses(observer: number, subject: number, on: boolean): void {
     if (!this.turn('node', observer, subject, on)) return
     const nowMs = this.nowMs()
@@ -103,9 +102,9 @@ export class Meter {
     this.poll(subject)
   }
 
-  // --- told by scenarios
+  // --- called by scenarios
 
-  /** From now on mistakes count. */
+  /** Starts the measurement. */
   reset(): void {
     for (const opinions of Object.values(this.opinions)) opinions.reset(this.nowMs())
     this.faults = []
@@ -116,7 +115,7 @@ export class Meter {
     this.impaired[node] = 1
   }
 
-  /** It has crashed, or is to be treated as if it had. Whoever misses it already was right in time. */
+  /** Marks a node as failed. An existing suspicion counts as immediate detection. */
   condemn(subject: number): void {
     const nowMs = this.nowMs()
     if (this.dead[subject] === 1) return
@@ -128,12 +127,15 @@ export class Meter {
     this.opinions.cluster.endMistake(subject, nowMs)
   }
 
-  /** The observer hears nothing of the subject, which is alive: its own suspicion is right, and nobody is to miss the subject. */
+  /**
+   * Marks a link as broken. The observer's own suspicion is then correct, but no view should drop the
+   * subject.
+   */
   sever(observer: number, subject: number): void {
     this.faults.push({ subject, observer, sinceMs: this.nowMs() })
   }
 
-  /** A new process takes its place: it trusts everybody, and what was held against its predecessor is not held against it. */
+  /** Clears all suspicions by and about a node that has restarted. */
   replace(node: number): void {
     this.dead[node] = 0
     this.faults = this.faults.filter(({ subject }) => subject !== node)
@@ -144,7 +146,7 @@ export class Meter {
     this.opinions.cluster.sinceMs[node] = TRUSTS
   }
 
-  /** Ends what is still wrong, for its duration. */
+  /** Closes open false positives, so that their duration counts. */
   finish(): void {
     const nowMs = this.nowMs()
     for (const opinions of Object.values(this.opinions))
@@ -159,8 +161,8 @@ export class Meter {
   }
 
   /**
-   * From each fault to its detection for good; `Infinity` where there was none. `link`: by the first observer; `node`: by the first view;
-   * `cluster`: by the last view of those that are well.
+   * Returns the time from each fault to its permanent detection, or `Infinity`. Detection means the first
+   * observer (`link`), the first view (`node`) or the last healthy view (`cluster`).
    */
   detectedAfterMs(level: Level): number[] {
     return this.faults
@@ -176,7 +178,7 @@ export class Meter {
       })
   }
 
-  /** How often the view of a node that is well has changed, on average. */
+  /** Returns the mean number of view changes per healthy node. */
   viewChanges(): number {
     const well = this.well(TRUSTS)
     return well.reduce((sum, node) => sum + this.changes[node]!, 0) / well.length
@@ -188,7 +190,7 @@ export class Meter {
     )
   }
 
-  /** Returns whether the opinion is another now. */
+  /** Updates a suspicion and returns whether it changed. */
   private turn(level: 'link' | 'node', observer: number, subject: number, on: boolean): boolean {
     const opinions = this.opinions[level]
     const pair = observer * this.size + subject
@@ -205,7 +207,7 @@ export class Meter {
     return true
   }
 
-  /** Whether most of those that are well miss the subject now. */
+  /** Updates the cluster level from the majority of healthy views. */
   private poll(subject: number): void {
     const { cluster, node } = this.opinions
     let lead = 0

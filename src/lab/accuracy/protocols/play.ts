@@ -1,4 +1,4 @@
-/** One thing that is done to clusters of every protocol, and what comes of it. */
+/** Defines an engine B experiment, runs it on one protocol and aggregates the results. */
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
 import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
@@ -8,61 +8,61 @@ import type { Aim, Protocol, Tuning } from './protocols.js'
 
 export interface Play {
   readonly scenario: string
-  /** What was varied. */
+  /** Identifies the case within the scenario. */
   readonly parameters?: NonNullable<AccuracyResult['parameters']>
   readonly size: number
-  /** Clusters that it happens to, each with a seed of its own; their figures are taken together. */
+  /** The number of independently seeded runs to aggregate. */
   readonly runs: number
   readonly levels: readonly Level[]
-  /** Whether members that are gone are removed in the end, and views are judged by that. Default: by who is unreachable. */
+  /** If true, detection means removal. By default it means being marked unreachable. */
   readonly removes?: boolean
   /**
-   * Faults come so many times as often as the scenario has them, and are too rare to meet: so time counts as often, and a rate is seen in less of
-   * it. Default 1.
+   * Factor by which rare faults are made more frequent. The observed time is scaled by the same factor.
+   * Default: 1.
    */
   readonly haste?: number
-  /** Parts of skein's detection that are there for this: it is played without each of them, too. */
+  /** Features of skein's detection to disable, one at a time, in additional runs. */
   readonly parts?: readonly DetectionPart[]
-  /** Which of their tunings protocols are played with, too. Default 'patient': nobody fails. */
+  /** Selects the protocol tuning to run in addition. Default: 'patient', for scenarios without failures. */
   readonly aim?: Aim
-  /** Also with skein sending a beat every 200 ms, in so many runs. */
+  /** The number of additional skein runs with a 200 ms heartbeat interval. */
   readonly fastRuns?: number
-  /** Does it, and lets the time pass that counts. */
+  /** Injects the faults and advances the clock through the measured period. */
   happen(arena: Arena, random: Random): void
 }
 
-/** Three runs are the fewest that tell how much runs differ. */
+/** Three runs are the minimum for a confidence interval. */
 export function runsOf(quick: boolean): number {
   return quick ? 1 : 3
 }
 
-/** A protocol at one pace. */
+/** A protocol with one interval and tuning. */
 export interface Setting {
   readonly protocol: Protocol
   readonly intervalMs: number
   readonly tuning?: Tuning
-  /** Of skein, a part that is switched off. */
+  /** A feature of skein's detection to disable. */
   readonly without?: DetectionPart
-  /** Default: those of the play. */
+  /** Overrides the experiment's number of runs. */
   readonly runs?: number
 }
 
-/** Everybody has been heard by then, and the news of the start have gone. */
+/** Warm-up time, in which every member is heard and startup gossip ends. */
 const SETTLE_MS = 5000
 /** In a smaller cluster skein has fewer than ten observers, and sends less than the budget. */
 const BUDGET_SIZE_MIN = 11
 const DAY_MS = 86_400_000
 
-/** What was seen at one level, in all runs. */
+/** The totals of all runs at one level. */
 class Sums {
   readonly blocks: number[] = []
-  /** By run. */
+  /** Detection times, by run. */
   readonly detectedMs: number[][] = []
   atHealthy = 0
   mistakenMs = 0
 }
 
-/** One result for each level. `tell` hears which share is done. */
+/** Returns one result per level, and reports progress from 0 to 1. */
 export function playOut(
   play: Play,
   setting: Setting,
@@ -115,7 +115,7 @@ function resultOf(
   const { scenario, size, haste = 1 } = play
   const nodeSeconds = (size * run.watchedMs) / 1000
   const nodeDays = (haste * size * run.watchedMs) / DAY_MS
-  // Each node has an opinion of all others; the cluster has one of each node.
+  // Each node judges every other node; the cluster judges each node once.
   const opinions = level === 'cluster' ? size : size * (size - 1)
   const parameters = { ...play.parameters, ...(without === undefined ? {} : { without }) }
   const figures = mistakeFigures(sum.blocks, mistakesOfOneCause(level, size), nodeDays)

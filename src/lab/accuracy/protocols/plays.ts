@@ -1,4 +1,4 @@
-/** What is done to the protocols, in short and at length. */
+/** Lists the experiments of engine B, in their quick or full form. */
 import type { Play } from './play.js'
 import { crashes, deployment, neverReading, quiet, rack, restarts } from './plays/crashes.js'
 import { badLink, flapping, heavyLoss, randomLoss, wideArea } from './plays/links.js'

@@ -1,7 +1,7 @@
 /**
- * The protocols that are compared, each as a cluster in which everybody knows everybody. The one knob is how often members are asked for a
- * sign of life: who asks more often is faster, and pays for it. Besides the usual setting each has one at the same budget of messages,
- * and there also the constants that its authors offer to those who want it faster, or wrong less often.
+ * Lists the protocols that engine B compares. A shorter probe interval buys speed with traffic, so each
+ * protocol runs at its published interval and at a common message budget. At the budget it also runs with the
+ * tunings that its authors suggest.
  */
 import { readHeartbeat } from '../../../options/network.js'
 import { Reader } from '../../../options/reader.js'
@@ -16,19 +16,22 @@ import { SkeinArena } from './skein-arena.js'
 import { LIFEGUARD, MEMBERLIST, SWIM, type SwimSettings } from './swim/settings.js'
 import { type SwimMessage, SwimNode } from './swim/swim-node.js'
 
-/** What a scenario asks for: speed where members fail, accuracy where none does. */
+/** The tuning goal: speed in scenarios with failures, accuracy in those without. */
 export type Aim = 'fast' | 'patient'
 
-/** Constants that differ from a protocol's defaults, by their names in its settings. */
+/** Overrides of a protocol's default settings. */
 export type Tuning = Readonly<Record<string, number>>
 
 export interface Protocol {
   readonly name: string
-  /** Between two signs of life that a member asks for, as published. */
+  /** The published probe interval. */
   readonly intervalMs: number
-  /** At which a quiet node sends 12 messages a second: ten beats, an answer and a digest, as skein does by default. */
+  /**
+   * The interval at which an idle node sends 12 messages per second, like skein (ten heartbeats, a reply and
+   * a digest).
+   */
   readonly budgetIntervalMs: number
-  /** For the pace of the budget. None where the defaults are the best that its authors offer. */
+  /** Tunings for the budget interval. Absent if the authors suggest nothing better than the defaults. */
   readonly tunings: Readonly<Partial<Record<Aim, Tuning>>>
   create(options: ArenaOptions, intervalMs: number, tuning?: Tuning): Arena
 }
@@ -43,17 +46,17 @@ export const SKEIN: Protocol = {
 
 export const PROTOCOLS: readonly Protocol[] = [
   SKEIN,
-  // The least alpha that Lifeguard's authors have tried.
+  // The smallest alpha in the Lifeguard paper.
   swim('swim', SWIM, { suspicion: 2 }),
   swim('swim-lifeguard', LIFEGUARD, { suspicion: 2 }),
-  // Of `DefaultLocalConfig`.
+  // From memberlist's `DefaultLocalConfig`.
   swim('memberlist', MEMBERLIST, { suspicion: 3, confirmations: 1, relays: 1, retransmit: 2 }),
   {
     name: 'akka',
     intervalMs: 1000,
-    // Nine questions and nine answers, beside a message of gossip every second.
+    // Nine probes and nine replies per interval, plus one gossip message per second.
     budgetIntervalMs: 1636,
-    // The pause and deviation that skein gets; and the threshold that Akka's manual advises for clouds.
+    // `fast` matches skein's pause and deviation. `patient` follows Akka's advice for clouds.
     tunings: {
       fast: { acceptablePauseMs: ACCEPTABLE_PAUSE_MIN_MS, minStdDeviationMs: 20 },
       patient: { phiThreshold: 12 },
@@ -68,7 +71,7 @@ export const PROTOCOLS: readonly Protocol[] = [
     name: 'rapid',
     intervalMs: 1000,
     budgetIntervalMs: 1667,
-    // The constants of its source; those of the paper are the faster ones.
+    // The constants in Rapid's source code. The paper's constants are faster.
     tunings: { patient: { failedMax: 10, low: 4 } },
     create: (options, intervalMs, tuning) => {
       const first = new Configuration(
@@ -83,7 +86,7 @@ export const PROTOCOLS: readonly Protocol[] = [
   },
 ]
 
-/** With one of its parts switched off. */
+/** Returns skein with one detection feature disabled. */
 export function skeinWithout(part: DetectionPart): Protocol {
   return {
     ...SKEIN,
@@ -91,12 +94,14 @@ export function skeinWithout(part: DetectionPart): Protocol {
   }
 }
 
-/** As a live node derives it from what it is given. */
+/** Applies the same defaults as a live node. */
 function heartbeatOf(heartbeat: Partial<HeartbeatOptions>): HeartbeatOptions {
   return readHeartbeat(new Reader({ heartbeat }, '', ['heartbeat'], new Map()), false)
 }
 
-/** A period costs a question and an answer. Suspicions are counted in periods; patient ones last as long as at the published pace. */
+/**
+ * A period costs one ping and one ack. The `patient` tuning keeps the published suspicion timeout in seconds.
+ */
 function swim(name: string, settings: SwimSettings, fast: Partial<SwimSettings> & Tuning): Protocol {
   const budgetIntervalMs = 167
   const suspicion = Math.round((settings.suspicion * settings.periodMs) / budgetIntervalMs)

@@ -1,4 +1,4 @@
-/** Pseudo-random rings over members: whoever knows the members knows who watches whom. */
+/** Deterministic pseudo-random rings, from which every member derives the same monitoring topology. */
 import { mix } from '../../../core/model/hash.js'
 
 /** The members in the order of ring number `ring`. */

@@ -1,6 +1,6 @@
 /**
- * skein itself as one of the protocols: no model, but the machines, drivers and control planes of the live node in the simulator.
- * Whoever is frozen stands still with its native thread.
+ * Runs skein's production state machine, driver and control plane in the simulator, as an engine B protocol.
+ * Freezing a node also freezes its native thread.
  */
 
 import { rosterOf } from '../../../core/collections/uid-index.js'
@@ -18,7 +18,7 @@ import { type SimEnd, type SimNode, Simulation } from '../../sim/simulation.js'
 import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './arena.js'
 import { Meter } from './meter.js'
 
-/** How long the majority looks at the same unreachable members before it removes them. */
+/** How long the unreachable set must be stable before the majority removes it. */
 const STABLE_AFTER_MS = 5000
 
 export class SkeinArena implements Arena {
@@ -26,7 +26,7 @@ export class SkeinArena implements Arena {
   readonly clock: VirtualClock
   readonly meter: Meter
   private readonly sim: Simulation
-  /** The newest incarnation of each. */
+  /** The latest incarnation of each node. */
   private readonly nodes: SimNode[]
   private readonly numbers = new Map<Uid, number>()
 
@@ -48,7 +48,7 @@ export class SkeinArena implements Arena {
     const { sim } = this
     this.clock = sim.clock
     this.meter = new Meter(size, () => sim.nowMs)
-    // What must always hold is held elsewhere, by thousands of seeds.
+    // Skip the simulator's invariant checks for speed. Its own tests run them.
     sim.rules.length = 0
     sim.rules.push({ name: 'meter', step: (step) => this.note(step) })
     this.nodes = sim.startFormed(size)

@@ -1,9 +1,11 @@
+/** Removes the offset and drift between a sender's and an observer's clock. */
 import type { LinkTrace } from '../trace/trace.js'
 
 /**
- * Send times on the observer's clock. Two clocks that were never compared differ by an offset and a rate, and the fastest beats tell both: the line below all
- * delays and closest to them (Moon, Skelly and Towsley 1999), which is the edge of their lower hull over the middle of the trace. What
- * remains unknown is the least delay itself; it counts as 0, so that detection times lack it for all detectors alike.
+ * Maps send times to the observer's clock, using the closest line below all delays (Moon, Skelly and Towsley
+ * 1999). That line is the edge of the lower convex hull at the middle of the trace.
+ *
+ * The minimum delay cannot be recovered and counts as 0, which affects all detectors equally.
  */
 export function sentOnObserversClock({ oneClock, sentMs, arrivedMs }: LinkTrace): Float64Array {
   if (oneClock) return sentMs
@@ -13,7 +15,10 @@ export function sentOnObserversClock({ oneClock, sentMs, arrivedMs }: LinkTrace)
   return sentMs.map((ms) => arrivedMs[from]! + rate * (ms - sentMs[from]!))
 }
 
-/** The two beats of the lower hull of (sent, arrived) between which the middle lies; one beat twice if there is no other. */
+/**
+ * Returns the ends of the lower-hull edge that spans the middle of the trace. They are equal if there is no
+ * edge.
+ */
 function edgeOverMiddle(sentMs: Float64Array, arrivedMs: Float64Array): readonly [number, number] {
   const hull: number[] = []
   /** Whether `b` lies on or above the line from `a` to `c`. */

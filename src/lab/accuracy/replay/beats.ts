@@ -1,23 +1,23 @@
 import type { LinkTrace } from '../trace/trace.js'
 import { sentOnObserversClock } from './align-clocks.js'
 
-/** What an observer makes of a trace: the beats that it accepts, in the order in which it reads them. */
+/** Derives the heartbeats that an observer accepts from a trace, in reading order. */
 export interface Beats {
   readonly intervalMs: number
   readonly count: number
-  /** Sequence numbers less the first one: beat `i` is `allSentMs[turn[i]]`. */
+  /** Zero-based sequence numbers: heartbeat `i` was sent at `allSentMs[turn[i]]`. */
   readonly turn: Uint32Array
-  /** When each was sent, by the clock that detectors are told. */
+  /** Send times on the sender's clock, as detectors receive them. */
   readonly stampMs: Float64Array
-  /** When each is read, on the observer's clock. */
+  /** Read times on the observer's clock. */
   readonly readMs: Float64Array
-  /** All beats, lost ones included, on the observer's clock. */
+  /** Send times of all heartbeats, including lost ones, on the observer's clock. */
   readonly allSentMs: Float64Array
 }
 
 /**
- * A beat is accepted if it is newer than all before it, so that those that a newer one overtook are dropped. Seen from the end: if no later number
- * arrived earlier. What arrives in a pause of the observer is read at its end.
+ * Drops heartbeats that a newer one overtook. A heartbeat that arrives during an observer pause is read when
+ * the pause ends.
  */
 export function acceptedBeats(link: LinkTrace): Beats {
   const { arrivedMs, sentMs, pausesMs, intervalMs } = link

@@ -1,4 +1,4 @@
-/** Who is put through traces: the detectors of the catalogue, and those of users' modules. */
+/** Selects the detectors to replay from the catalogue, and loads and validates custom modules. */
 import { pathToFileURL } from 'node:url'
 import { DETECTORS } from '../../../detectors/catalogue.js'
 import type {
@@ -16,17 +16,17 @@ import { ACCURACY_LIMITS } from '../limits.js'
 export interface Candidate {
   readonly name: string
   defaultThreshold(intervalMs: number): number
-  /** Rising, with the default among them. */
+  /** Ascending, including the default. */
   thresholds(intervalMs: number): readonly number[]
   /** The values of each other setting, its default first. */
   readonly settings?: Readonly<Record<string, readonly OwnSettings[string][]>>
   create(settings: SweptSettings): Detector
-  /** The file of a user's own. */
+  /** The path of a custom detector's module. */
   readonly module?: string
 }
 
 export interface Selection {
-  /** Of the catalogue, by name; all if undefined. */
+  /** Names from the catalogue. Default: all. */
   readonly detectors?: readonly string[] | undefined
   /** Files whose default export is a `DetectorDefinition`, or a list of them. */
   readonly modules?: readonly string[] | undefined
@@ -43,7 +43,9 @@ const NAME = /^[a-z][a-z0-9-]{0,39}$/
 const THRESHOLD = real(-Number.MAX_VALUE, Number.MAX_VALUE)
 const THRESHOLDS = listOf(THRESHOLD, 1, ACCURACY_LIMITS.thresholdsMax, Number)
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`, which names the module. `taken`: other names that no module may use. */
+/**
+ * `taken` lists further reserved names. Throws `ERR_SKEIN_INVALID_OPTION` with the path of an invalid module.
+ */
 export async function candidatesOf(
   { detectors, modules = [] }: Selection,
   taken: readonly string[] = [],
@@ -53,14 +55,14 @@ export async function candidatesOf(
   for (const module of new Set(modules))
     for (const candidate of await load(module)) {
       if (names.has(candidate.name))
-        throw blame(module, `there is a detector '${candidate.name}' already: give this one another name`)
+        throw blame(module, `a detector named '${candidate.name}' already exists. Choose another name`)
       names.add(candidate.name)
       all.push(candidate)
     }
   return all
 }
 
-/** Every combination of the settings beside the threshold, the defaults first. */
+/** Returns every combination of the custom settings, defaults first. */
 export function combinationsOf({ settings = {} }: Candidate): OwnSettings[] {
   return Object.entries(settings).reduce<OwnSettings[]>(
     (all, [name, values]) => all.flatMap((others) => values.map((value) => ({ ...others, [name]: value }))),
@@ -68,7 +70,7 @@ export function combinationsOf({ settings = {} }: Candidate): OwnSettings[] {
   )
 }
 
-/** What is wrong with a user's module, and where in it if the cause knows. */
+/** Wraps an error from a custom module with its path and, if the stack has it, the line number. */
 export function blame(module: string, cause: unknown, during = ''): SkeinError {
   const { message = String(cause), stack = '' } = Object(cause) as Partial<Error>
   const place = /^\d+/.exec(stack.split(`${pathToFileURL(module).href}:`)[1] ?? '')?.[0]
@@ -81,9 +83,7 @@ async function load(module: string): Promise<Candidate[]> {
     const { default: exported } = (await import(pathToFileURL(module).href)) as { default?: unknown }
     const definitions = [exported].flat()
     if (definitions.length === 0 || definitions.some((one) => typeof one !== 'object'))
-      throw new Error(
-        'its default export is no detector: expected { name, thresholds, create }, or a list of such',
-      )
+      throw new Error('the default export must be { name, thresholds, create } or an array of these')
     return definitions.map((definition) => candidateOf(definition as DetectorDefinition, module))
   } catch (cause) {
     throw blame(module, cause)
@@ -116,7 +116,7 @@ function candidateOf(definition: DetectorDefinition, module: string): Candidate 
   }
 }
 
-/** A value, or a function of the interval, whose results are checked when they are asked for. */
+/** Accepts a value or a function of the interval. A function's result is validated on each call. */
 function byInterval<T>(check: Check<T>, module: string): Check<(intervalMs: number) => T> {
   return (value, path) => {
     if (typeof value !== 'function') {
@@ -135,13 +135,17 @@ function byInterval<T>(check: Check<T>, module: string): Check<(intervalMs: numb
 
 const detectorName: Check<string> = (value, path) => {
   if (typeof value === 'string' && NAME.test(value)) return value
-  throw new InvalidOptionError(path, value, 'up to 40 small letters, digits and hyphens, a letter first')
+  throw new InvalidOptionError(
+    path,
+    value,
+    'up to 40 lowercase letters, digits and hyphens, starting with a letter',
+  )
 }
 
 const settingValue: Check<OwnSettings[string]> = (value, path) => {
   if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
     return value as OwnSettings[string]
-  throw new InvalidOptionError(path, value, 'a number, a text, true or false')
+  throw new InvalidOptionError(path, value, 'a number, string or boolean')
 }
 
 const ownSettings: Check<NonNullable<Candidate['settings']>> = (value, path) => {
@@ -149,7 +153,7 @@ const ownSettings: Check<NonNullable<Candidate['settings']>> = (value, path) => 
   const names = Object.keys(Object(value))
   const reader = new Reader(value, `${path}.`, names, new Map())
   if (names.includes('threshold') || names.includes('intervalMs'))
-    throw new InvalidOptionError(path, value, 'other names than threshold and intervalMs')
+    throw new InvalidOptionError(path, value, 'names other than threshold and intervalMs')
   const values = listOf(settingValue, 1, curvesMax, (one) => one)
   const entries = names.map((name) => [name, reader.required(name, values)] as const)
   if (entries.reduce((curves, [, { length }]) => curves * length, 1) > curvesMax)

@@ -1,10 +1,10 @@
-/** How sure a count of mistakes is, and a mean. Each end of an interval holds with 95 % confidence. */
+/** Confidence intervals for false-positive counts and means. Each end is a one-sided 95% bound. */
 
 /** One-sided 95 % point of the normal distribution. */
 const Z95 = 1.645
-/** No event in a time allows for so many. */
+/** Rule of three: the 95% upper bound on the expected count if no event was observed. */
 const EVENTS_UNSEEN = 3
-/** Fewer values say nothing about their spread. */
+/** Minimum number of samples for estimating a variance. */
 const SAMPLES_MIN = 3
 
 export interface Interval {
@@ -13,11 +13,13 @@ export interface Interval {
 }
 
 /**
- * How many mistakes are to be expected in a time like the one that had `blocks`: its mistakes in blocks of equal length, in order, empty
- * ones included, all links taken together. Mistakes with one cause are one witness, so the count is taken for `total / size` independent
- * events, whose size is what makes their variance that of the blocks; the limits are those of a Poisson mean (after Fay and Feuer 1997; the
- * upper one is Jeffreys', which holds as often as it says, where the exact one is too wide for few events).
- * `together`: so many mistakes one cause can make at once, which is what an event that was never seen may cost.
+ * Bounds the expected number of false positives. `blocks` has the counts of all links in consecutive, equal
+ * time blocks, including empty ones.
+ *
+ * False positives with a common cause are correlated. The total is therefore treated as `total / size`
+ * independent events, with `size` fitted to the variance of the blocks (after Fay and Feuer 1997). The bounds
+ * are those of a Poisson mean. The upper one is Jeffreys', because the exact one is too wide for few events.
+ * `together` is the number of false positives that one unobserved event could cause.
  */
 export function mistakesInterval(blocks: readonly number[], together = 1): Interval {
   const total = blocks.reduce((sum, mistakes) => sum + mistakes, 0)
@@ -32,7 +34,7 @@ export function mistakesInterval(blocks: readonly number[], together = 1): Inter
   }
 }
 
-/** Of the mean of independent values, after Student; undefined if they are too few. */
+/** Returns Student's t interval for the mean of independent values, or undefined if there are too few. */
 export function meanInterval(values: readonly number[]): Interval | undefined {
   const { length } = values
   if (length < SAMPLES_MIN) return undefined
@@ -43,8 +45,8 @@ export function meanInterval(values: readonly number[]): Interval | undefined {
 }
 
 /**
- * A bad spell covers several blocks, whatever their length. So the covariances of blocks that are 1, 2, .. apart count, for as long as
- * they are more than chance makes them (after Geyer 1992): the recording itself tells how long its causes last.
+ * Estimates the variance of the total. One episode can span several blocks, so autocovariances are added
+ * while they exceed the noise level (after Geyer 1992).
  */
 function varianceOfSum(blocks: readonly number[], total: number): { variance: number; freedom: number } {
   const { length } = blocks
@@ -63,16 +65,16 @@ function varianceOfSum(blocks: readonly number[], total: number): { variance: nu
     variance += 2 * next
     span += 2
   }
-  // Deviations from the blocks' own mean are too small, by the share of the time that one cause covers.
+  // Correct the bias from measuring deviations against the sample mean.
   return { variance: variance / (1 - span / length), freedom: Math.max(2, length / span - 1) }
 }
 
-/** The point `z` deviations from the middle of a gamma distribution, after Wilson and Hilferty. */
+/** Approximates the gamma quantile for the normal quantile `z` (Wilson-Hilferty). */
 function gammaPoint(shape: number, z: number): number {
   return shape * Math.max(0, 1 - 1 / (9 * shape) + z / (3 * Math.sqrt(shape))) ** 3
 }
 
-/** One-sided 95 % point of Student's distribution, by Fisher's expansion; right to 1 % from two degrees of freedom on. */
+/** The one-sided 95% t quantile by Fisher's expansion. Accurate to 1% from two degrees of freedom. */
 function student95(freedom: number): number {
   return Z95 + 1.524 / freedom + 1.42 / freedom ** 2 + 0.983 / freedom ** 3
 }

@@ -1,4 +1,4 @@
-/** Links made ready for any number of detectors, and laid on one line of time, so that what they suffer together is seen together. */
+/** Prepares links once for all detectors, on a common timeline that exposes correlated false positives. */
 import { groupBy } from '../summary/group.js'
 import type { LinkTrace } from '../trace/trace.js'
 import { acceptedBeats, type Beats } from './beats.js'
@@ -6,7 +6,7 @@ import { readingsOf } from './freshness.js'
 import type { ObserverClock } from './observer-clock.js'
 
 const WARM_UP_BEATS = 1000
-/** Of the whole time. They may be short: `confidence.ts` finds out how many of them one cause covers. */
+/** Time blocks per replay. They may be short, because `confidence.ts` accounts for autocorrelation. */
 export const BLOCKS = 256
 
 interface ReadyLink {
@@ -20,17 +20,20 @@ interface ReadyLink {
 export interface Course {
   readonly intervalMs: number
   readonly blockMs: number
-  /** `originMs`: where the first block begins, on the clock of this link's observer. None has too few beats to be judged. */
+  /**
+   * The links that are long enough to evaluate. `originMs` is the start of block 0 on the observer's clock.
+   */
   readonly links: readonly (ReadyLink & { readonly originMs: number })[]
   /** Links that an observer watches at once, on average. */
   readonly together: number
-  /** Freshness points of the link at hand; one array for all. */
+  /** Scratch buffer for the freshness points of the current link. */
   readonly freshMs: Float64Array
 }
 
 /**
- * `clockOf` gives what an observer takes for the time; undefined: the time. All links must have one interval. Observers are taken to have
- * watched `atOnce`, from the same moment, as in a recording of a cluster; or `inTurn`, with nothing in common, as with a seed for each.
+ * All links must have the same interval. `clockOf` returns the observer's clock, or undefined for real time.
+ * Observers run concurrently (`atOnce`, as in a cluster recording) or independently (`inTurn`, as with
+ * replicates).
  */
 export function prepareCourse(
   links: readonly LinkTrace[],
@@ -41,7 +44,7 @@ export function prepareCourse(
     .map((link): ReadyLink => {
       const beats = acceptedBeats(link)
       const clock = clockOf(link)
-      // A short recording has few beats to spare.
+      // Use at most a tenth of a short recording for warm-up.
       const warmUpBeats = Math.min(WARM_UP_BEATS, Math.floor(beats.count / 10))
       return { observer: link.observer, beats, warmUpBeats, clock, readings: readingsOf(beats, clock) }
     })

@@ -1,4 +1,6 @@
-/** Bits of the mantissa that tell bins apart: each is 0.024 % wide. */
+/** A logarithmic histogram of durations, indexed by the bits of a double for speed. */
+
+/** Mantissa bits in the bin index. A bin is at most 0.024% wide. */
 const MANTISSA_BITS = 12
 const SHIFT = 20 - MANTISSA_BITS
 /** 2^-10 ms to 2^34 ms: a microsecond to half a year. */
@@ -7,7 +9,7 @@ const EXPONENT_MAX = 34
 const FIRST_BIN = (1023 + EXPONENT_MIN) << MANTISSA_BITS
 const BINS = (EXPONENT_MAX - EXPONENT_MIN) << MANTISSA_BITS
 
-/** Durations in milliseconds, counted in bins so narrow that quantiles are right to 0.024 %, at a few nanoseconds each. */
+/** Adding a value takes a few nanoseconds. Quantiles are accurate to 0.024%. */
 export class DurationHistogram {
   private readonly bins = new Uint32Array(BINS)
   private readonly words = new DataView(new ArrayBuffer(8))
@@ -27,7 +29,7 @@ export class DurationHistogram {
     return this.sumMs / this.count
   }
 
-  /** The durations below which the given shares lie (rising, 0 to 1); NaN while it is empty. */
+  /** Returns the quantiles for ascending `shares` from 0 to 1, or NaN if the histogram is empty. */
   quantilesMs(shares: readonly number[]): number[] {
     let [bin, below] = [-1, 0]
     return shares.map((share) => {

@@ -1,4 +1,4 @@
-/** Engine A: traces through detectors, be they synthetic, the recorded ones of the package, or a user's own. */
+/** Engine A: replays synthetic or recorded traces through detectors. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { mix } from '../../../core/model/hash.js'
 import { DETECTORS, detectorNamed } from '../../../detectors/catalogue.js'
@@ -12,13 +12,14 @@ import { type ReadTraceOptions, readTraceFile } from '../trace/trace-file.js'
 import { type Candidate, candidatesOf, type Selection } from './candidates.js'
 import { prepareCourse } from './course.js'
 import { subtractedPauses } from './observer-clock.js'
+import { recommend } from './recommend.js'
 import { REPLAY_SCENARIOS, type ReplayCase, type ReplayScenario } from './scenarios.js'
 import { sweep } from './sweep.js'
 
-/** Beats and thresholds of a quick run, of those of a whole one. */
+/** A quick run uses this share of the heartbeats, and every third threshold. */
 const QUICK_SHARE = 0.05
 const QUICK_THRESHOLDS_EVERY = 3
-/** The beats of a case are those of so many recordings, each with a seed of its own. */
+/** The number of independently seeded traces per case. */
 const REPLICATES = 4
 
 export const replayEngine: Engine = async (options, reporter) => {
@@ -48,7 +49,7 @@ export function scenariosOf({ own, scenarios }: EngineOptions): readonly ReplayS
   return REPLAY_SCENARIOS.filter(({ name }) => scenarios?.includes(name) ?? true)
 }
 
-/** The same beats for all cases of a scenario, as far as their models allow, whichever of them are run. */
+/** Generates the links of a case. All cases of a scenario start from the same seed, whichever of them run. */
 export async function linksOf(
   scenario: string,
   one: ReplayCase,
@@ -65,8 +66,10 @@ export async function linksOf(
 export interface ReplayTraceOptions extends ReadTraceOptions, Selection {}
 
 /**
- * The trace of a file through detectors and all their settings. Links of one interval are summed up; rates are those of one link. Pauses of observers
- * that were recorded are subtracted. Throws `ERR_SKEIN_TRACE`, and `ERR_SKEIN_INVALID_OPTION` for a detector that does not exist.
+ * Replays a trace file through the detectors at all their settings. Links with the same interval are
+ * aggregated, and rates are per link. Recorded observer pauses are subtracted.
+ *
+ * Throws `ERR_SKEIN_TRACE`, or `ERR_SKEIN_INVALID_OPTION` for an unknown detector.
  */
 export async function replayTrace(
   path: string,
@@ -82,10 +85,11 @@ export async function replayTrace(
   if (courses.length === 0)
     throw new SkeinError(
       'ERR_SKEIN_TRACE',
-      `${path}: no link has two beats that were sent and arrived at different times.`,
+      `${path}: the trace is too short. A link needs two heartbeats with different send and arrival times.`,
     )
   let done = 0
   for (const { links, course } of courses) {
+    reporter.recommendation?.(recommend(course, links))
     const { intervalMs } = course
     const timing = trace.timing ?? (links.every(({ oneClock }) => oneClock) ? 'one clock' : 'two clocks')
     const name = {
@@ -108,10 +112,10 @@ export async function replayTrace(
 function expectDetector(name: string): void {
   if (detectorNamed(name) !== undefined) return
   const names = DETECTORS.map((other) => other.name).join(', ')
-  throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `There is no detector '${name}'. There are: ${names}.`)
+  throw new SkeinError('ERR_SKEIN_INVALID_OPTION', `Unknown detector '${name}'. Choose from ${names}.`)
 }
 
-/** A user's own detector has all its thresholds in a quick run, too: they may be few. */
+/** A quick run keeps all thresholds of a custom detector, which may have only a few. */
 function thresholdsOf(entry: Candidate, intervalMs: number, { quick }: EngineOptions): readonly number[] {
   const all = entry.thresholds(intervalMs)
   const defaultThreshold = entry.defaultThreshold(intervalMs)

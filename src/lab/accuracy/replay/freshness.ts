@@ -1,11 +1,11 @@
+/** Feeds heartbeats to a detector and records its suspicion deadlines (freshness points). */
 import type { Detector } from '../../../detectors/definition.js'
 import type { Beats } from './beats.js'
 import type { ObserverClock } from './observer-clock.js'
 
 /**
- * The freshness point that a detector sets at each accepted beat, on its own clock: all that its quality depends on. `freshMs` takes them, one a
- * beat; `readings` are the times that the detector is told. Detectors with a rule for pauses of the observer hear of `pausesMs`, which are on their clock
- * too, and may put off the freshness point that is standing.
+ * Writes one freshness point per heartbeat to `freshMs`. All times are on the detector's clock. A detector
+ * that implements `observerPaused` also receives `pausesMs` and may postpone its current deadline.
  */
 export function freshnessPoints(
   detector: Detector,
@@ -28,7 +28,7 @@ export function freshnessPoints(
   }
 }
 
-/** What detectors are told for the time at which each beat is read. */
+/** Converts read times to the detector's clock. */
 export function readingsOf({ readMs }: Beats, clock: ObserverClock | undefined): Float64Array {
   return clock === undefined ? readMs : readMs.map((ms) => clock.read(ms))
 }

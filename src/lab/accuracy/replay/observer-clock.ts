@@ -1,20 +1,20 @@
-/** What an observer that does not always run makes of time: what its detectors are told, and when their deadlines are really noticed. */
+/** Models the clock of an observer that pauses or whose clock jumps. */
 import { CONTROL_LINK_LIMITS } from '../../../transport/limits.js'
 import type { LinkTrace } from '../trace/trace.js'
 
-/** A monotonic reading of the observer's time, and the way back. */
+/** Converts between real time and the time that detectors see. */
 export interface ObserverClock {
-  /** What detectors take for the time at `ms`. */
+  /** Returns the clock reading at real time `ms`. */
   read(ms: number): number
-  /** When the observer notices that its clock has reached `readingMs`. */
+  /** Returns the real time at which the observer notices that its clock has reached `readingMs`. */
   noticesAt(readingMs: number): number
-  /** Pauses that detectors are left to deal with, in pairs (from, until); undefined where there are none. */
+  /** Pauses that are not subtracted from the clock, as (from, until) pairs. */
   readonly chargedMs?: Float64Array
 }
 
 /**
- * Pairs (from, until) of pauses. Deadlines that pass during one are noticed at its end, before what has arrived meanwhile is read. With `isSubtracted`
- * the clock stands still in each pause, as that of the control plane does.
+ * `pausesMs` has (from, until) pairs. A deadline within a pause fires at its end, before queued heartbeats
+ * are read. With `isSubtracted`, the clock stops during pauses, as in skein's control plane.
  */
 export function pausingClock(pausesMs: Float64Array, isSubtracted: boolean): ObserverClock {
   const count = pausesMs.length / 2
@@ -41,12 +41,12 @@ export function pausingClock(pausesMs: Float64Array, isSubtracted: boolean): Obs
   }
 }
 
-/** The clock of an observer that knows its pauses, as a live one does; undefined if it had none. */
+/** Returns a clock that subtracts the link's recorded pauses, or undefined if there are none. */
 export function subtractedPauses({ pausesMs }: LinkTrace): ObserverClock | undefined {
   return pausesMs.length === 0 ? undefined : pausingClock(pausesMs, true)
 }
 
-/** A clock that people set: from each of `jumpsMs` on it is `byMs` ahead of what it was. */
+/** Returns a wall clock that jumps forward by `byMs` at each of `jumpsMs`. */
 export function jumpingClock(jumpsMs: Float64Array, byMs: number): ObserverClock {
   const readings = jumpsMs.map((ms, jump) => ms + jump * byMs)
   return {

@@ -1,23 +1,26 @@
-/** Quality of service after Chen, Toueg and Aguilera (2002), out of a trace and the freshness points that a detector set on it. */
+/** Computes the quality-of-service metrics of Chen, Toueg and Aguilera (2002) from freshness points. */
 import type { Beats } from './beats.js'
 import { DurationHistogram } from './duration-histogram.js'
 import type { ObserverClock } from './observer-clock.js'
 
 export interface QualityOptions {
-  /** Accepted beats that teach the detector before anything counts; 1000 in the literature. */
+  /** Heartbeats that only train the detector; 1000 in the literature. */
   readonly warmUpBeats: number
-  /** When crashes are pretended: right after each beat was sent, which is the worst moment, or evenly spread until the next one. */
+  /**
+   * When hypothetical crashes occur: right after each send (the worst case), or uniformly within the
+   * interval.
+   */
   readonly crashes: 'afterBeat' | 'anyTime'
-  /** Blocks of time by which mistakes are counted for intervals of confidence. */
+  /** Length of the time blocks used for confidence intervals. */
   readonly blockMs: number
-  /** Where the first block begins, on the clock of this link's observer. Default: where the link is first judged. */
+  /** The start of block 0 on the observer's clock. Default: the end of the warm-up. */
   readonly originMs?: number
 }
 
 /** Sums over any number of links. */
 export class Quality {
   readonly detection = new DurationHistogram()
-  /** Mistakes of all links in each block of time; the last one has all that came later. */
+  /** False positives of all links per time block. The last block also counts any later ones. */
   readonly blocks: number[]
   mistakes = 0
   mistakenMs = 0
@@ -27,7 +30,7 @@ export class Quality {
     this.blocks = new Array(blocks).fill(0)
   }
 
-  /** Mean duration of a mistake; NaN without any. */
+  /** Mean duration of a false positive; NaN without any. */
   get mistakeMeanMs(): number {
     return this.mistakenMs / this.mistakes
   }
@@ -42,10 +45,11 @@ export class Quality {
 const SPREAD = (Math.sqrt(5) - 1) / 2
 
 /**
- * Adds a link to `quality`. `readings` and `freshMs` are on the detector's clock, `clock` leads back to real time (undefined: it is real time).
+ * Adds a link to `quality`. `readings` and `freshMs` are on the detector's clock, which `clock` converts to
+ * real time if given.
  *
- * The observer trusts until the freshness point passes. A beat whose freshness point has already passed when it is read changes nothing:
- * the suspicion goes on, and is no new mistake.
+ * A suspicion starts when the freshness point passes. A heartbeat whose own freshness point has already
+ * passed continues the suspicion without counting as a new false positive.
  */
 export function addQuality(
   quality: Quality,
@@ -60,7 +64,7 @@ export function addQuality(
   if (count <= warmUpBeats + 1) return
   const fromMs = readMs[warmUpBeats]!
   const untilMs = readMs[count - 1]!
-  /** Since when it is suspected; Infinity while it is trusted. */
+  /** The start of the current suspicion, or Infinity. */
   let suspectedMs = Number.POSITIVE_INFINITY
   const { blocks } = quality
   const { originMs = fromMs } = options
@@ -83,7 +87,7 @@ export function addQuality(
     }
     if (beat < warmUpBeats) continue
     const fresh = freshMs[beat]!
-    // If nothing follows: the last change to suspicion is at the freshness point, or has been made already.
+    // If the peer crashed now, this would be the start of the final suspicion.
     const lastMs =
       suspectedMs !== Number.POSITIVE_INFINITY
         ? suspectedMs
@@ -97,8 +101,8 @@ export function addQuality(
 }
 
 /**
- * Crashes after the beat, and after each one that followed it and was lost: they are noticed by the same freshness point, and are the fastest to be. Whoever
- * is suspected already when it crashes is detected in no time.
+ * Adds a hypothetical crash after this heartbeat and after each lost one that follows it. The same freshness
+ * point detects them all. The detection time is 0 if the peer is already suspected.
  */
 function addCrashes(
   detection: DurationHistogram,

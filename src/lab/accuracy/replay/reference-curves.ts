@@ -1,7 +1,8 @@
 /**
- * Curves that another program has computed for the same kind of links: the replay engine must come to the same figures. Its generator is known but
- * for three things, which are chosen here so that its figures for the normal phi on `wide` come out: the jitter of `wide` (sigma 0.6), the size
- * of delay spikes (Pareto from 8 ms, shape 1.5), and how many there are on `wide` (1 in 1000).
+ * Validates the replay engine against curves that another program computed for the same link models.
+ *
+ * Three parameters of that program are unknown, and were fitted to its `phi-normal` results on `wide`: the
+ * jitter (sigma 0.6), the size of delay spikes (Pareto from 8 ms, shape 1.5) and their frequency (1 in 1000).
  */
 import { type DetectorEntry, detectorNamed } from '../../../detectors/catalogue.js'
 import { createRandom, type Random } from '../../../time/random.js'
@@ -18,7 +19,7 @@ const DAY_MS = 86_400_000
 
 interface Point {
   readonly detector: string
-  /** Mean detection time to which the threshold is swept, or the threshold itself. */
+  /** The mean detection time to tune for. A point has either this or `threshold`. */
   readonly tdMs?: number
   readonly threshold?: number
   readonly learnOutages?: boolean
@@ -34,7 +35,7 @@ export interface ReferenceCurve {
 export interface Comparison extends Point {
   readonly measuredPerDay: number
   readonly measuredTdMs: number
-  /** Deviation of the ratio of both figures that chance alone explains: each rests on so many mistakes. */
+  /** The standard error of the ratio of the two rates. */
   readonly chance: number
 }
 
@@ -77,7 +78,7 @@ const WIDE: DelayModel = spiked((random) => {
 
 const LOCAL = (random: Random) => lognormal(random, 0.2, 0.5)
 
-/** Exactly one beat in 600 is late, by half a second more often than not; those due meanwhile follow it at once. */
+/** Delays one heartbeat in 600, by a median of 400 ms. Heartbeats due meanwhile follow immediately. */
 const LATE_BEATS: StallModel = (untilMs, random) => {
   const lengthMs = lognormal(random, 400, 1)
   const pairs: number[] = []
@@ -164,7 +165,9 @@ export const REFERENCE_CURVES: readonly ReferenceCurve[] = [
   },
 ]
 
-/** Replays `times` as many beats as the reference had, and yields each of its points beside ours. */
+/**
+ * Replays `times` the reference's number of heartbeats, and yields each reference point with its measurement.
+ */
 export function* compareWithReference(
   { plan, points }: ReferenceCurve,
   times: number,
@@ -195,7 +198,7 @@ function detectorOf({ detector, learnOutages = false }: Point): DetectorEntry {
 
 const SECANTS_MAX = 6
 
-/** Quality at the threshold that gives this mean detection time, by secants: the two are nearly proportional. */
+/** Finds the threshold for a mean detection time by the secant method, and returns its quality. */
 export function qualityAt(course: Course, entry: DetectorEntry, tdMs: number): Quality {
   const thresholds = entry.thresholds(course.intervalMs)
   let [before, threshold] = [thresholds[0]!, thresholds.at(-1)!]

@@ -1,4 +1,4 @@
-/** The scenarios of single links, as data. Interval, length and beats are the same for every detector. */
+/** Defines the single-link scenarios of engine A. Every detector receives the same heartbeats. */
 import type { Random } from '../../../time/random.js'
 import { acrossZones, detoured, mobile, sameZone, sameZoneWithTail, wideArea } from '../trace/delay.js'
 import {
@@ -26,13 +26,13 @@ import { jumpingClock, type ObserverClock, pausingClock } from './observer-clock
 import { recordedLinks } from './recorded.js'
 
 export interface ReplayCase {
-  /** What is varied within the scenario. */
+  /** Identifies the case within the scenario. */
   readonly parameters: Readonly<Record<string, number | string>>
-  /** The same beats, whatever the seed. */
+  /** True if the heartbeats do not depend on the seed. */
   readonly isRecorded?: boolean
-  /** `share` of the beats of a whole run. */
+  /** Generates `share` of the heartbeats of a full run. */
   links(random: Random, share: number): readonly LinkTrace[] | Promise<readonly LinkTrace[]>
-  /** What the observer takes for the time; undefined: the time. */
+  /** Returns the observer's clock, or undefined for real time. */
   clockOf(link: LinkTrace): ObserverClock | undefined
 }
 
@@ -42,11 +42,11 @@ export interface ReplayScenario {
 }
 
 const BEATS = 300_000
-/** Three days at 200 ms: no mistake in them means less than one a day, with 95 % confidence. */
+/** Three days at 200 ms: enough to show fewer than one false positive per day with 95% confidence. */
 const BEATS_AT_200_MS = 1_400_000
 const HOUR_MS = 3_600_000
 
-/** One room, skein's own way of sending: the plan that scenarios change. */
+/** The baseline that scenarios modify: TCP within one zone, with skein's send schedule. */
 const QUIET: LinkPlan = {
   beats: BEATS,
   intervalMs: 1000,
@@ -56,10 +56,10 @@ const QUIET: LinkPlan = {
   afterStall: 'skip',
 }
 
-/** 128 ms there and back, as between continents. */
+/** An intercontinental link with a 128 ms round trip. */
 const WIDE = wideArea({ baseMs: 64, sigma: 0.1, shiftEveryMs: 900_000, shiftShare: 0.05 })
 
-/** `charged`: the observer takes its own pauses for the peer's silence. */
+/** With `charged`, the observer's own pauses count as silence of the peer. */
 export function linkCase(
   parameters: ReplayCase['parameters'],
   changes: Partial<LinkPlan>,
@@ -105,7 +105,7 @@ const WIDE_AREA: readonly ReplayCase[] = [
   linkCase({ path: 'mobile, stream' }, { delay: mobile, loss: WIRELESS_LOSS }),
 ]
 
-/** Mistakes are frequent here: a tenth of the beats shows them. */
+/** False positives are frequent here, so a tenth of the heartbeats suffices. */
 const LOSSY: readonly ReplayCase[] = [0.01, 0.05, 0.1, 0.3].flatMap((loss) =>
   (['datagrams', 'stream'] as const).map((carrier) =>
     linkCase({ loss, carrier }, { beats: BEATS / 10, loss: independentLoss(loss), carrier }),
@@ -124,7 +124,7 @@ const SHIFTING: readonly ReplayCase[] = [
   ),
 ]
 
-/** Only the JavaScript loop stalls: its own timers are late, beats of a native thread are not. */
+/** Only the event loop stalls, which delays JavaScript timers but not a native thread. */
 const STALLED_LOOP: readonly ReplayCase[] = [
   linkCase({ intervalMs: 200, beats: 'javascript' }, { intervalMs: 200, subjectStalls: APPLICATION_WORK }),
   linkCase({ intervalMs: 200, beats: 'native' }, { intervalMs: 200, beats: BEATS_AT_200_MS }),
@@ -133,8 +133,8 @@ const STALLED_LOOP: readonly ReplayCase[] = [
 ]
 
 /**
- * The whole process freezes, whoever sends its beats. Missed turns are left out, as by skein and by `setInterval`, so that all later beats are off the old
- * schedule; detectors that expect one need it kept.
+ * The whole process pauses. Like `setInterval`, skein skips missed heartbeats, which shifts the schedule. One
+ * case keeps the schedule, for detectors that depend on it.
  */
 const FROZEN_PROCESS: readonly ReplayCase[] = [
   linkCase({ stalls: 'application' }, { subjectStalls: APPLICATION_WORK }),
@@ -158,7 +158,7 @@ const SHARED_HOST: readonly ReplayCase[] = (['subtracted', 'charged'] as const).
   linkCase({ ownPauses }, { sharedStalls: STARVATION }, ownPauses),
 )
 
-/** The subject's clock runs fast by `share`, and so do its beats. */
+/** Makes the sender's clock run fast by `share`. */
 function drifting(parameters: ReplayCase['parameters'], share: number): ReplayCase {
   const { links, clockOf } = linkCase(parameters, {})
   return {
@@ -173,7 +173,7 @@ function drifting(parameters: ReplayCase['parameters'], share: number): ReplayCa
   }
 }
 
-/** Detectors on a clock that people set; monotonic ones do not notice. */
+/** Runs detectors on a wall clock that jumps forward by an hour every two hours. */
 function setForward(parameters: ReplayCase['parameters']): ReplayCase {
   return {
     ...linkCase(parameters, {}),

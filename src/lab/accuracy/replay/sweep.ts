@@ -1,4 +1,4 @@
-/** Detectors and their settings on one trace: the middle of the replay engine, for synthetic and recorded traces alike. */
+/** Evaluates one detector on prepared links at each of its thresholds and settings. */
 import type { OwnSettings } from '../../../detectors/definition.js'
 import { encodeHeartbeat } from '../../../wire/frame.js'
 import { mistakeFigures } from '../figures.js'
@@ -13,7 +13,7 @@ const DAY_MS = 86_400_000
 const BEAT_BYTES = encodeHeartbeat({ sentUs: 0, loopAgeMs: 0, intervalMs: 0 }, 0, false).length
 const PERCENT = Array.from({ length: 101 }, (_, percent) => percent / 100)
 
-/** Throws `ERR_SKEIN_INVALID_OPTION` where a user's detector fails. */
+/** Evaluates one setting. Throws `ERR_SKEIN_INVALID_OPTION` if a custom detector fails. */
 export function qualityOf(
   course: Course,
   entry: Candidate,
@@ -44,14 +44,16 @@ export function qualityOf(
   return quality
 }
 
-/** No comparison with NaN holds, so a detector that gives it would never be wrong. While it learns it may say `Infinity`. */
+/** Rejects NaN, which would never count as a false positive. `Infinity` is allowed only during warm-up. */
 function expectTimes(freshMs: Float64Array, warmUpBeats: number): void {
   const beat = freshMs.findIndex((ms, at) => (at < warmUpBeats ? Number.isNaN(ms) : !Number.isFinite(ms)))
   if (beat >= 0)
-    throw new Error(`suspectAtMs() is ${freshMs[beat]} after ${beat + 1} beat(s): expected a time`)
+    throw new Error(
+      `suspectAtMs() is ${freshMs[beat]} after ${beat + 1} heartbeat(s): expected a finite time`,
+    )
 }
 
-/** What all results of a course have in common. */
+/** The fields that all results of a sweep share. */
 export type CourseName = Pick<AccuracyResult, 'scenario' | 'parameters' | 'replicates' | 'timing'>
 
 /** One result for each threshold, with each combination of the other settings. */

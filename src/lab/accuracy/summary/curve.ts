@@ -1,15 +1,15 @@
 /**
- * A detector's settings as one curve: what it costs in mistakes to be faster. Detectors are compared on these, never at their defaults
- * alone, which only say how patient somebody meant them to be. `settings` are in order of their detection times.
+ * Compares detectors on their curves of false-positive rate against detection time. Comparing defaults alone
+ * would only show which default is more conservative. All `settings` are sorted by detection time.
  */
 import type { AccuracyResult } from '../result.js'
 
 type Settings = readonly AccuracyResult[]
 
-/** Below it a detector is of no use, however few its mistakes. */
+/** A setting with a lower query accuracy is unusable, whatever its false-positive count. */
 const QUERY_ACCURACY_MIN = 0.9
 
-/** Where no mistake was seen the most that the observed time allows for: nobody has proven a zero. */
+/** Returns the observed false-positive rate, or its upper bound if none was observed. */
 export function rateShown({ mistakesPerNodeDay, mistakesUpper95 }: AccuracyResult): number {
   return mistakesPerNodeDay > 0 ? mistakesPerNodeDay : mistakesUpper95
 }
@@ -20,8 +20,8 @@ export function detectionMs({ tdMeanMs, tdP50Ms }: AccuracyResult): number {
 }
 
 /**
- * The mistakes a node and day at which detectors are compared: 1, which most can live with, or the first power of ten that half of them
- * reach, where the faults are too many for less, or the time was too short to show it.
+ * Chooses the false-positive rate per node-day for a comparison: 1, or the lowest power of ten that half of
+ * the detectors reach.
  */
 export function rateCompared(detectors: readonly Settings[], rateOf = rateShown): number {
   const lowest = detectors
@@ -32,28 +32,28 @@ export function rateCompared(detectors: readonly Settings[], rateOf = rateShown)
   return 10 ** Math.max(0, Math.ceil(Math.log10(middle)))
 }
 
-/** The fastest setting that makes at most `rate` mistakes; the only one of a detector without a choice. */
+/** Returns the fastest setting within `rate`, or the only setting if there is just one. */
 export function settingAtRate(settings: Settings, rate: number): AccuracyResult | undefined {
   return settings.length === 1
     ? settings[0]
     : trusting(settings).find((setting) => rateShown(setting) <= rate)
 }
 
-/** The shortest mean detection time at which a detector makes at most so many mistakes. */
+/** The shortest mean detection time at which a detector stays within a false-positive rate. */
 export interface TimeAtRate {
-  /** Between two settings by the straight line of a logarithmic plot. NaN if no setting gets there. */
+  /** Interpolated between two settings on a logarithmic rate scale. NaN if no setting reaches the rate. */
   readonly ms: number
-  /** `fastest`: its fastest useful setting gets there already, so it may take less. `slowest`: none does. */
+  /** `fastest` if even the fastest usable setting reaches the rate; `slowest` if no setting does. */
   readonly edge?: 'fastest' | 'slowest'
-  /** Up to this time its settings surely make more mistakes: 0 if none does, Infinity if all do. */
+  /** Settings up to this time significantly exceed the rate. 0 if none does; Infinity if all do. */
   readonly lowerMs: number
-  /** The first setting that surely makes no more; Infinity if there is none. */
+  /** The time of the first setting whose upper bound is within the rate, or Infinity. */
   readonly upperMs: number
-  /** Of all its settings. */
+  /** The detection time of the slowest setting. */
   readonly slowestMs: number
 }
 
-/** The interval ends at settings that were played: between two of them the curve may be a step, anywhere. */
+/** The interval ends at tested settings, because the curve may have a step anywhere between two of them. */
 export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
   const usable = trusting(settings)
   const possible = settings.findIndex((one) => usable.includes(one) && (one.mistakesLower95 ?? 0) <= rate)
@@ -73,7 +73,9 @@ export function timeAtRate(settings: Settings, rate: number): TimeAtRate {
   return { ...interval, ms: detectionMs(before) + share * (detectionMs(after) - detectionMs(before)) }
 }
 
-/** Who suspects everybody all the time makes one mistake, and is fast. */
+/**
+ * Excludes settings that suspect almost constantly: they look fast and count only one long false positive.
+ */
 function trusting(settings: Settings): Settings {
   return settings.filter(({ pA }) => !(pA < QUERY_ACCURACY_MIN))
 }

@@ -1,4 +1,4 @@
-/** What a reader has to know to judge the results, a sentence each. */
+/** Produces the caveats shown with accuracy results. */
 import type { AccuracyResult, Timing } from '../result.js'
 import { SCENARIOS } from '../scenarios.js'
 import { groupBy } from './group.js'
@@ -6,44 +6,42 @@ import { groupBy } from './group.js'
 const TIMING_NOTES: Readonly<Record<Timing, readonly string[]>> = {
   'one clock': [],
   'two clocks': [
-    'Sender and observer are taken to have a clock each, so all detection times lack the least delay of the link. If both columns are of one clock, give --one-clock.',
+    "Detection times exclude the link's minimum delay. If both times use one clock, pass --one-clock.",
   ],
   arrivals: [
-    'A capture does not say when beats were sent: detection times count from their arrival, and lack the delay of the link.',
+    'A capture has no send times, so detection times start at the last arrival and exclude the link delay.',
   ],
-  'round trips': [
-    'Detection times count from the last question that was answered, and have its whole round trip in them.',
-  ],
+  'round trips': ['Detection times start at the last answered probe and include its round trip.'],
 }
 
-/** What the detection times of a user's trace lack. */
+/** Explains how the timing of a user's trace affects detection times. */
 export function timingNotes(results: readonly AccuracyResult[]): string[] {
   return [...new Set(results.map(({ timing = 'one clock' }) => timing))].flatMap(
     (timing) => TIMING_NOTES[timing],
   )
 }
 
-/** What was not measured, and on what a machine live figures were taken. */
+/** Lists omitted scenarios, timing caveats and overloaded live runs. */
 export function notesOf(results: readonly AccuracyResult[]): string[] {
   const measured = new Set(results.map(({ scenario }) => scenario))
   const absent = SCENARIOS.filter(({ id }) => !measured.has(id))
-  // A user's own trace is no scenario, and lacks none.
+  // Do not list omitted scenarios for a trace or a custom scenario.
   const isBenchmark = absent.length < SCENARIOS.length
   return [
-    ...(isBenchmark && absent.length > 0
-      ? [`Not in this run: ${absent.map(({ id, title }) => `${id} ${title}`).join('; ')}.`]
-      : []),
+    ...(isBenchmark && absent.length > 0 ? [`Not run: ${absent.map(({ id }) => id).join(', ')}.`] : []),
     ...timingNotes(results),
     ...machineNotes(results),
   ]
 }
 
 function machineNotes(results: readonly AccuracyResult[]): string[] {
-  /** Without its figures, which differ from moment to moment. */
+  /** Drops the measured CPU share, so that all overloaded runs form one group. */
   const stateOf = ({ parameters }: AccuracyResult): string | undefined =>
     parameters?.['machine']?.toString().split(':')[0]
   return [...groupBy(results, stateOf)].flatMap(([state, own]) => {
     const scenarios = [...new Set(own.map(({ scenario }) => scenario))]
-    return state === undefined ? [] : `Live figures of ${scenarios.join(', ')}: the machine was ${state}.`
+    return state === undefined
+      ? []
+      : `The machine was ${state} during the live runs of ${scenarios.join(', ')}.`
   })
 }

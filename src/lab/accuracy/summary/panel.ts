@@ -1,4 +1,4 @@
-/** Results sorted for those who compare: by what was measured in the same way, then by detector, then by setting. */
+/** Groups results into comparable panels, then by detector and setting. */
 import type { AccuracyResult, EngineName, Level } from '../result.js'
 import { SCENARIOS, type Scenario } from '../scenarios.js'
 import { detectionMs } from './curve.js'
@@ -8,52 +8,51 @@ import { caseText } from './words.js'
 
 export interface Series {
   readonly detector: string
-  /** One for each threshold, by detection time, with all else as in `standard`. */
+  /** One result per threshold with other settings at their defaults, sorted by detection time. */
   readonly settings: readonly AccuracyResult[]
-  /** The same for each other combination of what can be set beside the threshold. */
+  /** The curves of the other combinations of settings. */
   readonly variants: readonly (readonly AccuracyResult[])[]
   /** The default setting, or the only one. */
   readonly standard: AccuracyResult
-  /** The same detector with a part switched off, which `parameters.without` names; one for each part. */
+  /** One result for each disabled feature, which `parameters.without` names. */
   readonly crippled: readonly AccuracyResult[]
 }
 
-/** The same beats or faults for everybody. */
+/** The results of all detectors under the same heartbeats or faults. */
 export interface Panel {
   readonly scenario: Scenario
   readonly engine: EngineName
   readonly level: Level
-  /** What tells it from others of this scenario and engine; empty if there is nothing. */
+  /** Distinguishes the panel within its scenario and engine. May be empty. */
   readonly case: string
   readonly series: readonly Series[]
 }
 
 /**
- * Parameters that make no case of their own: the cells of a grid, which are taken together, the part that is switched off, and what was
- * said about the machine.
+ * Parameters that do not define a separate case: pooled grid cells, the disabled feature and machine load.
  */
 const WITHIN_CASE = new Set(['concurrent', 'frozenMs', 'runningMs', 'without', 'machine'])
 
-/** What a user's own trace goes by. */
+/** The scenario entry for a user's trace. */
 const OWN_TRACE: Scenario = {
   id: 'trace',
-  title: 'own trace',
-  happens: 'beats as they were recorded',
+  title: 'your recording',
+  happens: 'recorded heartbeats',
   truth: 'all alive',
   engines: ['A'],
 }
 
 const OWN_SCENARIO: Omit<Scenario, 'id'> = {
-  title: 'own scenario',
-  happens: 'what its file says',
-  truth: 'all alive but those that it calls faulty',
+  title: 'custom scenario',
+  happens: 'conditions from the scenario file',
+  truth: 'only nodes marked as faulty have failed',
   engines: ['A', 'B'],
 }
 
 const ENGINES = { A: 'replayed', B: 'simulated', C: 'live' } as const
 const LEVELS = { link: 'one observer', node: 'one node', cluster: 'whole cluster' } as const
 
-/** In the order of the scenarios. */
+/** Returns the panels in scenario order. */
 export function panelsOf(results: readonly AccuracyResult[]): Panel[] {
   const byScenario = groupBy(results, ({ scenario }) => scenario)
   const known: readonly Scenario[] = [...SCENARIOS, OWN_TRACE]
@@ -74,7 +73,7 @@ export function panelsOf(results: readonly AccuracyResult[]): Panel[] {
   })
 }
 
-/** Of what was seen from several places only the widest view: that is what users of a cluster notice. */
+/** Keeps only the highest level of each case, which is what applications observe. */
 export function widestViews(panels: readonly Panel[]): Panel[] {
   const order = Object.keys(LEVELS)
   const same = groupBy(panels, ({ scenario, engine, case: name }) => `${scenario.id} ${engine} ${name}`)
@@ -83,7 +82,7 @@ export function widestViews(panels: readonly Panel[]): Panel[] {
   )
 }
 
-/** The case, who measured it, and from where it was seen. */
+/** Describes the case, engine and level. */
 export function conditionsText({ case: name, engine, level }: Panel): string {
   return [name, ENGINES[engine], LEVELS[level]].filter(Boolean).join(', ')
 }

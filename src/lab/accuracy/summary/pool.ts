@@ -1,12 +1,12 @@
-/** Several results of one detector taken together: the cells of a grid, or the cases of a scenario. */
+/** Pools several results of one detector, such as the cells of a grid. */
 import type { AccuracyResult } from '../result.js'
 
-/** At 95 %: no event in a time allows for this many. */
+/** Rule of three: the 95% upper bound on the expected count if no event was observed. */
 const EVENTS_UNSEEN = 3
 
 /**
- * Mistakes and time are added up; detection times are those of all crashes, as many from each result; all else is averaged, weighted by
- * time. The interval of the mistakes is that of independent parts. `parameters` are gone, since they differ.
+ * Sums false positives and observed time, merges detection quantiles with equal weight, and averages the rest
+ * by time. The confidence interval assumes independent results. Drops `parameters`.
  */
 export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): AccuracyResult {
   const [first] = results
@@ -46,7 +46,7 @@ export function pool(results: readonly [AccuracyResult, ...AccuracyResult[]]): A
   }
 }
 
-/** 0, 1, .. 100 % of them all. */
+/** Returns percentiles 0 to 100. */
 function mergedQuantiles(timesMs: readonly number[]): readonly number[] | undefined {
   const sorted = timesMs.filter((timeMs) => !Number.isNaN(timeMs)).sort((a, b) => a - b)
   if (sorted.length === 0) return undefined
@@ -56,7 +56,9 @@ function mergedQuantiles(timesMs: readonly number[]): readonly number[] | undefi
   )
 }
 
-/** Only the mistakes of healthy observers about healthy subjects; without an interval, since only their number is known. */
+/**
+ * Keeps only the false positives of healthy observers. Only their count is known, so there is no interval.
+ */
 export function atHealthy(result: AccuracyResult): AccuracyResult {
   const { mistakesAtHealthy: mistakes = Number.NaN, nodeDays = Number.NaN } = result
   const mistakesPerNodeDay = mistakes / nodeDays
@@ -77,7 +79,7 @@ function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0)
 }
 
-/** Of the values that there are; NaN if there are none. */
+/** Skips missing values. Returns NaN if all are missing. */
 function weightedMean(values: readonly (number | undefined)[], weights: readonly number[]): number {
   let total = 0
   let weight = 0

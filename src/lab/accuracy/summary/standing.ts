@@ -1,20 +1,20 @@
-/** Who is best, where that can be told: the figures that are ranked, each with its interval, and the one rule for a star. */
+/** Ranks detectors and protocols, and decides when a difference is significant. */
 import type { AccuracyResult } from '../result.js'
 import { detectionMs, rateCompared, settingAtRate, type TimeAtRate, timeAtRate } from './curve.js'
 import type { Panel, Series } from './panel.js'
 
-/** Intervals must be so far apart: a smaller difference is of no use to anybody, however sure it is. */
+/** Intervals must differ by this factor. A smaller difference has no practical value. */
 const APART = 1.03
-/** That each of three times is longer than each of three others happens by chance once in 20. Fewer faults tell nothing. */
+/** With three faults each, one protocol is faster in all pairs by chance once in 20. Fewer prove nothing. */
 const FAULTS_MIN = 3
 const NEVER = Number.POSITIVE_INFINITY
 
 /** One replayed detector at the rate of its panel. */
 export interface Standing {
   readonly series: Series
-  /** With its other settings at their defaults. */
+  /** The time with default settings other than the threshold. */
   readonly usual: TimeAtRate
-  /** On the fastest of its curves, with the interval of the least time that any of them takes. */
+  /** The time on the fastest curve, with the interval of the minimum over all curves. */
   readonly best: TimeAtRate
   readonly bestCurve: readonly AccuracyResult[]
   readonly isWinner: boolean
@@ -25,8 +25,8 @@ export function rateOf({ series }: Panel): number {
 }
 
 /**
- * Of replayed detectors. One wins if it is surely faster than each of the others can be, on any of their curves. The rate of a panel is
- * chosen by its mistakes, so another seed may choose another: a winner wins at each that their intervals allow for.
+ * Ranks replayed detectors. A winner must be significantly faster than every curve of every other detector.
+ * The comparison rate depends on the sample, so it must also win at the lowest and highest plausible rate.
  */
 export function standingsOf(panel: Panel): Standing[] {
   const curves = panel.series.map(({ settings }) => settings)
@@ -59,12 +59,15 @@ function standingsAt(panel: Panel, rate: number): Standing[] {
   }))
 }
 
-/** With its default constants, sending as many messages as skein; undefined if it was not played so. */
+/** Returns the run with default constants at skein's message rate, if there is one. */
 export function atBudget({ settings }: Series): AccuracyResult | undefined {
   return settings.find(({ isAtBudget }) => isAtBudget === true)
 }
 
-/** Of a protocol's settings at the budget the first, unless another detects more, is surely wrong less often, or is faster at no cost. */
+/**
+ * Picks a protocol's best run at the budget: by fewest undetected faults, then significantly fewer false
+ * positives, then speed.
+ */
 export function bestAtBudget(series: Series): AccuracyResult | undefined {
   const [first, ...others] = allAtBudget(series)
   if (first === undefined) return undefined
@@ -72,14 +75,34 @@ export function bestAtBudget(series: Series): AccuracyResult | undefined {
 }
 
 /**
- * Of whole protocols, at equal messages: the setting that beats all settings of all others. There is none where speed is paid for
- * with mistakes, or where the figures cannot be told apart.
+ * Returns the run at the budget that dominates all runs of all other protocols. There is none if the results
+ * are statistically tied or trade speed for accuracy.
  */
 export function winnerOf({ series }: Panel): AccuracyResult | undefined {
   const entries = series.map(allAtBudget).filter(({ length }) => length > 0)
   if (entries.length < 2) return undefined
   const all = entries.flat()
   return all.find((own) => all.every((other) => other.detector === own.detector || beats(own, other)))
+}
+
+/**
+ * Returns the detectors or protocols that no other one beats significantly. Empty if the panel allows no
+ * comparison: it has a single entry, or its protocols did not run at an equal message rate.
+ */
+export function leadersOf(panel: Panel): string[] {
+  if (panel.series.length < 2) return []
+  if (panel.engine === 'A') {
+    const standings = standingsOf(panel)
+    const fastestMs = Math.min(...standings.map(({ best }) => best.upperMs))
+    return standings
+      .filter(({ best }) => best.lowerMs < NEVER && best.lowerMs <= APART * fastestMs)
+      .map(({ series }) => series.detector)
+  }
+  const runs = panel.series.flatMap(allAtBudget)
+  const unbeaten = runs.filter(
+    (own) => !runs.some((other) => other.detector !== own.detector && beats(other, own)),
+  )
+  return [...new Set(unbeaten.map(({ detector }) => detector))]
 }
 
 /** The setting whose distribution of detection times is drawn. */
@@ -89,7 +112,7 @@ export function settingShown(panel: Panel, series: Series): AccuracyResult | und
     : (atBudget(series) ?? series.standard)
 }
 
-/** Of the mean detection time of a protocol; as wide as can be where nothing is known. */
+/** Returns the confidence interval of the mean detection time, unbounded if there are too few faults. */
 function detectionInterval(result: AccuracyResult): readonly [lowerMs: number, upperMs: number] {
   const { faults = 0, undetected = 0, tdMeanLowerMs = 0, tdMeanUpperMs = NEVER } = result
   if (faults < FAULTS_MIN) return [0, NEVER]
@@ -100,7 +123,7 @@ function allAtBudget({ settings, variants }: Series): AccuracyResult[] {
   return [...settings, ...variants.flat()].filter(({ isAtBudget }) => isAtBudget === true)
 }
 
-/** Surely better in speed or in mistakes, and not seen to be worse in the other. */
+/** True if `own` is significantly better in speed or accuracy, and not observed to be worse in the other. */
 function beats(own: AccuracyResult, other: AccuracyResult): boolean {
   const isFaster = APART * detectionInterval(own)[1] < detectionInterval(other)[0]
   const isSlower = meanMs(own) > meanMs(other)
@@ -122,7 +145,7 @@ function errsLess(own: AccuracyResult, other: AccuracyResult): boolean {
   return APART * own.mistakesUpper95 < (other.mistakesLower95 ?? 0)
 }
 
-/** JSON has no word for never. */
+/** Restores Infinity for undetected faults, which JSON cannot represent. */
 function meanMs(result: AccuracyResult): number {
   return (result.undetected ?? 0) > 0 ? NEVER : detectionMs(result)
 }

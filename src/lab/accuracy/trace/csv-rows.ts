@@ -1,24 +1,27 @@
-/** Beats as CSV, as programs and spreadsheets write it: any separator, quotes, and the three columns in any order among others. */
+/** Reads trace CSV from programs and spreadsheets, with any common separator, quoting and column order. */
 import { BadText, decodeText } from '../../../options/text-file.js'
+import { CSV_LAYOUTS, type CsvLayout, NO_VALUE, ONE_WAY } from './csv-layouts.js'
+import { checkInterval, numberProbes, withLossMarkers } from './csv-links.js'
+import { CsvNumbers, quoted } from './csv-numbers.js'
 import { TRACE_LIMITS } from './limits.js'
 import { readIntegers } from './read-integers.js'
+import type { LinkTrace } from './trace.js'
 
-const NAMES = ['seq', 'send_us', 'recv_us'] as const
-export const CSV_HEADING = NAMES.join()
-/** Columns that a file of several links has. */
+export const CSV_HEADING = ONE_WAY.columns.join()
+/** Optional columns that identify and describe a link. */
 const LINK_NAMES = ['link', 'observer', 'subject', 'interval_ms'] as const
-/** A blank stands for any run of them. */
+/** A space matches any run of whitespace. */
 const SEPARATORS = [',', ';', '\t', '|', ' ']
-/** With its blank: `#REF!` is what a spreadsheet has made of a number. */
+/**
+ * A comment needs a space after `#`, so that the spreadsheet error `#REF!` is rejected rather than skipped.
+ */
 const REMARK = /^\s*#(?: |$)/
-/** What R, pandas and databases write for a value that is not there. */
-const NO_VALUE = /^(?:|na|n\/a|#n\/a|nan|null|none|\\n)$/i
-/** A column with gaps becomes one of fractions in many programs. Three zeros may be thousands, and are not taken. */
-const WHOLE = /^([+-]?\d+)(?:[.,](?!000$)0+)?$/
-/** Groups of three that cannot be a fraction: there are two separators, or one that is never a decimal point. */
-const GROUPED = /^[+-]?\d{1,3}(?:([.,])\d{3}(?:\1\d{3})+|(?:[\s'’]\d{3})+)$/
+/** Labels of a spreadsheet's summary row. */
+const TOTALS = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt|average|mean):?$/i
+/** In a shorter file, an ordinary row can equal the sum of the rows above it. */
+const SUMMED_ROWS_MIN = 10
 
-/** What a row says of its link; empty, or 0, where it says nothing. */
+/** The link columns of a row. Missing values are empty or 0. */
 export interface CsvLink {
   readonly link: string
   readonly observer: string
@@ -27,83 +30,134 @@ export interface CsvLink {
 }
 
 export class CsvRows {
-  /** Of the row that was read last. */
+  /** The link of the last row read. */
   link: CsvLink = { link: '', observer: '', subject: '', intervalMs: 0 }
   readonly #separator: string
-  /** Where each of `NAMES` is among the cells. */
+  /** The index of each of the layout's columns. */
   readonly #places: readonly number[]
   readonly #linkPlaces: readonly number[]
   readonly #width: number
   readonly #isPlain: boolean
-  /** The lines so far of a row that has a line end between quotes. */
+  /** The incomplete row, if a quoted cell spans lines. */
   #begun = ''
 
-  private constructor(separator: string, places: readonly number[], names: readonly string[]) {
-    const width = names.length
-    this.#linkPlaces = LINK_NAMES.map((name) => names.indexOf(bare(name)))
+  readonly #numbers: CsvNumbers
+  /** The number of rows and the declared interval of each link so far. */
+  readonly #links = new Map<string, { rows: number; intervalMs: number }>()
+  /** Recognises an unlabelled totals row, whose send time is the sum of all earlier ones. */
+  readonly #sum = { rows: 0, sentUs: 0, isLastRow: false }
+
+  private constructor(
+    readonly layout: CsvLayout,
+    separator: string,
+    names: readonly string[],
+  ) {
+    const subject = ['subject', ...(layout.isRoundTrip ? ['host', 'target', 'peer'] : [])].find((name) =>
+      names.includes(name),
+    )
+    this.#linkPlaces = LINK_NAMES.map((name) =>
+      names.indexOf(bare(name === 'subject' ? (subject ?? name) : name)),
+    )
     this.#separator = separator
-    this.#places = places
-    this.#width = width
-    this.#isPlain = separator === ',' && width === NAMES.length && places.every((place, i) => place === i)
+    this.#places = layout.columns.map((name) => names.indexOf(bare(name)))
+    this.#width = names.length
+    this.#numbers = new CsvNumbers(separator)
+    this.#isPlain = separator === ',' && names.join() === ONE_WAY.columns.map(bare).join()
   }
 
-  /** Undefined for a line that is no heading. Throws `BadText`. */
+  /** Returns a reader for the rows below `heading`, or undefined if it is no header row. Throws `BadText`. */
   static under(heading: string): CsvRows | undefined {
     for (const separator of SEPARATORS) {
       const names = cellsOf(heading, separator)?.map(bare) ?? []
-      const places = NAMES.map((name) => names.indexOf(bare(name)))
-      if (places.includes(-1)) continue
-      const double = NAMES.find((name, i) => names.lastIndexOf(bare(name)) !== places[i])
+      const layout = CSV_LAYOUTS.find(({ columns }) => columns.every((name) => names.includes(bare(name))))
+      if (layout === undefined) continue
+      const double = [...layout.columns, ...LINK_NAMES].find(
+        (name) => names.lastIndexOf(bare(name)) !== names.indexOf(bare(name)),
+      )
       if (double !== undefined) throw new BadText(`two columns are named ${double}`)
-      return new CsvRows(separator, places, names)
+      return new CsvRows(layout, separator, names)
     }
     return undefined
   }
 
   get hasOtherColumns(): boolean {
-    return this.#width > NAMES.length
+    return this.#width > this.layout.columns.length
   }
 
   get isWithinQuotes(): boolean {
     return this.#begun !== ''
   }
 
-  /** Sequence, sent and arrived (NaN: lost) into `row`; false for a line that gives no beat. Throws `BadText`. */
+  /**
+   * Writes sequence, send time and arrival (NaN if lost) to `row`. Returns false for a line without data.
+   * Throws `BadText`.
+   */
   read(bytes: Uint8Array, from: number, until: number, row: Float64Array): boolean {
-    if (this.#isPlain && this.#begun === '' && readIntegers(bytes, from, until, row, NAMES.length))
-      return true
+    const isPlain = this.#isPlain && this.#begun === '' && readIntegers(bytes, from, until, row, this.#width)
+    if (!isPlain && !this.#readCells(bytes, from, until, row)) return false
+    const sum = this.#sum
+    sum.isLastRow = sum.rows >= SUMMED_ROWS_MIN && Math.abs(row[1]! / sum.sentUs - 1) < 1e-9
+    sum.rows += 1
+    sum.sentUs += row[1]!
+    return true
+  }
+
+  get endsWithTotals(): boolean {
+    return this.#sum.isLastRow
+  }
+
+  /** Applies the rules that need all rows. `links` are in order of their first row. Throws `BadText`. */
+  finish(links: readonly LinkTrace[]): LinkTrace[] {
+    if (this.layout.isRoundTrip) return numberProbes(links, this.layout.columns[0] !== 'timestamp')
+    for (const [i, { intervalMs }] of [...this.#links.values()].entries())
+      if (intervalMs > 0) checkInterval(links[i]!)
+    return links.map(withLossMarkers)
+  }
+
+  #readCells(bytes: Uint8Array, from: number, until: number, row: Float64Array): boolean {
     const line = this.#begun + decodeText(bytes.subarray(from, until))
     if (REMARK.test(line) && this.#places.includes(0)) return false
     const cells = cellsOf(line, this.#separator)
     this.#begun = cells === undefined ? `${line}\n` : ''
     if (this.#begun.length > TRACE_LIMITS.lineBytesMax) throw new BadText('a quote is never closed')
     if (cells === undefined || cells.every((cell) => cell === '')) return false
+    const label = cells.find((cell) => TOTALS.test(cell))
+    if (label !== undefined && this.#sum.rows > 0)
+      throw new BadText(`${quoted(label)} marks a totals row. Remove it`)
     this.#refuseOtherWidth(cells)
-    for (const [index, name] of NAMES.entries())
-      row[index] = numberOf(cells[this.#places[index]!] ?? '', name)
+    const values = this.#places.map((place) => cells[place] ?? '')
     const [link = '', observer = '', subject = '', interval = ''] = this.#linkPlaces.map(
       (place) => cells[place],
     )
-    const intervalMs = Number(interval.replace(',', '.'))
-    // What is no interval is left to be taken from the beats.
-    this.link = { link, observer, subject, intervalMs: Number.isFinite(intervalMs) ? intervalMs : 0 }
+    for (const cell of [...values, interval]) this.#numbers.learn(cell)
+    const intervalMs = NO_VALUE.test(interval) ? 0 : this.#numbers.decimal(interval, 'interval_ms')
+    if (intervalMs < 0) throw new BadText(`interval_ms is ${quoted(interval)}: expected a positive number`)
+    const key = `${link}\0${observer}\0${subject}`
+    const seen = this.#links.get(key) ?? { rows: 0, intervalMs }
+    if (intervalMs > 0 && intervalMs !== seen.intervalMs)
+      throw new BadText(
+        `interval_ms changes to ${quoted(interval)} within a link. Remove the column, or start a new link with a column named link`,
+      )
+    this.#links.set(key, seen)
+    row.set(this.layout.read(values, this.#numbers, seen.rows++))
+    this.link = { link, observer, subject, intervalMs }
     return true
   }
 
-  /** A cell too many or too few moves the others under another heading. */
+  /** Rejects extra or missing cells, which would shift values into the wrong column. */
   #refuseOtherWidth(cells: readonly string[]): void {
     const width = this.#width
     const needed = Math.max(...this.#places) + 1
-    // Editors take a tab or a blank off the end of a line, and with it the empty cell of a lost beat.
-    const mayEndEarly = this.#separator.trim() === '' && this.#places[2] === needed - 1
+    // Editors trim trailing whitespace, which removes the empty last cell of a lost heartbeat.
+    const mayEndEarly = this.#separator.trim() === '' && this.#places.at(-1) === needed - 1
     const isLoose = this.#separator === ' '
     const least = isLoose ? width - (mayEndEarly && needed === width ? 1 : 0) : needed - (mayEndEarly ? 1 : 0)
     if (cells.length >= least && cells.slice(width).every((cell) => cell === '')) return
-    throw new BadText(`it has ${cells.length} cell(s), and the heading ${width}`)
+    throw new BadText(`the row has ${cells.length} cell(s), but the header has ${width}`)
   }
 }
 
-/** `Send (µs)` is `send_us`. */
+/** Normalises a column name, so that `Send (µs)` matches `send_us`. */
 function bare(name: string): string {
   return name
     .toLowerCase()
@@ -111,9 +165,16 @@ function bare(name: string): string {
     .replace(/[^a-z0-9]/g, '')
 }
 
-/** Without their quotes and blanks. Undefined while a quote is open. */
+/** Splits a line into unquoted, trimmed cells. Returns undefined if a quote is still open. */
 function cellsOf(line: string, separator: string): string[] | undefined {
-  const text = separator === ' ' ? line.trim().replace(/\s+/g, ' ') : line
+  // Where spaces separate cells, a no-break space between digit groups must not split the number.
+  const text =
+    separator === ' '
+      ? line
+          .trim()
+          .replace(/(?<=\d)[\u00a0\u202f](?=\d{3}\b)/g, "'")
+          .replace(/\s+/g, ' ')
+      : line.replace(/[^\S\t\n ]/g, ' ')
   if (!text.includes('"')) return text.split(separator).map((cell) => cell.trim())
   const cells: string[] = []
   let cell = ''
@@ -129,19 +190,4 @@ function cellsOf(line: string, separator: string): string[] | undefined {
     }
   }
   return isQuoted ? undefined : [...cells, cell.trim()]
-}
-
-function numberOf(cell: string, name: (typeof NAMES)[number]): number {
-  if (name === 'recv_us' && NO_VALUE.test(cell)) return Number.NaN
-  const value = Number(GROUPED.test(cell) ? cell.replace(/[^\d-]/g, '') : WHOLE.exec(cell)?.[1])
-  if (Number.isSafeInteger(value)) return value
-  const expected = /\de[+-]?\d/i.test(cell)
-    ? 'all digits of a whole number: an exponent may have lost some, so format the column as a number and save it again'
-    : `a whole number without separators${name === 'recv_us' ? ', or nothing for a lost beat' : ''}`
-  throw new BadText(`${name} is ${quoted(cell)}: expected ${expected}`)
-}
-
-/** Enough of a text to find it by. */
-export function quoted(text: string): string {
-  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}...` : text)
 }

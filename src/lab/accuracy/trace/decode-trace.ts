@@ -1,10 +1,11 @@
 /**
- * Bytes of a trace file in, a trace out. Reads the format of `encode-trace.ts`, CSV as `csv-rows.ts` does, and the text of tools as `tool-rows.ts` does. Whatever the bytes
- * are, it throws `ERR_SKEIN_TRACE` or gives a trace within the bounds of `limits.ts`.
+ * Decodes a byte stream in any trace format: skein's (`encode-trace.ts`), CSV (`csv-rows.ts`) or tool output
+ * (`tool-rows.ts`). Any input yields either a trace within `TRACE_LIMITS` or `ERR_SKEIN_TRACE`.
  */
 import { SkeinError } from '../../../errors.js'
 import { afterMark, BadText, decodeText, PlainBytes } from '../../../options/text-file.js'
-import { CSV_HEADING, type CsvLink, CsvRows, quoted } from './csv-rows.js'
+import { quoted } from './csv-numbers.js'
+import { CSV_HEADING, type CsvLink, CsvRows } from './csv-rows.js'
 import { TRACE_FORMAT, TRACE_VERSION } from './encode-trace.js'
 import { TRACE_LIMITS } from './limits.js'
 import { LineSplitter } from './line-splitter.js'
@@ -36,9 +37,9 @@ export class TraceDecoder {
   private format: 'unknown' | 'skein' | 'csv' | 'tool' = 'unknown'
   private csv: CsvRows | undefined
   private tool: ToolRows | undefined
-  /** Of a file whose rows name their links. */
+  /** The links of a CSV file or tool output, by name. */
   private readonly named = new Map<string, Column>()
-  /** Of a file that does not begin with a header. */
+  /** Kept for the error message if no header is found. */
   private firstLine: string | undefined
   private title = ''
   private beatCount = 0
@@ -49,52 +50,62 @@ export class TraceDecoder {
     this.readLines(() => this.plain.push(chunk))
   }
 
-  /** With `allowTruncated` what there is of a file that was cut short is taken for the whole. `isCut`: its last line is known to be torn. */
+  /** `allowTruncated` accepts a file without its end marker. `isCut` discards the incomplete last line. */
   finish(allowTruncated: boolean, isCut = false): Trace {
     this.readLines(() => this.plain.end())
-    // A text file may do without the last line end. Of a recorder's file only the end is whole without it.
+    // Text files may lack the final newline. In skein's format, only the end marker is complete without one.
     const isLastWhole = this.format !== 'skein' || END_LINE.test(decodeText(this.lines.unended))
     if (isLastWhole && !isCut && this.lines.unended.length > 0) this.readLines(() => NEWLINE)
     if (this.format === 'unknown')
-      throw this.firstLine === undefined ? noTrace('it is empty') : this.noHeading()
+      throw this.firstLine === undefined ? noTrace('the file is empty') : this.noHeading()
     if (this.format === 'skein' && !this.isEnded && !allowTruncated) throw truncated(this.beatCount)
     if (this.csv?.isWithinQuotes === true && !isCut) throw this.damaged('a quote is never closed')
-    if (this.format === 'csv' && this.beatCount === 0) throw noTrace('it has a heading, and no beat below it')
-    if (this.format === 'tool' && this.beatCount === 0) throw noTrace('no answer or packet is in it')
+    if (this.format === 'csv' && this.beatCount === 0) throw noTrace('the file has a header but no data rows')
+    if (this.format === 'tool' && this.beatCount === 0)
+      throw noTrace('the file contains no replies or packets')
+    if (this.csv?.endsWithTotals === true) throw noTrace('the last row is a totals row. Remove it')
     this.refuseTooManyLost()
     const links = this.columns.map(({ observer, builder }) =>
       builder.finish(Float64Array.from(this.pausesMs.get(observer) ?? [])),
     )
     if (this.format === 'skein') return { title: this.title, links }
     this.refuseSentTwice()
-    return {
-      title: '',
-      links: withCommonIntervals(links),
-      ...(this.tool === undefined ? {} : { timing: this.tool.timing }),
+    const timing = this.csv?.layout.isRoundTrip === true ? 'round trips' : this.tool?.timing
+    try {
+      return {
+        title: '',
+        links: withCommonIntervals(this.csv?.finish(links) ?? links),
+        ...(timing && { timing }),
+      }
+    } catch (error) {
+      throw error instanceof BadText ? noTrace(error.message) : error
     }
   }
 
-  /** Beats read so far. */
+  /** Heartbeats read so far. */
   get beats(): number {
     return this.beatCount
   }
 
-  /** Before there is room made for them: two rows can stand for a million beats. */
+  /** Checks the size before allocating, because two rows can imply a million lost heartbeats. */
   private refuseTooManyLost(): void {
     const { beatsMax } = TRACE_LIMITS
     const beats = this.columns.reduce((sum, { builder }) => sum + builder.span, 0)
     if (beats <= beatsMax) return
     throw noTrace(
-      `with the numbers that are missing, which count as lost, it has ${beats} beats, and ${beatsMax} may be: that is no loss. Number the beats of each link, and of each incarnation, one by one`,
+      `the sequence numbers span ${beats} heartbeats; the maximum is ${beatsMax}. Number the heartbeats of each link and incarnation consecutively`,
     )
   }
 
-  /** Of two beats with one number only one is played: where numbers begin again, the rest of the file would be dropped. */
+  /**
+   * Rejects reused sequence numbers. Otherwise all rows after a sender restart would be dropped as
+   * duplicates.
+   */
   private refuseSentTwice(): void {
     const twice = this.columns.map(({ builder }) => builder.sentTwice).find(Number.isFinite)
     if (this.csv === undefined || twice === undefined) return
     throw noTrace(
-      `seq ${twice} is sent at two times. Tell the links of one file, and the runs of a sender that was started again, apart by a column named link, observer or subject`,
+      `seq ${twice} has two different send times. Distinguish links and sender restarts with a column named link, observer or subject`,
     )
   }
 
@@ -115,8 +126,8 @@ export class TraceDecoder {
     while (from < until && isBlank(bytes[from]!)) from += 1
     while (from < until && isBlank(bytes[until - 1]!)) until -= 1
     if (until === from) return
-    if (this.isEnded) throw this.damaged('there is more after the end')
-    // A tab at either end of a line of CSV stands beside an empty cell.
+    if (this.isEnded) throw this.damaged('unexpected data after the end marker')
+    // Pass CSV lines untrimmed: a leading or trailing tab delimits an empty cell.
     if (this.format === 'unknown') this.readFirst(text(bytes, lineFrom, lineUntil))
     else if (this.tool !== undefined) this.readTool(this.tool, text(bytes, lineFrom, lineUntil))
     else if (bytes[from] === BRACE && this.csv?.hasOtherColumns !== true)
@@ -129,7 +140,7 @@ export class TraceDecoder {
     if (this.firstLine === undefined && line.trimStart().startsWith('{')) return this.readHeader(line)
     this.firstLine ??= line
     this.csv = CsvRows.under(line)
-    this.tool = this.csv === undefined ? toolRowsUnder(line) : undefined
+    this.tool = this.csv === undefined ? toolRowsUnder(plainSpaces(line)) : undefined
     if (this.csv !== undefined) this.format = 'csv'
     else if (this.tool !== undefined) {
       this.format = 'tool'
@@ -139,16 +150,18 @@ export class TraceDecoder {
 
   private readHeader(line: string): void {
     const header = this.json(line)
-    if (header['format'] !== TRACE_FORMAT) throw this.damaged(`its format is not '${TRACE_FORMAT}'`)
+    if (header['format'] !== TRACE_FORMAT) throw this.damaged(`the format is not '${TRACE_FORMAT}'`)
     if (header['version'] !== TRACE_VERSION)
-      throw this.damaged(`its version is ${String(header['version'])}, and this skein reads ${TRACE_VERSION}`)
+      throw this.damaged(
+        `format version ${String(header['version'])} is not supported; expected ${TRACE_VERSION}`,
+      )
     this.title = typeof header['title'] === 'string' ? header['title'] : ''
     this.format = 'skein'
   }
 
   private noHeading(): SkeinError {
     return noTrace(
-      `it has neither a header of '${TRACE_FORMAT}' nor a heading with the columns ${CSV_HEADING}; it begins with ${quoted(this.firstLine ?? '')}. Of ping take the text of -D, of a capture that of tshark -T fields -E header=y -e frame.time_epoch`,
+      `unknown format. Expected '${TRACE_FORMAT}' or CSV with the columns timestamp,rtt_ms or ${CSV_HEADING}; it begins with ${quoted(this.firstLine ?? '')}. For ping, use -D. For a capture, use tshark -T fields -E header=y -e frame.time_epoch`,
     )
   }
 
@@ -157,12 +170,14 @@ export class TraceDecoder {
     if (value['end'] === true) this.readEnd(value)
     else if (typeof value['paused'] === 'string') this.readPause(value['paused'], value)
     else if (value['link'] === this.columns.length) this.addLink(this.linkInfo(value))
-    else throw this.damaged('neither a beat, nor the next link, a pause or the end')
+    else throw this.damaged('expected a heartbeat, the next link, a pause or the end marker')
   }
 
   private readEnd(value: Json): void {
     if (value['beats'] !== this.beatCount) {
-      throw this.damaged(`${String(value['beats'])} beats were written and ${this.beatCount} are here`)
+      throw this.damaged(
+        `the end marker counts ${String(value['beats'])} heartbeats, but the file has ${this.beatCount}`,
+      )
     }
     this.isEnded = true
   }
@@ -175,7 +190,7 @@ export class TraceDecoder {
     this.pauseCount += 1
     if (this.pauseCount > TRACE_LIMITS.pausesMax)
       throw this.damaged(`more than ${TRACE_LIMITS.pausesMax} pauses`)
-    // Two that overlap are one: when a pause began is an estimate.
+    // Merge overlapping pauses, since their start times are estimates.
     const last = pauses.length - 1
     if (last > 0 && fromUs / 1000 <= pauses[last]!) pauses[last] = Math.max(pauses[last]!, untilUs / 1000)
     else pauses.push(fromUs / 1000, untilUs / 1000)
@@ -205,9 +220,7 @@ export class TraceDecoder {
     const row = this.row
     const column = readIntegers(bytes, from, until, row, SKEIN_COLUMNS) ? this.columns[row[0]!] : undefined
     if (column === undefined)
-      throw this.damaged(
-        'a beat is four whole numbers (link, sequence, sent, delay) of a link that was declared',
-      )
+      throw this.damaged('expected four integers (link, sequence, sent, delay) for a declared link')
     column.sequence += row[1]!
     column.sentUs += row[2]!
     const isLost = Number.isNaN(row[3]!)
@@ -221,13 +234,13 @@ export class TraceDecoder {
   }
 
   private readTool(tool: ToolRows, line: string): void {
-    const beat = tool.read(line)
+    const beat = tool.read(plainSpaces(line))
     if (beat === undefined) return
     const { link = '', observer, subject, sequence, sentUs, arrivedUs } = beat
     this.add(this.columnOf({ link, observer, subject, intervalMs: 0 }, true), sequence, sentUs, arrivedUs)
   }
 
-  /** Its first row adds a link. */
+  /** Finds a link, or creates it on its first row. */
   private columnOf({ link, observer, subject, intervalMs }: CsvLink, oneClock: boolean): Column {
     const key = `${link}\0${observer}\0${subject}`
     if (!this.named.has(key)) {
@@ -245,13 +258,14 @@ export class TraceDecoder {
   private addCsvBeat(link: CsvLink): void {
     const row = this.row
     const arrivedUs = Number.isNaN(row[2]!) ? Number.POSITIVE_INFINITY : row[2]!
-    this.add(this.columnOf(link, false), row[0]!, row[1]!, arrivedUs)
+    this.add(this.columnOf(link, this.csv!.layout.isRoundTrip), row[0]!, row[1]!, arrivedUs)
   }
 
   private add(column: Column, sequence: number, sentUs: number, arrivedUs: number): void {
-    if (!isTime(sequence) || !isTime(sentUs)) throw this.damaged('numbers add up to more than fits')
+    if (!isTime(sequence) || !isTime(sentUs)) throw this.damaged('a time or sequence number is out of range')
     this.beatCount += 1
-    if (this.beatCount > TRACE_LIMITS.beatsMax) throw this.damaged(`more than ${TRACE_LIMITS.beatsMax} beats`)
+    if (this.beatCount > TRACE_LIMITS.beatsMax)
+      throw this.damaged(`more than ${TRACE_LIMITS.beatsMax} heartbeats`)
     column.builder.add(sequence, sentUs / 1000, arrivedUs / 1000)
   }
 
@@ -260,16 +274,13 @@ export class TraceDecoder {
       const value: unknown = JSON.parse(line)
       if (typeof value === 'object' && value !== null) return value as Json
     } catch {
-      // Told below, with the line's number.
+      // Reported below, with the line number.
     }
-    throw this.damaged('no JSON object')
+    throw this.damaged('expected a JSON object')
   }
 
   private damaged(what: string): SkeinError {
-    return new SkeinError(
-      'ERR_SKEIN_TRACE',
-      `Not a trace, or damaged, in line ${this.lines.lineNumber}: ${what}.`,
-    )
+    return new SkeinError('ERR_SKEIN_TRACE', `Invalid trace at line ${this.lines.lineNumber}: ${what}.`)
   }
 }
 
@@ -281,18 +292,23 @@ function text(bytes: Uint8Array, from: number, until: number): string {
   return decodeText(bytes.subarray(from, until))
 }
 
+/** Text copied from a web page or a document often contains no-break spaces. */
+function plainSpaces(line: string): string {
+  return line.replace(/[^\S\t ]/g, ' ')
+}
+
 function isBlank(byte: number): boolean {
   return byte === 0x20 || byte === 0x09
 }
 
 function noTrace(why: string): SkeinError {
-  return new SkeinError('ERR_SKEIN_TRACE', `Not a trace: ${why}.`)
+  return new SkeinError('ERR_SKEIN_TRACE', `Invalid trace: ${why}.`)
 }
 
 export function truncated(beats: number, cause?: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_TRACE',
-    `The trace was cut short after ${beats} beats. They can be read with --allow-truncated.`,
+    `The trace is truncated after ${beats} heartbeats. They can be read with --allow-truncated.`,
     {
       cause,
     },

@@ -1,12 +1,12 @@
-/** One-way delays. Figures are those of published round trips, halved. */
+/** Models of one-way delay, based on half of published round-trip times. */
 import type { Random } from '../../../time/random.js'
 import { driftingLognormal, exponential, lognormal, normal, pareto } from './distributions.js'
 
-/** Delay in milliseconds of what is sent at `sentMs`; asked in order of time. */
+/** Returns the delay in milliseconds of a packet sent at `sentMs`. Call it in time order. */
 export type Delay = (sentMs: number) => number
 export type DelayModel = (random: Random) => Delay
 
-/** Within one zone of AWS: median 0.27 ms there and back. */
+/** Within one AWS zone: median round trip 0.27 ms. */
 export const sameZone: DelayModel = (random) => lognormal(random, 0.135, 0.19)
 
 /** Within one zone of Azure: slower, and 1.3 % have a heavy tail. */
@@ -16,7 +16,7 @@ export const sameZoneWithTail: DelayModel = (random) => {
   return () => (random() < 0.013 ? tail() : body())
 }
 
-/** Between zones of AWS: two routes, 0.48 and 0.59 ms there and back. */
+/** Between AWS zones: two routes with round trips of 0.48 and 0.59 ms. */
 export const acrossZones: DelayModel = (random) => {
   const draw = normal(random)
   return () => (random() < 0.5 ? 0.24 : 0.295) * Math.exp(0.04 * draw())
@@ -47,7 +47,7 @@ export function wideArea({ baseMs, sigma, shiftEveryMs, shiftShare }: WideAreaOp
   }
 }
 
-/** Phones and homes, after the Seattle traces: long memory, a heavy tail on 1 % of beats. */
+/** Mobile and home networks, after the Seattle traces: autocorrelated, with a heavy tail on 1% of packets. */
 export const mobile: DelayModel = (random) => {
   const jitter = driftingLognormal(random, 0.86, 0.81)
   const tail = pareto(random, 4, 1.9)
@@ -55,13 +55,13 @@ export const mobile: DelayModel = (random) => {
 }
 
 export interface Detour {
-  /** The route changes, and changes back, this often. */
+  /** Time between route changes. */
   readonly everyMs: number
   readonly factor: number
   readonly addMs: number
 }
 
-/** `model`, with every other stretch of time on another route: `factor` times the delay, and `addMs`. */
+/** Alternates between `model` and a slower route with a delay of `factor * delay + addMs`. */
 export function detoured(model: DelayModel, { everyMs, factor, addMs }: Detour): DelayModel {
   return (random) => {
     const delay = model(random)

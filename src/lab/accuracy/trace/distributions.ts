@@ -1,9 +1,11 @@
-/** What delays, gaps and stalls are drawn from. Each function gives a sampler that keeps drawing from `random`. */
+/** Seeded samplers for delays, gaps and stalls. */
 import type { Random } from '../../../time/random.js'
 
 export type Sampler = () => number
 
-/** Mean 0, deviation 1: Marsaglia's polar method, which makes two at a time. */
+/**
+ * Samples the standard normal distribution by Marsaglia's polar method, which yields two values at a time.
+ */
 export function normal(random: Random): Sampler {
   let spare = Number.NaN
   return () => {
@@ -39,7 +41,9 @@ export function pareto(random: Random, scale: number, shape: number): Sampler {
   return () => scale * (1 - random()) ** (-1 / shape)
 }
 
-/** Lognormal of median 1 whose logarithm remembers the share `memory` of its last value: what congestion looks like. */
+/**
+ * Models congestion: a lognormal with median 1 whose logarithm is an AR(1) process with coefficient `memory`.
+ */
 export function driftingLognormal(random: Random, sigma: number, memory: number): Sampler {
   const draw = normal(random)
   const renewal = Math.sqrt(1 - memory * memory)

@@ -1,6 +1,6 @@
 /**
- * The text of a trace file; `docs/accuracy.md` has the format. Numbers are differences from the row before of the same link, in
- * whole microseconds: gzip then needs 4 to 5 bytes a beat, where absolute times take 10 and packed binary 3.4.
+ * Encodes skein's trace format (see `docs/reference/accuracy.md`). Times are per-link deltas in microseconds,
+ * which gzip compresses to 4 to 5 bytes per heartbeat instead of 10.
  */
 import type { LinkInfo } from './trace.js'
 
@@ -8,9 +8,9 @@ export const TRACE_FORMAT = 'skein-trace'
 export const TRACE_VERSION = 1
 
 export interface TraceHeader {
-  /** What was recorded, for people. */
+  /** A description of the recording. */
   readonly title: string
-  /** By whom: program and version, and the machine if that matters. */
+  /** The recording program, and optionally its version and machine. */
   readonly recordedBy: string
   /** ISO 8601. */
   readonly recordedAt: string
@@ -31,7 +31,7 @@ export class TraceEncoder {
     return line({ link: this.last.length - 1, observer, subject, intervalMs, oneClock })
   }
 
-  /** Times in microseconds. Without `arrived` the beat was lost. */
+  /** Times in microseconds. Without `arrived` the heartbeat was lost. */
   beat(link: number, sequence: number, sent: number, arrived?: number): string {
     const last = this.last[link]!
     const sentUs = Math.round(sent)
@@ -46,12 +46,12 @@ export class TraceEncoder {
     return `${row}${step}\n`
   }
 
-  /** The observer did not run, on its own clock. */
+  /** Encodes an observer pause, on the observer's clock. */
   pause(observer: string, fromUs: number, untilUs: number): string {
     return line({ paused: observer, fromUs: Math.round(fromUs), untilUs: Math.round(untilUs) })
   }
 
-  /** Without it a reader takes the file for cut short. */
+  /** Encodes the end marker, without which a reader reports truncation. */
   end(): string {
     return line({ end: true, beats: this.beatCount })
   }

@@ -1,13 +1,14 @@
+/** Splits a byte stream into lines. */
 import { TRACE_LIMITS } from './limits.js'
 
 const NEWLINE = 0x0a
 
-/** Cuts a stream of bytes into lines without making a string of each. */
+/** Passes lines as byte ranges, to avoid allocating a string for each. */
 export class LineSplitter {
   private rest = new Uint8Array()
   lineNumber = 0
 
-  /** Calls `onLine` with each complete line as a range of bytes; false if one is longer than the bound. */
+  /** Calls `onLine` for each complete line. Returns false if a line exceeds `lineBytesMax`. */
   push(chunk: Uint8Array, onLine: (bytes: Uint8Array, from: number, until: number) => void): boolean {
     const bytes = this.rest.length === 0 ? chunk : joined(this.rest, chunk)
     let from = 0
@@ -24,7 +25,7 @@ export class LineSplitter {
     return true
   }
 
-  /** What follows the last line end. */
+  /** The bytes after the last newline. */
   get unended(): Uint8Array {
     return this.rest
   }

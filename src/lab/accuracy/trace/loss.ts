@@ -1,14 +1,19 @@
-/** Loss in time: for each turn of a beat the probability that what is sent then is lost. Bursts last however often one tries. */
+/**
+ * Models of packet loss. Each gives a loss probability per heartbeat interval, so a burst also drops
+ * retransmissions.
+ */
 import type { Random } from '../../../time/random.js'
 
 export type LossModel = (turns: number, random: Random) => Float32Array
 
-/** Each packet on its own. */
+/** Loses each packet independently. */
 export function independentLoss(probability: number): LossModel {
   return (turns) => new Float32Array(turns).fill(probability)
 }
 
-/** Gilbert's model: everything is lost in a burst, nothing between. `begins` and `ends` are probabilities a turn. */
+/**
+ * Gilbert's model: total loss in a burst, none outside. `begins` and `ends` are probabilities per interval.
+ */
 export function burstLoss(begins: number, ends: number): LossModel {
   return (turns, random) => bursts(turns, random, begins, () => geometric(random, ends))
 }
@@ -17,8 +22,8 @@ const HEAVY_SHAPE = 0.57
 const HEAVY_TURNS_MAX = 1093
 
 /**
- * After the week between JAIST and EPFL (Hayashibara 2004): 814 bursts in 5.8 million beats, most of one beat, the longest of 1093. `alone` is the
- * probability that a packet is lost outside of bursts.
+ * Models a week between JAIST and EPFL (Hayashibara 2004): 814 bursts in 5.8 million heartbeats, from 1 to
+ * 1093 long. `alone` is the loss probability outside bursts.
  */
 export function heavyBurstLoss(alone: number): LossModel {
   const withinMax = 1 - HEAVY_TURNS_MAX ** -HEAVY_SHAPE
@@ -29,13 +34,13 @@ export function heavyBurstLoss(alone: number): LossModel {
   }
 }
 
-/** A network of one building. */
+/** A local network. */
 export const QUIET_LOSS = burstLoss(1e-6, 0.5)
 /** Between regions of a cloud. */
 export const CLOUD_LOSS = burstLoss(2e-5, 0.2)
-/** The same week as above with bursts of one mean length. */
+/** The JAIST-EPFL burst rate, with geometrically distributed lengths. */
 export const LONG_BURST_LOSS = burstLoss(1.39e-4, 0.035)
-/** A wireless network at its edge. */
+/** A wireless network with a weak signal. */
 export const WIRELESS_LOSS = burstLoss(0.01, 0.3)
 
 function bursts(turns: number, random: Random, begins: number, length: () => number): Float32Array {
@@ -48,7 +53,7 @@ function bursts(turns: number, random: Random, begins: number, length: () => num
   return loss
 }
 
-/** Tries until the first success, at least 1. */
+/** Draws the number of trials until the first success. */
 function geometric(random: Random, probability: number): number {
   return 1 + Math.floor(Math.log(1 - random()) / Math.log1p(-probability))
 }

@@ -1,11 +1,13 @@
+/** The fast path for trace rows that contain only integers. */
+
 const COMMA = 0x2c
 const MINUS = 0x2d
 const ZERO = 0x30
 const DIGITS_MAX = 15
 
 /**
- * `count` whole numbers between commas, into `numbers`; the last may be missing and is NaN then. False for anything else. By hand, since a string and a
- * split for each line take six times as long.
+ * Parses `count` comma-separated integers into `numbers`. An empty last field becomes NaN. Returns false for
+ * any other input. Parsing bytes is six times faster than splitting a string.
  */
 export function readIntegers(
   bytes: Uint8Array,

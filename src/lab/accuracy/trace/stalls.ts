@@ -1,13 +1,13 @@
 /**
- * Times during which a process, or one loop of it, does not run: pairs (from, until) in milliseconds, rising and apart. What is due in a stall
- * happens at its end.
+ * Models of process and event loop stalls. Each returns sorted, disjoint (from, until) pairs in milliseconds.
+ * Work due during a stall runs at its end.
  */
 import type { Random } from '../../../time/random.js'
 import { exponential, lognormal, type Sampler } from './distributions.js'
 
 export type StallModel = (untilMs: number, random: Random) => Float64Array
 
-/** One stall after the other, each with a gap before it. */
+/** Alternates random gaps and stalls. */
 export function renewal(
   gapMs: (random: Random) => Sampler,
   lengthMs: (random: Random) => Sampler,
@@ -36,13 +36,13 @@ export const MAJOR_COLLECTIONS = renewal(
   (random) => lognormal(random, 60, 0.7),
 )
 
-/** Synchronous work of an application: parsing, hashing, a bad regular expression. One in 10 minutes, half of them longer than 400 ms. */
+/** Synchronous application work, such as parsing or hashing: once in 10 minutes, with a median of 400 ms. */
 export const APPLICATION_WORK = renewal(
   (random) => exponential(random, 600_000),
   (random) => lognormal(random, 400, 1),
 )
 
-/** The same, but never longer than 10 s. */
+/** `APPLICATION_WORK`, capped at 10 s. */
 export const APPLICATION_WORK_TO_10_S = renewal(
   (random) => exponential(random, 600_000),
   (random) => {
@@ -51,7 +51,7 @@ export const APPLICATION_WORK_TO_10_S = renewal(
   },
 )
 
-/** Stops of a Java process, as its logs tell them; one an hour. */
+/** Full collections as seen in JVM logs: 8 to 13 s, once an hour. */
 export const FULL_COLLECTIONS = renewal(
   (random) => exponential(random, 3_600_000),
   (random) => () => 8000 + 4800 * random(),
@@ -63,7 +63,10 @@ export const SUSPENDS = renewal(
   () => () => 60_000,
 )
 
-/** A machine with more to do than it can, fitted to the recorded loopback trace: 40 stops a minute above 100 ms, one above 1.6 s every 2 minutes. */
+/**
+ * An overloaded machine, fitted to the loopback trace: 40 stalls above 100 ms per minute, and one above 1.6 s
+ * every 2 minutes.
+ */
 export const STARVATION = renewal(
   (random) => exponential(random, 1000),
   (random) => lognormal(random, 73, 1.36),
@@ -71,7 +74,9 @@ export const STARVATION = renewal(
 
 const QUOTA_PERIOD_MS = 100
 
-/** A container that is busy for 10 s every 5 minutes and may use a fifth of a processor: 20 ms on, 80 ms off. */
+/**
+ * A container that is busy for 10 s every 5 minutes and may use a fifth of a processor: 20 ms on, 80 ms off.
+ */
 export const PROCESSOR_QUOTA: StallModel = (untilMs, random) => {
   const pairs: number[] = []
   const idle = exponential(random, 300_000)
@@ -83,7 +88,7 @@ export const PROCESSOR_QUOTA: StallModel = (untilMs, random) => {
   return Float64Array.from(pairs)
 }
 
-/** Whatever stops any of them. */
+/** Returns the union of the models' stalls. */
 export function allOf(...models: readonly StallModel[]): StallModel {
   return (untilMs, random) => union(models.map((model) => model(untilMs, random)))
 }
@@ -102,7 +107,7 @@ function union(lists: readonly Float64Array[]): Float64Array {
   return Float64Array.from(pairs)
 }
 
-/** Walks along stalls: the first moment from `ms` on at which there is none. Asked in order of time. */
+/** Returns a function that gives the first time at or after `ms` outside a stall. Call it in time order. */
 export function wakingTimes(stalls: Float64Array): (ms: number) => number {
   let next = 0
   return (ms) => {

@@ -1,4 +1,4 @@
-/** A trace of one link out of models: when beats leave, which of them are lost, and when the others arrive. */
+/** Generates the trace of one link from models of stalls, loss and delay. */
 import { forkRandom, type Random } from '../../../time/random.js'
 import type { Delay, DelayModel } from './delay.js'
 import type { LossModel } from './loss.js'
@@ -11,20 +11,21 @@ export interface LinkPlan {
   readonly delay: DelayModel
   readonly loss: LossModel
   /**
-   * `datagrams` may overtake each other; `ordered` ones do not; a `stream` loses nothing, but holds everything back behind what must be sent again, as TCP does.
+   * `datagrams` can be reordered; `ordered` datagrams cannot. A `stream` retransmits and has head-of-line
+   * blocking, like TCP.
    */
   readonly carrier: 'datagrams' | 'ordered' | 'stream'
-  /** Stops whoever sends the beats. */
+  /** Pauses the sender. */
   readonly subjectStalls?: StallModel
-  /** Stops whoever reads them; told by the trace as pauses. */
+  /** Pauses the observer. The trace records these pauses. */
   readonly observerStalls?: StallModel
-  /** Stops both ends at once: they share a machine. */
+  /** Pauses both ends, as on a shared machine. */
   readonly sharedStalls?: StallModel
-  /** After a stall: all beats that were due leave at once (`catchUp`), or one does, and the others are left out (`skip`), as skein does. */
+  /** After a stall, the sender sends all overdue heartbeats (`catchUp`) or just one (`skip`, like skein). */
   readonly afterStall: 'catchUp' | 'skip'
 }
 
-/** Linux waits this long above the round trip before it sends again, then twice as long each time. */
+/** Linux retransmits after the round trip plus this time, and doubles the timeout with each attempt. */
 const RETRANSMIT_AFTER_MS = 200
 const RETRANSMIT_AFTER_MS_MAX = 120_000
 
@@ -92,8 +93,8 @@ function keepOrder(arrivedMs: Float64Array): void {
 }
 
 /**
- * A lost segment is sent again until it gets through; what was sent meanwhile is there already, or follows a round trip later, and all of it is
- * read at once. Fast retransmission plays no part: beats are too far apart for three duplicate acks to come before the timer.
+ * Models TCP: a lost segment is retransmitted until it arrives, and later heartbeats queue behind it. Fast
+ * retransmit is ignored, because heartbeats are too sparse to produce three duplicate acks in time.
  */
 function overStream(sentMs: Float64Array, delay: Delay, lostAt: (ms: number) => boolean): Float64Array {
   const arrivedMs = new Float64Array(sentMs.length)

@@ -1,10 +1,10 @@
-/** Beats in the text of common tools: the answers that `ping -D` prints, and the packets that `tshark -T fields` does. */
+/** Reads heartbeats from the output of `ping -D` and `tshark -T fields`. */
 import { BadText } from '../../../options/text-file.js'
-import { quoted } from './csv-rows.js'
+import { quoted } from './csv-numbers.js'
 
 /** Times in microseconds. */
 export interface ToolBeat {
-  /** Tells apart the runs of a tool that are in one file. */
+  /** Distinguishes several runs of a tool in one file. */
   readonly link?: string
   readonly observer: string
   readonly subject: string
@@ -15,38 +15,40 @@ export interface ToolBeat {
 
 export interface ToolRows {
   readonly timing: 'arrivals' | 'round trips'
-  /** Undefined for a line that gives no beat. Throws `BadText`. */
+  /** Returns undefined for a line without a heartbeat. Throws `BadText`. */
   read(line: string): ToolBeat | undefined
 }
 
-/** Of ICMP and RTP. */
+/** ICMP and RTP sequence numbers have 16 bits. */
 const SEQUENCES = 2 ** 16
 const PING_TITLE = /^PING \S/
 const PING_ANSWER = /^(?:\[(\d+[.,]\d+)\] )?\d+ bytes from (.+): icmp_seq=(\d+) .*time=(\d+(?:[.,]\d+)?) ms/
 const TIME_FIELDS = ['frame.time_epoch', 'frame.time_relative']
 const SEQUENCE_FIELDS = ['icmp.seq', 'icmpv6.echo.sequence_number', 'rtp.seq']
 
-/** The reader for a file with this line at its top; undefined if it is of no tool. That line is to be read, too. */
+/** Recognises a tool by its first line and returns its reader. Pass that line to the reader too. */
 export function toolRowsUnder(line: string): ToolRows | undefined {
   if (PING_TITLE.test(line) || PING_ANSWER.test(line)) return new PingRows()
   return TIME_FIELDS.some((field) => cellsOf(line).includes(field)) ? new TsharkRows(line) : undefined
 }
 
-/** An answer is a beat that was sent with its question: so it is to a detector that asks. */
+/** Treats each reply as a heartbeat sent at the time of its request, as a probing detector would. */
 class PingRows implements ToolRows {
   readonly timing = 'round trips'
   private numbers = new Numbers()
   private runs = 0
 
   read(line: string): ToolBeat | undefined {
-    // Each run counts from 1.
+    // Each run restarts its sequence numbers.
     if (PING_TITLE.test(line)) {
       this.runs += 1
       this.numbers = new Numbers()
     }
     const [, time, subject, sequence, roundTripMs] = PING_ANSWER.exec(line) ?? []
+    if (subject === undefined && /bytes from .*time[=<].*ms/.test(line))
+      throw new BadText(`cannot parse the ping reply ${quoted(line)}`)
     if (subject === undefined) return undefined
-    if (time === undefined) throw new BadText('the answers of ping have no times: run it with -D')
+    if (time === undefined) throw new BadText('the ping output has no timestamps: run it with -D')
     const arrivedUs = microseconds(time)
     const sentUs = arrivedUs - Math.round(microseconds(roundTripMs!) / 1000)
     return {
@@ -60,7 +62,7 @@ class PingRows implements ToolRows {
   }
 }
 
-/** A capture knows when packets arrived, and no more. Those from one address to another are a link. */
+/** A capture has only arrival times. Each source and destination pair is one link. */
 class TsharkRows implements ToolRows {
   readonly timing = 'arrivals'
   private readonly numbers = new Numbers()
@@ -79,7 +81,7 @@ class TsharkRows implements ToolRows {
     const [time = '', sequence] = [cell(TIME_FIELDS), cell(SEQUENCE_FIELDS)]
     if (!/^\d+(?:[.,]\d+)?$/.test(time)) throw new BadText(`the time is ${quoted(time)}: expected seconds`)
     if (SEQUENCE_FIELDS.some((name) => this.fields.includes(name)) && !/^\d+$/.test(sequence ?? ''))
-      throw new BadText('this packet has no sequence number: let only beats pass, with -Y')
+      throw new BadText('this packet has no sequence number. Filter the heartbeats with tshark -Y')
     const subject = cell(['ip.src', 'ipv6.src']) ?? 'subject'
     const observer = cell(['ip.dst', 'ipv6.dst']) ?? 'observer'
     const arrivedUs = microseconds(time)
@@ -91,11 +93,13 @@ class TsharkRows implements ToolRows {
   }
 }
 
-/** Sequence numbers that go on where those of 16 bits begin again. */
+/** Unwraps 16-bit sequence numbers. */
 class Numbers {
   private readonly highest = new Map<string, number>()
 
-  /** The nearest to the highest so far that ends in `seen`; the next one where packets have no numbers. */
+  /**
+   * Returns the unwrapped value of `seen` nearest to the highest so far, or the next number without `seen`.
+   */
   next(link: string, seen: number | undefined): number {
     const highest = this.highest.get(link) ?? seen ?? 0
     const number =
@@ -105,13 +109,13 @@ class Numbers {
   }
 }
 
-/** tshark separates by tabs, unless it is told otherwise. */
+/** Splits a line. tshark's default separator is a tab. */
 function cellsOf(line: string): string[] {
   const separator = ['\t', ';'].find((one) => line.includes(one)) ?? ','
   return line.split(separator).map((cell) => cell.trim().replace(/^["']|["']$/g, ''))
 }
 
-/** Of seconds; by their digits, since a fraction of the time since 1970 does not keep them all. */
+/** Converts seconds digit by digit, because a floating-point Unix time loses precision. */
 function microseconds(seconds: string): number {
   const [whole, fraction = ''] = seconds.split(/[.,]/)
   return Number(whole) * 1e6 + Number(fraction.padEnd(6, '0').slice(0, 6))

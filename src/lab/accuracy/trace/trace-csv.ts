@@ -1,11 +1,11 @@
-/** A trace as CSV for other programs, which `csv-rows.ts` reads back. */
+/** Exports a trace as CSV that `csv-rows.ts` can read back. */
 import { csvCell } from '../result-csv.js'
 import { CSV_HEADING } from './csv-rows.js'
 import type { LinkTrace } from './trace.js'
 
 const PIECE_CHARACTERS = 256 * 1024
 
-/** In pieces. Links are told apart by their numbers. Pauses of observers have no place in it. */
+/** Yields the file in chunks. The format cannot represent observer pauses. */
 export function* traceCsv(links: readonly LinkTrace[]): Generator<string> {
   let text = `link,observer,subject,interval_ms,${CSV_HEADING}\n`
   for (const [link, { observer, subject, intervalMs, firstSequence, sentMs, arrivedMs }] of links.entries()) {

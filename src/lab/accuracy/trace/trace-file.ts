@@ -1,4 +1,4 @@
-/** Trace files on a disk: written while beats arrive, read as a stream. */
+/** Reads and writes trace files as streams. */
 import { type FileHandle, open } from 'node:fs/promises'
 import { pipeline, type Readable } from 'node:stream'
 import { promisify } from 'node:util'
@@ -10,15 +10,16 @@ import { TRACE_LIMITS } from './limits.js'
 import type { LinkInfo, LinkTrace, Trace } from './trace.js'
 
 const compress = promisify(gzip)
-/** How files begin, in hexadecimal digits. Captures are pcap in either order of bytes and either precision, or pcapng. */
+/** Magic numbers in hex: gzip, pcap (both byte orders and precisions) and pcapng. */
 const GZIP_HEAD = /^1f8b/
 const CAPTURE_HEAD = /^(?:d4c3b2a1|a1b2c3d4|4d3cb2a1|a1b23c4d|0a0d0d0a)/
 const HEAD_BYTES = 4
 const PIECE_CHARACTERS = 256 * 1024
 
 /**
- * Writes a trace while it happens. The file is a row of gzip members, each complete, so that a recorder that is killed loses what it had not flushed, and
- * nothing else. Once the disk has failed, or is 16 MiB behind, every call throws `ERR_SKEIN_TRACE`; what was written stays good.
+ * Writes a trace as a series of complete gzip members, so a killed recorder loses only unflushed data. After
+ * a write error or a 16 MiB backlog, every call throws `ERR_SKEIN_TRACE`; the data already written stays
+ * valid.
  */
 export class TraceWriter {
   private readonly path: string
@@ -28,7 +29,7 @@ export class TraceWriter {
   private linkCount = 0
   private pendingBytes = 0
   private written: Promise<void> = Promise.resolve()
-  /** Nothing more is taken; what was taken before is still written, unless the disk is broken. */
+  /** Once set, new data is rejected. Queued data is still written unless the disk has failed. */
   private failure: SkeinError | undefined
   private isDiskBroken = false
 
@@ -47,7 +48,7 @@ export class TraceWriter {
     return writer
   }
 
-  /** Adds a link; the number it returns names it from now on. A new incarnation of a subject is a new link. */
+  /** Adds a link and returns its number. Each incarnation of a subject needs a new link. */
   addLink(info: LinkInfo): number {
     this.append(this.encoder.link(info))
     this.linkCount += 1
@@ -55,26 +56,26 @@ export class TraceWriter {
   }
 
   /**
-   * Times are in microseconds, and rounded to whole ones; `sentUs` on the subject's clock, `arrivedUs` on the observer's; without it the beat was lost. Beats that are missing
-   * between two sequence numbers need not be written: readers take them for lost.
+   * Adds a heartbeat. `sentUs` is on the subject's clock and `arrivedUs` on the observer's. For a lost
+   * heartbeat, omit `arrivedUs` or skip its sequence number.
    */
   beat(link: number, sequence: number, sentUs: number, arrivedUs?: number): void {
     this.append(this.encoder.beat(link, sequence, sentUs, arrivedUs))
   }
 
-  /** The observer did not run between these two times of its own clock. */
+  /** Adds an observer pause, on the observer's clock. */
   pause(observer: string, fromUs: number, untilUs: number): void {
     this.append(this.encoder.pause(observer, fromUs, untilUs))
   }
 
-  /** Everything so far is in the file when this resolves. */
+  /** Resolves when all data so far has been written. */
   async flush(): Promise<void> {
     this.writePiece()
     await this.written
     if (this.failure !== undefined) throw this.failure
   }
 
-  /** Ends the trace. After a failure it is left without its last line, and the failure is thrown again. */
+  /** Writes the end marker and closes the file. After a failure, omits the marker and rethrows. */
   async close(): Promise<void> {
     try {
       this.append(this.encoder.end())
@@ -116,13 +117,13 @@ export class TraceWriter {
 }
 
 export interface ReadTraceOptions {
-  /** Take what there is of a file that was cut short, as that of a recorder that was killed. Default false. */
+  /** Accepts a truncated file, such as that of a killed recorder. Default: false. */
   readonly allowTruncated?: boolean
-  /** Times of sending and of arrival are of one clock, whatever the file says. Default false. */
+  /** Treats send and arrival times as readings of one clock. Default: false. */
   readonly oneClock?: boolean
 }
 
-/** Reads a trace, CSV with `seq,send_us,recv_us`, or the text of a tool, with gzip or without. Throws `ERR_SKEIN_TRACE`, which names the file. */
+/** Reads a trace in any supported format, gzipped or not. Throws `ERR_SKEIN_TRACE` with the file name. */
 export async function readTraceFile(
   path: string,
   { allowTruncated = false, oneClock = false }: ReadTraceOptions = {},
@@ -139,7 +140,7 @@ function onOneClock(link: LinkTrace): LinkTrace {
   const early = link.arrivedMs.findIndex((ms, beat) => ms < link.sentMs[beat]!)
   if (early < 0) return { ...link, oneClock: true }
   throw new Error(
-    `seq ${link.firstSequence + early} arrives before it is sent, so its times are not of one clock`,
+    `seq ${link.firstSequence + early} arrives before it is sent, so the clocks differ. Remove --one-clock`,
   )
 }
 
@@ -149,11 +150,11 @@ async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace>
   if (CAPTURE_HEAD.test(head)) {
     input.destroy()
     throw new Error(
-      'it is a capture: make text of its beats with tshark -r <file> -Y <filter> -T fields -E header=y -e frame.time_epoch -e ip.src -e ip.dst',
+      'this is a packet capture. Convert it with tshark -r <file> -Y <filter> -T fields -E header=y -e frame.time_epoch -e ip.src -e ip.dst',
     )
   }
   const isCompressed = GZIP_HEAD.test(head)
-  // The decoder is no stage of the pipeline, which would tell of its own abort in the place of the decoder's error.
+  // Keep the decoder outside the pipeline, which would replace its error with an abort error.
   const source = isCompressed ? pipeline(input, createGunzip(), () => {}) : input
   try {
     for await (const chunk of source) decoder.push(chunk)
@@ -161,14 +162,14 @@ async function decodeFile(path: string, allowTruncated: boolean): Promise<Trace>
     const { code = '', message } = cause as NodeJS.ErrnoException
     if (!code.startsWith('Z_')) throw cause
     if (code !== 'Z_BUF_ERROR')
-      throw new Error(`its gzip is damaged after ${decoder.beats} beats (${message})`, { cause })
+      throw new Error(`the gzip data is corrupt after ${decoder.beats} heartbeats (${message})`, { cause })
     if (!allowTruncated) throw truncated(decoder.beats, cause)
     return decoder.finish(true, true)
   }
   return decoder.finish(allowTruncated)
 }
 
-/** The first bytes, and all bytes. The file is opened once and nothing is sought in it, so that it may be a pipe. */
+/** Returns the magic number and a stream of the whole file. It does not seek, so the file may be a pipe. */
 async function opened(path: string): Promise<{ readonly head: string; readonly input: Readable }> {
   const file = await open(path)
   try {

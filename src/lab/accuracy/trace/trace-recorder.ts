@@ -1,25 +1,25 @@
-/** Beats as a node tells them, into a trace. */
+/** Writes a node's heartbeat events to a trace. */
 import type { BeatEvent } from '../../../cluster/diagnostics/heartbeat-recorder.js'
 import type { TraceWriter } from './trace-file.js'
 
 type Beat = Extract<BeatEvent, { type: 'beat' }>
 
 export interface BeatBatch {
-  /** NodeId of the node at which they have arrived. */
+  /** The id of the receiving node. */
   readonly observer: string
-  /** How often it asks for beats. */
+  /** The heartbeat interval that the observer requests. */
   readonly intervalMs: number
-  /** NodeIds of those whose beats are among the events, by uid. */
+  /** The node ids of the senders, by uid. */
   readonly subjects: Readonly<Record<string, string>>
   readonly events: readonly BeatEvent[]
 }
 
 export class TraceRecorder {
   readonly #writer: TraceWriter
-  /** Numbers of links: one for each connection of an incarnation, since sequences begin anew with it, and one for each rhythm. */
+  /** One link per incarnation, connection and interval. Sequence numbers restart with each connection. */
   readonly #links = new Map<string, number>()
   readonly #subjects = new Set<string>()
-  /** Pauses that have just ended. The next beat tells when, on the clock of the observer. */
+  /** Lengths of recent pauses. The next heartbeat's arrival supplies their end time. */
   #pausesMs: number[] = []
   #beats = 0
 
@@ -27,12 +27,11 @@ export class TraceRecorder {
     this.#writer = writer
   }
 
-  /** Beats so far. */
   get beats(): number {
     return this.#beats
   }
 
-  /** How many members they are of. */
+  /** The number of distinct senders. */
   get subjects(): number {
     return this.#subjects.size
   }
@@ -56,7 +55,7 @@ export class TraceRecorder {
     const key = `${uid} ${session} ${intervalMs}`
     const known = this.#links.get(key)
     if (known !== undefined) return known
-    // A member that has gone meanwhile has no name any more.
+    // The node id of a removed member is no longer known.
     const subject = subjects[uid] ?? uid
     this.#subjects.add(subject)
     const link = this.#writer.addLink({ observer, subject, intervalMs, oneClock: false })

@@ -1,42 +1,45 @@
 /**
- * A trace: when each beat of a link was sent and when it arrived. Recorded or synthesised, this is all that a detector of one
- * peer ever sees, so that any number of them can be compared on the same beats.
+ * The in-memory form of a trace: the send and arrival time of each heartbeat on each link. A detector sees
+ * nothing else, so all detectors can be compared on the same trace.
  */
 import { SkeinError } from '../../../errors.js'
 import { TRACE_LIMITS } from './limits.js'
 
-/** Who watches whom. */
+/** Identifies a directed link from a subject to its observer. */
 export interface LinkInfo {
   readonly observer: string
   readonly subject: string
-  /** How often the subject means to beat. */
+  /** The nominal heartbeat interval. */
   readonly intervalMs: number
-  /** Both ends read one clock, so that `arrived - sent` is the delay. Otherwise only differences of each column mean anything. */
+  /** True if both ends use one clock, so that `arrived - sent` is the delay. */
   readonly oneClock: boolean
 }
 
-/** Beat `i` has the sequence number `firstSequence + i`; lost ones are there, too. */
+/** Heartbeat `i` has sequence number `firstSequence + i`. Lost heartbeats are included. */
 export interface LinkTrace extends LinkInfo {
   readonly firstSequence: number
   /** On the subject's clock. */
   readonly sentMs: Float64Array
-  /** On the observer's clock; Infinity: lost. */
+  /** On the observer's clock, or Infinity if lost. */
   readonly arrivedMs: Float64Array
-  /** Times during which the observer itself did not run, in pairs (from, until), rising, on its own clock. */
+  /** Observer pauses as sorted (from, until) pairs on the observer's clock. */
   readonly pausesMs: Float64Array
 }
 
 export interface Trace {
   readonly title: string
   readonly links: readonly LinkTrace[]
-  /** Where times of sending were not recorded, but made up from what was. */
+  /** Set if the source did not record one-way send and arrival times. */
   readonly timing?: 'arrivals' | 'round trips'
 }
 
-/** Small, since a file may declare many links and have nothing of them. */
+/** Small, because a file may declare many empty links. */
 const FIRST_CAPACITY = 16
 
-/** Collects the beats of one link in any order, and puts them in order of their sequence numbers. An `intervalMs` of 0 is not known, and taken from the beats. */
+/**
+ * Collects the heartbeats of one link and sorts them by sequence number. If `intervalMs` is 0, it is inferred
+ * from the send times.
+ */
 export class LinkBuilder {
   private readonly info: LinkInfo
   private sequences = new Float64Array(FIRST_CAPACITY)
@@ -44,14 +47,14 @@ export class LinkBuilder {
   private arrivedMs = new Float64Array(FIRST_CAPACITY)
   private count = 0
   private isSorted = true
-  /** After `finish`: a sequence number that was sent at two different times, as where several links are mixed. */
+  /** Set by `finish` if a sequence number has two send times, which suggests that links were mixed. */
   sentTwice: number | undefined
 
   constructor(info: LinkInfo) {
     this.info = info
   }
 
-  /** `arrivedMs` Infinity: lost. */
+  /** Pass Infinity as `arrivedMs` for a lost heartbeat. */
   add(sequence: number, sentMs: number, arrivedMs: number): void {
     if (this.count === this.sequences.length) this.grow()
     if (this.count > 0 && sequence <= this.sequences[this.count - 1]!) this.isSorted = false
@@ -61,7 +64,7 @@ export class LinkBuilder {
     this.count += 1
   }
 
-  /** How many beats `finish` will give, lost ones included. */
+  /** How many heartbeats `finish` will give, lost ones included. */
   get span(): number {
     let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
     for (let row = 0; row < this.count; row += 1) {
@@ -72,8 +75,8 @@ export class LinkBuilder {
   }
 
   /**
-   * Numbers that are missing stand for lost beats, sent evenly between their neighbours. Of two beats with one number the
-   * first to arrive counts. Throws `ERR_SKEIN_TRACE` for a gap that no loss explains.
+   * Fills missing sequence numbers with lost heartbeats, and keeps the earliest arrival of a duplicate.
+   * Throws `ERR_SKEIN_TRACE` for a gap above `gapBeatsMax`.
    */
   finish(pausesMs: Float64Array = new Float64Array()): LinkTrace {
     const order = this.isSorted ? undefined : this.sortedOrder()
@@ -121,16 +124,16 @@ export class LinkBuilder {
   private impossibleGap(beats: number): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_TRACE',
-      `${this.info.observer} misses ${beats} beats of ${this.info.subject} in a row: that is no loss. ` +
-        'Record each incarnation of a subject as a link of its own.',
+      `${this.info.observer} is missing ${beats} consecutive heartbeats from ${this.info.subject}, too many for packet loss. ` +
+        'Record each incarnation as a separate link.',
     )
   }
 }
 
-/** Intervals that were taken from the beats and differ by no more than this are one interval. */
+/** Intervals within this factor count as equal. */
 const SAME_INTERVAL = 1.05
 
-/** Each link with the median interval of those that beat about as often as it does, so that they are judged together. */
+/** Gives links with similar intervals their median interval, so that they are evaluated together. */
 export function withCommonIntervals(links: readonly LinkTrace[]): LinkTrace[] {
   const groups: number[][] = []
   for (const ms of links.map(({ intervalMs }) => intervalMs).sort((a, b) => a - b)) {
@@ -144,7 +147,10 @@ export function withCommonIntervals(links: readonly LinkTrace[]): LinkTrace[] {
   return links.map((link) => ({ ...link, intervalMs: common.get(link.intervalMs)! }))
 }
 
-/** Send times for the beats from `from` up to `until`, whose own is `untilMs`. */
+/**
+ * Interpolates the send times of the heartbeats from `from` to just before `until`, which was sent at
+ * `untilMs`.
+ */
 function fillEvenly(sentMs: Float64Array, from: number, until: number, untilMs: number): void {
   if (from === until) return
   const beforeMs = sentMs[from - 1]!
@@ -152,7 +158,7 @@ function fillEvenly(sentMs: Float64Array, from: number, until: number, untilMs: 
   for (let beat = from; beat < until; beat += 1) sentMs[beat] = beforeMs + stepMs * (beat - from + 1)
 }
 
-/** Late beats that are caught up with leave it as it is; they would move the median. */
+/** Uses the mean, because catch-up bursts would shift the median. */
 function meanGap(sentMs: Float64Array): number {
   return sentMs.length < 2 ? 0 : (sentMs.at(-1)! - sentMs[0]!) / (sentMs.length - 1)
 }

@@ -1,9 +1,9 @@
 /**
- * How far two clocks differ, from questions and their answers, as NTP has it: the other clock was read somewhere between the two, so half the
- * round trip is the most that one can be wrong by. Clocks drift, so an older comparison counts for less.
+ * Estimates the offset between two clocks from request and reply times, like NTP. The error is at most half
+ * the round trip, and grows with the age of the sample because clocks drift.
  */
 
-/** What quartz that nobody corrects may drift by. */
+/** Maximum drift of an uncorrected quartz clock. */
 const DRIFT = 50e-6
 
 export class ClockComparison {
@@ -13,7 +13,7 @@ export class ClockComparison {
   private errorMs = Number.POSITIVE_INFINITY
   private takenMs = 0
 
-  /** `askedMs` and `answeredMs` by this clock, `thereMs` by the other one. */
+  /** Adds a sample. `thereMs` is on the remote clock, and the other times are local. */
   add(askedMs: number, thereMs: number, answeredMs: number): void {
     const roundTripMs = answeredMs - askedMs
     this.roundTripMs = Math.min(this.roundTripMs, roundTripMs)
@@ -23,7 +23,7 @@ export class ClockComparison {
     this.takenMs = answeredMs
   }
 
-  /** By how much `offsetMs` may be wrong at that time. */
+  /** Returns the maximum error of `offsetMs` at `nowMs`. */
   errorAt(nowMs: number): number {
     return this.errorMs + DRIFT * (nowMs - this.takenMs)
   }

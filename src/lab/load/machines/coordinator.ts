@@ -1,4 +1,4 @@
-/** Runs a load test on other machines, and no node itself. Each node has a port that no other has, on the address of its host. */
+/** Coordinates a load test on remote hosts. The coordinator runs no nodes. Every node gets a unique port. */
 import { lookup } from 'node:dns/promises'
 import { type Address, compareAddress, formatAddress } from '../../../core/model/address.js'
 import { SkeinError } from '../../../errors.js'
@@ -20,7 +20,7 @@ export interface CoordinatorWishes {
   readonly listen: Address
   readonly hosts: number
   readonly secret?: readonly string[] | undefined
-  /** For all hosts to join. */
+  /** The time limit for all hosts to join. */
   readonly timeoutMs: number
 }
 
@@ -40,7 +40,7 @@ export class HostCoordinator implements Machines {
     transport.handle(TOPIC.ended, (bytes, { from }) => this.hostOf(from)?.hasEnded(Number(text(bytes))))
   }
 
-  /** Resolves when all hosts have joined, and their clocks are known. They are numbered in the order of their addresses. */
+  /** Resolves when all hosts have joined and their clock offsets are known. Hosts are sorted by address. */
   static async gather(
     { listen, hosts, secret, timeoutMs }: CoordinatorWishes,
     tell: (line: string) => void,
@@ -51,11 +51,14 @@ export class HostCoordinator implements Machines {
     const coordinator = new HostCoordinator(transport, hosts, tell)
     const { failure, complete } = coordinator
     const command = `skein load --host ${formatAddress(transport.address)}`
-    tell(`waiting for ${hosts} hosts; on each of them run: ${command}${secret ? ' --secret-file FILE' : ''}`)
+    tell(`Waiting for ${hosts} hosts. On each, run: ${command}${secret ? ' --secret-file FILE' : ''}`)
     const timer = setTimeout(() => {
-      const count = `${coordinator.hosts.length} of ${hosts} hosts have joined within ${timeoutMs / 1000} s`
+      const count = `only ${coordinator.hosts.length} of ${hosts} hosts joined within ${timeoutMs / 1000} s`
       failure.reject(
-        new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${count}. Nothing was started; see what the others say`),
+        new SkeinError(
+          'ERR_SKEIN_JOIN_TIMEOUT',
+          `${count}. Nothing was started; check the output of the other hosts`,
+        ),
       )
     }, timeoutMs)
     signal.addEventListener('abort', () => failure.reject(new LiveFailure('interrupted')), { once: true })
@@ -110,7 +113,7 @@ export class HostCoordinator implements Machines {
       lose: filter,
       heal: () => filter(),
       failed: this.failure.promise,
-      // A host that is lost clears itself, by the silence.
+      // A disconnected host cleans up by itself after `SILENCE_MAX_MS`.
       close: async () => {
         const cleared = Promise.allSettled(hosts.map((host) => host.order({ do: 'clear' })))
         await Promise.race([cleared, this.failure.promise.catch(() => {})])
@@ -130,12 +133,13 @@ export class HostCoordinator implements Machines {
   private admit(from: Sender, hello: Hello): Welcome {
     if (this.hostOf(from) !== undefined) return {}
     if (hello.version !== VERSION)
-      return { refusal: `it has skein ${VERSION}, and this host ${hello.version}` }
-    if (this.hosts.length >= this.wanted) return { refusal: `it has all its ${this.wanted} hosts` }
+      return { refusal: `the coordinator runs skein ${VERSION}, but this host runs ${hello.version}` }
+    if (this.hosts.length >= this.wanted)
+      return { refusal: `the coordinator already has all ${this.wanted} hosts` }
     const host = new RemoteHost(this.transport, from, hello, this.failure.reject)
     this.hosts.push(host)
     this.watched.push(host.watch().catch(this.failure.reject))
-    this.tell(`${host.address} has joined, ${this.hosts.length} of ${this.wanted}: ${hello.machine}`)
+    this.tell(`${host.address} joined (${this.hosts.length} of ${this.wanted}): ${hello.machine}`)
     if (this.hosts.length === this.wanted) this.complete.resolve()
     return {}
   }
@@ -143,18 +147,19 @@ export class HostCoordinator implements Machines {
   private checkScenarios(scenarios: readonly Scenario[], sideOf: (host: number) => number | undefined): void {
     const { hosts } = this
     if (scenarios.some(({ kind }) => kind === 'hogs' || kind === 'quota'))
-      throw cannotPlay('hogs and quota work on one machine, without --hosts')
+      throw cannotPlay('hogs and quota cannot be used with --hosts')
     if (!scenarios.some(dropsPackets)) return
     const what = 'partition and loss drop packets between hosts'
-    if (hosts.length < 2) throw cannotPlay(`${what}, and there is one`)
+    if (hosts.length < 2) throw cannotPlay(`${what}, so they require at least two`)
     for (const [i, { address, hello }] of hosts.entries()) {
-      if (hello.noCuts !== undefined) throw cannotPlay(`${what}, and ${address} drops none: ${hello.noCuts}`)
+      if (hello.noCuts !== undefined)
+        throw cannotPlay(`${what}, but ${address} cannot drop packets: ${hello.noCuts}`)
       if (hosts.some((other, j) => other.address === address && sideOf(j) !== sideOf(i)))
-        throw cannotPlay(`${what}, and both sides have one at ${address}`)
+        throw cannotPlay(`${what}, but both sides have a host at ${address}`)
     }
   }
 
-  /** One host after the other: two of them may be one machine. */
+  /** Asks the hosts in sequence, because two of them may share a machine. */
   private async choosePorts({ processes }: Layout, scenarios: readonly Scenario[]): Promise<number[][]> {
     const portsOf: number[][] = []
     for (const [i, host] of this.hosts.entries()) {

@@ -1,43 +1,43 @@
-/** Where the nodes of a load test run: on this machine, or on hosts that have joined the test. */
+/** The interfaces that let a load test run on this machine or on remote hosts. */
 import type { Capacity } from '../capacity.js'
 import type { HostAnswer, HostCommand, NodePlace } from '../host-protocol.js'
 import type { Layout, Spot } from '../layout.js'
 import type { Scenario } from '../scenarios.js'
 
-/** A process with nodes, wherever it is. */
+/** A local or remote node process. */
 export interface NodeProcess {
   readonly name: string
-  /** Where it runs on this machine. */
+  /** Set only for a local process. */
   readonly pid?: number
   readonly ended: Promise<void>
-  /** Rejects with `LiveFailure` when the process refuses, ends, or takes longer. */
+  /** Sends a command. Rejects with `LiveFailure` if it fails or times out, or if the process exits. */
   ask(command: HostCommand, timeoutMs: number): Promise<HostAnswer>
   signal(signal: NodeJS.Signals): void
 }
 
 export interface Machines {
-  /** One for each host, as it is now. */
+  /** Returns the capacity of each host. */
   capacities(): readonly Capacity[]
-  /** One for each machine: cores that several hosts share count once. */
+  /** Returns the capacity of each physical machine, counting shared cores once. */
   distinct(): readonly Capacity[]
-  /** Rejects with `ERR_SKEIN_CAPACITY` where a scenario cannot be played here. */
+  /** Rejects with `ERR_SKEIN_CAPACITY` if these machines cannot run a scenario. */
   open(layout: Layout, scenarios: readonly Scenario[]): Promise<Ground>
 }
 
-/** The machines for the time of one cluster. */
+/** The machines and network for the lifetime of one cluster. */
 export interface Ground {
-  /** Places that nobody has had before. */
+  /** Allocates unused node ids and addresses. */
   places(spot: Spot, count: number): readonly NodePlace[]
   start(name: string, spot: Spot): NodeProcess
   /** How far this process's clock is ahead of that machine's. */
   offsetMs(host: number): number
   /** Drops every packet between the nodes of the two sides. */
   cut(): Promise<void>
-  /** Drops this share of them. */
+  /** Drops this share of the packets between the two sides. */
   lose(share: number): Promise<void>
   heal(): Promise<void>
   /** Rejects when a machine is lost. */
   readonly failed: Promise<never>
-  /** Ends what still runs, and removes what the nodes have written. */
+  /** Ends all processes and removes the nodes' data. */
   close(): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** A machine that lends itself to a load test: it joins the coordinator, runs the processes that it is told to, and obeys nobody else. */
+/** The agent on a load test host. It joins one coordinator and runs node processes for it. */
 import { createSocket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -37,11 +37,14 @@ export interface HostWishes {
   readonly listen?: Address | undefined
   readonly secret?: readonly string[] | undefined
   readonly allowsCuts: boolean
-  /** For the coordinator to be there. */
+  /** The time limit for reaching the coordinator. */
   readonly timeoutMs: number
 }
 
-/** Resolves when the test is over. Rejects when the coordinator is not found, refuses, or is lost, and when `signal` fires. Nothing is left then. */
+/**
+ * Resolves when the test ends. Rejects if the coordinator is unreachable, refuses or is lost, or if `signal`
+ * fires. Always cleans up.
+ */
 export async function serveAsHost(
   wishes: HostWishes,
   tell: (line: string) => void,
@@ -55,7 +58,7 @@ export async function serveAsHost(
   signal.addEventListener('abort', () => agent.over.reject(new LiveFailure('interrupted')), { once: true })
   try {
     await Promise.race([agent.greet(wishes, signal), agent.over.promise])
-    tell(`${own.host} has joined the load test of ${formatAddress(coordinator)}`)
+    tell(`${own.host} joined the load test at ${formatAddress(coordinator)}`)
     await agent.over.promise
   } finally {
     await agent.close()
@@ -67,7 +70,7 @@ class HostAgent {
   private own: OwnProcesses | undefined
   private readonly processes = new Map<number, NodeProcess>()
   private readonly filter = new PortFilter()
-  /** The process that was first heard from the coordinator's address. */
+  /** The first incarnation seen at the coordinator's address. Commands from any other are rejected. */
   private master: Uid | undefined
   private silence: NodeJS.Timeout | undefined
   private allowsCuts = false
@@ -101,7 +104,7 @@ class HostAgent {
     }
     const { refusal } = await this.ask(hello, sharedClockMs() + timeoutMs, signal)
     if (refusal !== undefined) throw this.notJoined(refusal)
-    const lost = `nothing was heard of the coordinator for ${SILENCE_MAX_MS / 1000} s: the nodes here are ended`
+    const lost = `no message from the coordinator for ${SILENCE_MAX_MS / 1000} s; stopping the nodes on this host`
     this.silence = setTimeout(() => this.over.reject(new LiveFailure(lost)), SILENCE_MAX_MS)
   }
 
@@ -115,11 +118,11 @@ class HostAgent {
     const { transport, coordinator } = this
     const refused = new Deferred<Welcome>()
     transport.on('refused', ({ reason }) =>
-      refused.resolve({ refusal: `it refuses the connection (${reason})` }),
+      refused.resolve({ refusal: `the coordinator refused the connection (${reason})` }),
     )
     transport.on('badInput', ({ secrets }) => {
       if (secrets !== undefined)
-        refused.resolve({ refusal: 'the two have no secret in common; give both the same --secret-file' })
+        refused.resolve({ refusal: 'the secrets do not match; pass the same --secret-file to both' })
     })
     for (;;) {
       try {
@@ -137,7 +140,7 @@ class HostAgent {
     const at = formatAddress(this.coordinator)
     return new SkeinError(
       'ERR_SKEIN_JOIN_REFUSED',
-      `no load test at ${at} was joined: ${why}. Nothing was started`,
+      `cannot join the load test at ${at}: ${why}. Nothing was started`,
     )
   }
 
@@ -155,12 +158,13 @@ class HostAgent {
         return this.processes.get(order.process)?.signal(order.signal)
       case 'filter':
         if (order.rule === undefined) return this.filter.clear()
-        if (!this.allowsCuts) throw new Error('this host drops no packets')
+        if (!this.allowsCuts)
+          throw new Error('this host may not drop packets; it requires --allow-cuts and nftables')
         return this.filter.set(order.rule)
       case 'clear':
         return this.clear()
       case 'end':
-        // A turn later, so that the answer is on its way.
+        // Defer, so that the reply is sent first.
         return void setImmediate(() => this.over.resolve())
     }
   }
@@ -175,13 +179,13 @@ class HostAgent {
         this.transport.send(this.coordinator, TOPIC.ended, `${number}`)
       })
       .catch(() => {
-        // The coordinator is gone, which the silence tells.
+        // The silence timer handles a lost coordinator.
       })
   }
 
   private processOf(number: number): NodeProcess {
     const process = this.processes.get(number)
-    if (process === undefined) throw new Error('the process has ended')
+    if (process === undefined) throw new Error('the process exited')
     return process
   }
 
@@ -193,7 +197,7 @@ class HostAgent {
   }
 }
 
-/** The kernel chooses the route when a socket of UDP is connected; nothing is sent. */
+/** Finds the local address of the route to a host. Connecting a UDP socket sends nothing. */
 async function addressTowards({ host, port }: Address): Promise<string> {
   const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
   try {

@@ -1,4 +1,4 @@
-/** What the coordinator of a load test and its hosts say to each other: JSON, by skein's own messages. */
+/** The JSON messages between a load test's coordinator and its hosts, sent over skein's own transport. */
 import { createRequire } from 'node:module'
 import type { PacketRule } from '../../live/port-filter.js'
 import type { Capacity } from '../capacity.js'
@@ -7,20 +7,20 @@ import type { Hardware } from './shared-cores.js'
 
 export const NETWORK_NAME = 'skein-load'
 export const TOPIC = { hello: 'load.hello', order: 'load.order', ended: 'load.ended' } as const
-/** Who has heard nothing of the other for so long gives it up. The coordinator asks each second. */
+/** Either side gives up after this long without a message. The coordinator polls every second. */
 export const SILENCE_MAX_MS = 30_000
 
 export const { version: VERSION } = createRequire(import.meta.url)('../../../../package.json') as {
   version: string
 }
 
-/** From a host. The answer is a `Welcome`. */
+/** A host's request to join. The reply is a `Welcome`. */
 export interface Hello {
   readonly version: string
   readonly machine: string
   readonly capacity: Capacity
   readonly hardware: Hardware
-  /** Why it drops no packets; absent where it does. */
+  /** Why the host cannot drop packets. Absent if it can. */
   readonly noCuts?: string | undefined
 }
 
@@ -28,14 +28,14 @@ export interface Welcome {
   readonly refusal?: string
 }
 
-/** From the coordinator. A `process` is a number that it has given. */
+/** A command from the coordinator, which also assigns the `process` numbers. */
 export type Order =
-  /** Answered with the host's clock. */
+  /** Returns the host's clock. */
   | { readonly do: 'clock' }
-  /** Answered with ports on which nodes can listen. */
+  /** Returns free ports. */
   | { readonly do: 'ports'; readonly count: number; readonly except: readonly number[] }
   | { readonly do: 'start'; readonly process: number; readonly name: string }
-  /** Answered with what the process answers. */
+  /** Forwards a command to a node process and returns its reply. */
   | {
       readonly do: 'ask'
       readonly process: number
@@ -43,9 +43,9 @@ export type Order =
       readonly timeoutMs: number
     }
   | { readonly do: 'signal'; readonly process: number; readonly signal: NodeJS.Signals }
-  /** Without a rule nothing is dropped any more. */
+  /** Sets the packet filter, or clears it if `rule` is absent. */
   | { readonly do: 'filter'; readonly rule?: PacketRule | undefined }
-  /** This cluster is over; another may follow. */
+  /** Ends the current cluster. Another may follow. */
   | { readonly do: 'clear' }
   | { readonly do: 'end' }
 

@@ -1,4 +1,4 @@
-/** The processes with nodes on this machine. Whatever ends this process ends them. */
+/** Owns the node processes on this machine. They never outlive this process. */
 import { rmSync } from 'node:fs'
 import { Guardian } from '../../live/guardian.js'
 import { HostProcess } from '../../live/host-process.js'
@@ -11,7 +11,7 @@ export class OwnProcesses {
   readonly #running = new Set<NodeProcess>()
   readonly #folders = new Set<string>()
   readonly #guardian = new Guardian()
-  /** The last resort, when whoever runs this ends by an error: synchronous, as an exit handler must be. */
+  /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
   readonly #onExit = () => {
     for (const process of this.#running) process.signal('SIGKILL')
     this.#guardian.dismiss()
@@ -21,7 +21,7 @@ export class OwnProcesses {
     process.on('exit', this.#onExit)
   }
 
-  /** `wrap` may put a program before it, such as one that enters a network namespace. */
+  /** `wrap` can prefix the command, for example to enter a network namespace. */
   start(name: string, wrap?: (words: readonly string[]) => readonly string[]): NodeProcess {
     const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, wrap)
     const started: NodeProcess = {

@@ -1,4 +1,4 @@
-/** A host as the coordinator holds it. Its clock is compared each second, which also tells each that the other is there. */
+/** The coordinator's handle to a host. A clock comparison every second doubles as a heartbeat. */
 
 import { json } from '../../../messaging/bytes.js'
 import type { Sender } from '../../../messaging/messaging.js'
@@ -23,7 +23,7 @@ export class RemoteHost {
   private timer: NodeJS.Timeout | undefined
   private isOver = false
 
-  /** `lose` is told when it does not answer any more. */
+  /** Calls `lose` when the host stops responding. */
   constructor(
     private readonly transport: MessageTransport,
     readonly peer: Sender,
@@ -35,7 +35,7 @@ export class RemoteHost {
     return this.peer.address.host
   }
 
-  /** Resolves when its clock is known. */
+  /** Starts comparing clocks, and resolves once the offset is known. */
   async watch(): Promise<void> {
     for (let i = 0; i < FIRST_COMPARISONS; i++) await this.compare()
     if (this.isOver) return
@@ -57,12 +57,12 @@ export class RemoteHost {
     }
   }
 
-  /** Rejects with `LiveFailure`. Orders are carried out in the order in which they were given. */
+  /** Sends a command. Commands start in the order sent. Rejects with `LiveFailure`. */
   async order(order: Order, timeoutMs = SILENCE_MAX_MS): Promise<unknown> {
     const bytes = await this.transport
       .request(this.peer, TOPIC.order, JSON.stringify(order), { timeoutMs })
       .catch((cause: Error) => {
-        throw new LiveFailure(`the host ${this.address} does not answer: ${cause.message}`, { cause })
+        throw new LiveFailure(`host ${this.address} is not responding: ${cause.message}`, { cause })
       })
     const { answer, error } = json(bytes) as Reply
     if (error !== undefined) throw new LiveFailure(`on ${this.address}: ${error}`)
@@ -91,7 +91,7 @@ export class RemoteHost {
     this.running.delete(process)
   }
 
-  /** One that does not hear of it ends by the silence. */
+  /** Asks the host to exit. If the request is lost, the host exits after `SILENCE_MAX_MS`. */
   async dismiss(): Promise<void> {
     this.isOver = true
     clearInterval(this.timer)

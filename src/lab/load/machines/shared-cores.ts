@@ -1,13 +1,13 @@
-/** Several hosts may be one machine, as network namespaces and containers are: each of them then tells of the same cores. */
+/** Counts cores once when several hosts, such as containers or network namespaces, share a machine. */
 import { readFileSync } from 'node:fs'
 import { cpus, hostname } from 'node:os'
 import type { Capacity } from '../capacity.js'
 
-/** The machine below a host. */
+/** The machine on which a host runs. */
 export interface Hardware {
-  /** The same for all hosts on it. */
+  /** Equal for all hosts on the machine. */
   readonly id: string
-  /** All that it has; a host may be kept to fewer. */
+  /** All cores of the machine. A host may be restricted to fewer. */
   readonly cores: number
 }
 
@@ -15,7 +15,7 @@ export function hardwareHere(): Hardware {
   return { id: kernelId(), cores: cpus().length }
 }
 
-/** One for each machine, with the cores that its hosts can use together. */
+/** Returns one capacity per machine, with the cores that its hosts can use together. */
 export function byMachine(
   hosts: readonly { readonly capacity: Capacity; readonly hardware: Hardware }[],
 ): readonly Capacity[] {
@@ -29,7 +29,7 @@ export function byMachine(
   return [...machines.values()]
 }
 
-/** Containers have names of their own, and one kernel. */
+/** Identifies the kernel, which containers share although their host names differ. */
 function kernelId(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()

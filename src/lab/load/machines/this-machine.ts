@@ -1,4 +1,4 @@
-/** A load test on this machine alone. Where packets are to be dropped, each side is in a network namespace of its own. */
+/** Runs a load test on this machine. If scenarios drop packets, each side gets its own network namespace. */
 import { noCpuQuota } from '../../live/cpu-quota.js'
 import { HostNetwork, noHostNetwork } from '../../live/host-network.js'
 import { cannotPlay, capacityOfMachine } from '../capacity.js'
@@ -39,11 +39,11 @@ export const THIS_MACHINE: Machines = {
 
 function requireQuota(): void {
   const missing = noCpuQuota()
-  if (missing !== undefined) throw cannotPlay(`quota limits the processor time of the nodes: ${missing}`)
+  if (missing !== undefined) throw cannotPlay(`cannot run the quota scenario: ${missing}`)
 }
 
 function openNetwork(sides: number): Promise<HostNetwork> {
   const missing = noHostNetwork()
-  if (missing !== undefined) throw cannotPlay(`partition and loss drop packets between hosts: ${missing}`)
+  if (missing !== undefined) throw cannotPlay(`cannot run partition or loss: ${missing}`)
   return HostNetwork.open(sides)
 }

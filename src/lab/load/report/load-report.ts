@@ -1,4 +1,4 @@
-/** Load tests as one HTML file. */
+/** Renders load test results as one HTML file. */
 import { renderPage } from '../../report/render-page.js'
 import type { LoadReport } from './report-data.js'
 

@@ -1,22 +1,22 @@
-/** What a report of load tests is made of, on its page as in its file. */
+/** The data of a load report, shared by the HTML page and the `--results` file. */
 import type { RunFacts } from '../../report/run-facts.js'
 import type { Growth } from '../growth.js'
 import type { HostFacts, LoadResult, Verdict } from '../result.js'
 
 export interface Measured {
   readonly run: RunFacts
-  /** The strategy and its times, and the options that the user has given, by their dotted paths. */
+  /** Downing settings and user-supplied options, by dotted path. */
   readonly settings: Readonly<Record<string, unknown>>
-  /** What was called, in words, by the name of the flow. */
+  /** A description of each flow, by name. */
   readonly flows: Readonly<Record<string, string>>
-  /** None where it ran on one machine. */
+  /** Empty for a test on one machine. */
   readonly hosts: readonly HostFacts[]
   /** In the order in which they were measured. */
   readonly results: readonly LoadResult[]
-  /** Where clusters of several sizes were measured. */
+  /** Set if several cluster sizes were measured. */
   readonly growth?: Growth | undefined
   readonly verdicts: readonly Verdict[]
-  /** Why the test has ended early, if it has. */
+  /** Why the test was aborted, if it was. */
   readonly breakdown?: string | undefined
 }
 
@@ -24,17 +24,19 @@ export interface LoadReport extends Measured {
   readonly summary: Summary
 }
 
-/** What decides, in words. */
+/** The conclusion of a test. */
 export interface Summary {
-  /** Every scenario was played and ended in one view, and every limit holds. */
+  /** True if every scenario converged, every flow had a successful call, and every limit was met. */
   readonly hasPassed: boolean
+  /** Something went wrong that does not fail the test by itself, such as some failed calls. */
+  readonly hasWarnings: boolean
   readonly verdict: string
   readonly answers: readonly Answer[]
 }
 
 export interface Answer {
   readonly question: string
-  /** In a few words. */
+  /** The headline of a summary card. */
   readonly answer: string
   readonly details: readonly string[]
   readonly isBad: boolean

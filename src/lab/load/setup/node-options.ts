@@ -1,4 +1,4 @@
-/** The options of one node of a load test: the user's, with the names, addresses and folders that the test hands out. */
+/** Combines the user's options with the node id, address and directory that the load test assigns. */
 import { join, resolve } from 'node:path'
 import { fileLease } from '../../../cluster/lease/file-lease.js'
 import { DOWNING_NAMES, strategyOf } from '../../../core/downing/by-name.js'
@@ -8,10 +8,11 @@ import type * as Skein from '../../../index.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../../options/invalid-option.js'
 import type { ProgramNode } from '../../../subpaths/load.js'
 import type { JoinTerms, NodePlace } from '../host-protocol.js'
+import { mergeSettings } from './merge-settings.js'
 import { type NamedDowning, PROFILES, type SetupFacts } from './node-setup.js'
 import type { Brought, Options } from './program.js'
 
-/** As long as a node may take: the test gives up first, and has figures then. */
+/** The maximum, so that the test's own timeout expires first and reports its measurements. */
 const JOIN_TIMEOUT_MS = 3_600_000
 const HANDED_OUT = ['name', 'nodeId', 'listen', 'advertise', 'seeds', 'bootstrap', 'signal']
 const DOWNING_KEYS = [
@@ -19,7 +20,10 @@ const DOWNING_KEYS = [
   ...['downIfAlone', 'referee', 'downAllIfLessThanNodes', 'acquireDelayMs', 'leaseFile', 'leaseTtlMs'],
 ]
 
-/** The entry that a program gets by `import 'skein'`: its message types and errors are then those of its nodes. */
+/**
+ * Imports the same bundle as a program's `import 'skein'`, so that both share message types and error
+ * classes.
+ */
 export function importSkein(): Promise<typeof Skein> {
   return import(new URL('../../../entries/index.js', import.meta.url).href)
 }
@@ -29,7 +33,7 @@ export function factsOf({ nodeId }: NodePlace, { nodes, host, seeds, setup }: Jo
   return { nodeId, index, nodes, host, seeds, options: setup.programOptions ?? {} }
 }
 
-/** Without a strategy of the user's it is `keepMajority()`, with the times that it has in production. */
+/** Builds one node's options. Downing defaults to `keepMajority()` with its production timings. */
 export function nodeOptions(place: NodePlace, terms: JoinTerms, brought: Brought): Skein.JoinOptions {
   const given = givenOptions(place, terms, brought)
   const { downing = { name: 'keepMajority' }, dataDir, management, ...others } = given
@@ -48,30 +52,42 @@ export function nodeOptions(place: NodePlace, terms: JoinTerms, brought: Brought
   }
 }
 
-/** Rejects with what `joinCluster` would reject the options of any node with. */
+/** Validates the options of every node as `joinCluster` would, and summarises them. */
 export async function describeSetup(terms: JoinTerms, brought: Brought): Promise<SetupFacts> {
   const { describeOptions } = await importSkein()
-  const placeOf = (index: number): NodePlace => ({ nodeId: `node-${index}`, listen: terms.seeds[0]! })
-  const describe = (index: number) => describeOptions(nodeOptions(placeOf(index), terms, brought))
-  const first = describe(0)
-  for (let index = 1; index < terms.nodes; index++) describe(index)
-  const given = givenOptions(placeOf(0), terms, brought)
-  const isTold = (path: string, origin: string): boolean => {
+  const nodes = Array.from({ length: Math.max(1, terms.nodes) }, (_, index) => {
+    const place = { nodeId: `node-${index}`, listen: terms.seeds[0]! }
+    const effective = describeOptions(nodeOptions(place, terms, brought))
+    const given = givenOptions(place, terms, brought)
+    return {
+      given,
+      settings: shownSettings(effective, given),
+      intervalMs: effective['heartbeat.intervalMs']!.value as number,
+    }
+  })
+  return {
+    settings: mergeSettings(nodes.map(({ settings }) => settings)),
+    replaced: HANDED_OUT.filter((name) => nodes.some(({ given }) => given[name] !== undefined)),
+    beatIntervalMs: nodes.reduce(
+      (least, { intervalMs }) => Math.min(least, intervalMs),
+      Number.POSITIVE_INFINITY,
+    ),
+    flows: brought.flows,
+    digest: brought.digest,
+  }
+}
+
+/** Selects the downing settings and the options that the user set for one node. */
+function shownSettings(effective: ReturnType<typeof Skein.describeOptions>, given: Options): Options {
+  const shown = Object.entries(effective).filter(([path, { origin }]) => {
     const [name = ''] = path.split('.')
     if (name === 'downing') return path !== 'downing.address'
     return origin === 'given' && name in given && !HANDED_OUT.includes(name) && name !== 'logger'
-  }
-  const told = Object.entries(first).filter(([path, { origin }]) => isTold(path, origin))
+  })
   return {
-    settings: {
-      ...Object.fromEntries(told.map(([path, { value }]) => [path, value])),
-      ...(given['dataDir'] !== undefined && { dataDir: given['dataDir'] }),
-      ...(given['management'] !== undefined && { 'management.listen': 'a port for each node' }),
-    },
-    replaced: HANDED_OUT.filter((name) => given[name] !== undefined),
-    beatIntervalMs: first['heartbeat.intervalMs']!.value as number,
-    flows: brought.flows,
-    digest: brought.digest,
+    ...Object.fromEntries(shown.map(([path, { value }]) => [path, value])),
+    ...(given['dataDir'] !== undefined && { dataDir: given['dataDir'] }),
+    ...(given['management'] !== undefined && { 'management.listen': 'one port per node' }),
   }
 }
 
@@ -81,7 +97,9 @@ function givenOptions(place: NodePlace, terms: JoinTerms, brought: Brought): Opt
   return Object.fromEntries(layers.flatMap(Object.entries).filter(([, value]) => value !== undefined))
 }
 
-/** Nobody knows the addresses beforehand: the referee is the first seed, unless one is named. */
+/**
+ * Resolves a named strategy. The referee defaults to the first seed, since users cannot know the addresses.
+ */
 function strategyFrom(given: unknown, seeds: readonly string[]): DowningStrategy {
   if (typeof given === 'object' && given !== null && 'decide' in given) return given as DowningStrategy
   const choice = (typeof given === 'string' ? { name: given } : given) as NamedDowning
@@ -97,7 +115,7 @@ function strategyFrom(given: unknown, seeds: readonly string[]): DowningStrategy
   return leaseFile === undefined ? strategy : { ...strategy, ...{ lease: fileLease(leaseFile, { ttlMs }) } }
 }
 
-/** Nodes that share a machine cannot share a port. A server that was to stay on loopback stays there. */
+/** Gives each node a free management port. A server configured for loopback stays on loopback. */
 function managementAt(given: unknown, listen: string): Skein.ManagementOptions {
   const options = given as Skein.ManagementOptions
   if (typeof given !== 'object' || given === null) return options

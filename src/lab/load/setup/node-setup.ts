@@ -1,52 +1,55 @@
-/** What the user has said of the nodes, as it travels to their processes, and what that comes to. */
+/** The node configuration that a load test sends to its processes, and its validated summary. */
 import type { DowningChoice } from '../../../core/downing/by-name.js'
 import type { Flow } from '../work/flows.js'
 
 export const PROFILES = {
-  /** As joinCluster has it. */
+  /** The defaults of `joinCluster`. */
   default: {},
-  /** Beats five times a second: silent crashes are noticed within a second. */
+  /** Detects a silent crash within a second. */
   fast: { heartbeat: { intervalMs: 200 } },
 } as const
 
-/** A strategy as JSON has it. */
+/** The JSON form of a downing strategy. */
 export interface NamedDowning extends DowningChoice {
   readonly leaseFile?: string | undefined
   readonly leaseTtlMs?: number | undefined
 }
 
-/** Options count in this order, each above those before: `profile`, those of `program`, `settings`, `downing` and `dataDir`. */
+/**
+ * Later sources override earlier ones: `profile`, the program's options, `settings`, then `downing` and
+ * `dataDir`.
+ */
 export interface NodeSetup {
   readonly profile: keyof typeof PROFILES
-  /** Paths are as they were given: each machine finds them from the folder in which the command was started there. */
+  /** Each machine resolves relative paths against its own working directory. */
   readonly program?: string | undefined
   readonly programOptions?: unknown
-  /** The path of a module, or what a file of JSON says. */
+  /** A module path, or the contents of a JSON file. */
   readonly settings?: string | Readonly<Record<string, unknown>> | undefined
   readonly downing?: NamedDowning | undefined
   readonly dataDir?: string | undefined
-  /** As they were written. */
+  /** The unparsed `--traffic` values. */
   readonly traffic: readonly string[]
   readonly lateMs: number
 }
 
 export interface SetupFacts {
-  /** The strategy and its times, and all options that the user has given, by their dotted paths: of the first node. Without secrets. */
+  /** Downing settings and user-supplied options by dotted path, without secrets. See `mergeSettings`. */
   readonly settings: Readonly<Record<string, unknown>>
-  /** Options that were given, and that the test has to set itself. */
+  /** User-supplied options that the test overrides. */
   readonly replaced: readonly string[]
   readonly beatIntervalMs: number
   readonly flows: readonly Flow[]
-  /** Of the user's modules: all machines must have the same. */
+  /** A hash of the user's modules, which must match on all machines. */
   readonly digest: string
 }
 
-/** Somebody calls, or may. */
+/** True if the test may make calls. */
 export function hasWork({ program, traffic }: NodeSetup): boolean {
   return program !== undefined || traffic.length > 0
 }
 
-/** Nodes have all that stands on a member, as those of `joinCluster`. Else they are members alone, of which a machine holds more. */
+/** True if nodes need all services of `joinCluster`. Otherwise they run only membership, which is cheaper. */
 export function hasWholeNodes(setup: NodeSetup): boolean {
   return hasWork(setup) || setup.settings !== undefined || setup.dataDir !== undefined
 }

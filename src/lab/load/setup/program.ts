@@ -1,4 +1,4 @@
-/** The modules that a user brings: a program, and settings. They are loaded only in processes of their own. */
+/** Loads and validates the user's program and settings modules. Runs only in child processes. */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
@@ -9,19 +9,19 @@ import type { NodeSetup } from './node-setup.js'
 export type Options = Readonly<Record<string, unknown>>
 
 export interface Brought {
-  /** Before the node joins, and awaited. */
+  /** Awaited before the node joins. */
   readonly setup: ProgramStep | undefined
-  /** When it has joined, for as long as it likes. */
+  /** Started after the node has joined. May run indefinitely. */
   readonly run: ProgramStep | undefined
   readonly flows: readonly Flow[]
-  /** Of the flows that are functions of the program, by their names. */
+  /** The program's call functions, by flow name. */
   readonly calls: ReadonlyMap<string, ProgramStep>
-  /** Those of the program, then the settings. */
+  /** Returns the program's options, followed by those from `--settings`. */
   optionsOf(node: ProgramNode): readonly Options[]
   readonly digest: string
 }
 
-/** Rejects with an `Error` that names the file, and what is wrong with it. */
+/** Rejects with an `Error` that names the invalid file and the cause. */
 export async function loadBrought(given: NodeSetup, nodes: number): Promise<Brought> {
   const { program: path, settings, lateMs } = given
   const program = path === undefined ? {} : await load(path)
@@ -62,7 +62,7 @@ async function load(path: string): Promise<Options> {
 
 function checkProgram(path: string, { setup, default: run, traffic }: Options): void {
   if (setup === undefined && run === undefined && traffic === undefined)
-    throw new Error(`${path} exports no setup, no traffic and no default function: it would do nothing`)
+    throw new Error(`${path} would do nothing. Export setup, traffic or a default function`)
   for (const [name, step] of Object.entries({ setup, default: run }))
     if (step !== undefined && typeof step !== 'function')
       throw new Error(`the export '${name}' of ${path} must be a function of (cluster, context)`)
@@ -70,14 +70,16 @@ function checkProgram(path: string, { setup, default: run, traffic }: Options): 
 
 async function settingsIn(path: string): Promise<unknown> {
   const { default: given, options = given } = await load(path)
-  if (options === undefined) throw new Error(`${path} has no default export, and none called options`)
+  if (options === undefined) throw new Error(`${path} must have a default export or an export named options`)
   return options
 }
 
 function optionsFor(node: ProgramNode, given: unknown = {}): Options {
   const options: unknown = typeof given === 'function' ? given(node) : given
   if (isRecord(options) && !(options instanceof Promise)) return options
-  throw new Error('options must be those of joinCluster, or a function that returns them at once')
+  throw new Error(
+    'options must be an object of joinCluster options, or a synchronous function that returns one',
+  )
 }
 
 function isRecord(value: unknown): value is Options {

@@ -1,4 +1,4 @@
-/** The figures of a scenario as one object: what `--json` prints, and what limits name by their path. */
+/** Flattens a scenario result into the object that `--json` prints and that limits address by path. */
 import type { CallFigures, Costs, LoadLine, LoadResult, UnitFigures } from '../result.js'
 
 const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario'>, true>> = {
@@ -36,10 +36,10 @@ export const PHASE_PATHS = ['before', 'during', 'after'].flatMap((phase) =>
   Object.keys(CALLS).map((name) => `${phase}.${name}`),
 )
 
-/** Those of every test. */
+/** The metrics of every test. */
 export const PLAIN_PATHS = [...Object.keys(LINE), 'downed']
 
-/** Those of a test in which somebody calls, beside `flows.NAME.` with a phase, and `counts.NAME`. */
+/** The metrics of a test with calls, apart from `flows.NAME.*` and `counts.NAME`. */
 export const WORK_PATHS = [
   'noticedMs',
   'stoodStillMs',
@@ -75,7 +75,7 @@ export function figuresOf({
   }
 }
 
-/** Null where it was not measured, or never happened. */
+/** Returns null if the metric was not measured or the event never happened. */
 export function figureAt(result: LoadResult, path: string): number | boolean | null {
   let value: unknown = figuresOf(result)
   for (const key of path.split('.'))

@@ -1,4 +1,4 @@
-/** What a user expects of a load test, as `crash.lastMs<2000`, and whether it holds. What was not measured does not hold. */
+/** Parses and checks limits such as `crash.lastMs<2000`. A limit on a missing measurement fails. */
 import { nearest } from '../../../options/nearest.js'
 import type { LoadResult, Verdict } from '../result.js'
 import type { NamedScenario } from '../scenarios.js'
@@ -16,24 +16,24 @@ const COMPARISONS = {
 export const LIMIT_USAGE = 'crash.lastMs<2000'
 
 export interface Limit {
-  /** Without blanks. */
+  /** The limit without whitespace. */
   readonly text: string
-  /** The names of the scenarios that it is about, as they were written. */
+  /** The names of the scenarios to which it applies. */
   readonly scenarios: readonly string[]
   readonly path: string
   readonly comparison: keyof typeof COMPARISONS
   readonly bound: number
 }
 
-/** What there will be figures of. */
+/** Describes which metrics a test will produce. */
 export interface Measurable {
   readonly scenarios: readonly NamedScenario[]
   readonly flows: readonly string[]
-  /** It may measure and count under any name. */
+  /** A program can create flows and counters with any name. */
   readonly hasProgram: boolean
 }
 
-/** A limit a line; `#` begins a comment. With the numbers of their lines. */
+/** Returns the limits in a file with their line numbers. `#` starts a comment. */
 export function limitLines(text: string): readonly (readonly [line: number, text: string])[] {
   return text
     .split('\n')
@@ -41,7 +41,7 @@ export function limitLines(text: string): readonly (readonly [line: number, text
     .filter(([, line]) => line !== '')
 }
 
-/** Throws an `Error` that says what is wrong with it. */
+/** Parses a limit. Throws an `Error` if its syntax, scenario or metric is invalid. */
 export function readLimit(written: string, measurable: Measurable): Limit {
   const text = written
     .replace(/^(['"])(.*)\1$/, '$2')
@@ -51,13 +51,13 @@ export function readLimit(written: string, measurable: Measurable): Limit {
     /^([^<>=!\s]+)(<=|>=|==|!=|<|>|=)(-?\d+(?:\.\d+)?|true|false)$/.exec(text) ?? []
   if (subject === undefined)
     throw new Error(
-      `'${written}' is no limit: write it as ${LIMIT_USAGE}, with <, <=, >, >=, == or != and a number without a unit`,
+      `Invalid limit '${written}': write it as ${LIMIT_USAGE}, with <, <=, >, >=, == or != and a number without a unit`,
     )
   const { name, scenarios } = scenariosIn(subject, measurable.scenarios)
   const path = subject.slice(name.length + 1)
   checkPath(path, measurable)
   const comparison = (sign === '=' ? '==' : sign) as Limit['comparison']
-  // Nobody calls before the cluster has formed.
+  // `form` has no `before` phase.
   const meant =
     name === '*' && /(^|\.)before\./.test(path) && scenarios.length > 1 ? scenarios.slice(1) : scenarios
   return {
@@ -69,7 +69,7 @@ export function readLimit(written: string, measurable: Measurable): Limit {
   }
 }
 
-/** One for each limit and each scenario that it is about, in each cluster that was to be tested. */
+/** Returns one verdict per limit, matching scenario and planned cluster. */
 export function judge(
   limits: readonly Limit[],
   planned: readonly { readonly nodes: number; readonly scenarios: readonly NamedScenario[] }[],
@@ -89,7 +89,7 @@ export function judge(
   )
 }
 
-/** By their kind, as they were written, or `*` for all. */
+/** Matches scenarios by kind, by full name or by `*`. */
 function scenariosIn(subject: string, all: readonly NamedScenario[]): { name: string; scenarios: string[] } {
   const namesOf = ({ name, scenario }: NamedScenario): string[] => [name, scenario.kind, '*']
   const name = all
@@ -98,7 +98,9 @@ function scenariosIn(subject: string, all: readonly NamedScenario[]): { name: st
     .sort((a, b) => b.length - a.length)[0]
   if (name === undefined) {
     const kinds = [...new Set(all.map(({ scenario }) => scenario.kind))].join(', ')
-    throw new Error(`'${subject}' names no scenario of this test: begin with one of ${kinds} or *, and a dot`)
+    throw new Error(
+      `'${subject}' matches no scenario of this test: begin with one of ${kinds} or *, followed by a dot`,
+    )
   }
   return { name, scenarios: all.filter((each) => namesOf(each).includes(name)).map((each) => each.name) }
 }
@@ -115,9 +117,9 @@ function checkPath(path: string, { flows, hasProgram }: Measurable): void {
   if (!known.includes(path)) {
     const near = nearest(path, known)
     throw new Error(
-      `there is no figure '${path}'${near === undefined ? ': the figures are those of --json' : `: is ${near} meant?`}`,
+      `Unknown metric '${path}'. ${near === undefined ? 'Use a field that --json prints' : `Did you mean ${near}?`}`,
     )
   }
   if (!PLAIN_PATHS.includes(path) && flows.length === 0 && !hasProgram)
-    throw new Error(`'${path}' is measured where somebody calls: give --traffic or --program`)
+    throw new Error(`'${path}' requires --traffic or --program`)
 }

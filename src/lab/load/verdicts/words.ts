@@ -1,6 +1,6 @@
-/** Results in words, the same on the terminal and on the page. */
+/** Formats load test results for both the terminal and the HTML report. */
 import { timeText } from '../../../page/words.js'
-import type { CallFigures, Downed, UnitFigures, Verdict } from '../result.js'
+import type { CallFigures, Downed, LoadResult, UnitFigures, Verdict } from '../result.js'
 
 const NAMES_MAX = 4
 
@@ -18,20 +18,20 @@ export function namesText(all: readonly string[]): string {
   return rest > 1 ? `${names.slice(0, NAMES_MAX).join(', ')} and ${rest} more` : names.join(', ')
 }
 
-/** The most frequent first. */
+/** Lists counts in descending order. */
 export function countsText(counts: Readonly<Record<string, number>>): string {
   const sorted = Object.entries(counts).sort(([, a], [, b]) => b - a)
   return sorted.map(([name, count]) => `${count.toLocaleString('en')} ${name}`).join(', ')
 }
 
-/** Empty where all went well. */
+/** Lists the affected calls by outcome. Empty if there are none. */
 export function harmText(...phases: readonly CallFigures[]): string {
   const sums = (['late', 'failed', 'lost', 'duplicates', 'disordered'] as const).map(
     (name) => [name, phases.reduce((sum, phase) => sum + phase[name], 0)] as const,
   )
   return sums
     .flatMap(([name, count]) =>
-      count === 0 ? [] : `${wholeText(count)} ${name === 'duplicates' ? 'twice' : name}`,
+      count === 0 ? [] : `${wholeText(count)} ${name === 'disordered' ? 'out of order' : name}`,
     )
     .join(', ')
 }
@@ -47,8 +47,8 @@ export function downedText(downed: readonly Downed[]): string {
   return [
     `${namesText(downed.map(({ nodeId }) => nodeId))} downed${whom === '' ? '' : ` by ${whom}`}`,
     ` after ${timeText(Math.min(...downed.map(({ afterMs }) => afterMs)))}`,
-    `; ${running === 0 ? 'none' : running} of them ran`,
-    away > 0 ? `, ${away} did not come back` : `, all were back after ${timeText(Math.max(...backMs))}`,
+    `; ${running} still running at the time`,
+    away > 0 ? `, ${away} did not rejoin` : `, all rejoined after ${timeText(Math.max(...backMs))}`,
   ].join('')
 }
 
@@ -56,16 +56,18 @@ export function unitsText(units: UnitFigures): string {
   const { starts, ownersMax, twoOwnersMs, ownerlessMs, fencesFallen, withoutOwner } = units
   return [
     `${counted(units.units, 'unit')}, ${counted(starts, 'start')}`,
-    ownersMax > 1 ? `${ownersMax} owners at once, for ${timeText(twoOwnersMs)} in all` : 'never two owners',
-    ownerlessMs > 0 ? `without an owner for up to ${timeText(ownerlessMs)}` : 'always an owner',
-    ...(fencesFallen > 0 ? [`${counted(fencesFallen, 'fence')} did not rise`] : []),
-    ...(withoutOwner > 0 ? [`${withoutOwner} without one at the end`] : []),
+    ownersMax > 1
+      ? `${ownersMax} simultaneous owners for ${timeText(twoOwnersMs)} in total`
+      : 'never two owners',
+    ownerlessMs > 0 ? `without an owner for up to ${timeText(ownerlessMs)}` : 'always owned',
+    ...(fencesFallen > 0 ? [`${counted(fencesFallen, 'fencing token')} did not increase`] : []),
+    ...(withoutOwner > 0 ? [`${withoutOwner} unowned at the end`] : []),
   ].join('; ')
 }
 
-/** A page has NaN where the file has null. */
+/** Handles NaN too, because the HTML report revives null as NaN. */
 export function valueText({ value }: Verdict): string {
-  return value === null || Number.isNaN(value) ? 'not measured, or never' : value.toLocaleString('en')
+  return value === null || Number.isNaN(value) ? 'no value' : value.toLocaleString('en')
 }
 
 export function settingsText(settings: Readonly<Record<string, unknown>>): string {
@@ -76,4 +78,9 @@ export function settingsText(settings: Readonly<Record<string, unknown>>): strin
 
 export function settingText(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value)
+}
+
+export function outcomeText({ line, isTimedOut }: LoadResult): string {
+  if (isTimedOut === true) return 'timed out'
+  return line.ok ? 'converged' : 'did not converge'
 }

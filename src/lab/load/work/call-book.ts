@@ -1,14 +1,19 @@
-/** The calls of all processes, added up by flow and slot: what was begun and has not ended anywhere is lost. */
+/**
+ * Aggregates the calls of all processes by flow and time slot. A call that never ends anywhere counts as
+ * lost.
+ */
 import type { CallFigures, Phases, Second, UserFigures } from '../result.js'
 import { type Flow, isOneWay, TIMEOUT_MS } from './flows.js'
 import { type Calls, noCalls, SLOT_MS, slotOf } from './journal.js'
 import { addCounts, type Latencies, percentileMs } from './latencies.js'
 
-/** The end of a call that is given up has to get here, too. */
+/** Extra time for the report of a timed-out call to reach the coordinator. */
 const GRACE_MS = 2000
 const SLOTS_A_SECOND = 1000 / SLOT_MS
 
-/** On the test's clock. `before` is from `beforeMs` to `fromMs`, `during` until `toMs`, `after` until `endMs`. */
+/**
+ * On the test's clock. `before` is from `beforeMs` to `fromMs`, `during` until `toMs`, `after` until `endMs`.
+ */
 export interface Spans {
   readonly beforeMs: number | undefined
   readonly fromMs: number
@@ -17,7 +22,7 @@ export interface Spans {
 }
 
 interface Counted extends Calls {
-  /** Undefined until they are asked for, and after more has arrived. */
+  /** Computed on demand, and cleared when more arrivals are added. */
   duplicates?: number | undefined
 }
 
@@ -25,7 +30,7 @@ export class CallBook {
   private readonly calls = new Map<string, Counted>()
   private readonly flows: ReadonlyMap<string, Flow>
 
-  /** Calls of other names are those that a program measures by itself. */
+  /** Names that are not in `flows` come from `context.measure`. */
   constructor(flows: readonly Flow[]) {
     this.flows = new Map(flows.map((flow) => [flow.name, flow]))
   }
@@ -44,7 +49,7 @@ export class CallBook {
     }
   }
 
-  /** Whether a call that was due before `untilMs` may still end. `answered` leaves out those that go one way. */
+  /** True if a call due before `untilMs` may still complete. `answered` ignores one-way messages. */
   isWaiting(untilMs: number, nowMs: number, which: 'answered' | 'all'): boolean {
     return [...this.calls.values()].some((calls) => {
       if (calls.slot >= slotOf(untilMs) || (which === 'answered' && this.goesOneWay(calls))) return false
@@ -53,7 +58,10 @@ export class CallBook {
     })
   }
 
-  /** Undefined where nobody has called. A fault hits calls that are under way: so `during` begins one slot earlier. */
+  /**
+   * Returns undefined without calls. `during` starts one slot early, because a fault also hits calls in
+   * flight.
+   */
   figures({ beforeMs, fromMs, toMs, endMs }: Spans): UserFigures | undefined {
     const [from, to, end] = [slotOf(fromMs) - 1, slotOf(toMs), slotOf(endMs)]
     const first = beforeMs === undefined ? from : Math.min(from, slotOf(beforeMs))
@@ -126,7 +134,7 @@ export class CallBook {
     }
   }
 
-  /** A message that arrives twice must not make up for one that never does. */
+  /** Subtracts duplicates, so that they cannot hide lost messages. */
   private done(calls: Counted): number {
     return calls.done - (this.goesOneWay(calls) ? duplicatesOf(calls) : 0)
   }

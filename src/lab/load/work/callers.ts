@@ -1,6 +1,6 @@
 /**
- * The users of the nodes in one process. They call at a steady rate whatever has come back, and a call is timed from when it was due: so a
- * process that falls behind shows in the times, and does not lower the load. Like a balancer they take turns among the nodes that are members.
+ * The open-loop load generator of one process. It calls at a fixed rate, round-robin over the local members.
+ * Latency is measured from when a call was due, which avoids coordinated omission.
  */
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { LOAD_BOUNDS } from '../bounds.js'
@@ -10,19 +10,21 @@ import type { Line } from './own-calls.js'
 import { testClockMs } from './test-clock.js'
 
 const TICK_MS = 5
-/** So long a call may wait for the next tick without that being anybody's fault: timers are a millisecond late. */
+/** The wait for the next tick, plus 1 ms of timer slack, does not count as latency. */
 const TICK_WAIT_MS = TICK_MS + 1
-/** A call that is overdue for so long is not made: a process that cannot keep up would else never answer again. */
+/**
+ * A call that is more overdue fails without being made. Otherwise an overloaded process would never catch up.
+ */
 const OVERDUE_MAX_MS = 2000
-/** A node that is to leave finishes its calls first, as a server does, for so long at most. */
+/** The maximum time for a leaving node to finish its open calls. */
 const DRAIN_MS = 10_000
 
-/** A node as its users see it. */
+/** Tracks the open calls of one node. */
 export class Desk {
   private open = 0
   private onIdle: (() => void) | undefined
 
-  /** `lines`: by the name of their flow. */
+  /** `lines` is keyed by flow name. */
   constructor(readonly lines: ReadonlyMap<string, Line>) {}
 
   note(change: 1 | -1): void {
@@ -51,7 +53,7 @@ export class Callers {
   private number = 0
   private timer: NodeJS.Timeout | undefined
 
-  /** `sender` tells this process from all others of the test. */
+  /** `sender` identifies this process within the test. */
   constructor(
     private readonly journal: Journal,
     private readonly sender: number,
@@ -65,14 +67,14 @@ export class Callers {
     this.desks = this.desks.filter((other) => other !== desk)
   }
 
-  /** From now on this share of each flow begins here. Replaces what was asked for before. */
+  /** Starts generating `share` of each flow, replacing any earlier schedule. */
   start(flows: readonly Flow[], share: number): void {
     clearInterval(this.timer)
     if (flows.length === 0 || share === 0) return
     const nowMs = sharedClockMs()
     const paces = flows.map((flow) => {
       const everyMs = 1000 / (flow.perSecond * share)
-      // Else all processes would call at the same moments.
+      // A random phase keeps processes from calling in step.
       return { flow, everyMs, nextMs: nowMs + Math.random() * everyMs, turn: 0 }
     })
     this.timer = setInterval(() => {
@@ -85,7 +87,7 @@ export class Callers {
     }, TICK_MS)
   }
 
-  /** A call that the program makes by itself. It comes to the same as without this. */
+  /** Times a call that the program makes, and passes its result or error through. */
   async measure<T>(name: string, lateMs: number, call: () => T): Promise<Awaited<T>> {
     const [fromMs, dueMs] = [sharedClockMs(), testClockMs()]
     this.journal.begun(name, dueMs)
@@ -99,7 +101,7 @@ export class Callers {
     }
   }
 
-  /** `fromMs` is of this machine's clock, which no comparison moves. */
+  /** `fromMs` is on the local clock, which offset corrections do not move. */
   private async call(flow: Flow, desk: Desk | undefined, fromMs: number): Promise<void> {
     const { journal, sender } = this
     const dueMs = fromMs + testClockMs() - sharedClockMs()

@@ -1,9 +1,12 @@
-/** Who was downed, by whom, and when it was a member again. Who is replaced by its own restart is not downed by anybody. */
+/**
+ * Derives which members were downed, by whom, and when they rejoined. Replacement by a restart does not
+ * count.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { Decision, Downed } from '../result.js'
 import type { Happening } from './journal.js'
 
-/** Each node of a losing side decides by itself: the first of them say what all say. */
+/** Bounds the report: every node on a losing side makes the same decision separately. */
 const DECISIONS_MAX = 100
 
 interface Fate {
@@ -13,7 +16,7 @@ interface Fate {
   endedMs?: number
 }
 
-/** By the incarnation, in the order in which it happened. */
+/** Returns the downed incarnations in time order. */
 export function fatesIn(happenings: readonly Happening[]): ReadonlyMap<Uid, Fate> {
   const fates = new Map<Uid, Fate>()
   const fateOf = ({ uid, nodeId }: { uid: Uid; nodeId: string }, atMs: number): Fate => {
@@ -30,7 +33,7 @@ export function fatesIn(happenings: readonly Happening[]): ReadonlyMap<Uid, Fate
   return fates
 }
 
-/** Of what has happened since `fromMs`, and timed from then. */
+/** Returns the downings and decisions since `fromMs`, with times relative to it. */
 export function downingsSince(
   history: readonly Happening[],
   fromMs: number,

@@ -1,4 +1,4 @@
-/** Which events of a node go into the journal. */
+/** Records a node's unit, downing and error events in the journal. */
 import type { DiagnosticsMessage } from '../../../cluster/events/events.js'
 import type { Journal } from './journal.js'
 import { testClockMs } from './test-clock.js'

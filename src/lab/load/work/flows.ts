@@ -1,33 +1,33 @@
-/** A flow is one kind of call at a steady rate. How it is written on the command line, and in a program. */
+/** Parses and validates flows. A flow is one kind of call at a fixed rate. */
 import { LOAD_BOUNDS } from '../bounds.js'
 
-/** `call` is a function of the user's program; the others are the test's own. */
+/** `call` invokes a function of the user's program. The other kinds are built in. */
 export type FlowKind = 'request' | 'send' | 'unit' | 'session' | 'publish' | 'call'
 
 export interface Flow {
   readonly name: string
   readonly kind: FlowKind
-  /** Of the whole cluster. */
+  /** The total rate across the cluster. */
   readonly perSecond: number
-  /** The least and the most; sizes are drawn evenly. */
+  /** The range from which payload sizes are drawn uniformly. */
   readonly bytes: readonly [number, number]
   /** `partners`, `any`, `role:NAME` or a nodeId. */
   readonly to: string
-  /** Of a handler of the program, in place of the test's own. */
+  /** The topic of a program handler to use instead of the built-in one. */
   readonly topic?: string | undefined
   /** A call that takes longer is late. */
   readonly lateMs: number
-  /** A call that has come to nothing by then is given up. */
+  /** How long to wait for a call to complete. */
   readonly timeoutMs: number
   readonly entities: number
   readonly shards: number
   readonly subscribers: number
 }
 
-/** Room for when it was due, its number and its sender. */
+/** The size of the due time, call number and sender in each payload. */
 export const STAMP_BYTES = 24
 export const LATE_DEFAULT_MS = 500
-/** As `messaging.requestTimeoutMs` and `unreachableTimeoutMs`, and as that of messages to units. */
+/** Matches skein's defaults: `plain` for requests, `patient` for messages to units. */
 export const TIMEOUT_MS = { plain: 10_000, patient: 60_000 } as const
 const HOUR_MS = 3_600_000
 
@@ -41,18 +41,18 @@ const KEYS: Readonly<Record<Exclude<FlowKind, 'call'>, readonly string[]>> = {
 const COMMON_KEYS = ['bytes', 'name', 'lateMs', 'timeoutMs']
 export const FLOW_USAGE = 'request:2000/s,bytes=100..4000,to=any'
 
-/** Whether a call is done when it has arrived, and not when it is answered. */
+/** True if a call completes on arrival rather than on reply. */
 export function isOneWay({ kind }: Pick<Flow, 'kind'>): boolean {
   return kind === 'send' || kind === 'session' || kind === 'publish'
 }
 
-/** Throws an `Error` that says what is wrong with it. */
+/** Parses a `--traffic` value. Throws an `Error` if it is invalid. */
 export function readFlow(text: string, lateMs = LATE_DEFAULT_MS): Flow {
   const [head = '', ...pairs] = text.split(',').map((word) => word.trim())
   const [, word = '', rate] = /^([a-z]+):(\d+(?:\.\d+)?)\/s$/.exec(head) ?? []
   if (!Object.hasOwn(KEYS, word))
     throw new Error(
-      `no traffic '${head}': write it as ${FLOW_USAGE}; kinds are ${Object.keys(KEYS).join(', ')}`,
+      `Invalid traffic '${head}': write it as ${FLOW_USAGE}; kinds are ${Object.keys(KEYS).join(', ')}`,
     )
   const kind = word as keyof typeof KEYS
   const known = [...KEYS[kind], ...COMMON_KEYS]
@@ -61,11 +61,12 @@ export function readFlow(text: string, lateMs = LATE_DEFAULT_MS): Flow {
       const [, key = '', value = ''] = /^(\w+)=(.+)$/.exec(pair) ?? []
       if (!known.includes(key))
         throw new Error(
-          `'${pair}' does not go with ${kind}: it takes ${known.map((k) => `${k}=`).join(', ')}`,
+          `'${pair}' is not an option of ${kind}. Choose from ${known.map((k) => `${k}=`).join(', ')}`,
         )
       return [key, value]
     }),
   )
+  if (given.size < pairs.length) throw new Error(`'${text}' sets the same option twice`)
   const whole = (key: string, usual: number, max: number): number =>
     within(key, given.get(key) ?? usual, 1, max)
   const isPatient = kind === 'unit' || kind === 'session'
@@ -84,13 +85,13 @@ export function readFlow(text: string, lateMs = LATE_DEFAULT_MS): Flow {
   }
 }
 
-/** Of what a program exports as `traffic`. Throws like `readFlow`. */
+/** Parses an entry of a program's `traffic` export. Throws like `readFlow`. */
 export function flowOfProgram(name: string, given: unknown, lateMs: number): Flow {
   if (typeof given === 'string') return { ...readFlow(given, lateMs), name: checkedName(name) }
   const { perSecond, call, lateMs: late, timeoutMs, ...others } = (given ?? {}) as Record<string, unknown>
   if (typeof call !== 'function' || Object.keys(others).length > 0)
     throw new Error(
-      `traffic.${name} must be { perSecond, call, lateMs, timeoutMs }, or a text as ${FLOW_USAGE}`,
+      `traffic.${name} must be { perSecond, call, lateMs, timeoutMs } or a string such as ${FLOW_USAGE}`,
     )
   return {
     ...readFlow('request:1/s'),
@@ -102,37 +103,39 @@ export function flowOfProgram(name: string, given: unknown, lateMs: number): Flo
   }
 }
 
-/** Throws for what is wrong with them together. */
+/** Checks the total count and rate, unique names and target nodes. */
 export function checkFlows(flows: readonly Flow[], nodes: number): void {
   const { flowsMax, callsPerSecondMax } = LOAD_BOUNDS
-  if (flows.length > flowsMax) throw new Error(`there are ${flows.length} flows, and ${flowsMax} may be`)
+  if (flows.length > flowsMax) throw new Error(`too many flows: ${flows.length}; the maximum is ${flowsMax}`)
   if (flows.reduce((sum, { perSecond }) => sum + perSecond, 0) > callsPerSecondMax)
-    throw new Error(`all flows together may have ${callsPerSecondMax} calls a second`)
+    throw new Error(`the total rate of all flows must not exceed ${callsPerSecondMax} calls per second`)
   for (const [i, { name, to }] of flows.entries()) {
     if (flows.findIndex((flow) => flow.name === name) !== i)
-      throw new Error(`two flows are called '${name}': give one of them name=`)
+      throw new Error(`two flows are named '${name}'. Rename one with name=`)
     if (Number(/^node-(\d+)$/.exec(to)?.[1]) >= nodes)
-      throw new Error(`'${name}' goes to ${to}, and the last node is node-${nodes - 1}`)
+      throw new Error(`flow '${name}' targets ${to}, but the last node is node-${nodes - 1}`)
   }
 }
 
-/** Limits name it between dots. */
+/** Validates a name, which must fit into the dotted path of a limit. */
 export function checkedName(name: unknown): string {
   if (typeof name === 'string' && /^[A-Za-z][\w-]{0,39}$/.test(name)) return name
-  throw new Error(`'${String(name)}' is no name: expected a letter, then up to 39 letters, digits, - or _`)
+  throw new Error(`Invalid name '${String(name)}': expected a letter, then up to 39 letters, digits, - or _`)
 }
 
 function checkedRate(perSecond: unknown): number {
   const { callsPerSecondMax } = LOAD_BOUNDS
   if (typeof perSecond === 'number' && perSecond > 0 && perSecond <= callsPerSecondMax) return perSecond
-  throw new Error(`a rate of ${String(perSecond)} a second: expected more than 0, up to ${callsPerSecondMax}`)
+  throw new Error(
+    `Invalid rate ${String(perSecond)}: expected more than 0 and at most ${callsPerSecondMax} per second`,
+  )
 }
 
 function checkedTarget(kind: FlowKind, to: string): string {
   const forms = kind === 'session' ? /^(partners|node-\d+)$/ : /^(partners|any|role:.+|node-\d+)$/
   if (forms.test(to)) return to
   const others = kind === 'session' ? '' : 'any, role:NAME '
-  throw new Error(`to=${to}: expected partners, ${others}or a node, as node-3`)
+  throw new Error(`to=${to}: expected partners, ${others}or a node such as node-3`)
 }
 
 function sizesOf(text: string): readonly [number, number] {
@@ -151,11 +154,11 @@ export function flowText({ kind, perSecond, bytes: [least, most], lateMs, ...flo
   const targets: Readonly<Record<FlowKind, string>> = {
     request: `requests to ${flow.to}`,
     send: `messages to ${flow.to}`,
-    session: `messages by sessions to ${flow.to}`,
+    session: `session messages to ${flow.to}`,
     unit: `requests to ${flow.entities} entities in ${flow.shards} shards`,
-    publish: `messages for ${flow.subscribers} subscribers`,
-    call: 'calls of the program',
+    publish: `messages to ${flow.subscribers} subscribers`,
+    call: 'program calls',
   }
-  const size = kind === 'call' ? '' : `, of ${least === most ? least : `${least} to ${most}`} bytes`
-  return `${perSecond} a second: ${targets[kind]}${size}; late after ${lateMs} ms`
+  const size = kind === 'call' ? '' : `, ${least === most ? least : `${least} to ${most}`} bytes each`
+  return `${targets[kind]} at ${perSecond}/s${size}; late after ${lateMs} ms`
 }

@@ -1,29 +1,31 @@
-/** What a process has seen of calls, units and downings since it was last asked. Times are those of the test's clock. */
+/**
+ * Buffers the calls and events of one process until the coordinator collects them. Times use the test clock.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import { LOAD_BOUNDS } from '../bounds.js'
 import { checkedName } from './flows.js'
 import { addCounts, type Latencies, noteLatency } from './latencies.js'
 
-/** Calls are counted by the slot of time in which they were due, whenever and wherever they end. */
+/** A call is counted in the slot in which it was due, regardless of when and where it ends. */
 export const SLOT_MS = 250
 const REASON_LENGTH_MAX = 120
 
 export interface Calls {
   readonly flow: string
   readonly slot: number
-  /** What is published counts once for each subscriber. */
+  /** A published message counts once per subscriber. */
   begun: number
-  /** Answered, or arrived; what arrives twice counts twice here. */
+  /** Replies or arrivals, including duplicates. */
   done: number
   late: number
   disordered: number
-  /** Of a session, which does not know whether they have arrived: nobody need wait for them. */
+  /** Session messages reported as undelivered. They may have arrived, but the test does not wait for them. */
   givenUp: number
-  /** Of those that were done, and of those that failed. */
+  /** The maximum latency of successful and failed calls. */
   longestMs: number
   readonly failed: Record<string, number>
   readonly latencies: Latencies
-  /** The numbers that have arrived, by their sender and, of what is published, their receiver. */
+  /** The call numbers received, by sender and, for `publish`, by receiver. */
   readonly arrivals: Record<string, number[]>
 }
 
@@ -36,7 +38,7 @@ interface OfNode {
 export type Happening = OfNode &
   (
     | { readonly type: 'joined' }
-    /** `isUnasked`: the test had not told it to. */
+    /** `isUnasked` is true if the test did not stop the node. */
     | { readonly type: 'ended'; readonly reason: string; readonly isUnasked: boolean }
     | { readonly type: 'unitStarted'; readonly unit: string; readonly fence: number }
     | { readonly type: 'unitStopped'; readonly unit: string }
@@ -52,13 +54,13 @@ export type Happening = OfNode &
 export interface Notes {
   readonly calls: readonly Calls[]
   readonly happenings: readonly Happening[]
-  /** Dead letters by their reason, and other events that tell of work gone wrong. */
+  /** Counts of dead letters by reason, and of other error events. */
   readonly troubles: Readonly<Record<string, number>>
-  /** What the program has counted. */
+  /** The program's `context.count` totals. */
   readonly counts: Readonly<Record<string, number>>
 }
 
-/** Its code, or else the beginning of what it says. */
+/** Returns the error's code, or else the start of its message. */
 export function reasonOf(error: unknown): string {
   const { code, message } = (error ?? {}) as { code?: unknown; message?: unknown }
   return String(typeof code === 'string' ? code : (message ?? error)).slice(0, REASON_LENGTH_MAX)
@@ -121,25 +123,26 @@ export class Journal {
     addCounts(this.troubles, { [name]: count })
   }
 
-  /** A trouble with the error that it was about. */
+  /** Counts an error event under its name and reason. */
   failure(name: string, error: unknown): void {
     const told = `${name}: ${reasonOf(error)}`
     if (this.failures.size < LOAD_BOUNDS.reasonsMax) this.failures.add(told)
     this.trouble(this.failures.has(told) ? told : `${name}: other`, 1)
   }
 
-  /** Throws for what is no name or no number, and for too many names. */
+  /** Adds to a program counter. Throws for an invalid name or amount, or too many counters. */
   count(name: string, by: number): void {
-    if (!Number.isFinite(by)) throw new Error(`'${name}' cannot be counted by ${by}`)
+    if (!Number.isFinite(by))
+      throw new Error(`cannot add ${by} to counter '${name}': expected a finite number`)
     if (!this.countNames.has(name)) {
       if (this.countNames.size >= LOAD_BOUNDS.countsMax)
-        throw new Error(`a program may count under ${LOAD_BOUNDS.countsMax} names; '${name}' is one more`)
+        throw new Error(`cannot add counter '${name}': the maximum is ${LOAD_BOUNDS.countsMax} counters`)
       this.countNames.add(checkedName(name))
     }
     addCounts(this.counts, { [name]: by })
   }
 
-  /** Hands over all that was noted, and begins anew. */
+  /** Returns the buffered records and clears them. */
   take(): Notes {
     const { calls, happenings, troubles, counts } = this
     this.calls = new Map()
@@ -163,7 +166,7 @@ export class Journal {
 
   private admit(flow: string): void {
     if (this.reasonsOf.size >= LOAD_BOUNDS.flowsMax)
-      throw new Error(`calls may be measured under ${LOAD_BOUNDS.flowsMax} names; '${flow}' is one more`)
+      throw new Error(`cannot add flow '${flow}': the maximum is ${LOAD_BOUNDS.flowsMax} flows`)
     this.reasonsOf.set(checkedName(flow), new Set())
   }
 }

@@ -1,6 +1,6 @@
-/** Times counted in steps of 2 %, so that those of many processes add up. A percentile is right within 1 %. */
+/** A mergeable latency histogram with 2% buckets. Percentiles are accurate to 1%. */
 
-/** How many there were of each step. */
+/** Counts by bucket index. */
 export type Latencies = Record<number, number>
 
 const LEAST_MS = 0.001
@@ -17,9 +17,9 @@ export function addCounts(sum: Record<string, number>, more: Readonly<Record<str
     sum[key] = (Object.hasOwn(sum, key) ? sum[key]! : 0) + count
 }
 
-/** The time that this share did not exceed; null where there is none. */
+/** Returns the quantile `share`, or null for an empty histogram. */
 export function percentileMs(latencies: Latencies, share: number): number | null {
-  // Keys that are whole numbers come in rising order.
+  // Objects iterate integer keys in ascending order.
   const steps = Object.entries(latencies)
   let rank = Math.ceil(share * steps.reduce((sum, [, count]) => sum + count, 0))
   for (const [step, count] of steps) {

@@ -1,4 +1,4 @@
-/** The journals of all processes in one place, and what a scenario has come to by them. */
+/** Merges the journals of all processes and derives the effects of each scenario. */
 import type { Uid } from '../../../core/model/address.js'
 import type { Consequences } from '../result.js'
 import { CallBook, type Spans } from './call-book.js'
@@ -30,12 +30,12 @@ export class Ledger {
     for (const uid of uids) this.standstills.push({ type, uid, atMs })
   }
 
-  /** When each incarnation was downed: from then on it is no mistake to miss it. */
+  /** Returns when each incarnation was downed. Later `unreachable` events are not false positives. */
   downedMs(): ReadonlyMap<Uid, number> {
     return new Map([...fatesIn(this.happenings)].map(([uid, { atMs }]) => [uid, atMs]))
   }
 
-  /** Ends a scenario. Its `after` stays, to be the `before` of the next one. */
+  /** Ends a scenario. Keeps the calls of its `after` phase as the next scenario's `before`. */
   close(spans: Spans): Consequences {
     const { fromMs, toMs, endMs } = spans
     const users = this.calls.figures(spans)

@@ -1,4 +1,6 @@
-/** Both ends of the flows that the test brings along, on one node. Each call carries when it was due, its number and its sender. */
+/**
+ * Implements the senders and receivers of built-in flows. Each call carries its due time, number and sender.
+ */
 import type { ClusterState, Member } from '../../../core/model/model.js'
 import type { MessageContext } from '../../../messaging/messaging.js'
 import type { Cluster } from '../../../node/skein-node.js'
@@ -6,34 +8,36 @@ import { type Flow, isOneWay } from './flows.js'
 import type { Journal } from './journal.js'
 import { testClockMs } from './test-clock.js'
 
-/** Each node sends to the members so many places after it. */
+/** The offsets of a node's partners in the member list. */
 export const PARTNERS_AT = [1, 7, 31, 127]
-/** Carries the stamp where the bytes go to a handler of the program. */
+/** Carries the stamp if the payload goes to a program's handler. */
 const STAMP_HEADER = 'skein-load'
 
 export interface Stamp {
   readonly dueMs: number
   readonly number: number
-  /** The process that numbers them. */
+  /** The sending process. */
   readonly sender: number
 }
 
 export interface Line {
-  /** Makes a call. Of one that goes one way it returns at how many nodes it is to arrive; else a promise of its answer. */
+  /**
+   * Makes a call. A one-way flow returns the number of receivers; other flows return a promise of the reply.
+   */
   call(stamp: Stamp): unknown
-  /** Resolves when nothing of it waits on this node any more. */
+  /** Resolves when this node has no queued messages of the flow. */
   flushed?(): Promise<void>
 }
 
 export interface NodeAtWork {
   readonly cluster: Cluster
   readonly index: number
-  /** Of the cluster as it was formed. */
+  /** The initial cluster size. */
   readonly nodes: number
   readonly journal: Journal
 }
 
-/** Offers what others call, and returns how this node calls them. */
+/** Registers the flow's handler on a node and returns its client. */
 export function openLine(flow: Flow, node: NodeAtWork): Line {
   switch (flow.kind) {
     case 'unit':
@@ -70,7 +74,7 @@ function toMembers(flow: Flow, node: NodeAtWork): Line {
   }
 }
 
-/** On their way to the program's handler. */
+/** Counts messages in middleware, before they reach the program's handler. */
 function countArrivals(flow: Flow, cluster: Cluster, arrive: Receiver): void {
   cluster.use(({ direction, headers, peer }, next) => {
     const text = direction === 'in' ? headers[STAMP_HEADER] : undefined
@@ -93,7 +97,9 @@ function toUnits(flow: Flow, node: NodeAtWork): Line {
   }
 }
 
-/** The partner is half the cluster away, so that sessions cross a cut, and some end where faults are done. */
+/**
+ * The default partner is half the cluster away, so that sessions cross partitions and reach fault targets.
+ */
 function bySession(flow: Flow, node: NodeAtWork): Line {
   const { cluster, index, nodes } = node
   const arrive = receiver(flow, node)
@@ -113,7 +119,7 @@ function bySession(flow: Flow, node: NodeAtWork): Line {
   }
 }
 
-/** Subscribers are spread evenly, and the last node is one: faults are done to the last ones. */
+/** Spreads subscribers evenly and includes the last node, because faults target the last nodes. */
 function toSubscribers(flow: Flow, node: NodeAtWork): Line {
   const { cluster, index, nodes } = node
   const topic = cluster.topic(topicOf(flow))
@@ -124,7 +130,7 @@ function toSubscribers(flow: Flow, node: NodeAtWork): Line {
   }
   return {
     call: (stamp) => {
-      // Nothing is promised to a member on its way out.
+      // Delivery to an exiting or downed member is not guaranteed.
       const { length } = topic.members().filter(({ status }) => status !== 'exiting' && status !== 'down')
       if (length === 0) throw new Error('noSubscriber')
       topic.publish(stamped(flow, stamp))
@@ -147,7 +153,9 @@ function receiver(flow: Flow, { journal, index }: NodeAtWork): Receiver {
   }
 }
 
-/** Among those that are up and reachable in this node's view, as a router chooses; a node that is named is meant whatever it does. */
+/**
+ * Picks a random up and reachable member, like a router. A named node is targeted regardless of its state.
+ */
 function chooser(to: string, cluster: Cluster): () => Member | string {
   if (to.startsWith('node-')) return () => to
   let seen: ClusterState | undefined

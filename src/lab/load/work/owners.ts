@@ -1,9 +1,11 @@
-/** Who ran which unit when, from the events of all nodes and from what the test did to their processes. No node's directory is asked. */
+/**
+ * Reconstructs unit ownership from node events and process signals, independently of any node's directory.
+ */
 import type { Uid } from '../../../core/model/address.js'
 import type { UnitFigures } from '../result.js'
 import type { Happening } from './journal.js'
 
-/** A process that is stopped or killed runs nothing. */
+/** Records a process being stopped, killed or resumed. A process that is not running owns no units. */
 export interface Standstill {
   readonly type: 'stood' | 'wentOn'
   readonly atMs: number
@@ -11,17 +13,17 @@ export interface Standstill {
 }
 
 interface Watched {
-  /** Those who believe that they run it. */
+  /** The incarnations that consider themselves the owner. */
   readonly holders: Set<Uid>
-  /** Those of them whose process runs, since `sinceMs`. */
+  /** The number of holders whose process is running. Unchanged since `sinceMs`. */
   owners: number
   sinceMs: number
   fence: number
 }
 
 /**
- * `history` is all that has happened since the test began, in any order; the figures are those of the time from `fromMs` to `toMs`. Undefined
- * where no unit has run. A unit is without an owner only once it has had one.
+ * Computes ownership statistics from `fromMs` to `toMs`, given the test's whole `history` in any order.
+ * Returns undefined if no unit ran. Time before a unit's first start does not count as ownerless.
  */
 export function unitFigures(
   history: readonly (Happening | Standstill)[],

@@ -1,4 +1,4 @@
-/** The clock of whoever runs the test, as a process with nodes reads it: its own machine's, moved by what the two differ. */
+/** The coordinator's clock as seen from a node process: the local clock plus the measured offset. */
 import { sharedClockMs } from '../../live/shared-clock.js'
 
 let offsetMs = 0

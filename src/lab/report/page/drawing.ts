@@ -1,11 +1,11 @@
-/** Plots with their captions, as sections of the page hold them. */
+/** Builds a report figure with a caption and a selector for its cases. */
 import { element } from '../../../page/element.js'
 import { drawInto } from './figure.js'
 
 export interface Drawing {
   readonly title: string
   readonly text?: string
-  /** The first is shown, and the reader chooses among them by their names. */
+  /** The selectable cases. The first is shown initially. */
   readonly cases: readonly Case[]
 }
 

@@ -1,8 +1,8 @@
-/** Plots that are drawn again when their room changes. */
-/** Smaller changes are left to the browser, which scales what it has. */
+/** Redraws plots when their container is resized. */
+/** For smaller changes, the browser scales the existing plot. */
 const WIDTH_STEP = 8
 
-/** `draw` is given the width in pixels that there is inside `container`. Returns a function that draws again at once. */
+/** Calls `draw` with the container's width in pixels. Returns a function that forces a redraw. */
 export function drawInto(container: HTMLElement, draw: (width: number) => Element): () => void {
   let drawnWidth = 0
   const redraw = (): void => {

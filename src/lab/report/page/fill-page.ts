@@ -1,11 +1,11 @@
-/** What all reports have: a heading that says what was run, sections, links to them, and what to keep in mind. */
+/** Fills the parts that all reports share: run description, sections, navigation and notes. */
 
 import { element } from '../../../page/element.js'
 import { themeSwitch } from '../../../page/theme.js'
 import { timeText } from '../../../page/words.js'
 import type { RunFacts } from '../run-facts.js'
 
-/** Puts `contents` where the selectors point. Sections with no plot, table or list in them are taken out. */
+/** Appends `contents` at their selectors, and removes sections without a plot, table or list. */
 export function fillPage(run: RunFacts, contents: Readonly<Record<string, readonly HTMLElement[]>>): void {
   document.getElementById('theme')!.append(themeSwitch())
   document.getElementById('run')!.textContent = runText(run)

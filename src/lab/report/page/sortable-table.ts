@@ -1,12 +1,12 @@
-/** A table that sorts by any column: its headings are buttons. */
+/** A table whose header buttons sort it by any column. */
 import { element } from '../../../page/element.js'
 
 export interface Column<T> {
   readonly heading: string
-  /** Longer words for the heading. */
+  /** The tooltip of the heading. */
   readonly hint?: string
   text(row: T): string
-  /** What it is sorted by; missing values (NaN) come last, either way. The text, if left out. */
+  /** The sort key. NaN always sorts last. Default: the cell text. */
   value?(row: T): number
 }
 
@@ -43,7 +43,7 @@ export function sortableTable<T>(caption: string, columns: readonly Column<T>[])
     body,
   )
   return {
-    // Wide tables scroll, also by keyboard.
+    // `tabindex` lets keyboard users scroll a wide table.
     element: element('div', { class: 'scroll', tabindex: '0', role: 'region', 'aria-label': caption }, table),
     show: (next) => {
       rows = next

@@ -1,10 +1,11 @@
 /**
- * A member of an Akka or Pekko cluster: the reference documentation's "Failure Detector", "Gossip" and "Split Brain Resolver", with
- * their defaults. Each member asks the 9 that follow it on a ring for an answer every second; phi 8 with an acceptable pause of 3 s is looked at once a
- * second. Who holds whom for unreachable travels with the gossip, one push-pull a second with a random member, and one accuser suffices. If the
- * unreachable ones have been the same for 20 s, the first of the others removes them.
+ * Models an Akka or Pekko member with default settings, following "Failure Detector", "Gossip" and "Split
+ * Brain Resolver" in the reference documentation.
  *
- * Left out: convergence, joining, and downing everybody where nothing gets stable.
+ * Every second, a member probes its 9 successors on a ring, evaluates phi (threshold 8, pause 3 s), and
+ * gossips with a random member. One observer suffices to mark a member unreachable. When the unreachable set
+ * has been stable for 20 s, the first reachable member removes it. Convergence, joining and
+ * down-all-when-unstable are not modelled.
  */
 import { PhiAkkaDetector, type PhiAkkaOptions } from '../../../../detectors/phi-akka.js'
 import { randomInteger } from '../../../../time/random.js'
@@ -15,17 +16,17 @@ export interface AkkaSettings {
   readonly intervalMs: number
   /** Whether unreachable members are removed in the end. */
   readonly removes: boolean
-  /** Where it differs from Akka's defaults. */
+  /** Overrides of Akka's defaults. */
   readonly phi?: Partial<PhiAkkaOptions>
 }
 
-/** What one member holds against others; replaced as a whole. */
+/** One observer's immutable reachability record. */
 interface Row {
   readonly version: number
   readonly unreachable: readonly number[]
 }
 
-/** Replaced as a whole, so that those that agree share it. */
+/** Immutable, so that members with equal views can share one object. */
 interface View {
   readonly rows: readonly Row[]
   readonly removed: readonly number[]
@@ -41,7 +42,7 @@ const REAP_MS = 1000
 const GOSSIP_MS = 1000
 const STABLE_AFTER_MS = 20_000
 
-/** Addresses, sequence and time; a version for each member; its address and status besides. Estimates. */
+/** Estimated sizes of a heartbeat, and of each member's version and status in gossip. */
 const BEAT_BYTES = 60
 const VERSION_BYTES = 8
 const MEMBER_BYTES = 40
@@ -75,7 +76,7 @@ export class AkkaNode implements Process<AkkaMessage> {
   }
 
   receive(from: number, message: AkkaMessage): void {
-    // It hears of its end, and goes.
+    // Inform a removed member of its removal, so that it stops.
     if (this.view.removed.includes(from)) return this.tell(from, false)
     switch (message.kind) {
       case 'beat':
@@ -110,7 +111,7 @@ export class AkkaNode implements Process<AkkaMessage> {
   private onAnswer(from: number): void {
     const nowMs = this.port.nowMs()
     const detector = this.detectors.get(from)
-    // The interval that ends a suspicion is not learnt.
+    // The interval that ends a suspicion is not learned.
     detector?.heartbeat(nowMs, 0, 0, !detector.suspects(nowMs))
   }
 
@@ -134,7 +135,7 @@ export class AkkaNode implements Process<AkkaMessage> {
     if (others.length > 0) this.tell(others[randomInteger(port.random, 0, others.length - 1)]!, true)
   }
 
-  /** Versions alone to those that know as much; which costs nothing to find out here. */
+  /** Sends the view. Until the first reachability change, only the versions count as traffic. */
   private tell(to: number, wantsAnswer: boolean): void {
     const isQuiet = this.view.rows.every(({ version }) => version === 0)
     const bytes = this.port.size * (isQuiet ? VERSION_BYTES : VERSION_BYTES + MEMBER_BYTES)
@@ -163,7 +164,7 @@ export class AkkaNode implements Process<AkkaMessage> {
     }
   }
 
-  /** In the eyes of anybody who is still a member. */
+  /** Returns the members that any remaining member considers unreachable. */
   private unreachable(): number[] {
     const { rows, removed } = this.view
     const accused = rows.flatMap((row, observer) => (removed.includes(observer) ? [] : row.unreachable))
@@ -183,7 +184,7 @@ export class AkkaNode implements Process<AkkaMessage> {
   }
 }
 
-/** Whom a member watches: those that follow it on the ring. */
+/** Returns the observer's successors on the ring. */
 function subjectsOf(size: number, observer: number): number[] {
   const ring = ringOf(
     Array.from({ length: size }, (_, node) => node),

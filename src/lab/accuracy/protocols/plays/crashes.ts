@@ -1,12 +1,12 @@
-/** S0, S12, S14 to S17: nodes that are gone, one by one or together, and come back as new processes. */
+/** Crash and restart experiments: S0, S12 and S14 to S17. */
 import type { Random } from '../../../../time/random.js'
 import { ALL, type Arena } from '../arena.js'
 import { type Play, runsOf } from '../play.js'
 
 const SECOND_MS = 1000
-/** A packet in 500,000, as in a quiet data centre. */
+/** One packet in 500,000, as in a quiet data centre. */
 const QUIET_LOSS = 2e-6
-/** The slowest of the protocols has told everybody by then. */
+/** Enough time for the slowest protocol to inform every node. */
 const DETECTED_MS = 25 * SECOND_MS
 
 export function quiet(quick: boolean): Play[] {
@@ -26,7 +26,7 @@ export function quiet(quick: boolean): Play[] {
   ]
 }
 
-/** From a kernel that closes the connections of a dead process to one that keeps those of a stopped one. Without power: S0. */
+/** Compares kinds of failure, with and without closed connections. S0 covers power loss. */
 export function crashes(quick: boolean): Play[] {
   const kinds: Readonly<Record<string, (arena: Arena, node: number) => void>> = {
     killed: (arena, node) => arena.crash(node, 'killed'),
@@ -58,7 +58,7 @@ export function crashes(quick: boolean): Play[] {
     }))
 }
 
-/** One node in 25, at moments within 0.2 s. */
+/** Crashes one node in 25 within 0.2 s. */
 export function rack(quick: boolean): Play[] {
   return [
     {
@@ -77,7 +77,7 @@ export function rack(quick: boolean): Play[] {
   ]
 }
 
-/** Every 5 s a node ends, and starts again at its address after 0.2 to 3 s. */
+/** Kills one node at a time, restarts it after 0.2 to 3 s, and waits 5 s. */
 export function restarts(quick: boolean): Play[] {
   return [
     {
@@ -97,7 +97,7 @@ export function restarts(quick: boolean): Play[] {
   ]
 }
 
-/** Every 20 s one node in ten ends, all at one moment, and is started again after 0.5 s. */
+/** Kills 10% of the nodes every 20 s and restarts them after 0.5 s. */
 export function deployment(quick: boolean): Play[] {
   return [
     {
@@ -125,7 +125,7 @@ export function neverReading(quick: boolean): Play[] {
       aim: 'fast',
       size: quick ? 20 : 50,
       runs: runsOf(quick),
-      // A node of skein that hears nobody is heard by all: it finds itself in a minority, and takes itself down.
+      // Others still hear a skein node that receives nothing. It sees itself in a minority and downs itself.
       removes: true,
       levels: ['node', 'cluster'],
       happen: (arena, random) =>
@@ -137,7 +137,7 @@ export function neverReading(quick: boolean): Play[] {
   ]
 }
 
-/** So many nodes, at any phase of the protocol, and each when the one before has been dealt with. */
+/** Fails `count` nodes at random protocol phases, leaving time to detect each one. */
 function crashInTurn(arena: Arena, random: Random, count: number, strike: (node: number) => void): void {
   for (let turn = 0; turn < count; turn++) {
     arena.clock.runFor(random() * SECOND_MS)

@@ -1,4 +1,4 @@
-/** S2, S3, S9, S10, S11: packets that are lost, everywhere, on one link, or around a few nodes. */
+/** Packet loss experiments: S2, S3 and S9 to S11. */
 import type { Random } from '../../../../time/random.js'
 import { ALL, type Arena } from '../arena.js'
 import { type Play, runsOf } from '../play.js'
@@ -7,8 +7,8 @@ const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS
 
 /**
- * Between continents. Each pair of nodes is cut off from each other now and then as JAIST was from EPFL in a week of beats (Hayashibara 2004):
- * 814 times, mostly for 0.1 s, up to 109 s.
+ * Models intercontinental links. Each pair has outages like those measured between JAIST and EPFL
+ * (Hayashibara 2004): 814 in a week, mostly of 0.1 s and up to 109 s.
  */
 export function wideArea(quick: boolean): Play[] {
   return [
@@ -35,7 +35,7 @@ export function wideArea(quick: boolean): Play[] {
   ]
 }
 
-/** A Pareto distribution of shape 0.57 that ends at 1093 beats, 100 ms apart. */
+/** Draws from a Pareto distribution with shape 0.57, truncated at 1093 intervals of 100 ms. */
 function outageMs(random: Random): number {
   const shape = 0.57
   return 100 * (1 - random() * (1 - 1093 ** -shape)) ** (-1 / shape)
@@ -65,7 +65,7 @@ export function randomLoss(quick: boolean): Play[] {
   }))
 }
 
-/** One link each of four members that watch the other end: nobody is to be missed, and the observer is to notice. */
+/** Breaks five monitored links. Each observer should notice, but no member should be removed. */
 export function badLink(quick: boolean): Play[] {
   const size = quick ? 30 : 100
   return (quick ? ['both ways'] : ['both ways', 'one way']).map((way) => ({
@@ -89,7 +89,7 @@ export function badLink(quick: boolean): Play[] {
   }))
 }
 
-/** They hear nothing and hear again: gone for good, or never, but not by turns. */
+/** Toggles the inbound traffic of faulty nodes. A protocol should reach one stable decision. */
 export function flapping(quick: boolean): Play[] {
   return (quick ? [20_000] : [20_000, 5000, 2000, 200]).map((turnMs) => ({
     scenario: 'S10',
@@ -141,7 +141,7 @@ export function heavyLoss(quick: boolean): Play[] {
     }))
 }
 
-/** 1 % of the nodes, and at least one. */
+/** Selects 1% of the nodes, and at least one. */
 function faultyOf({ size }: Arena): number[] {
   return Array.from({ length: Math.ceil(size / 100) }, (_, i) => 50 * i)
 }

@@ -1,4 +1,4 @@
-/** S5 to S8, S13, S18: nodes that stand still, or whose clocks do not tell the time. */
+/** Pause and clock experiments: S5 to S8, S13 and S18. */
 import type { Random } from '../../../../time/random.js'
 import type { Arena } from '../arena.js'
 import { type Play, runsOf } from '../play.js'
@@ -6,7 +6,7 @@ import { type Play, runsOf } from '../play.js'
 const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS
 
-/** Median 400 ms, one in 100 longer than 4.1 s; each node has one in ten minutes, here ten times as often. */
+/** Stalls have p50 400 ms and p99 4.1 s. The modelled rate, one per ten minutes, is accelerated tenfold. */
 const STALL = { medianMs: 400, sigma: 1, everyMs: MINUTE_MS, haste: 10 }
 
 export function senderStalls(quick: boolean): Play[] {
@@ -40,7 +40,7 @@ export function senderStalls(quick: boolean): Play[] {
   ]
 }
 
-/** One node in ten stands still for up to 10 s, twice a minute: whom it accuses, it accuses wrongly. */
+/** Pauses 10% of the nodes for up to 10 s, twice a minute. Their suspicions are false positives. */
 export function observerStalls(quick: boolean): Play[] {
   return [
     {
@@ -65,8 +65,8 @@ export function observerStalls(quick: boolean): Play[] {
 }
 
 /**
- * The grid of Lifeguard's authors: some of 128 nodes neither send nor read for a while, run for a while, and so on, all from the same moment. A
- * mistake is to miss one of the others.
+ * Reproduces the Lifeguard paper's grid: some of 128 nodes alternate, in step, between blocked and running.
+ * Reporting any other node is a false positive.
  */
 export function starvation(quick: boolean): Play[] {
   const cells = quick
@@ -80,7 +80,7 @@ export function starvation(quick: boolean): Play[] {
     scenario: 'S7',
     parameters: { frozenMs, runningMs, concurrent },
     size: 128,
-    // The cells are taken together.
+    // The grid cells are pooled, so one run each suffices.
     runs: 1,
     levels: ['node'],
     happen: (arena) => {
@@ -93,7 +93,7 @@ export function starvation(quick: boolean): Play[] {
   }))
 }
 
-/** All 20 nodes of one host stand still at the same moments, for up to 3 s, and run for as long. */
+/** Pauses the 20 nodes of one host together for up to 3 s, then runs them for the same time. */
 export function overloadedHost(quick: boolean): Play[] {
   return [
     {
@@ -115,7 +115,7 @@ export function overloadedHost(quick: boolean): Play[] {
   ]
 }
 
-/** Monotonic clocks that go ahead by 1 s to an hour at once, as after a sleep that the peers did not see. Wall clocks are read by nobody. */
+/** Advances monotonic clocks by 1 s to 1 h. No protocol reads the wall clock. */
 export function jumpingClocks(quick: boolean): Play[] {
   return [
     {
@@ -134,7 +134,7 @@ export function jumpingClocks(quick: boolean): Play[] {
   ]
 }
 
-/** Its native thread answers, and its application never will: dead, though not at once. */
+/** Blocks an event loop permanently while the native thread keeps running. The node counts as failed. */
 export function deadLoops(quick: boolean): Play[] {
   return [
     {
@@ -159,7 +159,7 @@ function repeat(arena: Arena, everyMs: number, run: () => void): void {
   arena.clock.schedule(everyMs, () => repeat(arena, everyMs, run))
 }
 
-/** By Box and Muller. */
+/** Draws a standard normal value (Box-Muller). */
 function normal(random: Random): number {
   return Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random())
 }

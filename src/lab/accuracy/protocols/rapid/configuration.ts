@@ -1,13 +1,13 @@
 /**
- * A view of Rapid: its members, and who watches whom in it (section 4.1 of the paper). All members of a view share one.
+ * A Rapid configuration: its members and monitoring topology (section 4.1 of the paper).
  *
- * Each member watches those that stand K pseudo-random distances behind it on one ring, not its successors on K rings: these are K different
- * ones, and are watched by K different ones, in a small cluster, too.
+ * The paper uses K rings. This model uses K pseudo-random offsets on one ring, which gives each member K
+ * distinct observers and subjects even in a small cluster.
  */
 import { mix } from '../../../../core/model/hash.js'
 import { ringOf } from '../rings.js'
 
-/** K. */
+/** K in the paper. */
 export const OBSERVERS = 10
 
 export class Configuration {
@@ -27,7 +27,6 @@ export class Configuration {
     return this.places.has(member)
   }
 
-  /** Whom this member watches. */
   subjectsOf(observer: number): readonly number[] {
     return this.behind(observer, 1)
   }
@@ -36,7 +35,7 @@ export class Configuration {
     return this.behind(subject, -1)
   }
 
-  /** Without these. */
+  /** Returns the next configuration, without the removed members. */
   without(removed: readonly number[]): Configuration {
     return new Configuration(
       this.number + 1,
@@ -54,7 +53,7 @@ export class Configuration {
   }
 }
 
-/** K different ones, or as many as there are. */
+/** Chooses up to K distinct ring offsets. */
 function distancesOf(number: number, members: number): number[] {
   const all = Array.from({ length: Math.max(0, members - 1) }, (_, i) => i + 1)
   return all.sort((a, b) => mix(a ^ mix(number)) - mix(b ^ mix(number))).slice(0, OBSERVERS)

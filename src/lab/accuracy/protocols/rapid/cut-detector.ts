@@ -1,15 +1,15 @@
 /**
- * Multi-process cut detection (Rapid, section 4.2): nothing is proposed while anybody is accused by some of its observers and not yet by nearly
- * all, so that what fails together is removed together.
+ * Rapid's multi-process cut detection (section 4.2). It delays a proposal while any member has between L and
+ * H alerts, so that members that fail together are removed together.
  */
 import { type Configuration, OBSERVERS } from './configuration.js'
 
-/** H and L. */
+/** The watermarks H and L. */
 const HIGH = 9
 const LOW = 3
 
 export class CutDetector {
-  /** Who accuses each subject; for as long as the view lasts. */
+  /** The observers that have raised an alert about each subject in this configuration. */
   private readonly accusers = new Map<number, Set<number>>()
 
   constructor(
@@ -23,19 +23,19 @@ export class CutDetector {
     else known.add(observer)
   }
 
-  /** Accused by some, and neither clearly sound nor clearly faulty. */
+  /** Returns the members with at least L but fewer than H alerts. */
   undecided(): number[] {
     return this.accusedBy(this.low, HIGH - 1)
   }
 
-  /** Those that are to be removed together; none while somebody is undecided. */
+  /** Returns the members to remove together, or none while any member is undecided. */
   cut(): number[] {
     this.accuseImplicitly()
     if (this.undecided().length > 0) return []
     return this.accusedBy(HIGH, OBSERVERS).sort((a, b) => a - b)
   }
 
-  /** Who may be about to be removed can no longer accuse: the edge between two of them counts as faulty. */
+  /** Adds implicit alerts between suspects, because a failed observer cannot send its own. */
   private accuseImplicitly(): void {
     const suspects = new Set(this.accusedBy(this.low, OBSERVERS))
     if (suspects.size < 2) return

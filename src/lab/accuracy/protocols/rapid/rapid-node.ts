@@ -1,12 +1,11 @@
 /**
- * A member of Rapid (Suresh, Malkhi, Gopalan, Carreiro, Lokhandwala, "Stable and Consistent Membership at Scale with Rapid", USENIX ATC
- * 2018), K = 10, H = 9, L = 3: each member probes the ten that it watches once a second, and accuses it for good when 4 of the last 10
- * probes have failed (section 6). Accusations go to everybody, those of 100 ms together, and make a cut (4.2). Members that wait for the last
- * accusers of somebody have all of its observers say so after a while (4.2, reinforcement).
+ * Models a Rapid member with K = 10, H = 9 and L = 3 (Suresh, Malkhi, Gopalan, Carreiro and Lokhandwala,
+ * "Stable and Consistent Membership at Scale with Rapid", USENIX ATC 2018). A member raises an irrevocable
+ * alert when 4 of its last 10 probes of a subject fail (section 6). It broadcasts alerts in batches of 100
+ * ms, and reinforces alerts about undecided subjects (4.2).
  *
- * Consensus is simplified: everybody tells everybody which cut it has seen, and three quarters of the members with the same one decide, as in
- * Fast Paxos (4.3). Where they do not agree, the first member decides for the cut that most have seen, without the rounds of
- * Paxos. Nobody who was removed joins again.
+ * Consensus is simplified. Three quarters of identical votes decide, as in Fast Paxos (4.3). Otherwise the
+ * first voter picks the most common proposal, without classic Paxos rounds. Removed members do not rejoin.
  */
 import type { Port, Process } from '../datagram-world.js'
 import type { Configuration } from './configuration.js'
@@ -21,16 +20,16 @@ export type RapidMessage =
 const PROBES = 10
 const FAILED_MAX = 4
 const BATCH_MS = 100
-/** How long somebody is undecided before its observers are to accuse it, whatever they see. */
+/** After a subject has been undecided for this long, all its observers raise an alert. */
 const REINFORCE_AFTER_MS = 10_000
 /** How long to wait for the votes of three quarters. */
 const RECOVER_AFTER_MS = 1000
 
-/** Estimates: a probe, an accusation or the name of a member in a vote, and what comes around them. */
+/** Estimated sizes of a probe, alert or vote entry, and of the message frame. */
 const ENTRY_BYTES = 20
 const FRAME_BYTES = 20
 
-/** The last probes of one subject, a bit each. */
+/** Probe history of one subject. `failures` has one bit per probe. */
 interface Watch {
   failures: number
   answered: boolean
@@ -43,7 +42,7 @@ export class RapidNode implements Process<RapidMessage> {
   private watches = new Map<number, Watch>()
   private alerts: number[] = []
   private voters = new Set<number>()
-  /** Votes for each cut, by its members with commas between them. */
+  /** Vote counts, keyed by the comma-separated members of the proposal. */
   private tally = new Map<string, number>()
   private undecidedSinceMs: number | undefined
 
@@ -51,7 +50,7 @@ export class RapidNode implements Process<RapidMessage> {
     private readonly port: Port<RapidMessage>,
     private readonly intervalMs: number,
     first: Configuration,
-    /** Where they differ from the paper's: failed probes that make an accusation, and L. */
+    /** Overrides the failed probes needed for an alert, and L. */
     private readonly tuning: { readonly failedMax?: number; readonly low?: number } = {},
   ) {
     this.configuration = first
@@ -71,7 +70,7 @@ export class RapidNode implements Process<RapidMessage> {
       const watch = this.watches.get(from)
       if (watch !== undefined) watch.answered = true
     }
-    // Whoever is behind is told of the newest view, and whoever was removed learns it so.
+    // Send the current configuration to an outdated sender. This also informs removed members.
     if (message.view < number) this.tellView(from)
     if (message.view !== number) {
       if (message.kind === 'decision' && message.next.number > number) this.enter(message.next)
@@ -147,7 +146,9 @@ export class RapidNode implements Process<RapidMessage> {
     if (same * 4 >= this.configuration.members.length * 3) this.enter(this.configuration.without(cut))
   }
 
-  /** Three quarters have not agreed in time: the first member that votes decides for what most have seen, if it has heard most of them. */
+  /**
+   * Fallback from the fast path: given a majority of votes, the first voter picks the most common proposal.
+   */
   private recover(number: number): void {
     const { configuration, port, voters } = this
     if (configuration.number !== number) return

@@ -1,6 +1,6 @@
 /**
- * What a member of SWIM passes on: the newest word on each other member, on top of messages that are sent anyway (section 4.1 of the
- * paper). Each word travels `retransmit * log10(n + 1)` times, rounded up; those that have travelled least go first.
+ * SWIM's queue of membership updates to piggyback (section 4.1 of the paper). It keeps the latest update per
+ * member and sends it `ceil(retransmit * log10(n + 1))` times, least-sent first.
  */
 
 export type Status = 'alive' | 'suspect' | 'dead'
@@ -9,7 +9,7 @@ export interface Word {
   readonly subject: number
   readonly status: Status
   readonly incarnation: number
-  /** Who said it first: a second accuser confirms a suspicion. */
+  /** The originator. A suspicion from a second originator is a confirmation. */
   readonly from: number
 }
 
@@ -17,9 +17,9 @@ export const NO_NEWS: readonly Word[] = []
 const UNSAID = -1
 
 export class News {
-  /** By how often they have been sent, then by subject. */
+  /** Indexed by transmission count, then by subject. */
   private readonly words: readonly Map<number, Word>[]
-  /** How often the word on each subject has been sent. */
+  /** The transmission count of each subject's update. */
   private readonly sent: Int8Array
   private count = 0
 
@@ -36,13 +36,13 @@ export class News {
     return this.count === 0
   }
 
-  /** Replaces what was to be said of the same member. */
+  /** Replaces any queued update about the same member. */
   add(word: Word): void {
     this.remove(word.subject)
     this.put(word, 0)
   }
 
-  /** What the next message carries. */
+  /** Returns the updates for the next message and counts their transmission. */
   take(): readonly Word[] {
     if (this.count === 0) return NO_NEWS
     const taken: Word[] = []

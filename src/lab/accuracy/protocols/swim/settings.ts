@@ -1,41 +1,40 @@
 /**
- * Constants of SWIM and of what Lifeguard adds to it (Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate
- * Failure Detection", 2018), as published and as in memberlist. Times in milliseconds.
+ * Settings of SWIM, memberlist and Lifeguard (Dadgar, Phillips and Currey, "Lifeguard: Local Health Awareness
+ * for More Accurate Failure Detection", 2018). Times are in milliseconds.
  */
 
 export interface SwimSettings {
   /** T', the protocol period: one member is probed in each. */
   readonly periodMs: number
-  /** Without an answer by then, others are asked to probe. */
+  /** Timeout of a direct probe, after which indirect probes start. */
   readonly answerWithinMs: number
-  /** k, whom a member asks. */
+  /** k, the number of indirect probes. */
   readonly relays: number
-  /** Words on other members in one message. */
+  /** Maximum updates per message. */
   readonly wordsMax: number
-  /** Each word is sent `retransmit * log10(n + 1)` times by each member. */
+  /** Each member sends each update `retransmit * log10(n + 1)` times. */
   readonly retransmit: number
   /** alpha: a suspicion lasts at least `suspicion * log10(n)` periods. */
   readonly suspicion: number
-  /** beta: at first it lasts so many times as long, and less with every member that confirms it. 1: always as long. */
+  /** beta, the initial multiplier of the suspicion timeout. Confirmations reduce it to 1. */
   readonly suspicionStretch: number
-  /** Other accusers after which a suspicion lasts no longer than at least. */
+  /** The number of confirmations that reduces the suspicion timeout to its minimum. */
   readonly confirmations: number
-  /** S, of LHA-Probe: the worst score of a member's own health; with each point its period gets longer by itself. 0: no score. */
+  /** S, the maximum local health score. Each point adds one period to the probe interval; 0 disables it. */
   readonly healthMax: number
-  /** Whether the time for an answer grows with the score, too. */
+  /** Whether the health score also multiplies the probe timeout. */
   readonly stretchesAnswer: boolean
-  /** Whether relays that do not even say that they got no answer count instead of the failed probe, not beside it. */
+  /** Whether missing nacks replace the failed probe in the health score, instead of adding to it. */
   readonly countsOnlySilentRelays: boolean
-  /** Buddy: a suspected member hears of it with the next probe. */
+  /** Buddy system: a probe of a suspected member carries the suspicion. */
   readonly tellsSuspects: boolean
-  /** While there are words to pass on, so many members get a message of their own so often. */
+  /** Interval and fan-out of dedicated gossip while updates are queued. */
   readonly gossip: { readonly everyMs: number; readonly to: number }
 }
 
 /**
- * SWIM as Lifeguard was compared with it: memberlist without Lifeguard, a period of 1 s, 500 ms for an answer, k = 3, alpha = 5. Words travel on the
- * probes, as in the paper of SWIM, and on messages of their own (1,400 B, 28 words, to three members every 200 ms): with the probes'
- * alone a member is declared dead long before its contradiction is known, and SWIM errs ten times as often.
+ * The Lifeguard paper's baseline: memberlist without Lifeguard. It also sends dedicated gossip (28 updates in
+ * 1,400 B). With piggybacking alone, refutations spread too slowly and false positives rise tenfold.
  */
 export const SWIM: SwimSettings = {
   periodMs: 1000,
@@ -63,7 +62,10 @@ export const LIFEGUARD: SwimSettings = {
   tellsSuspects: true,
 }
 
-/** memberlist's `DefaultLANConfig`: alpha = 4, two confirmations, and a score up to 7 that stretches the period only. */
+/**
+ * memberlist's `DefaultLANConfig`: alpha = 4, two confirmations, and a score up to 7 that stretches the
+ * period only.
+ */
 export const MEMBERLIST: SwimSettings = {
   ...LIFEGUARD,
   suspicion: 4,
@@ -73,7 +75,7 @@ export const MEMBERLIST: SwimSettings = {
   countsOnlySilentRelays: true,
 }
 
-/** How long a suspicion lasts that so many others have confirmed. */
+/** Returns the suspicion timeout after `confirmed` confirmations. */
 export function suspicionMs(settings: SwimSettings, members: number, confirmed: number): number {
   const minMs = settings.suspicion * Math.max(1, Math.log10(members)) * settings.periodMs
   if (settings.confirmations === 0) return minMs

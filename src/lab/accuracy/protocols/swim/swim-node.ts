@@ -1,11 +1,10 @@
 /**
- * A member of SWIM (Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process Group Membership Protocol", DSN
- * 2002): each period it probes one other member, round-robin in an order that is shuffled anew after each round (4.3), first itself, then
- * through k others (3.1); who does not answer is suspected, and declared dead unless it contradicts with a higher incarnation (4.2); news
- * travel on the messages of the probes (4.1). Lifeguard's three additions are switched by the settings.
+ * Models a SWIM member (Das, Gupta and Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process
+ * Group Membership Protocol", DSN 2002). Each period it probes one member in shuffled round-robin order
+ * (4.3), directly and then through k relays (3.1). A suspect is declared dead unless it refutes with a higher
+ * incarnation (4.2). The settings enable Lifeguard's three extensions.
  *
- * As in memberlist, and other than in the paper, a member that was declared dead and is not contradicts that, too: it hears of it
- * from whom it probes.
+ * As in memberlist, and unlike in the paper, a member can also refute being declared dead.
  */
 
 import { randomInteger } from '../../../../time/random.js'
@@ -15,7 +14,7 @@ import { News, NO_NEWS, type Status, type Word } from './news.js'
 import { type SwimSettings, suspicionMs } from './settings.js'
 
 export type SwimMessage =
-  /** `number` is that of the prober's question; `for` asks in somebody else's name. */
+  /** `number` identifies the probe. `pingFor` requests an indirect probe, and `noAnswer` is a nack. */
   | { readonly kind: 'ping' | 'answer' | 'noAnswer'; readonly number: number; readonly news: readonly Word[] }
   | {
       readonly kind: 'pingFor'
@@ -25,17 +24,17 @@ export type SwimMessage =
     }
   | { readonly kind: 'gossip'; readonly news: readonly Word[] }
 
-/** As measured in the paper: 15 B a message, 20 B more for each word. */
+/** Sizes measured in the paper: 15 B per message and 20 B per update. */
 const MESSAGE_BYTES = 15
 const WORD_BYTES = 20
-/** A relay says that it got no answer when this share of the time for one has passed. */
+/** A relay sends a nack after this share of the probe timeout. */
 const RELAY_PATIENCE = 0.8
 
 interface Probe {
   readonly target: number
   readonly number: number
   answered: boolean
-  /** Relays that were asked and have said nothing. */
+  /** Relays that have not sent a nack. */
   silentRelays: number
   relaysAsked: number
 }
@@ -55,9 +54,9 @@ export class SwimNode implements Process<SwimMessage> {
   private next = 0
   private probe: Probe | undefined
   private lastNumber = 0
-  /** Whom to tell of an answer to a question that was asked for somebody. */
+  /** The requester of each pending indirect probe. */
   private readonly relayed = new Map<number, { readonly asker: number; readonly number: number }>()
-  /** Lifeguard's score: 0 is well. */
+  /** Lifeguard's local health score; 0 is healthy. */
   private health = 0
 
   constructor(
@@ -95,7 +94,9 @@ export class SwimNode implements Process<SwimMessage> {
     return this.order
   }
 
-  /** The time for an answer runs from before the question is sent, as in memberlist: a member that is held up there misses it. */
+  /**
+   * Starts a period. As in memberlist, its deadline is set before sending, so a blocked sender can miss it.
+   */
   private period(): void {
     const { port, settings } = this
     const factor = this.health + 1
@@ -132,7 +133,7 @@ export class SwimNode implements Process<SwimMessage> {
     }
   }
 
-  /** The period is over: whoever has not answered by now is suspected. */
+  /** Ends the period and suspects the target if it has not replied. */
   private judge(): void {
     const { probe, settings } = this
     if (probe === undefined) return
@@ -166,7 +167,7 @@ export class SwimNode implements Process<SwimMessage> {
     }
   }
 
-  // --- what is known of the members
+  // --- membership state
 
   private learn(word: Word): void {
     const { subject, status, incarnation } = word
@@ -203,7 +204,7 @@ export class SwimNode implements Process<SwimMessage> {
     this.suspicions.set(subject, { sinceMs, accusers: new Set([from]), timer })
   }
 
-  /** Another member has come to suspect it by itself: the suspicion ends sooner. */
+  /** Shortens the suspicion timeout on an independent confirmation. */
   private confirm(word: Word): void {
     const suspicion = this.suspicions.get(word.subject)
     const { confirmations } = this.settings
@@ -222,7 +223,7 @@ export class SwimNode implements Process<SwimMessage> {
     this.accept({ subject, status: 'dead', incarnation: this.incarnations[subject]!, from: this.port.self })
   }
 
-  /** Others doubt this member: only a higher incarnation clears it. */
+  /** Refutes a suspicion of this member by raising its incarnation. */
   private contradict({ status, incarnation }: Word): void {
     const { self } = this.port
     if (status === 'alive' || incarnation < this.incarnations[self]!) return
@@ -237,7 +238,10 @@ export class SwimNode implements Process<SwimMessage> {
 
   // --- messages
 
-  /** The news, and what the receiver should know of itself: that it is held dead here; with `suspicions` also that it is suspected. */
+  /**
+   * Returns the updates to piggyback, plus the receiver's own status if it is dead or (with `suspicions`)
+   * suspect.
+   */
   private newsFor(to: number, suspicions: boolean): readonly Word[] {
     const news = this.news.take()
     const status = this.statuses[to]!
@@ -258,7 +262,7 @@ export class SwimNode implements Process<SwimMessage> {
     this.port.after(everyMs, () => this.gossip())
   }
 
-  // --- whom to ask
+  // --- target selection
 
   private pickNext(): number | undefined {
     for (let tried = 0; tried < this.order.length; tried++) {
@@ -280,7 +284,7 @@ export class SwimNode implements Process<SwimMessage> {
     this.next = 0
   }
 
-  /** So many that are not dead, or as many as there are; neither this member nor `except`. */
+  /** Picks up to `count` random members that are not dead, excluding this one and `except`. */
   private pickOthers(count: number, except: number): number[] {
     const others = this.order.filter((node) => node !== except && this.statuses[node] !== 'dead')
     const picked: number[] = []

@@ -1,4 +1,4 @@
-/** What each part of a detector is worth: bars from the whole detector to the one without it. */
+/** Plots the effect of disabling each detection feature. */
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
@@ -6,14 +6,18 @@ import type { Series } from '../../summary/panel.js'
 import { countText, timeText, wordsOf } from '../../summary/words.js'
 import { horizontalAxis, logAxis } from './axes.js'
 
-/** What is compared, and how it is told. */
+/** A metric to compare, with its formatting. */
 export interface Loss {
   readonly label: string
   measured(result: AccuracyResult): number
   text(value: number): string
 }
 
-export const MORE_MISTAKES: Loss = { label: 'mistakes a node and day', measured: rateShown, text: countText }
+export const MORE_MISTAKES: Loss = {
+  label: 'false positives per node-day',
+  measured: rateShown,
+  text: countText,
+}
 export const LATER: Loss = { label: 'mean detection time', measured: detectionMs, text: timeText }
 
 const ROW_HEIGHT = 30
@@ -34,7 +38,7 @@ export function drawAblation({ detector, standard, crippled }: Series, loss: Los
     marginRight: 56,
     marginTop: 40,
     marginBottom: 10,
-    ariaLabel: `${loss.label} without each part of ${detector}`,
+    ariaLabel: `${loss.label} without each feature of ${detector}`,
     x: { ...axis, grid: true },
     y: { domain: bars.map(({ part }) => part), label: null, padding: 0.35 },
     marks: [

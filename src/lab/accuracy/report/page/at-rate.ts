@@ -1,4 +1,4 @@
-/** Replayed detectors at equal mistakes: a row for each, with the time that it takes and how sure that is. */
+/** Plots each detector's detection time and confidence interval at an equal false-positive rate. */
 import * as Plot from '@observablehq/plot'
 import { detectionMs, type TimeAtRate } from '../../summary/curve.js'
 import type { Panel } from '../../summary/panel.js'
@@ -22,7 +22,7 @@ interface Row {
   readonly name: string
   readonly detector: string
   readonly time: TimeAtRate
-  /** At the threshold that it comes with; NaN in the row of other settings. */
+  /** The detection time at the default threshold. NaN in a tuned row. */
   readonly defaultMs: number
   readonly text: string
   readonly title: string
@@ -40,7 +40,7 @@ export function drawAtRate(panel: Panel, width: number): Element {
     ]),
     width - marginLeft - FIGURES_WIDTH,
   )
-  const label = `detection time at ${countText(rateOf(panel))} a day`
+  const label = `detection time at ${countText(rateOf(panel))} false positives/day`
   const inside = (ms: number): number => Math.min(Math.max(ms, x.domain[0]), x.domain[1])
   return Plot.plot({
     width,
@@ -98,7 +98,7 @@ function marksOf({ name, detector, time, defaultMs }: Row, inside: (ms: number) 
   ]
 }
 
-/** As it comes; and at its best, where other settings are faster. */
+/** Returns a row for the default settings, and one for the best other settings if they are faster. */
 function rowsOf({ series, usual, best, bestCurve, isWinner }: Standing): Row[] {
   const { detector, standard, settings } = series
   const row = (name: string, time: TimeAtRate, curve: typeof settings, isBest: boolean): Row => ({
@@ -109,8 +109,8 @@ function rowsOf({ series, usual, best, bestCurve, isWinner }: Standing): Row[] {
     text: `${isBest ? 'best: ' : ''}${atRateText(time).replace('<=', '≤')}`,
     title: [
       [detector, settingsText(curve[0]!)].filter(Boolean).join(', '),
-      `${atRateText(time)}; with confidence: ${withinText(time)}`,
-      `as it comes: ${timeText(detectionMs(standard))}, ${mistakesText(standard)} mistakes a day`,
+      `${atRateText(time)}; confidence interval: ${withinText(time)}`,
+      `default: ${timeText(detectionMs(standard))}, ${mistakesText(standard)} false positives per day`,
     ].join('\n'),
   })
   if (bestCurve === settings) return [row(detector, usual, settings, isWinner)]

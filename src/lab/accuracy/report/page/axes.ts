@@ -1,14 +1,14 @@
-/** Logarithmic axes: detectors differ by factors. */
+/** Builds the logarithmic axes of the accuracy report. */
 import * as Plot from '@observablehq/plot'
 
 export type Domain = readonly [number, number]
 
-/** Beyond the outermost values. An axis that is shorter than `SHORT` gets more, so that there is a tick on it. */
+/** Padding factor around the data. A range below `SHORT` gets more, so that it contains a tick. */
 const MARGIN = 1.15
 const MARGIN_OF_SHORT = 2
 const SHORT = 4
 
-/** Some settings of some detectors wait for years. */
+/** Clips outliers: some detector settings take years to detect a crash. */
 const TIMES_MS: Domain = [0.01, 60_000]
 
 export interface LogAxis {
@@ -17,9 +17,7 @@ export interface LogAxis {
   readonly ticks: readonly number[]
 }
 
-/**
- * Around all values within `bounds`, with ticks at 1, 2 and 5 of each power of ten, or at fewer where there is no room for so many.
- */
+/** Covers the values within the bounds. Ticks are at 1, 2 and 5 per decade, or sparser to fit `ticksMax`. */
 export function logAxis(
   values: Iterable<number>,
   ticksMax: number,
@@ -38,7 +36,7 @@ export function timeAxis(values: Iterable<number>, width: number): LogAxis {
   return logAxis(values, Math.max(3, Math.floor(width / 65)), TIMES_MS)
 }
 
-/** Every tick with its words: of a logarithmic axis the library itself leaves some without. */
+/** Labels every tick. Plot omits some labels on a logarithmic axis by default. */
 export function horizontalAxis(
   { ticks }: LogAxis,
   text: (value: number) => string,

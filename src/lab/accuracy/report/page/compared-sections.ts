@@ -1,4 +1,4 @@
-/** Detectors on replayed beats, each with all its settings. */
+/** Builds the report sections that compare replayed detectors. */
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
 import { groupBy } from '../../summary/group.js'
@@ -26,7 +26,7 @@ function tradeOffs(panels: readonly Panel[], measure: Measure): Drawing[] {
   return byScenario(panels, nameOf, (panel, width) => drawTradeOff(panel, measure, axis, width))
 }
 
-/** One drawing for each scenario, whose cases the reader chooses. */
+/** Creates one figure per scenario, with a selector for its cases. */
 function byScenario(
   panels: readonly Panel[],
   nameOf: (panel: Panel) => string,

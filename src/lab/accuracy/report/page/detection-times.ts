@@ -1,4 +1,4 @@
-/** How soon a crash is noticed: not only on average, but by what share of all crashes. */
+/** Plots the cumulative distribution of detection times. */
 import * as Plot from '@observablehq/plot'
 import type { Panel } from '../../summary/panel.js'
 import { settingShown } from '../../summary/standing.js'
@@ -12,7 +12,7 @@ interface Point {
   readonly share: number
 }
 
-/** Of each detector at equal mistakes, and of each protocol at equal messages. */
+/** Selects detectors at an equal false-positive rate, and protocols at an equal message rate. */
 export function distributionsOf(panel: Panel): Point[][] {
   return panel.series
     .map((series) =>

@@ -1,4 +1,4 @@
-/** Every detector with its look, as buttons: those that are pressed stand out in all plots. */
+/** Draws the legend, whose buttons highlight detectors in all plots. */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
 import { classOf, lookOf } from './series.js'
@@ -19,7 +19,7 @@ export function drawLegend(container: HTMLElement, detectors: readonly string[])
   container.append(...buttons)
 }
 
-/** By rules, so that plots which are drawn later obey them, too. */
+/** Highlights through CSS rules, which also apply to plots drawn later. */
 function pointOut(detectors: ReadonlySet<string>): void {
   const classes = [...detectors].map(classOf)
   const others = classes.map((name) => `:not(.${name})`).join('')

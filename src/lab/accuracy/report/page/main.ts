@@ -1,4 +1,4 @@
-/** Fills the sections of `body.html`; those for which nothing was measured are taken out. */
+/** The entry point of the accuracy report. Fills the sections of `body.html`. */
 import { show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
@@ -10,7 +10,8 @@ import { resultsTable } from './results.js'
 import { inOrder } from './series.js'
 
 export function main(): void {
-  const { results, run } = embeddedData<ReportData>()
+  const { results, run, conclusion = [] } = embeddedData<ReportData>()
+  document.getElementById('conclusion')!.textContent = conclusion.join('\n')
 
   drawLegend(document.getElementById('legend')!, inOrder(results.map(({ detector }) => detector)))
   const sections = Object.entries({ ...comparedSections(results), ...protocolSections(results) })

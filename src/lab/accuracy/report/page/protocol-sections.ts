@@ -1,4 +1,4 @@
-/** Whole protocols, simulated and live: at their defaults, starved, and with parts switched off. */
+/** Builds the report sections on protocols: rankings, CPU starvation and ablations. */
 import type { Case, Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
@@ -30,7 +30,7 @@ export function protocolSections(
 
 type SettingOf = (series: Series) => AccuracyResult | undefined
 
-/** At equal cost first: whoever asks more often is faster. A view has no row and no protocol that was not played as it says. */
+/** Shows the equal-cost comparison first. Each view includes only the runs that match its label. */
 function rankings(panels: readonly Panel[]): Drawing[] {
   const view = (name: string, settingOf: SettingOf, namesBest = false): Case[] => {
     const shown = panels.filter(({ series }) => series.some((own) => settingOf(own) !== undefined))
@@ -43,9 +43,9 @@ function rankings(panels: readonly Panel[]): Drawing[] {
     return shown.length === 0 ? [] : [{ name, draw: (width) => drawRankings(names, figures, width) }]
   }
   const cases = [
-    ...view('as many messages as skein sends, default constants', atBudget),
-    ...view('as many messages as skein sends, each at its best', bestAtBudget, true),
-    ...view('as they come: unequal numbers of messages', ({ standard }) => standard),
+    ...view('equal message rate, default settings', atBudget),
+    ...view('equal message rate, best settings', bestAtBudget, true),
+    ...view('published defaults, unequal message rates', ({ standard }) => standard),
   ]
   return cases.length === 0 ? [] : [{ title: '', cases }]
 }
@@ -71,12 +71,12 @@ function rankingsAt(panels: readonly Panel[], settingOf: SettingOf): Ranking[] {
       lower: result.tdMeanLowerMs,
       upper: result.tdMeanUpperMs,
     })),
-    ranking('mistakes a node and day', countText, (result) =>
+    ranking('false positives per node-day', countText, (result) =>
       result.mistakesPerNodeDay === 0
         ? { value: rateShown(result), isBound: true }
         : { value: rateShown(result), lower: result.mistakesLower95, upper: result.mistakesUpper95 },
     ),
-    ranking('bytes a node and second', countText, ({ bytesPerNodeSecond }) => ({
+    ranking('bytes/s per node', countText, ({ bytesPerNodeSecond }) => ({
       value: bytesPerNodeSecond,
     })),
   ].filter(({ values }) => values.length > 0)
@@ -87,16 +87,16 @@ function tipOf(result: AccuracyResult): string {
   return [
     [detector, settingsText(result)].filter(Boolean).join(', '),
     `detection: ${meanDetectionText(result)}`,
-    `${mistakesText(result)} mistakes a node and day, at most ${countText(mistakesUpper95)}`,
-    `${countText(messagesPerNodeSecond)} messages and ${countText(bytesPerNodeSecond)} bytes a node and second`,
+    `${mistakesText(result)} false positives per node-day (upper bound ${countText(mistakesUpper95)})`,
+    `${countText(messagesPerNodeSecond)} messages/s and ${countText(bytesPerNodeSecond)} bytes/s per node`,
   ].join('\n')
 }
 
 function byConcurrency(results: readonly AccuracyResult[]): Drawing[] {
   const healthy = results.filter(({ mistakesAtHealthy }) => mistakesAtHealthy !== undefined).map(atHealthy)
   return [
-    { title: 'All mistakes', own: results },
-    { title: 'By healthy nodes, about healthy nodes', own: healthy },
+    { title: 'All false positives', own: results },
+    { title: 'Reported by healthy nodes', own: healthy },
   ]
     .filter(({ own }) => own.length > 0)
     .map(({ title, own }) => ({

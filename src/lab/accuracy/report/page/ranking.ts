@@ -1,4 +1,4 @@
-/** Figures of all detectors in all scenarios: a row for each scenario, a mark for each detector, a plot for each kind of figure. */
+/** Draws one dot plot per metric, with a row per scenario and a marker per detector. */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
 import { groupBy } from '../../summary/group.js'
@@ -7,19 +7,19 @@ import { classOf, lookOf } from './series.js'
 
 export interface RowName {
   readonly name: string
-  /** In which case, and under which conditions. */
+  /** The case and its conditions. */
   readonly detail: string
 }
 
 export interface RankedValue {
-  /** Its place among the rows. */
+  /** The row index. */
   readonly row: number
   readonly detector: string
   readonly value: number
-  /** Its interval; an end beyond the axis is drawn at its edge. */
+  /** The confidence interval, which is clipped to the axis. */
   readonly lower?: number | undefined
   readonly upper?: number | undefined
-  /** It is at most this: drawn hollow. */
+  /** True for an upper bound, which is drawn hollow. */
   readonly isBound?: boolean
   readonly title: string
 }
@@ -31,9 +31,9 @@ export interface Ranking {
 }
 
 interface Placed extends RankedValue {
-  /** Above or below the middle of the row, where marks would cover each other. */
+  /** Vertical offset from the middle of the row, to keep markers from overlapping. */
   readonly lane: number
-  /** The ends of its interval, on the axis. */
+  /** The ends of the clipped interval. */
   readonly from: number
   readonly until: number
 }
@@ -41,22 +41,22 @@ interface Placed extends RankedValue {
 interface Row extends RowName {
   readonly top: number
   readonly height: number
-  /** Of its marks. */
+  /** The vertical centre of the markers. */
   readonly middle: number
 }
 
 const MARK_RADIUS = 5
 const LANE_HEIGHT = 2 * MARK_RADIUS + 1
-/** Two lines of words. */
+/** Two lines of text. */
 const NAME_HEIGHT = 38
 const AXIS_HEIGHT = 44
-/** Of the font that plots are set in. */
+/** Mean character width of the plot font, in pixels. */
 const CHARACTER_WIDTH = 6.4
 const MARGIN = 16
-/** Each plot needs so much to stand beside others, and beside the names of rows. */
+/** Minimum width of a plot in the side-by-side layout. */
 const PLOT_WIDTH_MIN = 240
 
-/** Plots stand beside each other and share the names of rows, or below each other where there is no room. */
+/** Places the plots side by side with shared row labels, or stacks them if they do not fit. */
 export function drawRankings(
   names: readonly RowName[],
   rankings: readonly Ranking[],
@@ -92,7 +92,7 @@ interface PlacedRanking extends Omit<Ranking, 'values'> {
   readonly placed: readonly Placed[]
 }
 
-/** `namesWidth`: what is added for the names of rows; 0 if they stand above their marks, undefined if another plot has them. */
+/** `namesWidth` is the space for row labels: 0 if they are above the markers, undefined to omit them. */
 function drawRanking(
   { label, tick, axis, placed }: PlacedRanking,
   rows: readonly Row[],
@@ -110,7 +110,7 @@ function drawRanking(
     marginBottom: 0,
     ariaLabel: label,
     x: { ...axis, grid: true },
-    // Pixels from the top: rows are as high as their marks need.
+    // The y scale is in pixels from the top, because rows differ in height.
     y: { domain: [height, 0], axis: null },
     marks: [
       horizontalAxis(axis, tick, label, 'top'),
@@ -164,7 +164,7 @@ function markers(placed: readonly Placed[], rows: readonly Row[]): Plot.Markish[
   ]
 }
 
-/** As high as the marks need, and their names above or beside them. */
+/** Sizes each row to fit its markers and label. */
 function rowsOf(names: readonly RowName[], placed: readonly Placed[], where: 'above' | 'beside'): Row[] {
   const byRow = groupBy(placed, ({ row }) => row)
   let top = 0
@@ -179,7 +179,7 @@ function rowsOf(names: readonly RowName[], placed: readonly Placed[], where: 'ab
   })
 }
 
-/** From left to right, each into the lane nearest to the middle that is free. */
+/** Assigns each marker, from left to right, to the free lane nearest to the middle. */
 function inLanes(
   values: readonly RankedValue[],
   { domain: [from, until] }: LogAxis,

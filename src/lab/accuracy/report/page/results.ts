@@ -1,4 +1,4 @@
-/** All results as a table that is sorted and filtered. */
+/** Builds the sortable, filterable table of all results. */
 import { element } from '../../../../page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
 import type { AccuracyResult } from '../../result.js'
@@ -13,18 +13,18 @@ const COLUMNS: readonly Column<AccuracyResult>[] = [
   { heading: 'Level', text: ({ level }) => level },
   numeric('Threshold', ({ threshold }) => threshold, countText),
   { heading: 'Settings', text: settingsText },
-  numeric('T_D mean', detectionMs, timeText),
-  numeric('T_D p50', ({ tdP50Ms }) => tdP50Ms, timeText),
-  numeric('T_D p99', ({ tdP99Ms }) => tdP99Ms, timeText),
+  numeric('Detection mean', detectionMs, timeText),
+  numeric('p50', ({ tdP50Ms }) => tdP50Ms, timeText),
+  numeric('p99', ({ tdP99Ms }) => tdP99Ms, timeText),
   {
-    heading: 'Mistakes/day',
-    hint: 'a node and day; < where none was seen: what the time allows for',
+    heading: 'False positives/day',
+    hint: 'per node; < marks the 95% upper bound if none was observed',
     text: mistakesText,
     value: rateShown,
   },
-  numeric('at most', ({ mistakesUpper95 }) => mistakesUpper95, countText),
-  numeric('T_M', ({ tmMeanMs }) => tmMeanMs, timeText),
-  numeric('P_A', ({ pA }) => pA, shareText),
+  numeric('Upper bound', ({ mistakesUpper95 }) => mistakesUpper95, countText),
+  numeric('FP duration', ({ tmMeanMs }) => tmMeanMs, timeText),
+  numeric('Query accuracy', ({ pA }) => pA, shareText),
   numeric('Messages/s', ({ messagesPerNodeSecond = Number.NaN }) => messagesPerNodeSecond, countText),
   numeric('Bytes/s', ({ bytesPerNodeSecond }) => bytesPerNodeSecond, countText),
 ]
@@ -50,9 +50,9 @@ export function resultsTable(results: readonly AccuracyResult[]): HTMLElement {
   const controls = element(
     'div',
     { class: 'controls' },
-    element('label', { for: 'search' }, 'Find '),
+    element('label', { for: 'search' }, 'Filter '),
     search,
-    element('label', {}, all, ' all settings, not only defaults'),
+    element('label', {}, all, ' include non-default settings'),
     count,
   )
   return element('div', {}, controls, table.element)

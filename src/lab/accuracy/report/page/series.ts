@@ -1,9 +1,9 @@
 /**
- * One look for each detector, the same in every plot: its family by colour, itself by mark and dashes, so that neither colour alone nor
- * shape alone has to tell them apart. The colours are set in `page.css`, for light and for dark.
+ * Assigns each detector a consistent style: a colour for its family, and its own marker and dash pattern.
+ * `page.css` defines the colours for both themes.
  */
 type Family = 'skein' | 'deadline' | 'expected' | 'phi' | 'distribution' | 'swim' | 'other' | 'own'
-/** No star: that stands for the best. */
+/** The star is reserved for the best result. */
 type Mark = 'circle' | 'square' | 'diamond' | 'triangle' | 'cross' | 'wye'
 
 export interface Look {
@@ -37,7 +37,7 @@ const LOOKS: Readonly<Record<string, readonly [Family, Mark, string]>> = {
   rapid: ['other', 'wye', SOLID],
 }
 
-/** For users' detectors, in the order in which they are first drawn. */
+/** Styles for custom detectors, assigned in order of first use. */
 const OWN_LOOKS: readonly (readonly [Family, Mark, string])[] = [
   ['own', 'circle', SOLID],
   ['own', 'triangle', DASHED],
@@ -57,7 +57,7 @@ export function lookOf(detector: string): Look {
   return { colour: `var(--${family})`, mark, dashes }
 }
 
-/** Relatives beside each other; those without a look of their own come last. */
+/** Sorts detectors by family, with custom detectors last. */
 export function inOrder(detectors: Iterable<string>): string[] {
   const order = Object.keys(LOOKS)
   const placeOf = (detector: string): number => {
@@ -67,12 +67,12 @@ export function inOrder(detectors: Iterable<string>): string[] {
   return [...new Set(detectors)].sort((a, b) => placeOf(a) - placeOf(b))
 }
 
-/** The class by which the legend finds the marks of a detector. */
+/** Returns the CSS class through which the legend selects a detector's marks. */
 export function classOf(detector: string): string {
   return `of-${nameOf(detector)}`
 }
 
-/** In letters, digits and hyphens. */
+/** Reduces a name to lowercase letters, digits and hyphens. */
 function nameOf(detector: string): string {
   return detector.toLowerCase().replace(/[^a-z0-9]+/g, '-')
 }

@@ -1,4 +1,4 @@
-/** S7, nodes that freeze and run in turns: how mistakes grow with their number, and with the length of the turns. */
+/** Plots the false positives of scenario S7 against the number of starved nodes and the pause length. */
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { rateShown } from '../../summary/curve.js'
@@ -12,7 +12,7 @@ interface Step {
   readonly detector: string
   readonly concurrent: number
   readonly rate: number
-  /** No mistake was seen: the rate is a bound. */
+  /** True if no false positive was observed, so that `rate` is an upper bound. */
   readonly isBound: boolean
   readonly title: string
 }
@@ -21,15 +21,15 @@ export function drawByConcurrency(results: readonly AccuracyResult[], width: num
   const steps = stepsOf(results)
   const rates = steps.map(({ rate }) => rate)
   const numbers = [...new Set(steps.map(({ concurrent }) => concurrent))].sort((a, b) => a - b)
-  const label = 'mistakes a node and day'
+  const label = 'false positives per node-day'
   return Plot.plot({
     width,
     height: 290,
     marginLeft: 50,
     marginTop: 26,
     marginBottom: 34,
-    ariaLabel: `${label}, against the number of nodes that starve`,
-    x: { type: 'point', domain: numbers, label: 'nodes that starve at once →' },
+    ariaLabel: `${label}, against the number of starved nodes`,
+    x: { type: 'point', domain: numbers, label: 'starved nodes →' },
     y: { ...logAxis(rates, 6), label: `↑ ${label}`, grid: true, tickFormat: countText },
     marks: [
       [...groupBy(steps, ({ detector }) => detector)].map(([detector, own]) => curveOf(detector, own)),
@@ -49,7 +49,7 @@ function stepsOf(results: readonly AccuracyResult[]): Step[] {
         concurrent,
         rate: rateShown(result),
         isBound: result.mistakesPerNodeDay === 0,
-        title: `${result.detector}, ${concurrent} starve: ${mistakesText(result)} a node and day`,
+        title: `${result.detector}, ${concurrent} starved: ${mistakesText(result)} per node-day`,
       }
     })
     .sort((a, b) => a.concurrent - b.concurrent)
@@ -70,7 +70,7 @@ function curveOf(detector: string, steps: readonly Step[]): Plot.Markish[] {
   ]
 }
 
-/** Of each pair of turns the mistakes of one detector, all numbers of nodes taken together. The darkest cell has `rateMax`. */
+/** Draws one detector's heat map by pause and run length. The darkest shade is `rateMax`. */
 export function drawTurns(results: readonly AccuracyResult[], rateMax: number, width: number): Element {
   const cells = turnsOf(results).map((result) => ({
     ...result.parameters,
@@ -85,8 +85,8 @@ export function drawTurns(results: readonly AccuracyResult[], rateMax: number, w
     marginTop: 26,
     marginBottom: 34,
     padding: 0.05,
-    ariaLabel: 'mistakes a node and day, by how long nodes freeze and run in turns',
-    x: { type: 'band', label: 'frozen for →', tickFormat: timeText },
+    ariaLabel: 'false positives per node-day, by pause and run length',
+    x: { type: 'band', label: 'paused for →', tickFormat: timeText },
     y: { type: 'band', label: '↑ then running for', tickFormat: timeText, reverse: true, labelAnchor: 'top' },
     opacity: { domain: [0, 1], range: [0.07, 1] },
     marks: [
@@ -100,7 +100,7 @@ export function drawTurns(results: readonly AccuracyResult[], rateMax: number, w
   })
 }
 
-/** One result for each pair of turns. */
+/** Pools the results for each combination of pause and run length. */
 export function turnsOf(results: readonly AccuracyResult[]): AccuracyResult[] {
   const groups = groupBy(
     results,

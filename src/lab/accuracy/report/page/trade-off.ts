@@ -1,4 +1,4 @@
-/** What a detector pays for being faster: a panel for each scenario, a curve for each detector. */
+/** Plots accuracy against detection time, with one curve per detector. */
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
@@ -8,21 +8,21 @@ import { countText, mistakesText, settingsText, shareText, timeText } from '../.
 import { type Domain, horizontalAxis, type LogAxis, logAxis, timeAxis } from './axes.js'
 import { classOf, lookOf } from './series.js'
 
-/** What is drawn upwards. */
+/** The metric on the y axis. */
 export interface Measure {
   readonly label: string
   measured(result: AccuracyResult): number
   /** The upper end of its 95 % interval; NaN without one. */
   upper(result: AccuracyResult): number
   tick(value: number): string
-  /** What is worth drawing. */
+  /** Values outside this range are not plotted. */
   readonly bounds: Domain
-  /** Drawn as a line. */
+  /** The position of a horizontal reference line. */
   readonly reference?: number
 }
 
 export const MISTAKES: Measure = {
-  label: 'mistakes a node and day',
+  label: 'false positives per node-day',
   measured: rateShown,
   upper: ({ mistakesUpper95 }) => mistakesUpper95,
   tick: countText,
@@ -30,16 +30,16 @@ export const MISTAKES: Measure = {
   reference: 1,
 }
 
-/** Query accuracy is all nines: what it lacks can be seen. */
+/** Plots 1 - P_A, because query accuracy itself is too close to 1 to compare. */
 export const DISTRUST: Measure = {
-  label: 'of the time a living peer is suspected',
+  label: 'share of time a live peer is suspected',
   measured: ({ pA }) => 1 - pA,
   upper: () => Number.NaN,
   tick: (value) => `${countText(100 * value)} %`,
   bounds: [1e-8, 1],
 }
 
-/** Of a label at the axis. */
+/** Character width of an axis label. */
 const LETTER_PX = 7
 
 interface Point {
@@ -49,11 +49,11 @@ interface Point {
   readonly y: number
   readonly upper: number
   readonly isStandard: boolean
-  /** No mistake was seen: the point is a bound. */
+  /** True if no false positive was observed, so that the point is an upper bound. */
   readonly isBound: boolean
 }
 
-/** The same for all panels, so that they can be compared. */
+/** Builds one y axis for all panels, so that they are comparable. */
 export function sharedAxis(panels: readonly Panel[], { measured, bounds }: Measure): LogAxis {
   return logAxis(
     panels.flatMap(({ series }) => series.flatMap(({ settings }) => settings.map(measured))),
@@ -121,7 +121,7 @@ function curveMarks(points: readonly Point[], isInside: (point: Point) => boolea
   const unseen = points.filter(({ isBound }) => isBound)
   const at = { x: 'x', y: 'y', stroke: colour, className, clip: true } as const
   return [
-    // Shown when the detector is pointed out: a dozen bands would hide each other.
+    // The confidence band appears only when highlighted, because a dozen bands would overlap.
     Plot.areaY(seen, {
       x: 'x',
       y1: 'y',
@@ -136,7 +136,7 @@ function curveMarks(points: readonly Point[], isInside: (point: Point) => boolea
       strokeWidth: points.some(({ isStandard }) => isStandard) ? 1.75 : 1,
       strokeDasharray: dashes,
     }),
-    // Not joined to what was seen: it would rise where mistakes end.
+    // Upper bounds get a separate line. A joined curve would appear to rise where false positives end.
     Plot.line(unseen, { ...at, strokeWidth: 1, strokeOpacity: 0.5 }),
     Plot.ruleX(standards, { x: 'x', y1: 'y', y2: 'upper', stroke: colour, className, clip: true }),
     Plot.dot(standards, {
@@ -154,8 +154,8 @@ function titleOf({ result, detector, isStandard }: Point): string {
   const setting = Number.isNaN(result.threshold) ? '' : `, threshold ${countText(result.threshold)}`
   return [
     [`${detector}${setting}`, settingsText(result), isStandard ? 'default' : ''].filter(Boolean).join(', '),
-    `detects in ${timeText(detectionMs(result))} on average, 99 % in ${timeText(result.tdP99Ms)}`,
-    `${mistakesText(result)} mistakes a node and day, at most ${countText(result.mistakesUpper95)}`,
-    `trusts a living peer ${shareText(result.pA)} of the time`,
+    `detection time: mean ${timeText(detectionMs(result))}, p99 ${timeText(result.tdP99Ms)}`,
+    `${mistakesText(result)} false positives per node-day (upper bound ${countText(result.mistakesUpper95)})`,
+    `query accuracy: ${shareText(result.pA)}`,
   ].join('\n')
 }

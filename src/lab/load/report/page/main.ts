@@ -1,4 +1,4 @@
-/** Fills the sections of `body.html`; those for which nothing was measured are taken out. */
+/** The entry point of the load report. Fills the sections of `body.html`. */
 import { type Drawing, show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
@@ -29,7 +29,7 @@ export function main(): void {
     }),
   )
 
-  /** Where nothing was to change, all have agreed from the start. */
+  /** Omits scenarios in which no view changed. */
   const agreement = scenarios
     .filter(({ results }) => results.some(({ agreedMs }) => (agreedMs.at(-1) ?? 0) > 0))
     .map(
@@ -44,7 +44,7 @@ export function main(): void {
     const last = results.filter(({ line }) => line.scenario === results.at(-1)!.line.scenario)
     return (Object.keys(COSTS) as CostName[]).map((name) => ({
       title: COST_LABELS[name],
-      text: `grows as the number of nodes to the power of ${growth.exponents[name]}`,
+      text: `growth exponent ${growth.exponents[name]}`,
       cases: [{ name, draw: (width) => drawCost(name, last.map(pointOf(name)), width) }],
     }))
   }

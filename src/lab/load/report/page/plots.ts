@@ -1,4 +1,4 @@
-/** The plots of a load test: views over time, agreement, and growth. */
+/** Plots the cluster size over time, convergence, and the cost per node. */
 import * as Plot from '@observablehq/plot'
 import { timeText } from '../../../../page/words.js'
 import type { CostName } from '../../growth.js'
@@ -14,9 +14,9 @@ export function drawSizes({ line, sizes }: LoadResult, width: number): Element {
     width,
     height: HEIGHT,
     ...MARGINS,
-    ariaLabel: `${line.scenario}: members that each node sees, second by second`,
+    ariaLabel: `${line.scenario}: reachable members per node over time`,
     x: { label: 'seconds →', ticks: 5, domain: [Math.min(0, ...seconds), Math.max(1, ...seconds)] },
-    y: { label: '↑ members seen', grid: true, domain: [0, line.nodes] },
+    y: { label: '↑ reachable members', grid: true, domain: [0, line.nodes] },
     r: { domain: [0, line.nodes], range: [1.5, 6] },
     marks: [
       Plot.dot(dots, { x: 'second', y: 'members', r: 'nodes', fill: 'var(--line)', fillOpacity: 0.75 }),
@@ -32,7 +32,7 @@ export function drawSizes({ line, sizes }: LoadResult, width: number): Element {
   })
 }
 
-/** Clusters of several sizes in one plot. */
+/** Plots convergence, with one curve per cluster size. */
 export function drawAgreement(results: readonly LoadResult[], width: number): Element {
   const steps = results.flatMap(({ line, agreedMs }) =>
     agreedMs.map((ms, i) => ({ nodes: line.nodes, ms, share: (i + 1) / agreedMs.length })),
@@ -41,9 +41,9 @@ export function drawAgreement(results: readonly LoadResult[], width: number): El
     width,
     height: HEIGHT,
     ...MARGINS,
-    ariaLabel: `${results[0]?.line.scenario}: share of nodes that agree, over time`,
-    x: { label: 'after →', ticks: Math.floor(width / 80), tickFormat: timeText, zero: true },
-    y: { label: '↑ share of nodes that agree', grid: true, domain: [0, 1], tickFormat: '.0%' },
+    ariaLabel: `${results[0]?.line.scenario}: share of converged nodes over time`,
+    x: { label: 'time →', ticks: Math.floor(width / 80), tickFormat: timeText, zero: true },
+    y: { label: '↑ converged nodes', grid: true, domain: [0, 1], tickFormat: '.0%' },
     color: { type: 'ordinal', scheme: 'viridis', legend: results.length > 1, label: 'nodes' },
     marks: [
       Plot.line(steps, {
@@ -67,8 +67,8 @@ export function drawAgreement(results: readonly LoadResult[], width: number): El
 }
 
 export const COST_LABELS = {
-  cpu: 'CPU ms a second',
-  bytes: 'bytes a second',
+  cpu: 'CPU ms/s',
+  bytes: 'bytes/s',
   memory: 'KiB of memory',
 } as const satisfies Record<CostName, string>
 
@@ -82,7 +82,7 @@ export function drawCost(
     height: HEIGHT,
     ...MARGINS,
     marginLeft: 60,
-    ariaLabel: `${COST_LABELS[name]} of each node, against the number of nodes`,
+    ariaLabel: `${COST_LABELS[name]} per node, against cluster size`,
     x: { type: 'log', label: 'nodes →', ticks: points.map(({ nodes }) => nodes), tickFormat: 'd' },
     y: { label: `↑ ${COST_LABELS[name]}`, grid: true, zero: true },
     marks: [

@@ -1,12 +1,12 @@
-/** The top of the page: the verdict, the four answers, and the limits with those first that fail. */
+/** Builds the top of the report: the verdict, four summary cards and the limits. */
 import { element } from '../../../../page/element.js'
 import type { Verdict } from '../../result.js'
 import { valueText } from '../../verdicts/words.js'
 import type { Summary } from '../report-data.js'
 import { table } from './table.js'
 
-export function verdictText({ hasPassed, verdict }: Summary): HTMLElement {
-  return element('strong', { class: hasPassed ? 'good' : 'bad' }, `${verdict}.`)
+export function verdictText({ hasPassed, hasWarnings, verdict }: Summary): HTMLElement {
+  return element('strong', { class: hasPassed ? (hasWarnings ? 'warning' : 'good') : 'bad' }, `${verdict}.`)
 }
 
 export function answerCards({ answers }: Summary): HTMLElement[] {
@@ -21,7 +21,7 @@ export function answerCards({ answers }: Summary): HTMLElement[] {
   )
 }
 
-/** A row for each limit, with what was measured in each scenario that it is about. */
+/** Shows one row per limit, failed limits first, with its value in each scenario. */
 export function limitsTable(verdicts: readonly Verdict[]): HTMLElement[] {
   const isSweep = new Set(verdicts.map(({ size }) => size)).size > 1
   const rows = [...new Set(verdicts.map(({ limit }) => limit))]
@@ -34,7 +34,7 @@ export function limitsTable(verdicts: readonly Verdict[]): HTMLElement[] {
     'Limits',
     rows,
     [
-      { heading: 'Verdict', text: ({ holds }) => (holds ? '✓ holds' : '✗ fails') },
+      { heading: 'Verdict', text: ({ holds }) => (holds ? '✓ passed' : '✗ failed') },
       { heading: 'Limit', text: ({ limit }) => limit },
       { heading: 'Measured', text: ({ all }) => all.map(told).join(' · ') },
     ],

@@ -1,9 +1,9 @@
-/** Tables of this page: each under its heading, and none where there is no row. */
+/** Table helpers for the load report. */
 import { element } from '../../../../page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
 import { wholeText } from '../../verdicts/words.js'
 
-/** Where the heading is that of the section, `isHeaded` is false. */
+/** Returns a table with an optional heading, or nothing if there are no rows. */
 export function table<T>(
   title: string,
   rows: readonly T[],

@@ -1,4 +1,4 @@
-/** What the scenarios did to calls, members and units. */
+/** Builds the report sections on calls, downed members and units. */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
 import { timeText } from '../../../../page/words.js'
@@ -23,7 +23,10 @@ export function usersDrawings(results: readonly LoadResult[]): Drawing[] {
     const harm = harmText(users.during, users.after)
     return {
       title: nameOf(result, results),
-      text: users.noticedMs === 0 ? 'nobody noticed' : `noticed for ${timeText(users.noticedMs)}: ${harm}`,
+      text:
+        users.noticedMs === 0
+          ? 'no calls were affected'
+          : `affected for ${timeText(users.noticedMs)}: ${harm}`,
       cases: [
         { name: 'all', draw: (width) => withKeys(drawTimes(users, scale, width), drawHarm(users, width)) },
       ],
@@ -33,7 +36,7 @@ export function usersDrawings(results: readonly LoadResult[]): Drawing[] {
 
 function withKeys(times: Element, harm: Element): Element {
   const key = (name: string, text = name) => element('span', { class: `key ${name}` }, text)
-  const keys = [key('half'), key('tail', '99 %'), ...HARMS.map((name) => key(name))]
+  const keys = [key('median', 'p50'), key('tail', 'p99'), ...HARMS.map((name) => key(name))]
   return element('div', {}, times, harm, element('p', { class: 'keys' }, ...keys))
 }
 
@@ -50,9 +53,9 @@ function drawTimes(users: UserFigures, [least, most]: readonly [number, number],
   const ticks = Array.from({ length: Math.round(Math.log10(most / least)) + 1 }, (_, i) => least * 10 ** i)
   return Plot.plot({
     ...{ width, height: 170, ...MARGINS, marginBottom: 8 },
-    ariaLabel: 'how long calls took, second by second',
+    ariaLabel: 'call latency per second',
     x: { domain, axis: null },
-    y: { type: 'log', label: '↑ time of a call', domain: [least, most], ticks, tickFormat: timeText },
+    y: { type: 'log', label: '↑ latency', domain: [least, most], ticks, tickFormat: timeText },
     marks: [
       shade,
       Plot.gridY(ticks),
@@ -64,7 +67,7 @@ function drawTimes(users: UserFigures, [least, most]: readonly [number, number],
           x,
           y: 'p99Ms',
           title: ({ second, p50Ms, p99Ms }) =>
-            `second ${second}: half ${timeText(p50Ms)}, 99 % ${timeText(p99Ms)}`,
+            `second ${second}: p50 ${timeText(p50Ms)}, p99 ${timeText(p99Ms)}`,
         }),
       ),
     ],
@@ -82,9 +85,9 @@ function drawHarm(users: UserFigures, width: number): Element {
   )
   return Plot.plot({
     ...{ width, height: 130, ...MARGINS, marginBottom: 34 },
-    ariaLabel: 'share of calls that were late, failed or were lost, second by second',
+    ariaLabel: 'share of late, failed and lost calls per second',
     x: { domain, label: 'seconds →', ticks: 6 },
-    y: { label: '↑ calls that were noticed', domain: [0, most], nice: true, ticks: 2, tickFormat: '.0%' },
+    y: { label: '↑ affected calls', domain: [0, most], nice: true, ticks: 2, tickFormat: '.0%' },
     color: { domain: HARMS, range: HARMS.map((harm) => `var(--${harm})`) },
     marks: [
       shade,
@@ -101,20 +104,20 @@ export function callsTables(results: readonly LoadResult[]): HTMLElement[] {
     )
     const calls = table(nameOf(result, results), rows, [
       { heading: 'Flow', text: ({ flow }) => flow },
-      { heading: 'When', text: ({ phase }) => phase },
+      { heading: 'Phase', text: ({ phase }) => phase },
       numbers('Calls', ({ calls }) => calls),
-      numbers('Half', ({ p50Ms }) => p50Ms, timeText),
-      numbers('99 %', ({ p99Ms }) => p99Ms, timeText),
-      numbers('99.9 %', ({ p999Ms }) => p999Ms, timeText),
-      numbers('Longest', ({ maxMs }) => maxMs, timeText),
+      numbers('p50', ({ p50Ms }) => p50Ms, timeText),
+      numbers('p99', ({ p99Ms }) => p99Ms, timeText),
+      numbers('p99.9', ({ p999Ms }) => p999Ms, timeText),
+      numbers('Max', ({ maxMs }) => maxMs, timeText),
       ...HARMS.map((harm) =>
         numbers<(typeof rows)[number]>(harm[0]!.toUpperCase() + harm.slice(1), (row) => row[harm]),
       ),
-      { heading: 'Why, and what else', text: whyText },
+      { heading: 'Errors', text: whyText },
     ])
     const told = Object.entries({
-      'The nodes told of': result.troubles,
-      'The program counted': result.counts,
+      'Error events:': result.troubles,
+      'Program counters:': result.counts,
     })
       .filter(([, counts]) => Object.keys(counts).length > 0)
       .map(([who, counts]) => `${who} ${countsText(counts)}.`)
@@ -142,24 +145,24 @@ export function downedTables(results: readonly LoadResult[]): HTMLElement[] {
   const last = (rows: readonly Downed[], key: 'endedAfterMs' | 'backAfterMs'): number =>
     Math.max(...rows.map((row) => row[key] ?? Number.NaN))
   return [
-    ...table('Downed, timed from the beginning of the scenario', downed, [
+    ...table('Downed members (times from the start of the scenario)', downed, [
       { heading: 'Scenario', text: ({ name }) => name },
-      { heading: 'Who', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
+      { heading: 'Members', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
       { heading: 'By', text: ({ all }) => all[0]!.by.join(', ') || 'no strategy' },
       numbers('First downed', ({ all }) => first(all), timeText),
-      numbers('Last ended', ({ all }) => last(all, 'endedAfterMs'), timeText),
-      numbers('Last back', ({ all }) => last(all, 'backAfterMs'), timeText),
+      numbers('Last stopped', ({ all }) => last(all, 'endedAfterMs'), timeText),
+      numbers('Last rejoined', ({ all }) => last(all, 'backAfterMs'), timeText),
     ]),
-    ...table('What the strategy decided', decisions, [
+    ...table('Downing decisions', decisions, [
       { heading: 'Scenario', text: ({ name }) => name },
-      { heading: 'On', text: ({ all }) => namesText([...new Set(all.map(({ by }) => by))]) },
+      { heading: 'Decided by', text: ({ all }) => namesText([...new Set(all.map(({ by }) => by))]) },
       numbers('After', ({ all }) => first(all), timeText),
       { heading: 'Decision', text: ({ all }) => all[0]!.decision },
-      { heading: 'Why', text: ({ all }) => all[0]!.why },
+      { heading: 'Reason', text: ({ all }) => all[0]!.why },
     ]),
-    ...table('Called unreachable by mistake', suspected, [
+    ...table('Healthy members reported unreachable', suspected, [
       { heading: 'Scenario', text: ({ name }) => name },
-      { heading: 'Who', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
+      { heading: 'Members', text: ({ all }) => namesText(all.map(({ nodeId }) => nodeId)) },
       numbers('Reports', ({ all }) => all.reduce((sum, { reports }) => sum + reports, 0)),
     ]),
   ]
@@ -176,11 +179,11 @@ export function unitsTable(results: readonly LoadResult[]): HTMLElement[] {
       { heading: 'Scenario', text: ({ name }) => name },
       numbers('Units', ({ units }) => units),
       numbers('Starts', ({ starts }) => starts),
-      numbers('Owners at once', ({ ownersMax }) => ownersMax),
-      numbers('With two', ({ twoOwnersMs }) => twoOwnersMs, timeText),
-      numbers('Longest with none', ({ ownerlessMs }) => ownerlessMs, timeText),
-      numbers('None at the end', ({ withoutOwner }) => withoutOwner),
-      numbers('Fences not risen', ({ fencesFallen }) => fencesFallen),
+      numbers('Max owners', ({ ownersMax }) => ownersMax),
+      numbers('Time with two owners', ({ twoOwnersMs }) => twoOwnersMs, timeText),
+      numbers('Longest without owner', ({ ownerlessMs }) => ownerlessMs, timeText),
+      numbers('Unowned at end', ({ withoutOwner }) => withoutOwner),
+      numbers('Fencing token violations', ({ fencesFallen }) => fencesFallen),
     ],
     false,
   )
@@ -191,5 +194,5 @@ function grouped<T>(rows: readonly T[], keyOf: (row: T) => string): { readonly a
 }
 
 function nameOf({ line, size }: LoadResult, results: readonly LoadResult[]): string {
-  return results.every((result) => result.size === size) ? line.scenario : `${line.scenario} of ${size} nodes`
+  return results.every((result) => result.size === size) ? line.scenario : `${line.scenario} at ${size} nodes`
 }

@@ -1,0 +1,38 @@
+/** Formats the `joinCluster` options that `skein accuracy replay` recommends. */
+import type { Recommendation } from '../../lab/accuracy/result.js'
+import { countText, timeText } from '../../lab/accuracy/summary/words.js'
+
+/** The range of `heartbeat.intervalMs`. */
+const INTERVAL_MS = { min: 20, max: 60_000 }
+const DAY_MS = 86_400_000
+
+const CAVEATS = {
+  proven: 'This is the shortest tested pause with under 1 false positive per day at 95% confidence.',
+  observed: 'The trace is too short to prove under 1 false positive per day, which takes 3 days or more.',
+  missed: 'No pause up to 30 s gives under 1 false positive per day. Investigate the outages in the trace.',
+}
+
+export function recommendationLines({ intervalMs, beats, lost, target, result }: Recommendation): string[] {
+  const {
+    threshold,
+    tdMeanMs = Number.NaN,
+    tdP99Ms,
+    mistakesPerNodeDay,
+    mistakesUpper95,
+    nodeDays = 0,
+  } = result
+  const input = `Read ${beats} heartbeats (${lost} lost), ${timeText(intervalMs)} apart; evaluated ${timeText(nodeDays * DAY_MS)} of link time.`
+  if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max)
+    return [
+      input,
+      `No recommendation: record again at an interval that skein supports (${timeText(INTERVAL_MS.min)} to ${timeText(INTERVAL_MS.max)}).`,
+    ]
+  return [
+    input,
+    'Recommended joinCluster options:',
+    `  heartbeat: { intervalMs: ${intervalMs}, acceptablePauseMs: ${threshold} },`,
+    `Expected detection time of a silent crash: mean ${timeText(tdMeanMs)}, p99 ${timeText(tdP99Ms)}.`,
+    `Expected false positives per link and day: ${countText(mistakesPerNodeDay)} observed, 95% upper bound ${countText(mistakesUpper95)}.`,
+    CAVEATS[target],
+  ]
+}

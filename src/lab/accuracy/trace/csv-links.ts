@@ -1,0 +1,87 @@
+/** Interprets what a single CSV row cannot show: loss markers, missing probes and implausible intervals. */
+import { BadText } from '../../../options/text-file.js'
+import { TRACE_LIMITS } from './limits.js'
+import { LinkBuilder, type LinkTrace } from './trace.js'
+
+const LOST = Number.POSITIVE_INFINITY
+/** An `interval_ms` that differs from the send times by this factor has a wrong unit or separator. */
+const INTERVAL_FACTOR_MAX = 10
+/** Smaller timestamps (before 1973) count from an arbitrary origin, so their magnitude implies no unit. */
+const UNIX_TIME_MIN_MS = 1e11
+/** Such timestamps are read as seconds only if that gives at most this interval. */
+const RELATIVE_INTERVAL_MAX_MS = 10_000
+
+/**
+ * Treats a `recv_us` of 0 or -1 as a loss, and any negative one on an otherwise positive clock. Such a value
+ * remains a time if the delay that it implies is within the range of the link's other delays.
+ */
+export function withLossMarkers(link: LinkTrace): LinkTrace {
+  const { sentMs, arrivedMs, firstSequence } = link
+  const unsent = sentMs.findIndex((ms, i) => ms <= 0 && i > 0 && sentMs[i - 1]! > 0)
+  if (unsent >= 0)
+    throw new BadText(
+      `send_us falls to 0 or less at seq ${firstSequence + unsent}. Omit the row of a lost heartbeat whose send time is unknown`,
+    )
+  const startsPositive = (arrivedMs.find(Number.isFinite) ?? 0) >= -0.001
+  const isMarker = (ms: number) => ms === 0 || ms === -0.001 || (ms < 0 && startsPositive)
+  if (!arrivedMs.some(isMarker)) return link
+  let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
+  arrivedMs.forEach((ms, i) => {
+    if (ms === LOST || isMarker(ms)) return
+    least = Math.min(least, ms - sentMs[i]!)
+    most = Math.max(most, ms - sentMs[i]!)
+  })
+  const isPlausible = (delayMs: number) => delayMs >= least && delayMs <= most
+  return {
+    ...link,
+    arrivedMs: arrivedMs.map((ms, i) => (isMarker(ms) && !isPlausible(ms - sentMs[i]!) ? LOST : ms)),
+  }
+}
+
+/** Throws `BadText` if the declared interval contradicts the send times. */
+export function checkInterval({ intervalMs, sentMs }: LinkTrace): void {
+  const gapMs = medianGap(sentMs)
+  if (Math.max(gapMs / intervalMs, intervalMs / gapMs) > INTERVAL_FACTOR_MAX)
+    throw new BadText(
+      `interval_ms is ${intervalMs}, but heartbeats were sent ${gapMs} ms apart. Check the units and thousands separators`,
+    )
+}
+
+/** Orders probes by time and numbers them, so that a gap of several intervals counts as lost probes. */
+export function numberProbes(links: readonly LinkTrace[], hasTimeUnit: boolean): LinkTrace[] {
+  let total = 0
+  return links.map((link) => {
+    const order = Uint32Array.from(link.sentMs.keys()).sort((a, b) => link.sentMs[a]! - link.sentMs[b]!)
+    const sentMs = Float64Array.from(order, (row) => link.sentMs[row]!)
+    const intervalMs = medianGap(sentMs)
+    if (!hasTimeUnit && sentMs[0]! < UNIX_TIME_MIN_MS && intervalMs > RELATIVE_INTERVAL_MAX_MS)
+      throw new BadText(
+        'the unit of timestamp is unclear. Name the column timestamp_s, timestamp_ms or timestamp_us',
+      )
+    const builder = new LinkBuilder({ ...link, intervalMs: 0 })
+    let sequence = 0
+    sentMs.forEach((ms, i) => {
+      const gapMs = i === 0 ? undefined : ms - sentMs[i - 1]!
+      if (gapMs === 0)
+        throw new BadText(
+          'two probes have the same timestamp. Record fractions of a second, or tell targets apart by a column named subject',
+        )
+      sequence += gapMs === undefined ? 1 : Math.max(1, Math.round(gapMs / intervalMs))
+      builder.add(sequence, ms, link.arrivedMs[order[i]!]!)
+    })
+    total += sequence
+    if (total > TRACE_LIMITS.beatsMax)
+      throw new BadText(`the timestamps span more than ${TRACE_LIMITS.beatsMax} probes. Check for an outlier`)
+    return builder.finish()
+  })
+}
+
+/** NaN if there are no two different times. */
+function medianGap(timesMs: Float64Array): number {
+  const gaps = timesMs
+    .subarray(1)
+    .map((ms, i) => ms - timesMs[i]!)
+    .filter((ms) => ms > 0)
+    .sort()
+  return gaps[(gaps.length - 1) >> 1] ?? Number.NaN
+}

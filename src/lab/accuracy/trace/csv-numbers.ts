@@ -1,0 +1,84 @@
+/**
+ * Parses the numbers of one CSV file. "1,234" is a thousand in one locale and a fraction in another, so the
+ * parser learns the file's decimal mark from unambiguous cells and rejects a cell that it cannot decide.
+ */
+import { BadText } from '../../../options/text-file.js'
+
+type Mark = '.' | ','
+
+const INTEGER = /^[+-]?\d+$/
+const AMBIGUOUS = /^[+-]?[1-9]\d{0,2}([.,])\d{3}$/
+/** Valid numbers by decimal mark. Spaces of any kind and apostrophes can only group digits. */
+const FORMS = {
+  '.': /^[+-]?(?:\d+|[1-9]\d{0,2}(?:[,\s'’]\d{3})+)(?:\.\d+)?$/,
+  ',': /^[+-]?(?:\d+|[1-9]\d{0,2}(?:[.\s'’]\d{3})+)(?:,\d+)?$/,
+}
+/** After this many integers in a column, "1.200" is no longer presumed to be a fraction. */
+const INTEGER_RUN = 10
+
+export class CsvNumbers {
+  private decimalMark: Mark | undefined
+  private readonly integers = new Map<string, number>()
+
+  constructor(private readonly separator: string) {}
+
+  /** Learns the decimal mark from a cell that is valid with only one of the two. */
+  learn(cell: string): void {
+    if (this.decimalMark !== undefined || INTEGER.test(cell)) return
+    const [point, comma] = [FORMS['.'].test(cell), FORMS[','].test(cell)]
+    if (point !== comma) this.decimalMark = point ? '.' : ','
+  }
+
+  /** Throws `BadText` unless the cell is a safe integer. */
+  whole(cell: string, column: string): number {
+    const mark = AMBIGUOUS.exec(cell)?.[1]
+    if (mark === ',' && this.separator === ',') this.decimalMark ??= '.'
+    const value = mark !== undefined && this.decimalMark === undefined ? Number.NaN : this.parse(cell)
+    if (Number.isSafeInteger(value)) return value
+    throw badNumber(cell, column, 'a whole number without separators')
+  }
+
+  /** Throws `BadText` unless the cell is a number with only one plausible reading. */
+  decimal(cell: string, column: string): number {
+    const mark = AMBIGUOUS.exec(cell)?.[1] as Mark | undefined
+    const integers = this.integers.get(column) ?? 0
+    if (mark !== undefined && this.decimalMark === undefined) {
+      const isFraction = this.separator === ',' ? mark === '.' : integers < INTEGER_RUN
+      if (!isFraction)
+        throw badNumber(cell, column, 'an unambiguous number: use a decimal point and no thousands separator')
+      this.decimalMark = mark
+    }
+    if (INTEGER.test(cell)) this.integers.set(column, integers + 1)
+    const value = this.parse(cell)
+    if (Number.isFinite(value)) return value
+    throw badNumber(
+      cell,
+      column,
+      `a number without a unit, with "${this.decimalMark ?? '.'}" as decimal mark`,
+    )
+  }
+
+  private parse(cell: string): number {
+    if (INTEGER.test(cell)) return Number(cell)
+    const mark = this.decimalMark ?? '.'
+    if (!FORMS[mark].test(cell)) return Number.NaN
+    return Number(
+      cell
+        .split(mark)
+        .map((part) => part.replace(/[^\d-]/g, ''))
+        .join('.'),
+    )
+  }
+}
+
+function badNumber(cell: string, column: string, expected: string): BadText {
+  const advice = /\de[+-]?\d/i.test(cell)
+    ? 'all digits. An exponent may have lost some: format the column as a number and save it again'
+    : expected
+  return new BadText(`${column} is ${quoted(cell)}: expected ${advice}`)
+}
+
+/** Quotes the start of a string for an error message. */
+export function quoted(text: string): string {
+  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}...` : text)
+}

@@ -1,0 +1,47 @@
+/**
+ * Enforces `--timeout` in the coordinating process, so that it holds even if the node processes are too busy
+ * to answer.
+ */
+import { LiveFailure } from '../live/host-process.js'
+import { sharedClockMs } from '../live/shared-clock.js'
+
+/** Time after the deadline in which processes can still deliver their measurements. */
+export const DEADLINE_GRACE_MS = 5000
+
+/** Ends the test. The scenario in progress is reported with the measurements received so far. */
+export class LoadTimeout extends LiveFailure {}
+
+export interface DeadlineListener {
+  /** Called halfway through the timeout and at the deadline, to request measurements before it is too late. */
+  checkpoint(): void
+  /** Called when the grace period has passed as well. */
+  expired(error: LoadTimeout): void
+}
+
+export class Deadline {
+  atMs = Number.POSITIVE_INFINITY
+  private timers: NodeJS.Timeout[] = []
+
+  constructor(
+    readonly timeoutMs: number,
+    private readonly listener: DeadlineListener,
+  ) {}
+
+  /** Starts a step that may take `plannedMs` plus the timeout. Replaces the previous deadline. */
+  start(step: string, plannedMs = 0): void {
+    const { timeoutMs, listener } = this
+    const allowedMs = plannedMs + timeoutMs
+    const message = `${step} did not finish within --timeout (${timeoutMs / 1000} s)`
+    this.cancel()
+    this.atMs = sharedClockMs() + allowedMs
+    this.timers = [
+      setTimeout(() => listener.checkpoint(), allowedMs - timeoutMs / 2),
+      setTimeout(() => listener.checkpoint(), allowedMs),
+      setTimeout(() => listener.expired(new LoadTimeout(message)), allowedMs + DEADLINE_GRACE_MS),
+    ]
+  }
+
+  cancel(): void {
+    for (const timer of this.timers.splice(0)) clearTimeout(timer)
+  }
+}

@@ -1,0 +1,78 @@
+/** Decides whether a load test passed, and states every kind of failure in one headline. */
+import type { Measured, Summary } from '../report/report-data.js'
+import type { CallFigures, LoadResult, Phases } from '../result.js'
+import { counted, namesText, wholeText } from './words.js'
+
+export type NameOf = (result: LoadResult) => string
+
+export function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'> {
+  const { results, verdicts, breakdown } = measured
+  const where = (what: string, applies: (result: LoadResult) => boolean): string[] => {
+    const names = results.filter(applies).map(nameOf)
+    return names.length === 0 ? [] : [`${what} in ${namesText(names)}`]
+  }
+  const broken = verdicts.filter(({ holds }) => !holds).length
+  const checks = counted(verdicts.length, 'limit check')
+  const failures = [
+    ...(breakdown === undefined ? [] : [`the test was aborted: ${breakdown}`]),
+    ...where('no convergence', ({ line, isTimedOut }) => !line.ok && isTimedOut !== true),
+    ...flowsWithoutSuccess(measured),
+    ...(broken === 0 ? [] : [`${broken} of ${checks} failed`]),
+  ]
+  const warnings = [
+    ...callWarnings(results),
+    ...where('a handler or unit threw', ({ troubles }) =>
+      Object.keys(troubles).some((name) => /^(handler|unit)Failed/.test(name)),
+    ),
+    ...where('a unit had two owners', ({ units }) => (units?.ownersMax ?? 0) > 1),
+    ...where('a fencing token did not increase', ({ units }) => (units?.fencesFallen ?? 0) > 0),
+    ...where('healthy nodes were reported unreachable', ({ line }) => line.falseUnreachable > 0),
+    ...where('too few nodes were eligible', ({ isPartial }) => isPartial === true),
+    ...where('the machine was overloaded', ({ line, advice }) => line.overloaded || advice !== undefined),
+  ]
+  const hasWarnings = warnings.length > 0
+  if (failures.length > 0)
+    return { hasPassed: false, hasWarnings, verdict: `Failed: ${[...failures, ...warnings].join('; ')}` }
+  const limits = verdicts.length === 0 ? 'no limits were set' : `${checks} passed`
+  const verdict = hasWarnings
+    ? `Passed with warnings: ${[...warnings, limits].join('; ')}`
+    : `Passed: every scenario converged, and ${limits}`
+  return { hasPassed: true, hasWarnings, verdict }
+}
+
+/** Judges each cluster of a sweep separately, over all its scenarios. */
+function flowsWithoutSuccess({ results, flows, breakdown }: Measured): string[] {
+  const sizes = [...new Set(results.map(({ size }) => size))]
+  return sizes.flatMap((size) => {
+    const own = results.filter((result) => result.size === size)
+    // Calls start once the cluster has formed, so an aborted test may not have tried a declared flow.
+    const declared = breakdown === undefined && own[0]!.line.ok ? Object.keys(flows) : []
+    const measured = own.flatMap(({ users }) => Object.entries(users?.flows ?? {}))
+    return [...new Set([...declared, ...measured.map(([name]) => name)])].flatMap((name) => {
+      const phases = measured.flatMap(([flow, all]) => (flow === name ? countedPhases(all) : []))
+      if (phases.some(({ calls, failed, lost }) => calls > failed + lost)) return []
+      const [commonest] = phases.flatMap(({ why }) => Object.entries(why)).sort(([, a], [, b]) => b - a)
+      const reason = commonest?.[0] ?? 'none was due: raise its rate or --rest'
+      return `flow "${name}" had no successful call${sizes.length > 1 ? ` at ${size} nodes` : ''} (${reason})`
+    })
+  })
+}
+
+function callWarnings(results: readonly LoadResult[]): string[] {
+  const phases = results.flatMap(({ users }) => (users === undefined ? [] : countedPhases(users)))
+  const total = (key: 'calls' | 'failed' | 'lost' | 'duplicates') =>
+    phases.reduce((sum, phase) => sum + phase[key], 0)
+  const outcomes = [
+    [total('failed'), 'failed'],
+    [total('lost'), 'were lost'],
+    [total('duplicates'), 'arrived twice'],
+  ] as const
+  return outcomes
+    .filter(([count]) => count > 0)
+    .map(([count, what]) => `${wholeText(count)} of ${counted(total('calls'), 'call')} ${what}`)
+}
+
+/** Omits `before`, which repeats the `after` phase of the previous scenario. */
+function countedPhases({ during, after }: Phases): CallFigures[] {
+  return [during, after]
+}
