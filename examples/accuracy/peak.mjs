@@ -1,7 +1,7 @@
-// A detector of your own: skein accuracy --detectors ./peak.mjs --scenarios S1 --report peak.html
+// A custom detector. Run: skein accuracy --detectors ./peak.mjs --scenarios S1 --report peak.html
 import { defineDetector } from 'skein/detectors'
 
-/** Suspects after `threshold` times the longest gap between two beats that it remembers. */
+/** Suspects after `threshold` times the longest recent gap between heartbeats. Old peaks decay. */
 export default defineDetector({
   name: 'peak',
   thresholds: [1.05, 1.2, 1.5, 2, 3, 4, 6, 10],

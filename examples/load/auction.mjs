@@ -1,18 +1,18 @@
-// An auction for `skein load --program`: each lot is an entity that keeps its price, and people look at lots and bid for them.
-//   npx skein load --nodes 12 --program examples/load/auction.mjs --data-dir . --scenario crash:2,rolling-restart:3
+// An auction for `skein load --program`. Each lot is an entity that persists its price.
+//   npx skein load --nodes 12 --program auction.mjs --data-dir . --scenario crash:2,rolling-restart:3
 import { dispatch, keepMajority, message, on } from 'skein'
 
 const look = message('lot.look')
 const bid = message('lot.bid')
 
-/** As in production. Without `minMembers` the first nodes that are up would get all shards. */
+/** Production options. Without `minMembers`, the first nodes to join would get all shards. */
 export const options = ({ nodes }) => ({
   downing: keepMajority({ stableAfterMs: 20_000 }),
   minMembers: nodes,
 })
 
 const lotsOf = new WeakMap()
-/** The highest price of each lot that anybody in this process was told. */
+/** The highest price of each lot that any client in this process has seen. */
 const told = new Map()
 
 export function setup(cluster, { count }) {
@@ -20,7 +20,7 @@ export function setup(cluster, { count }) {
     let price = kept === undefined ? 0 : Number(Buffer.from(kept))
     const raise = async (by) => {
       price += by
-      await context.save() // a bid counts once it outlives this process
+      await context.save() // Persist the bid before acknowledging it.
       return price
     }
     return {
@@ -41,7 +41,7 @@ export const traffic = ({ options: { perSecond = 2000 } }) => ({
   bid: { perSecond: perSecond / 100, call: (cluster, context) => ask(cluster, context, bid, 1) },
 })
 
-/** A price that is lower than one that was told before the question is a bid that was lost. */
+/** Sends a request. A price below one seen before the request means that a bid was lost. */
 async function ask(cluster, { options: { lots = 500 }, count }, type, value) {
   const id = `lot-${Math.floor(Math.random() * lots)}`
   const before = told.get(id) ?? 0

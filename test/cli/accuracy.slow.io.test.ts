@@ -17,7 +17,7 @@ async function accuracy(...flags: string[]) {
 }
 
 describe('skein accuracy', () => {
-  it('tells each result on a line, and draws them all', async () => {
+  it('prints reproducible JSON lines and writes the report', async () => {
     const report = join(folder, 'report.html')
     const flags = [
       '--quick',
@@ -30,7 +30,7 @@ describe('skein accuracy', () => {
       report,
     ]
     const first = await accuracy(...flags)
-    expect([first.code, first.stderr]).toEqual([0, `the report is in ${report}`])
+    expect([first.code, first.stderr]).toEqual([0, `Wrote the report to ${report}`])
     const results = first.json()
     expect(new Set(results.map(({ detector }) => detector))).toEqual(new Set(['fixed', 'phi-akka']))
     expect(new Set(results.map(({ scenario }) => scenario))).toEqual(new Set(['S5a']))
@@ -39,23 +39,39 @@ describe('skein accuracy', () => {
     expect(again.lines).toEqual(first.lines)
   })
 
-  it('replays beats that somebody has recorded', async () => {
+  it('replays a trace and ends with options for joinCluster', async () => {
     const trace = join(folder, 'own.csv')
     const beats = Array.from({ length: 2000 }, (_, i) => `${i},${i * 1e5},${i * 1e5 + 200 + (i % 7)}`)
     writeFileSync(trace, ['seq,send_us,recv_us', ...beats].join('\n'))
     const { code, lines } = await accuracy('replay', '--trace', trace, '--detectors', 'fixed')
     expect(code).toBe(0)
-    expect(lines[0]).toBe('trace  own trace (replayed, one observer)')
+    expect(lines[0]).toBe('trace  your recording (replayed, one observer)')
     expect(lines[2]).toMatch(/^ +fixed /)
-    expect(lines.at(-1)).toMatch(/lack the least delay of the link.*--one-clock/)
+    expect(lines.join('\n')).toMatch(/exclude the link's minimum delay.*--one-clock/)
+    expect(lines.slice(-4, -1)).toEqual([
+      '  heartbeat: { intervalMs: 100, acceptablePauseMs: 300 },',
+      expect.stringMatching(/detection time.*mean 42\d ms/),
+      expect.stringMatching(/false positives.*0 observed, 95% upper bound 1,440/),
+    ])
   })
 
-  it("plays a user's detector in a user's scenario, and the same again on the beats that it exports", async () => {
+  it('prints a conclusion, and the tables only with --details', async () => {
+    const flags = ['--quick', '--engines', 'A', '--scenarios', 'S1', '--detectors', 'fixed,bertier']
+    const [short, long] = await Promise.all([accuracy(...flags), accuracy(...flags, '--details')])
+    expect(short.lines[0]).toMatch(/^Detectors, by detection time/)
+    expect([short, long].map(({ lines }) => lines.some((line) => line.includes('FP/DAY')))).toEqual([
+      false,
+      true,
+    ])
+    expect([...short.lines, ...long.lines].filter(({ length }) => length > 100)).toEqual([])
+  })
+
+  it('runs a custom detector and scenario, with equal results on the exported trace', async () => {
     const [table, beats] = [join(folder, 'results.csv'), join(folder, 'beats.csv')]
     const [module, scenario] = ['examples/accuracy/peak.mjs', 'examples/accuracy/office.json']
     const detectors = ['--detectors', `${module},fixed`, '--json']
     const played = await accuracy('--scenarios', scenario, ...detectors, '--seed', '7', '--csv', table)
-    expect([played.code, played.stderr]).toEqual([0, `the table is in ${table}`])
+    expect([played.code, played.stderr]).toEqual([0, `Wrote the results to ${table}`])
     const results = played.json()
     expect(results.at(-1)).toMatchObject({
       detector: 'peak',
@@ -72,12 +88,12 @@ describe('skein accuracy', () => {
   })
 
   it.each([
-    [['--scenarios', 'S0,S99'], /no 'S99': did you mean S9\?/],
-    [['--detectors', 'fixd'], /no 'fixd': did you mean fixed\?/],
-    [['--engines', 'D'], /no 'D': /],
-    [['--engines', 'C', '--scenarios', 'S1'], /none of these engines plays any of these scenarios/],
-    [['--engines', 'A', '--detectors', 'swim'], /only engine B plays these detectors/],
-    [['replay', '--trace', 'a', '--detectors', 'swim'], /swim is a whole protocol/],
+    [['--scenarios', 'S0,S99'], /Unknown name 'S99'\. Did you mean S9\?/],
+    [['--detectors', 'fixd'], /Unknown name 'fixd'\. Did you mean fixed\?/],
+    [['--engines', 'D'], /Unknown name 'D'/],
+    [['--engines', 'C', '--scenarios', 'S1'], /engines run none of the selected scenarios/],
+    [['--engines', 'A', '--detectors', 'swim'], /only engine B runs these detectors/],
+    [['replay', '--trace', 'a', '--detectors', 'swim'], /swim is a membership protocol/],
     [['replay', '--trace', 'a.csv', '--csv', 'a.csv'], /another file of this run/],
     [['--detectors', ''], /expected names/],
     [['--detectors', './none.mjs'], /ENOENT.*none\.mjs/],
@@ -87,31 +103,31 @@ describe('skein accuracy', () => {
     [['--report', 'no-such-folder/a.html'], /the report cannot be written: ENOENT/],
     [['--fast'], /unknown option '--fast'/],
     [['replay'], /required option '--trace <file>' not specified/],
-    [['replay', '--trace', 'a', '--detectors', 'fixd'], /no 'fixd': did you mean fixed\?/],
-  ])('wrong usage ends with one coded line: %s', async (flags, message) => {
+    [['replay', '--trace', 'a', '--detectors', 'fixd'], /Unknown name 'fixd'\. Did you mean fixed\?/],
+  ])('rejects invalid usage with one coded line: %s', async (flags, message) => {
     const { code, lines, stderr } = await accuracy(...flags)
     expect([code, lines]).toEqual([2, []])
     expect(stderr).toMatch(message)
     expect(stderr).toMatch(/^ERR_SKEIN_INVALID_OPTION: .*$/)
   })
 
-  it('a trace that is none is refused with its code', async () => {
+  it('rejects a missing trace with an error code', async () => {
     const { code, lines, stderr } = await accuracy('replay', '--trace', join(folder, 'nothing'))
     expect([code, lines]).toEqual([2, []])
     expect(stderr).toMatch(/^ERR_SKEIN_TRACE: .*nothing.*ENOENT.*$/)
   })
 
-  it('Ctrl-C ends it with what is known, and says what is missing', async () => {
+  it('reports partial results after Ctrl-C', async () => {
     const skein = new SkeinProcess(['accuracy', '--engines', 'A', '--json'])
     await skein.line(/"scenario"/, 60_000)
     skein.signal('SIGINT')
     expect(await skein.ended).toBe(130)
     expect(skein.json.length).toBeGreaterThan(0)
-    expect(skein.stderr.join('\n')).toMatch(/^Interrupted: \d+ of 10 parts had not run to their end\.$/)
+    expect(skein.stderr.join('\n')).toMatch(/^Interrupted: \d+ of 10 jobs did not finish\.$/)
   })
 })
 
-it('results are told in the order of their jobs, as soon as that allows', () => {
+it('emits results in job order, as early as possible', () => {
   const told: number[] = []
   const inOrder = new InOrder<string, number>(['a', 'b', 'c'], (item) => told.push(item))
   inOrder.add('b', 2)
@@ -128,17 +144,17 @@ describe('the table of results', () => {
   const linesOf = (results: typeof RESULTS, columns = Number.POSITIVE_INFINITY) =>
     resultLines(results, (style, text) => (style === 'green' ? `<${text.trimEnd()}>` : text), columns)
 
-  it('tells few cases in full, with no star where the intervals meet', () => {
+  it('shows a few cases in full, with no star if intervals overlap', () => {
     const lines = linesOf(RESULTS.filter(({ scenario }) => scenario === 'S0'))
     expect(lines.slice(0, 4)).toEqual([
       'S0  quiet network (replayed, one observer)',
-      '  DETECTOR  AT 1/DAY  WITHIN     T_D P50  P99    MISTAKES/DAY  UP TO  T_M     P_A        BYTES/S',
-      '  fixed     4 s       2–8 s      4 s      8 s    1             1.3    250 ms  99.9990 %  40',
-      '  phi-akka  4.8 s     2.4–9.6 s  4.8 s    9.6 s  1             1.3    250 ms  99.9990 %  40',
+      '  DETECTOR  AT 1/DAY  WITHIN     P50    P99    FP/DAY  UP TO  ACCURACY',
+      '  fixed     4 s       2–8 s      4 s    8 s    1       1.3    99.9990 %',
+      '  phi-akka  4.8 s     2.4–9.6 s  4.8 s  9.6 s  1       1.3    99.9990 %',
     ])
   })
 
-  it('tells many cases as one row each, as wide as the terminal', () => {
+  it('shows many cases as one row each, within the terminal width', () => {
     const many = ['S0', 'S2', 'S4', 'S6'].flatMap((scenario) =>
       RESULTS.filter((own) => own.scenario === 'S0').map((own) => {
         return { ...own, scenario, tdMeanMs: own.tdMeanMs! * (own.detector === 'fixed' ? 1 : 5) }
@@ -148,10 +164,10 @@ describe('the table of results', () => {
       '    CASE  AT     FIXED    PHI-AKKA',
       'S0        1/day  <2–8 s *>  12–48 s',
     ])
-    expect(linesOf(many, 30)).toContain('no room for phi-akka: widen the terminal, or take --detectors')
+    expect(linesOf(many, 30)).toContain('Not shown: phi-akka. Widen the terminal or use --detectors.')
   })
 
-  it('marks who surely makes the fewest mistakes where nothing crashes', () => {
+  it('stars the protocol with significantly fewest false positives if nothing crashes', () => {
     const never = {
       engine: 'B',
       isAtBudget: true,

@@ -1,4 +1,4 @@
-/** What holds for every detector in the catalogue, whatever arrives when. */
+/** Properties of every built-in detector under arbitrary arrival times. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { DETECTORS, type DetectorEntry, type DetectorSettings } from '../../src/detectors/catalogue.js'
@@ -41,7 +41,7 @@ function settings(entry: DetectorEntry): fc.Arbitrary<DetectorSettings> {
   })
 }
 
-/** Feeds a first beat and then these; returns the time of the last. */
+/** Feeds an initial heartbeat and then `list`. Returns the last arrival time. */
 function feed(detector: FailureDetector, list: readonly Beat[], origins = HERE): number {
   let nowMs = origins.observerMs
   let sequence = 7
@@ -60,7 +60,7 @@ describe.each(DETECTORS)('$name', (entry) => {
     maxLength: 6,
   })
 
-  it('suspects nobody before the first beat', () => {
+  it('does not suspect before the first heartbeat', () => {
     const detector = entry.create({ intervalMs: 1000, threshold: entry.defaultThreshold(1000) })
     expect(detector.level(1e12)).toBe(0)
     expect(detector.suspects(1e12)).toBe(false)
@@ -68,7 +68,7 @@ describe.each(DETECTORS)('$name', (entry) => {
     expect(detector.silentMs(1e12)).toBe(0)
   })
 
-  it('has a finite level that never falls between beats', () => {
+  it('has a finite level that never falls between heartbeats', () => {
     fc.assert(
       fc.property(settings(entry), beats, silences, (given, list, silentMs) => {
         const detector = entry.create(given)
@@ -77,7 +77,7 @@ describe.each(DETECTORS)('$name', (entry) => {
         for (const afterMs of silentMs.toSorted((a, b) => a - b)) {
           const level = detector.level(lastMs + afterMs)
           expect(Number.isFinite(level)).toBe(true)
-          // Beats that are missing in part are summed: the last bits may differ.
+          // Allow for rounding in kappa's sum.
           expect(level).toBeGreaterThanOrEqual(before * (1 - 1e-12))
           before = level
         }
@@ -119,7 +119,7 @@ describe.each(DETECTORS)('$name', (entry) => {
 })
 
 describe('the sweeps', () => {
-  it.each(DETECTORS)('$name: rise, and hold the default', (entry) => {
+  it.each(DETECTORS)('$name: ascend and include the default', (entry) => {
     for (const intervalMs of [20, 100, 1000]) {
       const thresholds = entry.thresholds(intervalMs)
       expect(thresholds).toEqual([...new Set(thresholds)].sort((a, b) => a - b))

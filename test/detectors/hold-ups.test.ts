@@ -1,22 +1,22 @@
-/** What late beats have taught a detector counts while they go on, by whatever rhythm, and no longer. */
+/** The detector tolerates repeated delays while they last, and recovers its speed afterwards. */
 import { describe, expect, it } from 'vitest'
 import { LocalHealth } from '../../src/detectors/local-health.js'
 import { PhiSentDetector } from '../../src/detectors/phi-sent.js'
 import { HEARTBEAT_DEFAULTS } from '../../src/transport/defaults.js'
 
-/** A beat a second, of which some wait on their way. */
+/** A link with one heartbeat per second and injectable delays. */
 class Link {
   readonly detector = new PhiSentDetector({
     ...HEARTBEAT_DEFAULTS,
     expectedIntervalMs: 1000,
     learnOutages: true,
   })
-  /** The shortest silence that was tolerated since it was last set. */
+  /** The minimum tolerated silence since this field was last reset. */
   leastMs = Number.POSITIVE_INFINITY
   private sentMs = 0
   private arrivedMs = 0
 
-  /** The first of them is late by so much, and those behind it wait. */
+  /** Sends `count` heartbeats. The first is `lateMs` late, and later ones queue behind it. */
   beats(count: number, lateMs = 0): this {
     for (let beat = 0; beat < count; beat++) {
       this.sentMs += 1000
@@ -39,31 +39,31 @@ class Link {
 
 const QUIET_MS = new Link().beats(300).toleratedMs
 
-describe('beats that are held up again and again', () => {
-  it('are waited for no longer soon after that has ended', () => {
+describe('repeated heartbeat delays', () => {
+  it('stop extending the timeout soon after they end', () => {
     const link = new Link().beats(300).flap(12, 5)
     expect(link.toleratedMs).toBeGreaterThan(QUIET_MS + 2000)
     expect(link.beats(10).toleratedMs).toBe(QUIET_MS)
   })
 
-  it.each([5, 20, 60])('are waited for all the time while that goes on each %i s', (everyS) => {
+  it.each([5, 20, 60])('keep the timeout extended while they recur every %i s', (everyS) => {
     const link = new Link().beats(300).flap(3, everyS)
     link.leastMs = Number.POSITIVE_INFINITY
     expect(link.flap(20, everyS).leastMs).toBeGreaterThan(QUIET_MS + 1000)
   })
 
-  it('count again with the first that comes back, and then through a pause as long', () => {
+  it('extend the timeout again as soon as they return', () => {
     const link = new Link().beats(300).flap(12, 5).beats(40)
     link.leastMs = Number.POSITIVE_INFINITY
     expect(link.flap(1, 5).beats(60).leastMs).toBeGreaterThan(QUIET_MS + 2000)
   })
 
-  it('are judged by their own rhythm when earlier ones have left the window', () => {
+  it('are judged independently of delays that have left the window', () => {
     const link = new Link().beats(300).flap(3, 60).beats(200).flap(12, 5)
     expect(link.beats(10).toleratedMs).toBe(QUIET_MS)
   })
 
-  it('make no node patient with a link that has calmed, as its own lateness does', () => {
+  it('do not affect the local health multiplier of a recovered link', () => {
     const health = new LocalHealth()
     for (const uid of ['a', 'b', 'c']) health.noteHeldUp(uid, 0)
     expect([health.patience(0), health.patience(0, true)]).toEqual([2, 1])

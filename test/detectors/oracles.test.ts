@@ -1,4 +1,4 @@
-/** Each detector against figures worked out by hand, or published. */
+/** Checks each detector against calculated or published values. */
 import { describe, expect, it } from 'vitest'
 import { BertierDetector } from '../../src/detectors/bertier.js'
 import { detectorNamed } from '../../src/detectors/catalogue.js'
@@ -16,12 +16,12 @@ import { WeibullDetector } from '../../src/detectors/weibull.js'
 import { readHeartbeat } from '../../src/options/network.js'
 import { Reader } from '../../src/options/reader.js'
 
-/** Beats with these sequence numbers and arrivals, sent every 100 ms. */
+/** Heartbeats with these sequence numbers and arrivals, sent every 100 ms. */
 function feed(detector: FailureDetector, beats: readonly (readonly [sequence: number, arrivedMs: number])[]) {
   for (const [sequence, arrivedMs] of beats) detector.heartbeat(arrivedMs, sequence, sequence * 100)
 }
 
-/** So many beats, the intervals between them taken in turn from these; returns when the last one arrived. */
+/** Feeds heartbeats, cycling through `intervalsMs`. Returns the last arrival time. */
 function feedIntervals(detector: FailureDetector, beats: number, intervalsMs: readonly number[]): number {
   let nowMs = 0
   detector.heartbeat(nowMs, 0, 0)
@@ -52,7 +52,7 @@ describe('Chen', () => {
     [4, 415],
   ] as const
 
-  it('expects the next beat where the mean of all beats puts it, lost ones left out', () => {
+  it('predicts the next arrival from the mean offset, ignoring lost heartbeats', () => {
     const detector = new ChenDetector({ intervalMs: 100, marginMs: 50, windowSize: 1000 })
     feed(detector, BEATS)
     // Late by 10, 12, 8 and 15 ms: 11.25 on average.
@@ -60,15 +60,15 @@ describe('Chen', () => {
     expect(detector.level(531.25)).toBe(20)
   })
 
-  it('may be late for a beat before it has arrived', () => {
+  it('keeps suspecting if a heartbeat arrives after its own deadline', () => {
     const detector = new ChenDetector({ intervalMs: 100, marginMs: 50, windowSize: 1000 })
     feed(detector, [...BEATS, [5, 900]])
-    // Late by 89 ms on average: beat 6 was due at 689.
+    // Late by 89 ms on average: heartbeat 6 was due at 689.
     expect(detector.suspectAtMs()).toBe(739)
     expect(detector.suspects(900)).toBe(true)
   })
 
-  it('forgets beats that have left its window', () => {
+  it('forgets heartbeats that have left its window', () => {
     const detector = new ChenDetector({ intervalMs: 100, marginMs: 50, windowSize: 2 })
     feed(detector, BEATS)
     expect(detector.suspectAtMs()).toBe(561.5)
@@ -76,7 +76,7 @@ describe('Chen', () => {
 })
 
 describe('two windows', () => {
-  it('take the later of the last beat and of the mean', () => {
+  it('take the later of the last heartbeat and of the mean', () => {
     const detector = new TwoWindowsDetector({ intervalMs: 100, marginMs: 50, windowSize: 1000 })
     feed(detector, [
       [0, 10],
@@ -84,24 +84,24 @@ describe('two windows', () => {
       [2, 208],
       [4, 415],
     ])
-    // The last beat says 515, the mean 511.25.
+    // The last heartbeat says 515, the mean 511.25.
     expect(detector.suspectAtMs()).toBe(565)
     detector.heartbeat(505, 5, 500)
-    // The last beat says 605, the mean 610.
+    // The last heartbeat says 605, the mean 610.
     expect(detector.suspectAtMs()).toBe(660)
   })
 })
 
 describe('Bertier', () => {
-  it('moves its margin as Jacobson moves the timeout of TCP', () => {
+  it('adapts its margin like the TCP retransmission timeout', () => {
     const detector = new BertierDetector({ intervalMs: 100, phi: 4, windowSize: 1000 })
     detector.heartbeat(0, 0, 0)
     expect(detector.suspectAtMs()).toBe(100 + 4 * 50)
     detector.heartbeat(110, 1, 100)
-    // Error 10: delay 1, variation 46, next beat due at 205.
+    // Error 10: delay 1, variation 46, next heartbeat due at 205.
     expect(detector.suspectAtMs()).toBeCloseTo(205 + 1 + 4 * 46, 9)
     detector.heartbeat(206, 2, 200)
-    // Error 0: delay 1, variation 41.4, next beat due at 305 1/3.
+    // Error 0: delay 1, variation 41.4, next heartbeat due at 305 1/3.
     expect(detector.suspectAtMs()).toBeCloseTo(305 + 1 / 3 + 1 + 4 * 41.4, 9)
     expect(detector.level(305 + 1 / 3 + 1 + 41.4)).toBeCloseTo(1, 9)
   })
@@ -151,8 +151,8 @@ describe("phi with Akka's settings", () => {
   })
 })
 
-describe("skein's own", () => {
-  it.each([1000, 3000])('is in the catalogue as live nodes run it, every %i ms', (intervalMs) => {
+describe("skein's detector", () => {
+  it.each([1000, 3000])('matches the settings of live nodes at an interval of %i ms', (intervalMs) => {
     const reader = new Reader({ heartbeat: { intervalMs } }, '', ['heartbeat'], new Map())
     const entry = detectorNamed('skein')!
     const listed = entry.create({ intervalMs, threshold: entry.defaultThreshold(intervalMs) })
@@ -173,13 +173,13 @@ describe("Cassandra's phi", () => {
     expect((detector.suspectAtMs() - lastMs) / 950).toBeCloseTo(18.42, 2)
   })
 
-  it('does not learn intervals above two of the sender', () => {
+  it('ignores samples above twice the send interval', () => {
     const detector = new PhiExponentialDetector(OPTIONS)
     const lastMs = feedIntervals(detector, 2000, [1000, 1000, 2001])
     expect((detector.suspectAtMs() - lastMs) / 1000).toBeCloseTo(18.42, 2)
   })
 
-  it('suspects nobody for 5 s after a pause of its own that was longer than 5 s', () => {
+  it('suppresses suspicion for 5 s after a local pause of more than 5 s', () => {
     const detector = new PhiExponentialDetector(OPTIONS)
     const lastMs = feedIntervals(detector, 2000, [1000])
     const dueMs = detector.suspectAtMs()
@@ -231,7 +231,7 @@ describe('histogram', () => {
 })
 
 describe('kappa', () => {
-  it('counts the beats that are missing', () => {
+  it('counts the heartbeats that are missing', () => {
     const detector = new KappaDetector({ missingThreshold: 2.5, expectedIntervalMs: 1000, windowSize: 100 })
     const lastMs = feedIntervals(detector, 200, [990, 1010])
     expect(detector.suspectAtMs() - lastMs).toBeCloseTo(3000, 6)
@@ -242,7 +242,7 @@ describe('kappa', () => {
 })
 
 describe('self-tuning', () => {
-  /** Chen's with no margin says when the beat is due; what is left is the margin. */
+  /** Derives the margin by subtracting the deadline of a Chen detector without one. */
   function marginsMs(
     detectWithinMs: number,
     beats: number,
@@ -259,7 +259,7 @@ describe('self-tuning', () => {
     return margins
   }
 
-  it('grows its margin while it makes mistakes, until detection takes as long as it may', () => {
+  it('grows its margin after false positives, up to the target detection time', () => {
     const withSpikes = (sequence: number) => sequence * 100 + (sequence % 100 === 50 ? 450 : 0)
     const margins = marginsMs(400, 4000, withSpikes)
     expect(margins.slice(0, 3)).toEqual([110, 120, 130])
@@ -272,7 +272,7 @@ describe('self-tuning', () => {
   })
 
   it('shrinks its margin, to one step at least, while detection takes too long', () => {
-    // A sender faster than it says is expected ever later than it comes.
+    // A sender that runs faster than its nominal interval arrives increasingly early.
     const margins = marginsMs(400, 3000, (sequence) => sequence * 99)
     expect(margins.at(-1)).toBe(10)
   })

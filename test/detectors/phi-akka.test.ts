@@ -11,7 +11,7 @@ const OPTIONS = {
   learnOutages: true,
 }
 
-/** The published form, which overflows far out: the oracle where it does not. */
+/** The published formula, used as the oracle in the range where it does not overflow. */
 function published(elapsedMs: number, meanMs: number, deviationMs: number): number {
   const y = (elapsedMs - meanMs) / deviationMs
   const e = Math.exp(-y * (1.5976 + 0.070566 * y * y))
@@ -65,13 +65,13 @@ describe('phi', () => {
 })
 
 describe('phi detector', () => {
-  it('starts from two samples a quarter of the interval apart from it', () => {
+  it('starts with two samples at 25% around the interval', () => {
     const detector = new PhiAkkaDetector(OPTIONS)
     expect(detector.meanMs).toBe(1000)
     expect(detector.stdDeviationMs).toBe(250)
   })
 
-  it('suspects nobody before the first beat', () => {
+  it('does not suspect before the first heartbeat', () => {
     const detector = new PhiAkkaDetector(OPTIONS)
     expect(detector.phi(1e9)).toBe(0)
     expect(detector.suspects(1e9)).toBe(false)
@@ -109,7 +109,7 @@ describe('phi detector', () => {
       nowMs += index % 2 === 0 ? 1e7 + 0.1 : 0.3
       detector.heartbeat(nowMs)
     }
-    // Two revolutions: the sums are rebuilt once in each.
+    // Fill the window twice, so that the sums are rebuilt.
     for (let index = 0; index < 20; index += 1) {
       nowMs += index % 2 === 0 ? 90 : 110
       detector.heartbeat(nowMs)
@@ -140,7 +140,7 @@ describe('phi detector', () => {
     )
   })
 
-  it('does not learn an interval that it is told not to', () => {
+  it('does not learn an interval if learn is false', () => {
     const detector = new PhiAkkaDetector(OPTIONS)
     detector.heartbeat(0)
     detector.heartbeat(60_000, 0, 0, false)

@@ -31,7 +31,7 @@ describe('the normal tail', () => {
     [16, 8.222082216130435],
     [300, 37.0470962993612],
     [1000, 67.78568559660262],
-  ])('holds one in 10 to the %d beyond %d deviations', (phi, z) => {
+  ])('reaches phi %d at %d deviations', (phi, z) => {
     expectClose(normalTailInverse(phi), z, 1e-13)
   })
 
@@ -51,11 +51,11 @@ describe('the shape of a Weibull distribution', () => {
     [1.5, Math.sqrt(Math.PI) / 2],
     [10, 362_880],
     [15, 87_178_291_200],
-  ])('rests on gamma(%d) = %d', (x, gamma) => {
+  ])('uses gamma(%d) = %d', (x, gamma) => {
     expect(lnGamma(x)).toBeCloseTo(Math.log(gamma), 12)
   })
 
-  it('is found again from its variation', () => {
+  it('is recovered from the coefficient of variation', () => {
     fc.assert(
       fc.property(fc.double({ min: 0.2, max: 1e4, noNaN: true }), (shape) => {
         const x = 1 / shape

@@ -25,7 +25,7 @@ export function conclusionLines(results: readonly AccuracyResult[], paint: Paint
   return [
     ...compared,
     ...liveLines(panels),
-    'Tie: none of them is significantly better (95% confidence) without being worse in another way.',
+    'A tie means no significant difference in this sample, or a trade-off between speed and accuracy.',
   ]
 }
 
@@ -33,11 +33,11 @@ export function conclusionLines(results: readonly AccuracyResult[], paint: Paint
 function findings({ overall, scenarios }: Conclusion): string[] {
   const lines = [...groupBy(scenarios, outcomeText)].map(
     ([outcome, own]) =>
-      `${own.map(({ scenario: { id, title } }) => (/^S\d/.test(id) ? title : id)).join(', ')}: ${outcome}`,
+      `${outcome}: ${own.map(({ scenario: { id, title } }) => (/^S\d/.test(id) ? title : id)).join(', ')}`,
   )
   if (scenarios.length === 1) return lines
   return [
-    `Best overall (unbeaten in ${overall.leadingCases} of ${overall.cases} cases): ${overall.leaders.join(', ')}`,
+    `Most often unbeaten (${overall.leadingCases} of ${overall.cases} cases): ${overall.leaders.join(', ')}`,
     ...lines,
   ]
 }

@@ -29,12 +29,12 @@ const FULL_MAX = 3
 
 const EXPLANATION = [
   'AT n/DAY: mean detection time when tuned to n false positives (FP) per day. WITHIN: its confidence interval. Other columns use the default threshold.',
-  'P50, P99: detection time. UP TO: 95% upper bound of FP/DAY. FP LASTS: mean duration. ACCURACY: share of time in which a live peer is trusted.',
+  'P50, P99: detection time. UP TO: 95% upper bound of FP/DAY. ACCURACY: share of time in which a live peer is trusted.',
   '<: no FP was observed. <= or >: limit of the tested thresholds or of the trace length.',
   '*: significantly better than all others.',
 ]
 
-const FIGURES = ['P50', 'P99', 'FP/DAY', 'UP TO', 'FP LASTS', 'ACCURACY']
+const FIGURES = ['P50', 'P99', 'FP/DAY', 'UP TO', 'ACCURACY']
 
 /** `columns` is the terminal width, or Infinity without a terminal. */
 export function resultLines(results: readonly AccuracyResult[], paint: Paint, columns: number): string[] {
@@ -125,7 +125,7 @@ function figureCells(result: AccuracyResult): string[] {
     timeText(result.tdP99Ms),
     mistakesText(result),
     countText(result.mistakesUpper95),
-    timeText(result.tmMeanMs),
+
     shareText(result.pA),
   ]
 }

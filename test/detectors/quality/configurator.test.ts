@@ -48,15 +48,15 @@ function settingOf(asked: DetectionTargets, network: Network, given: Terms): Det
 }
 
 describe('the configurator', () => {
-  it('takes the longest interval that keeps the targets, and all the time there is for silence', () => {
+  it('chooses the longest interval and timeout that meet the targets', () => {
     const setting = settingOf(targets, { ...lan, deviationMs: 0, lostShare: 0 }, terms)
-    // Nothing is ever late: a third of the silence, at the next step below.
+    // Without lateness, the interval is the largest candidate within a third of the timeout.
     expect(setting).toMatchObject({ intervalMs: 294, silenceMs: 950, observers: 10 })
     expect(setting?.expected).toMatchObject({ detectWithinMs: 1000, mistakesPerNodeDay: 0 })
     expect(setting?.expected.bytesPerSecond).toBeCloseTo((150 * 10) / 0.294, 6)
   })
 
-  it('keeps what it promises: put back into the formulas, the targets hold', () => {
+  it('returns only settings that meet the targets', () => {
     fc.assert(
       fc.property(someTargets, someNetwork, somePolicy, (asked, network, policy) => {
         const setting = settingOf(asked, network, { ...terms, policy })
@@ -89,7 +89,7 @@ describe('the configurator', () => {
     )
   })
 
-  it('says of each target what it would have to be, and that is true', () => {
+  it('proposes only feasible alternatives', () => {
     let infeasible = 0
     fc.assert(
       fc.property(someTargets, someNetwork, (asked, network) => {
@@ -106,7 +106,7 @@ describe('the configurator', () => {
     expect(infeasible).toBeGreaterThan(0)
   })
 
-  it('names the least time that suffices', () => {
+  it('proposes the minimum feasible detection time', () => {
     const noisy = { ...lan, deviationMs: 40, lostShare: 0.02 }
     const { nearest } = configure({ ...targets, detectWithinMs: 400 }, noisy, terms) as Extract<
       ReturnType<typeof configure>,
@@ -116,13 +116,13 @@ describe('the configurator', () => {
     expect(configure({ ...targets, detectWithinMs: 0.98 * detectWithinMs! }, noisy, terms).feasible).toBe(
       false,
     )
-    // What is run meanwhile is slower, not less accurate and not dearer.
+    // The fallback relaxes only the detection time.
     const setting = settingFor({ ...targets, detectWithinMs: 400 }, noisy, terms)
     expect(setting?.expected.detectWithinMs).toBeGreaterThan(detectWithinMs!)
     expect(setting?.expected.mistakesPerNodeDay).toBeLessThanOrEqual(targets.mistakesPerNodeDay)
   })
 
-  it('answers for any input', () => {
+  it('accepts arbitrary input', () => {
     const special = fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, -1, 0, 1, 600_000, Number.MAX_VALUE)
     const any = fc.oneof(special, fc.double({ min: -10, max: 10_000 }), fc.double())
     const anyTargets = fc.record({ detectWithinMs: any, mistakesPerNodeDay: any, bytesPerSecond: any })

@@ -10,7 +10,7 @@ import { createRandom } from '../../../src/time/random.js'
 const quiet: Lateness = { meanMs: 0, deviationMs: 10, lostShare: 0 }
 
 describe('the tail of lateness', () => {
-  it("is Cantelli's bound where a beat has one chance", () => {
+  it("is Cantelli's bound before the first retransmission", () => {
     // 10^2 / (10^2 + 30^2)
     expect(latenessTail(30, quiet)).toBeCloseTo(0.1, 12)
     // Beyond the mean only: 10^2 / (10^2 + (50 - 20)^2)
@@ -18,7 +18,7 @@ describe('the tail of lateness', () => {
     expect(latenessTail(20, { ...quiet, meanMs: 20 })).toBe(1)
   })
 
-  it('gives each retransmission a chance of its own', () => {
+  it('treats retransmissions as independent', () => {
     const lossy = { meanMs: 0, deviationMs: 0, lostShare: 0.01 }
     expect(latenessTail(RETRANSMIT_MS, lossy)).toBeCloseTo(0.01, 12)
     expect(latenessTail(RETRANSMIT_MS + 1, lossy)).toBeCloseTo(0.0001, 12)
@@ -26,7 +26,10 @@ describe('the tail of lateness', () => {
   })
 })
 
-/** Beats over TCP: each segment is lost or delayed, sent again after 200, 600, 1400 ms, and never overtaken. */
+/**
+ * Heartbeats over TCP: each segment is lost or delayed, sent again after 200, 600, 1400 ms, and never
+ * overtaken.
+ */
 function simulate(
   beats: number,
   link: { intervalMs: number; silenceMs: number; meanDelayMs: number; loss: number },
@@ -62,8 +65,8 @@ function simulate(
   }
 }
 
-describe('what an observer has to expect', () => {
-  it('includes the stalls that were seen to last beyond the slack', () => {
+describe('the predicted false-positive rate', () => {
+  it('includes observed stalls that exceed the slack', () => {
     const stalls = [
       { lateMs: 500, perDay: 20 },
       { lateMs: 1000, perDay: 5 },
@@ -77,7 +80,7 @@ describe('what an observer has to expect', () => {
     { intervalMs: 100, silenceMs: 250, meanDelayMs: 20, loss: 0.01 },
     { intervalMs: 100, silenceMs: 450, meanDelayMs: 20, loss: 0.05 },
     { intervalMs: 300, silenceMs: 950, meanDelayMs: 5, loss: 0.1 },
-  ])('is no less than what happens with exponential delays: %j', (link) => {
+  ])('bounds a simulation with exponential delays: %j', (link) => {
     const seen = simulate(500_000, link)
     const expected = linkQuality(link.intervalMs, link.silenceMs, seen.lateness)
     expect(seen.mistakesPerDay).toBeGreaterThan(0)

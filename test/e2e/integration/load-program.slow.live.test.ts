@@ -1,4 +1,4 @@
-/** `skein load` with what a user brings: a program, settings, limits, and machines. */
+/** Runs `skein load` with a program, settings, limits and multiple hosts. */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -21,7 +21,7 @@ function keptIn(folder: string): LoadReport {
   return JSON.parse(readFileSync(join(folder, readdirSync(folder)[0]!), 'utf8'))
 }
 
-it.concurrent('runs a program and all kinds of calls through a crash, and ends by its limits', async ({
+it.concurrent('runs a program and all flow kinds through a crash, and checks the limits', async ({
   expect,
 }) => {
   const [data, results] = [join(root, 'data'), join(root, 'results')]
@@ -51,12 +51,12 @@ it.concurrent('runs a program and all kinds of calls through a crash, and ends b
   for (const name of ['double', 'note', 'session']) expect(others[name]!.during.lost, name).toBe(0)
   expect([form!.counts['starts'], crash!.counts['starts'], crash!.units!.units]).toEqual([5, 1, 4])
   expect(crash!.counts['notes']).toBeGreaterThan(0)
-  expect(notes).toEqual(['The test has set these options itself: name.'])
+  expect(notes).toEqual(['The test overrode these options: name.'])
   expect(readdirSync(data)).toEqual([])
 }, 300_000)
 
 it.skipIf(noHostNetwork() !== undefined).concurrent(
-  'cuts one of two machines off, and says who was downed',
+  'partitions two hosts and reports the downed members',
   async ({ expect }) => {
     const network = await HostNetwork.open(2)
     const on = (host: number): { wrap: Wrap } => ({
@@ -86,7 +86,7 @@ it.skipIf(noHostNetwork() !== undefined).concurrent(
       expect(await Promise.all(hosts.map(({ ended }) => ended))).toEqual([0, 0])
       const kept = keptIn(results)
       expect(kept.hosts.map(({ address }) => address)).toEqual([network.address(0), network.address(1)])
-      // They have one clock.
+      // Both hosts share this machine's clock.
       for (const host of kept.hosts)
         expect(Math.abs(host.clockOffsetMs)).toBeLessThanOrEqual(host.clockErrorMs)
       const [downed] = kept.results[1]!.downed
@@ -102,11 +102,47 @@ it.skipIf(noHostNetwork() !== undefined).concurrent(
 it.concurrent.for([
   [['--program', join(root, 'none.mjs')], 2, 'none.mjs cannot be loaded'],
   [['--settings', file('wrong.json', '{ "heartbeat": { "intervalMS": 5 } }')], 2, 'heartbeat.intervalMs'],
-  [['--expect', 'form.lastms<1'], 2, 'is lastMs meant?'],
-  [['--hosts', '2', '--listen', '10.0.0.1:7400'], 2, '--secret-file is needed'],
+  [['--expect', 'form.lastms<1'], 2, 'Did you mean lastMs?'],
+  [['--hosts', '2', '--listen', '10.0.0.1:7400'], 2, '--secret-file is required'],
   [['--program', SERVICE, '--program-options', '{"throws":true}'], 1, 'out of order'],
-] as const)('says what is wrong with %j', { timeout: 120_000 }, async ([flags, code, why], { expect }) => {
+] as const)('explains the error in %j', { timeout: 120_000 }, async ([flags, code, why], { expect }) => {
   const run = new SkeinProcess(['load', '--nodes', '2', '--processes', '1', ...flags])
   expect(await run.ended).toBe(code)
   expect(run.stderr.join('\n')).toContain(why)
 })
+
+const TWO_NODES = ['load', '--nodes', '2', '--processes', '1', '--rest', '1']
+
+it.for([
+  ['throws', `{ throw new Error('typo') }`, 'typo'],
+  ['never ends', 'new Promise(() => {})', 'neverEnded'],
+])('fails if every call of a flow %s', { timeout: 100_000 }, async ([, body, reason], { expect }) => {
+  const program = file(
+    `${reason}.mjs`,
+    `export const options = ({ index }) => ({ roles: [index ? 'web' : 'db'] })
+    export const traffic = { buy: { perSecond: 10, timeoutMs: 3600000, call: () => ${body} } }`,
+  )
+  const run = new SkeinProcess([...TWO_NODES, '--timeout', '6', '--program', program])
+  expect(await run.ended).toBe(1)
+  const output = run.lines.join(' ').replace(/ +/g, ' ')
+  expect(output).toContain(`Failed: flow "buy" had no successful call (${reason})`)
+  expect(output).toContain('roles ["db"] on 1 node / ["web"] on 1 node')
+})
+
+it('enforces --timeout on an unresponsive process and keeps its measurements', async ({ expect }) => {
+  const results = join(root, 'blocked')
+  const program = file(
+    'blocked.mjs',
+    `let calls = 0
+    const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
+    export const traffic = { buy: { perSecond: 10, call: () => ++calls > 15 && block() } }`,
+  )
+  const run = new SkeinProcess([...TWO_NODES, '--timeout', '6', '--program', program, '--results', results])
+  expect(await run.ended).toBe(1)
+  const kept = keptIn(results)
+  expect(kept.summary.verdict).toContain('did not finish within --timeout (6 s)')
+  expect(kept.results).toMatchObject([
+    { isTimedOut: true, line: { ok: false, overloaded: true, lastMs: expect.any(Number) } },
+  ])
+  expect(kept.results[0]!.users!.during.calls).toBeGreaterThan(0)
+}, 100_000)

@@ -1,4 +1,4 @@
-/** `skein load` on a few real nodes: what it promises to scripts, and that nothing of it is left, however it ends. */
+/** Checks the output format of `skein load` on real nodes, and that it always cleans up. */
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,7 +9,7 @@ import { noCpuQuota } from '../../../src/lab/live/cpu-quota.js'
 import { noHostNetwork } from '../../../src/lab/live/host-network.js'
 import { SkeinProcess } from '../../cli/process.js'
 
-/** In the order in which scripts may rely on them. */
+/** Scripts may rely on this order. */
 const KEYS = [
   'scenario',
   'nodes',
@@ -51,7 +51,7 @@ async function untilGone(pids: readonly number[]): Promise<void> {
   while (pids.some((pid) => parentOf(pid) !== undefined)) await sleep(50)
 }
 
-it('tells a line for each scenario, and writes the page and the results', async () => {
+it('prints one line per scenario and writes the report and results', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'skein-load-'))
   const page = join(folder, 'report.html')
   try {
@@ -76,7 +76,7 @@ it('tells a line for each scenario, and writes the page and the results', async 
 }, 180_000)
 
 it.skipIf(noHostNetwork() !== undefined)(
-  'cuts the packets between two sides, and brings them together again',
+  'partitions and heals the cluster',
   async () => {
     const run = load('partition:4|8:9s')
     expect(await run.ended, run.stderr.join('\n')).toBe(0)
@@ -86,7 +86,7 @@ it.skipIf(noHostNetwork() !== undefined)(
 )
 
 it.skipIf(process.platform !== 'linux')(
-  'keeps the processors busy beside the nodes, and ends that whatever ends the test',
+  'starts CPU hogs and ends them when it is killed',
   async () => {
     const run = load('hogs:3:60s', '--json')
     await run.line(/"form"/, 60_000)
@@ -104,7 +104,7 @@ it.skipIf(process.platform !== 'linux')(
 )
 
 it.skipIf(noCpuQuota() !== undefined)(
-  'gives the nodes half of the processor time they need, and forgets the limit whatever ends the test',
+  'applies a CPU quota and removes it when it is killed',
   async () => {
     const run = load('quota:50%:2s,quota:50%:60s')
     const group = `/sys/fs/cgroup/cpu/skein-${run.pid}`
@@ -141,7 +141,7 @@ it.skipIf(process.platform !== 'linux').each([
 )
 
 it.skipIf(process.platform !== 'linux')(
-  'ends, and says why, when one of its processes dies',
+  'fails with the cause when a node process dies',
   async () => {
     const run = load('quiet:60s', '--json')
     await run.line(/"form"/, 60_000)
@@ -150,8 +150,8 @@ it.skipIf(process.platform !== 'linux')(
     )
     process.kill(hosts[0]!, 'SIGKILL')
     expect(await run.ended).toBe(1)
-    // The order of pids is not that of the start, and an order that is under way may find it gone before its exit is told.
-    expect(run.stderr.join('\n')).toMatch(/process \d+( has ended by itself|: \w+: the process has ended)/)
+    // Pids are not in start order, and a pending command may fail before the exit event arrives.
+    expect(run.stderr.join('\n')).toMatch(/process \d+( exited unexpectedly|: \w+: the process exited)/)
     await untilGone(hosts)
   },
   120_000,

@@ -1,6 +1,6 @@
 /**
- * The evaluator against theory: Chen, Toueg and Aguilera give the exact quality of service of their detector NFD-S for independent losses and
- * delays. Their own setting: a beat a second, 1 % lost, exponential delays of 20 ms on average.
+ * Checks the evaluator against the exact results of Chen, Toueg and Aguilera for NFD-S, in their setting: a 1
+ * s interval, 1% loss and exponential delays with a mean of 20 ms.
  */
 import { expect, test } from 'vitest'
 import { acceptedBeats } from '../../../src/lab/accuracy/replay/beats.js'
@@ -46,7 +46,7 @@ function exact(deltaMs: number): { readonly recurrenceMs: number; readonly durat
 }
 
 test.each([20, 60, 100, 500, 1010, 1060])(
-  'NFD-S makes as many mistakes as theory says, delta = %d ms',
+  'NFD-S matches the theoretical false-positive rate at delta = %d ms',
   (deltaMs) => {
     const freshMs = Float64Array.from(beats.turn, (turn) => (turn + 1) * INTERVAL_MS + deltaMs)
     const quality = new Quality()
@@ -57,13 +57,14 @@ test.each([20, 60, 100, 500, 1010, 1060])(
     })
     const { recurrenceMs, durationMs } = exact(deltaMs)
     const expected = quality.watchedMs / recurrenceMs
-    // Three deviations. Mistakes are nearly independent here; as good as none lasts longer than eta, so that E(T_M^2) <= eta E(T_M).
+    // Allow three deviations. False positives are nearly independent and shorter than eta, so E(T_M^2) <= eta
+    // E(T_M).
     const durationSpread = Math.sqrt(INTERVAL_MS / durationMs)
     expect(Math.abs(quality.mistakes - expected)).toBeLessThan(3 * Math.sqrt(expected))
     expect(Math.abs(quality.mistakeMeanMs / durationMs - 1)).toBeLessThan(
       (3 * durationSpread) / Math.sqrt(expected),
     )
-    // A tight bound, says the paper: eta + delta.
+    // The paper's tight bound is eta + delta.
     expect(quality.detection.quantilesMs([1])[0]! / (INTERVAL_MS + deltaMs)).toBeCloseTo(1, 3)
   },
 )

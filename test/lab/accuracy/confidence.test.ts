@@ -9,7 +9,7 @@ import { createRandom } from '../../../src/time/random.js'
 
 const BLOCKS = 256
 
-/** `events` of `size` mistakes in each of `length` blocks, far from each other. */
+/** `events` of `size` false positives in each of `length` blocks, far from each other. */
 function blocksWith(events: number, size = 1, length = 1): number[] {
   const step = Math.floor(BLOCKS / events)
   return Array.from({ length: BLOCKS }, (_, block) =>
@@ -17,25 +17,25 @@ function blocksWith(events: number, size = 1, length = 1): number[] {
   )
 }
 
-test('no mistake at all allows for three causes, by the rule of three', () => {
+test('bounds a count of zero by the rule of three', () => {
   expect(mistakesInterval([0, 0, 0])).toEqual({ lower: 0, upper: 3 })
   expect(mistakesInterval([0, 0, 0], 20).upper).toBe(60)
 })
 
-test('few mistakes allow for as many more as chance hides', () => {
-  // Of a Poisson mean after ten events: 5.43 exactly, and Jeffreys' 16.34.
+test('gives Poisson bounds for independent events', () => {
+  // For ten events, the exact lower bound is 5.43 and Jeffreys' upper bound is 16.34.
   const { lower, upper } = mistakesInterval(blocksWith(10))
   expect(lower).toBeCloseTo(5.43, 1)
   expect(upper).toBeCloseTo(16.34, 0)
 })
 
-test('mistakes of one cause are one witness, in one block or in several', () => {
+test('treats false positives with a common cause as one event, even across blocks', () => {
   const { upper } = mistakesInterval(blocksWith(5))
   expect(mistakesInterval(blocksWith(5, 20)).upper / upper).toBeCloseTo(20, 0)
   expect(mistakesInterval(blocksWith(5, 5, 4)).upper / upper).toBeGreaterThan(18.5)
 })
 
-test('the bound holds in 93 to 97 of 100 cases, for spells that cover several blocks', () => {
+test('has 93 to 97% coverage for episodes that span several blocks', () => {
   const random = createRandom(1)
   const [recordings, begins, length] = [2000, 0.06, 3]
   let held = 0
@@ -65,18 +65,18 @@ describe('links of a recording', () => {
   const twenty = (make: (i: number) => LinkTrace) => Array.from({ length: 20 }, (_, i) => make(i))
 
   test.each([[[]], [[1000]], [[1000, 2000]]])(
-    'that all lose the beats %j tell no more than one of them',
+    'that all lose heartbeats %j give the same bound as one link',
     (lost) => {
       expect(upperOf(twenty(() => linkOf('a', lost))) / upperOf([linkOf('a', lost)])).toBeCloseTo(1, 2)
     },
   )
 
-  test('of observers with a clock each are seen to fail together', () => {
+  test('are correlated even if their observers have different clocks', () => {
     const links = twenty((i) => linkOf(`a${i}`, [1000], i * 1e9))
     expect(upperOf(links) / upperOf([linkOf('a', [1000])])).toBeCloseTo(1, 2)
   })
 
-  test('that were drawn one by one each tell their own', () => {
+  test('narrow the bound if they are independent replicates', () => {
     const links = twenty(() => linkOf('a', [1000]))
     expect(upperOf(links, 'inTurn')).toBeLessThan(upperOf([linkOf('a', [1000])]) / 2)
   })
@@ -88,7 +88,7 @@ test("a mean has Student's interval, from three values on", () => {
   expect(meanInterval([8, 9, 10, 11, 12])!.upper).toBeCloseTo(10 + 2.132 * Math.sqrt(0.5), 2)
 })
 
-test('faults that share the luck of their run are no surer than the runs', () => {
+test('widens the interval for faults that are correlated within runs', () => {
   const runs = [100, 200, 300].map((ms) => new Array<number>(50).fill(ms))
   expect(detectionFigures(runs).tdMeanUpperMs).toBeGreaterThan(360)
   expect(detectionFigures([runs.flat()]).tdMeanUpperMs).toBeLessThan(215)

@@ -36,13 +36,13 @@ test.each([
   ],
   ['row numbers, fractions and NA', ',seq,send_us,recv_us\n0,7,0,1000100.0\n1,8,20000,NA\n'],
   ['thousands that are no fractions', 'seq;send_us;recv_us\n7;0,00;1.000.100\n8;20 000;\n'],
-])('CSV with %s gives the same beats, with gzip too', async (_, text) => {
+])('CSV with %s gives the same heartbeats, with gzip too', async (_, text) => {
   const beats = [7, [0, 20], [1000.1, Number.POSITIVE_INFINITY]]
   expect(await read(text)).toEqual(beats)
   expect(await read(gzipSync(text))).toEqual(beats)
 })
 
-test('microseconds since 1970 are taken', async () => {
+test('accepts Unix time in microseconds', async () => {
   expect(await read(`${HEADING}1,1790000000000000,1790000000000500\n`)).toEqual([
     1,
     [1.79e12],
@@ -51,8 +51,8 @@ test('microseconds since 1970 are taken', async () => {
 })
 
 test.each([
-  ['a heading alone', HEADING, 'it has a heading, and no beat below it'],
-  ['a heading without a line end', HEADING.trim(), 'it has a heading, and no beat below it'],
+  ['a heading alone', HEADING, 'a header but no data rows'],
+  ['a heading without a line end', HEADING.trim(), 'a header but no data rows'],
   [
     'another unit',
     'seq,send_ms,recv_ms\n1,2,3\n',
@@ -65,12 +65,12 @@ test.each([
     'line 2: send_us is "20.000": expected a whole number',
   ],
   ['an exponent', `${HEADING}1,2,1.79E+15\n`, 'line 2: recv_us is "1.79E+15": expected all digits'],
-  ['a cell too many', `${HEADING}1,20,000,3\n`, 'line 2: it has 4 cell(s), and the heading 3'],
+  ['a cell too many', `${HEADING}1,20,000,3\n`, 'line 2: the row has 4 cell(s), but the header has 3'],
   ["a spreadsheet's error", `${HEADING}#REF!,2,3\n`, 'line 2: seq is "#REF!"'],
-  ['a cell too few', `${HEADING}1,20\n`, 'line 2: it has 2 cell(s)'],
+  ['a cell too few', `${HEADING}1,20\n`, 'line 2: the row has 2 cell(s)'],
   ['an open quote', `${HEADING}1,2,3\n2,"3,4\n`, 'a quote is never closed'],
-  ['two links', 'peer,seq,send_us,recv_us\na,1,0,5\nb,1,3,9\n', 'seq 1 is sent at two times'],
-  ['numbers that begin again', `${HEADING}1,0,5\n2,10,15\n1,90,95\n`, 'seq 1 is sent at two times'],
+  ['two links', 'peer,seq,send_us,recv_us\na,1,0,5\nb,1,3,9\n', 'seq 1 has two different send times'],
+  ['numbers that begin again', `${HEADING}1,0,5\n2,10,15\n1,90,95\n`, 'seq 1 has two different send times'],
   ['a spreadsheet', 'PK\x03\x04', 'it is a zip archive'],
 ])('%s is refused with the cause and the file, with gzip too', async (_, text, cause) => {
   for (const content of [text, gzipSync(text)]) {
@@ -80,15 +80,15 @@ test.each([
   }
 })
 
-test('beats that are only missing count against the bound, over all links', async () => {
+test('counts missing heartbeats of all links against the size limit', async () => {
   const rows = Array.from({ length: 101 }, (_, link) => `${link},1,0,5\n${link},1000000,10,15\n`)
-  await expect(read(`link,${HEADING}${rows.join('')}`)).rejects.toThrow('it has 101000000 beats')
+  await expect(read(`link,${HEADING}${rows.join('')}`)).rejects.toThrow('span 101000000 heartbeats')
 })
 
 test.skipIf(process.platform === 'win32')('a pipe is read like a file, with gzip too', async () => {
   const pipe = join(folder, 'pipe')
   execFileSync('mkfifo', [pipe])
-  // Not by rmSync: after the stat of a pipe Node.js follows no links to modules, and the next file in this process would meet that.
+  // Avoid rmSync: after a stat of a pipe, Node.js stops resolving module symlinks in this process.
   onTestFinished(() => unlinkSync(pipe))
   const text = `${HEADING}1,0,5000\n`
   for (const content of [text, gzipSync(text)]) {
@@ -102,7 +102,7 @@ test('an error early in a long gzipped file keeps its message', async () => {
   await expect(read(gzipSync(text))).rejects.toThrow('line 2: send_us is "x"')
 })
 
-test('a number that the end of a cut gzip has torn is not taken', async () => {
+test('discards the incomplete last row of a truncated gzip file', async () => {
   const cut = gzipSync(`${HEADING}1,0,1000\n2,20000,21`, { finishFlush: constants.Z_SYNC_FLUSH })
   await expect(read(cut)).rejects.toThrow('can be read with --allow-truncated')
   expect(await read(cut, true)).toEqual([1, [0], [1]])
@@ -113,7 +113,7 @@ async function linksOf(text: string, oneClock = false) {
   return (await readTraceFile(path, { oneClock })).links
 }
 
-test('links of one file are told apart, share an interval that is nearly the same, and are written as they are read', async () => {
+test('separates links, unifies similar intervals and survives an export', async () => {
   const links = await linksOf(
     'subject,seq,send_us,recv_us\n"a,1",1,0,5\nb,1,3,9\n"a,1",2,100000,\nb,2,101003,101010\n',
   )
@@ -124,12 +124,12 @@ test('links of one file are told apart, share an interval that is nearly the sam
   expect(await linksOf([...traceCsv(links)].join(''))).toEqual(links)
 })
 
-test('one clock is taken at its word, unless a beat arrives before it is sent', async () => {
+test('accepts oneClock unless a heartbeat arrives before it is sent', async () => {
   expect((await linksOf(`${HEADING}1,0,5\n`, true))[0]!.oneClock).toBe(true)
   await expect(linksOf(`${HEADING}1,0,5\n2,9,8\n`, true)).rejects.toThrow('seq 2 arrives before it is sent')
 })
 
-test('the answers of ping are beats, also where their numbers begin again', async () => {
+test('reads ping replies across a sequence number wraparound', async () => {
   const answer = (time: string, seq: number, rest: string) =>
     `[${time}] 64 bytes from a (::1): icmp_seq=${seq} ttl=64 time=${rest}`
   const lines = [
@@ -148,7 +148,7 @@ test('the answers of ping are beats, also where their numbers begin again', asyn
   await expect(read('PING a\n64 bytes from a: icmp_seq=1 ttl=64 time=1 ms\n')).rejects.toThrow(
     'run it with -D',
   )
-  await expect(read('PING a\n')).rejects.toThrow('no answer or packet is in it')
+  await expect(read('PING a\n')).rejects.toThrow('no replies or packets')
 })
 
 test('each run of ping in a file is a link', async () => {
@@ -161,7 +161,7 @@ test('each run of ping in a file is a link', async () => {
   ])
 })
 
-test('the packets that tshark prints are beats, of a link for each pair of addresses', async () => {
+test('reads tshark output with one link per address pair', async () => {
   const links = await linksOf(
     'ip.src\tframe.time_epoch\ticmp.seq\na\t1.000000999\t1\nb\t1.5\t8\na\t3.000\t3\n',
   )
@@ -169,7 +169,7 @@ test('the packets that tshark prints are beats, of a link for each pair of addre
     ['a', 1000, Number.POSITIVE_INFINITY, 3000],
     ['b', 1500],
   ])
-  await expect(read(Buffer.from('d4c3b2a10200', 'hex'))).rejects.toThrow('it is a capture: make text')
+  await expect(read(Buffer.from('d4c3b2a10200', 'hex'))).rejects.toThrow('a packet capture. Convert it')
   expect(await read('frame.time_relative\n0.0\n0.25\n')).toEqual([1, [0, 250], [0, 250]])
   await expect(read('frame.time_epoch\ticmp.seq\n1.0\t\n')).rejects.toThrow(
     'line 2: this packet has no sequence number',

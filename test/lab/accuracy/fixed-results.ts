@@ -1,9 +1,9 @@
-/** A small set of results in which all that a report can show is there, once. */
+/** A small set of results that exercises every section of the report. */
 import type { AccuracyResult } from '../../../src/lab/accuracy/result.js'
 
 const NODE_DAYS = 10
 
-/** One setting: so many mistakes in ten node-days, and crashes that are detected within `tdMs`. */
+/** Builds a result with the given false positives in ten node-days and a detection time of `tdMs`. */
 export function result(
   own: Partial<AccuracyResult> & { readonly mistakes: number },
   tdMs = 1000,
@@ -31,7 +31,7 @@ export function result(
   }
 }
 
-/** From 1000 mistakes a node and day in half a second down to none in 8 s. */
+/** Builds a curve from 1000 false positives per node-day at 0.5 s to none at 8 s. */
 function curve(own: Partial<AccuracyResult>, patience: number): AccuracyResult[] {
   return [10_000, 1000, 100, 10, 0].map((mistakes, i) =>
     result({ ...own, mistakes, isDefault: i === 3 }, 500 * patience * 2 ** i),

@@ -29,7 +29,7 @@ function arrivals(changes: Partial<LinkPlan>): number[] {
   return [...synthesise({ ...PLAN, ...changes }, createRandom(1)).arrivedMs].map(Math.round)
 }
 
-/** Everything that is sent in these turns is lost. */
+/** Loses every packet sent in these intervals. */
 function lostIn(...turns: readonly number[]): LossModel {
   return (count) => Float32Array.from({ length: count }, (_, turn) => (turns.includes(turn) ? 1 : 0))
 }
@@ -40,10 +40,10 @@ const stalled =
     Float64Array.of(from, until)
 
 describe('a stalled sender', () => {
-  test('sends one late beat and goes on from there, as skein does', () => {
+  test('sends one late heartbeat and shifts its schedule, like skein', () => {
     const late = arrivals({ subjectStalls: stalled(150, 450) })
     expect(late.slice(0, 6)).toEqual([10, 110, 460, 560, 660, 760])
-    // Shorter than an interval: the next beat is on time again.
+    // Shorter than an interval: the next heartbeat is on time again.
     expect(arrivals({ subjectStalls: stalled(150, 250) }).slice(0, 5)).toEqual([10, 110, 260, 310, 410])
   })
 
@@ -53,18 +53,19 @@ describe('a stalled sender', () => {
   })
 })
 
-describe('what is lost', () => {
-  test('is lost as a datagram', () => {
+describe('packet loss', () => {
+  test('drops datagrams', () => {
     expect(arrivals({ loss: lostIn(2, 3) }).slice(0, 5)).toEqual([10, 110, LOST, LOST, 410])
   })
 
-  test('holds back all later beats of a stream until it gets through, after waits that double', () => {
+  test('blocks a stream until a retransmission succeeds, with exponential backoff', () => {
     const late = arrivals({ carrier: 'stream', loss: lostIn(1, 3) })
-    // Sent at 100 and again at 320, which is lost too, then at 760: round trip and 200 ms, then twice as long. The other hole is filled a round trip later.
+    // Attempts at 100 and 320 are lost; the one at 760 succeeds. The second gap is repaired a round trip
+    // later.
     expect(late).toEqual([10, 770, 770, 790, 790, 790, 790, 790, 810, 910])
   })
 
-  test('comes in bursts of the length and at the rate that the model says', () => {
+  test('has the burst length and rate of its model', () => {
     const loss = burstLoss(0.001, 0.1)(2_000_000, createRandom(1))
     const lost = loss.reduce((sum, probability) => sum + probability, 0)
     const bursts = loss.reduce(
@@ -75,7 +76,7 @@ describe('what is lost', () => {
     expect(lost / bursts / 10).toBeCloseTo(1, 1)
   })
 
-  test('is mostly alone in heavy bursts, the longest of which last for a thousand beats', () => {
+  test('has heavy-tailed bursts of one to a thousand heartbeats', () => {
     const loss = heavyBurstLoss(0)(5_000_000, createRandom(1))
     const lengths: number[] = []
     loss.forEach((probability, turn) => {
@@ -99,12 +100,12 @@ test('ordered datagrams wait for those before them', () => {
   expect(arrivals({ delay, carrier: 'ordered' }).slice(1, 6)).toEqual([110, 450, 450, 450, 510])
 })
 
-test('a detour lengthens every other stretch of time', () => {
+test('route changes alternate between two delays', () => {
   const delay = detoured(() => () => 10, { everyMs: 300, factor: 2, addMs: 5 })
   expect(arrivals({ delay }).slice(0, 7)).toEqual([10, 110, 210, 325, 425, 525, 610])
 })
 
-test('stalls of several causes are one list, rising and apart', () => {
+test('combined stalls are sorted and disjoint', () => {
   const stalls = allOf(STARVATION, PROCESSOR_QUOTA)(3_600_000, createRandom(1))
   expect(stalls.length).toBeGreaterThan(1000)
   expect(stalls.every((ms, index) => index === 0 || ms > stalls[index - 1]!)).toBe(true)

@@ -1,4 +1,4 @@
-/** What users bring: detectors as modules, and scenarios as files. */
+/** Custom detector modules and scenario files. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -38,7 +38,7 @@ describe('a module', () => {
   const played = (text: string) =>
     run(replayEngine, { scenarios: ['S1'], detectors: ['fixed'], modules: [fileOf('mjs', text)] })
 
-  it('is judged as the same detector of the catalogue is, at every combination of its settings', async () => {
+  it('matches the equivalent built-in detector and runs all combinations of settings', async () => {
     const results = await played(
       `export default { ${DEADLINE}, settings: { more: [0, 300], mode: ['a', 'b'] } }`,
     )
@@ -56,18 +56,21 @@ describe('a module', () => {
   })
 
   it.each([
-    ['export const a = 1', 'its default export is no detector'],
-    [`export default { ${DEADLINE}, name: 'fixed' }`, "there is a detector 'fixed' already"],
-    [`export default { ${DEADLINE}, name: '<b>' }`, 'small letters'],
+    ['export const a = 1', 'the default export must be'],
+    [`export default { ${DEADLINE}, name: 'fixed' }`, "a detector named 'fixed' already exists"],
+    [`export default { ${DEADLINE}, name: '<b>' }`, 'lowercase letters'],
     [`export default { ${DEADLINE}, thresholds: () => [] }`, 'thresholds(100) is []'],
     [`export default { ${DEADLINE}, settings: { more: 3 } }`, 'settings.more is 3: expected a list'],
     [`export default { ${DEADLINE}, create: () => ({}) }`, 'heartbeat() and suspectAtMs()'],
-    [`export default { ${DEADLINE}, settings: { more: ['x'] } }`, 'suspectAtMs() is NaN after 1 beat(s)'],
+    [
+      `export default { ${DEADLINE}, settings: { more: ['x'] } }`,
+      'suspectAtMs() is NaN after 1 heartbeat(s)',
+    ],
     [
       `export default { ${DEADLINE}, create() { throw new Error('oh') } }`,
       'mine with {"intervalMs":100,"threshold":200}: oh',
     ],
-  ])('that is wrong is refused with its name and the cause: %#', async (text, cause) => {
+  ])('is rejected with its path and the cause if invalid: %#', async (text, cause) => {
     const error = await played(text).catch((thrown: unknown) => thrown)
     expect(error).toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION', message: expect.stringContaining(cause) })
     expect(error).toMatchObject({ message: expect.stringContaining(folder) })
@@ -81,7 +84,7 @@ describe('a scenario', () => {
     clusters: [{ name: 'a', size, durationMs: 15_000, faults }],
   })
 
-  it('of links has the loss and the outages that it says, and as many replicates as are asked for', async () => {
+  it('produces the configured loss, outages and replicates', async () => {
     const link = { beats: 20_000, carrier: 'datagrams' }
     const outages = { everyMs: 95_000, medianMs: 5000 }
     const own = scenario({
@@ -97,7 +100,7 @@ describe('a scenario', () => {
     expect(cut!.tmMeanMs / 4500).toBeCloseTo(1, 1)
   })
 
-  it('of clusters is played at the budget, tuned, and as published', async () => {
+  it('runs clusters at the message budget, tuned and with published defaults', async () => {
     const own = scenario(cluster([{ do: 'crash', nodes: [1], atMs: 1000 }], 11))
     const results = (await run(protocolEngine, { own, detectors: ['swim'] })).filter(
       ({ level }) => level === 'cluster',
@@ -116,7 +119,7 @@ describe('a scenario', () => {
   it.each([
     ['a freeze', { do: 'freeze', nodes: [1] }, { do: 'freeze', nodes: [1] }],
     ['a cut', { do: 'cut', from: [1] }, { do: 'lose', probability: 0.01 }],
-  ])('has %s go on when another fault ends', async (_, long, short) => {
+  ])('keeps %s active when an overlapping fault ends', async (_, long, short) => {
     const own = scenario(
       cluster([
         { ...short, forMs: 500, everyMs: 1000 },
@@ -129,21 +132,30 @@ describe('a scenario', () => {
   })
 
   it.each([
-    [{}, 'it has neither links nor clusters'],
+    [{}, 'requires links or clusters'],
     [{ links: [{ name: 'a', los: 0.1 }] }, 'expected links[0].loss'],
-    [{ links: [{ name: 'a' }, { name: 'a' }] }, "links[1].name is 'a': expected a name that no other has"],
+    [{ links: [{ name: 'a' }, { name: 'a' }] }, "links[1].name is 'a': expected a unique name"],
     [
       cluster([{ do: 'kill', nodes: [5] }]),
       'clusters[0].faults[0].nodes[0] is 5: expected an integer from 0 to 4',
     ],
     [cluster([{ do: 'cut', everyMs: 5 }]), 'clusters[0].faults[0].forMs is undefined'],
-    [cluster([{ do: 'kill', nodes: [0, 1, 2, 3, 4] }]), 'nobody is left'],
-  ])('that is wrong is refused with the place: %#', (content, cause) => {
+    [cluster([{ do: 'kill', nodes: [0, 1, 2, 3, 4] }]), 'at least one healthy node'],
+    [
+      cluster([
+        { do: 'freeze', nodes: [1], atMs: 9 },
+        { do: 'kill', nodes: [1] },
+      ]),
+      'faults[0] can never happen',
+    ],
+    [cluster([{ do: 'cut', from: [1], to: [1] }]), 'the same node'],
+    [cluster([{ do: 'lose', probability: 0 }]), 'its probability is 0'],
+  ])('is rejected with the location of an error: %#', (content, cause) => {
     expect(() => scenario(content)).toThrow(cause)
   })
 })
 
-it("the table has a column for each variable, and keeps a user's text a text", () => {
+it('the CSV has a column per variable and escapes formulas', () => {
   const own = {
     scenario: '=1,"2"',
     settings: { window: -5 },

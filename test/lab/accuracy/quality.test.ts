@@ -8,7 +8,7 @@ import type { LinkTrace } from '../../../src/lab/accuracy/trace/trace.js'
 
 const LOST = Number.POSITIVE_INFINITY
 
-/** A beat every 100 ms on one clock; `delaysMs` has that of each. */
+/** Builds a link with one heartbeat per delay, 100 ms apart. */
 function linkOf(delaysMs: readonly number[], pausesMs: readonly number[] = []): LinkTrace {
   return {
     observer: 'a',
@@ -22,7 +22,7 @@ function linkOf(delaysMs: readonly number[], pausesMs: readonly number[] = []): 
   }
 }
 
-/** Quality of freshness points that are `toleratedMs` after what the detector takes for the time of each beat. */
+/** Evaluates deadlines that lie `toleratedMs` after each heartbeat on the detector's clock. */
 function qualityOf(
   link: LinkTrace,
   toleratedMs: (beat: number) => number,
@@ -38,15 +38,15 @@ function qualityOf(
   return quality
 }
 
-describe('mistakes', () => {
-  test('begin at the freshness point and end with the next beat', () => {
+describe('false positives', () => {
+  test('begin at the freshness point and end with the next heartbeat', () => {
     const quality = qualityOf(linkOf([1, 1, 71, 1, 1]), () => 150)
     expect(quality).toMatchObject({ mistakes: 1, mistakenMs: 20, watchedMs: 400 })
     expect(quality.queryAccuracy).toBe(0.95)
   })
 
-  test('go on when a freshness point is past on arrival: no new mistake, and no time counted twice', () => {
-    // Beats 2 to 4 do not renew the trust that was lost 50 ms after beat 1.
+  test('continue without being recounted if a new deadline has already passed', () => {
+    // Heartbeats 2 to 4 do not renew the trust that was lost 50 ms after heartbeat 1.
     const quality = qualityOf(linkOf([1, 1, 1, 1, 1, 1]), (beat) =>
       beat === 1 ? 50 : beat >= 2 && beat <= 4 ? -30 : 150,
     )
@@ -54,7 +54,7 @@ describe('mistakes', () => {
     expect(quality.queryAccuracy).toBeGreaterThan(0)
   })
 
-  test('begin with a beat whose own freshness point is past, if there was trust', () => {
+  test('begin when a trusted peer sets a deadline in the past', () => {
     const quality = qualityOf(linkOf([1, 1, 1, 1]), (beat) => (beat === 1 ? -30 : 150))
     expect(quality).toMatchObject({ mistakes: 1, mistakenMs: 100 })
   })
@@ -68,13 +68,13 @@ describe('mistakes', () => {
     })
   })
 
-  test('are told apart by blocks of time', () => {
+  test('are counted per time block', () => {
     const quality = qualityOf(linkOf([1, 91, 1, 91, 1, 1, 1, 91, 1]), () => 150, undefined, { blockMs: 500 })
     expect(quality.blocks).toEqual([2, 1])
   })
 })
 
-describe('beats', () => {
+describe('heartbeats', () => {
   test('that a newer one overtook are dropped, and all others taken in order of arrival', () => {
     const beats = acceptedBeats(linkOf([1, 250, 1, LOST, 90, 1]))
     expect([...beats.turn]).toEqual([0, 2, 4, 5])
@@ -85,11 +85,11 @@ describe('beats', () => {
     expect([...acceptedBeats(linkOf([1, 200, 100, 0, 1])).turn]).toEqual([0, 1, 2, 3, 4])
   })
 
-  test('that arrive while the observer does not run are read when it does', () => {
+  test('that arrive during an observer pause are read at its end', () => {
     expect([...acceptedBeats(linkOf([1, 1, 1, 1], [90, 250])).readMs]).toEqual([1, 250, 250, 301])
   })
 
-  test('on another clock are placed by the fastest of them', () => {
+  test('from another clock are aligned by the minimum delay', () => {
     const link = linkOf([5, 9, 5, 7, 5])
     const rate = 1 + 1e-4
     const arrivedMs = link.arrivedMs.map((ms) => 1e9 + rate * ms)
@@ -103,11 +103,11 @@ describe('detection times', () => {
   const quantiles = (quality: Quality) =>
     quality.detection.quantilesMs([0, 0.5, 1]).map((ms) => Math.round(ms))
 
-  test('run from the beat before the crash to the freshness point', () => {
+  test('run from the heartbeat before the crash to the freshness point', () => {
     expect(quantiles(qualityOf(linkOf([10, 10, 30]), () => 150))).toEqual([160, 160, 180])
   })
 
-  test('are shorter for a crash after lost beats, and nothing for who is suspected already', () => {
+  test('are shorter after lost heartbeats, and zero for a suspected peer', () => {
     const quality = qualityOf(linkOf([10, 10, LOST, LOST, 10]), () => 150)
     expect(quality.detection.count).toBe(5)
     expect(quantiles(quality)).toEqual([0, 160, 160])
@@ -120,18 +120,18 @@ describe('detection times', () => {
   })
 })
 
-describe('an observer that did not run for a second', () => {
+describe('a paused observer', () => {
   const link = linkOf(
     Array.from({ length: 30 }, () => 1),
     [950, 1950],
   )
 
-  test('charges it to the peer when it does not know', () => {
+  test('suspects the peer if it is unaware of the pause', () => {
     const quality = qualityOf(link, () => 150, pausingClock(link.pausesMs, false))
     expect(quality).toMatchObject({ mistakes: 1, mistakenMs: 0 })
   })
 
-  test('is forgiven by a detector that has a rule for it, if it is long enough', () => {
+  test('does not suspect if the detector guards against pauses of that length', () => {
     const pauses = (lengthMs: number) => {
       const long = linkOf(
         Array.from({ length: 200 }, () => 1),
@@ -154,10 +154,10 @@ describe('an observer that did not run for a second', () => {
     expect(pauses(6000)).toBe(0)
   })
 
-  test('makes no mistake when it subtracts its own pauses', () => {
+  test('makes no false positive when it subtracts its own pauses', () => {
     const quality = qualityOf(link, () => 160, pausingClock(link.pausesMs, true))
     expect(quality.mistakes).toBe(0)
-    // The pause itself is added to the detection of who crashed before it.
+    // The pause delays the detection of an earlier crash.
     expect(Math.round(quality.detection.quantilesMs([1])[0]!)).toBe(161 + 1000)
   })
 })

@@ -16,7 +16,7 @@ const SAMPLE: Readonly<Record<string, (point: { tdMs?: number; threshold?: numbe
 }
 
 test.each(REFERENCE_CURVES)(
-  'mistakes on $name links are those of the reference, within 10 % and chance',
+  'false positives on $name links match the reference within 10% plus sampling error',
   (curve) => {
     const points = curve.points.filter(SAMPLE[curve.name]!)
     expect(points.length).toBeGreaterThan(3)
@@ -27,7 +27,7 @@ test.each(REFERENCE_CURVES)(
   },
 )
 
-// The same beats through another program: mean detection time, mistakes an hour, their mean duration, query accuracy.
+// Reference values: mean detection time, false positives per hour, their mean duration, query accuracy.
 test.each([
   ['fixed', 1000, 99, 977, 0.973],
   ['fixed', 3500, 11, 1361, 0.996],
@@ -37,11 +37,11 @@ test.each([
   ['phi-exponential', 1000, 101, 953, 0.973],
   ['phi-exponential', 3500, 11, 1337, 0.996],
 ])(
-  '%s at %d ms makes of the recorded trace what the reference does',
+  '%s at %d ms matches the reference on the recorded trace',
   async (name, tdMs, mistakesPerHour, tmMs, pA) => {
     const course = prepareCourse(await recordedLinks(), () => undefined)
     const entry = detectorNamed(name)!
-    // The reference has its windows learn every interval.
+    // The reference learns every interval.
     const create = (settings: DetectorSettings) => entry.create({ ...settings, learnOutages: true })
     const quality = qualityAt(course, { ...entry, create }, tdMs)
     const isWithin = (share: number, ratio: number) => expect(Math.abs(ratio - 1)).toBeLessThan(share)

@@ -43,21 +43,21 @@ const mistakes = (results: readonly AccuracyResult[], name: string, value: strin
     .reduce((sum, result) => sum + (result.mistakes ?? 0), 0)
 
 describe('the replay engine', () => {
-  test('plays the scenarios that it is listed for', () => {
+  test('implements the scenarios that the catalogue lists', () => {
     const listed = SCENARIOS.filter(({ engines }) => (engines as readonly string[]).includes('A')).map(
       ({ id }) => id,
     )
     expect(REPLAY_SCENARIOS.map(({ name }) => name)).toEqual(listed)
   })
 
-  test('shows that beats of a native thread do not mind a stalled loop', async () => {
+  test('shows that native heartbeats are unaffected by a blocked event loop', async () => {
     const results = await run({ scenarios: ['S5a'], detectors: ['fixed', 'skein'] })
     expect(new Set(results.map(({ detector }) => detector))).toEqual(new Set(['fixed', 'skein']))
     expect(mistakes(results, 'beats', 'javascript')).toBeGreaterThan(0)
     expect(mistakes(results, 'beats', 'native')).toBe(0)
   })
 
-  test('shows that an observer which subtracts its own pauses makes no mistake for them', async () => {
+  test('shows that subtracting observer pauses prevents false positives', async () => {
     const results = await run({ scenarios: ['S6'], detectors: ['fixed', 'skein'] })
     expect(mistakes(results, 'ownPauses', 'charged')).toBeGreaterThan(0)
     expect(mistakes(results, 'ownPauses', 'subtracted')).toBe(0)
@@ -100,11 +100,11 @@ describe("a user's own trace", () => {
     return results
   }
 
-  test('is summed up over its links; pauses that were recorded are no mistakes', async () => {
+  test('is aggregated over its links, with recorded pauses subtracted', async () => {
     const writer = await TraceWriter.create(path, { title: 'own', recordedBy: 'test', recordedAt: '' })
     for (const subject of ['b', 'c']) {
       const link = writer.addLink({ observer: 'a', subject, intervalMs: 100, oneClock: false })
-      // The observer stands still for 2 s, and only subject b for another 2 s later on.
+      // The observer pauses for 2 s. Later, subject b is silent for 2 s.
       for (let beat = 0; beat < 1000; beat += 1) {
         const sentUs = 100_000 * beat
         const isLate = subject === 'b' && beat >= 700 && beat < 720
@@ -129,7 +129,7 @@ describe("a user's own trace", () => {
   })
 })
 
-test.skipIf(!nativeAvailable())('the C++ of live nodes sets the same freshness points as its twin', () => {
+test.skipIf(!nativeAvailable())('the C++ and TypeScript detectors set the same freshness points', () => {
   const delay = wideArea({ baseMs: 64, sigma: 0.3, shiftEveryMs: 60_000, shiftShare: 0.3 })
   const plan = { beats: 200_000, intervalMs: 100, delay, loss: heavyBurstLoss(0.01) }
   const beats = acceptedBeats(synthesise({ ...plan, carrier: 'stream', afterStall: 'skip' }, createRandom(1)))

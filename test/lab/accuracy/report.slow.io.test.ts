@@ -1,4 +1,4 @@
-/** The HTML report as a reader gets it: in a browser, without a network. */
+/** Checks the HTML report in a browser, without a network. */
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -39,7 +39,7 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
     rmSync(folder, { recursive: true })
   })
 
-  /** Nothing may be complained about, or fetched, in any test. */
+  /** No test may cause a console message or a network request. */
   afterEach(async () => {
     await page.close()
     expect(complaints).toEqual([])
@@ -81,7 +81,7 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
     )
   })
 
-  it('fits a small screen, in the dark', async () => {
+  it('fits a small screen and switches themes', async () => {
     await open({ viewport: { width: 390, height: 800 }, colorScheme: 'dark' })
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390)
     expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(18, 21, 26)')
@@ -89,7 +89,7 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
     expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(255, 255, 255)')
   })
 
-  it('lets a reader point out a detector, and choose a case, by keyboard', async () => {
+  it('highlights a detector by keyboard and switches cases', async () => {
     await open()
     const opacity = (detector: string): Promise<string> =>
       page.evaluate(`getComputedStyle(document.querySelector('#mistakes .of-${detector}')).opacity`)
@@ -103,12 +103,12 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
     expect(await plotOf()).not.toBe(before)
   })
 
-  it('compares protocols at equal messages only where they were played so', async () => {
+  it('includes only budget runs in the equal-rate comparison', async () => {
     await open()
     const rows = (): Promise<string | null> => page.textContent('#protocols .rankings')
     expect(await rows()).toContain('simulated')
     expect(await rows()).not.toContain('live')
-    await page.selectOption('#protocols select', { label: 'as they come: unequal numbers of messages' })
+    await page.selectOption('#protocols select', { label: 'published defaults, unequal message rates' })
     expect(await rows()).toContain('live')
   })
 
@@ -124,9 +124,9 @@ describe.skipIf(executablePath === undefined)('the report, in Chromium (skipped 
     expect(await cells(1)).toHaveLength(RESULTS.length)
     await page.fill('#search', 's0 phi')
     expect(new Set(await cells(3))).toEqual(new Set(['phi-akka']))
-    await page.click('text=Mistakes/day')
+    await page.click('#results >> text=False positives/day')
     expect(await cells(11)).toEqual(['< 0.3', '1', '10', '100', '1,000'])
-    await page.click('text=Mistakes/day')
+    await page.click('#results >> text=False positives/day')
     expect(await cells(11)).toEqual(['1,000', '100', '10', '1', '< 0.3'])
   })
 })

@@ -4,7 +4,7 @@ import { playsOf } from '../../../src/lab/accuracy/protocols/plays.js'
 import { REPLAY_SCENARIOS } from '../../../src/lab/accuracy/replay/scenarios.js'
 import { SCENARIOS } from '../../../src/lab/accuracy/scenarios.js'
 
-it('the catalogue says of each engine what it plays', () => {
+it('the catalogue lists the scenarios that each engine implements', () => {
   const played = {
     A: REPLAY_SCENARIOS.map(({ name }) => name),
     B: playsOf(false).map(({ scenario }) => scenario),

@@ -7,18 +7,18 @@ import { atBudget, bestAtBudget, standingsOf, winnerOf } from '../../../src/lab/
 import { atRateText, withinText } from '../../../src/lab/accuracy/summary/words.js'
 import { result } from './fixed-results.js'
 
-/** Mistakes in ten days at 1, 2, 4, .. times `firstMs`. */
+/** False positives in ten days at 1, 2, 4, .. times `firstMs`. */
 const curve = (mistakes: readonly number[], firstMs = 1000, own: Partial<AccuracyResult> = {}) =>
   mistakes.map((count, i) => result({ mistakes: count, isDefault: i === 0, ...own }, firstMs * 2 ** i))
 
-describe('the time at one mistake a day', () => {
+describe('the detection time at one false positive per day', () => {
   it.each([
     ['between two settings', [1000, 1], '1.67 s', '1–2 s'],
     ['around settings that may be either', [1000, 12, 9, 0], '3.27 s', '1–8 s'],
     ['at the fast end of the sweep', [1, 0], '<= 1 s', '<= 1 s'],
     ['beyond its slow end', [1000, 100], '> 2 s', '> 2 s'],
     ['reached, but not for sure', [1000, 10], '2 s', '> 1 s'],
-  ])('%s is told so', (_, mistakes, text, within) => {
+  ])('is formatted if %s', (_, mistakes, text, within) => {
     const time = timeAtRate(curve(mistakes), 1)
     expect([atRateText(time), withinText(time)]).toEqual([text, within])
   })
@@ -31,17 +31,17 @@ describe('the star of a replayed detector', () => {
     )
   const fixed = curve([1000, 1])
 
-  it('is for one whose interval lies below all others', () => {
+  it('requires an interval below all others', () => {
     expect(stars(fixed, curve([1000, 1], 3000, { detector: 'b' }))).toEqual(['fixed'])
   })
 
-  it('is for nobody where intervals meet, where the other may be faster than was played, or where there is no other', () => {
+  it('is withheld for overlapping or open intervals, and for a single detector', () => {
     expect(stars(fixed, curve([1000, 1], 1900, { detector: 'b' }))).toEqual([])
     expect(stars(fixed, curve([1, 0], 3000, { detector: 'b' }))).toEqual([])
     expect(stars(fixed)).toEqual([])
   })
 
-  it('must hold at the other rate, too, where chance may have chosen the rate', () => {
+  it('requires a win at every plausible comparison rate', () => {
     const other = curve([10_000, 50, 50, 50, 1], 1000, { detector: 'b' })
     const never = curve([10_000, 50], 1000, { detector: 'c' })
     expect(stars(curve([10_000, 1]), other, never)).toEqual(['fixed'])
@@ -50,7 +50,7 @@ describe('the star of a replayed detector', () => {
     )
   })
 
-  it('goes by the best of its other settings', () => {
+  it('uses the best settings of each detector', () => {
     const usual = curve([1000, 1], 3000, { detector: 'b', settings: { window: 1 } })
     const tuned = curve([1000, 1], 300, { detector: 'b', settings: { window: 2 }, isDefault: false })
     expect(stars(fixed, usual, tuned)).toEqual(['b'])
@@ -64,19 +64,19 @@ describe('whole protocols', () => {
   }
   const star = (...results: AccuracyResult[]) => winnerOf(panelsOf(results)[0]!)?.detector
 
-  it('win by being surely better in one thing, and worse in none', () => {
+  it('win if significantly better in one metric and worse in none', () => {
     expect(star(played('a', 100), played('b', 200))).toBe('a')
     expect(star(played('a', 100), played('b', 110, 100))).toBe('a')
     expect(star(played('a', 100), played('b', 110))).toBeUndefined()
     expect(star(played('a', 100, 100), played('b', 200))).toBeUndefined()
   })
 
-  it('do not win by few mistakes if they leave faults undetected', () => {
+  it('do not win by few false positives if they leave faults undetected', () => {
     expect(star(played('a', Number.NaN, 0, { undetected: 9 }), played('b', 200, 100))).toBeUndefined()
     expect(star(played('a', Number.NaN, 0, { undetected: 9 }), played('b', 200))).toBe('b')
   })
 
-  it('beat one that detects only some faults if they are faster than its fastest detection', () => {
+  it('heartbeat one that detects only some faults if they are faster than its fastest detection', () => {
     const some = (ms: number) =>
       result({
         engine: 'B',
@@ -89,7 +89,7 @@ describe('whole protocols', () => {
     expect(star(played('a', 100), some(50))).toBeUndefined()
   })
 
-  it('are compared at equal messages only, with all their tunings', () => {
+  it('are compared only at an equal message rate, with all their tunings', () => {
     const hasty = played('b', 10, 0, { isAtBudget: false, isDefault: true })
     expect(star(played('a', 100), played('b', 200), hasty)).toBe('a')
     expect(star(played('a', 100), hasty)).toBeUndefined()

@@ -7,7 +7,7 @@ import { caseText, mistakesText, shareText, timeText } from '../../../src/lab/ac
 import { RESULTS, result } from './fixed-results.js'
 
 describe('a line of JSON', () => {
-  it('begins with what every result has, in one order, and has null for what there is not', () => {
+  it('starts with the required fields in order, with null for missing values', () => {
     const line = resultJson({ ...result({ mistakes: 0 }), threshold: Number.NaN })
     expect(Object.keys(JSON.parse(line)).slice(0, 12)).toEqual([
       'scenario',
@@ -26,15 +26,15 @@ describe('a line of JSON', () => {
     expect(JSON.parse(line)).toMatchObject({ threshold: null, tmMeanMs: null })
   })
 
-  it('is short, and loses no nines', () => {
+  it('rounds numbers without losing precision near 1', () => {
     expect(resultJson({ ...result({ mistakes: 1 }), threshold: 0.93 })).toContain('"threshold":0.93,')
     const line = JSON.parse(resultJson(result({ mistakes: 1, pA: 0.999999876543, tdP50Ms: 1234.56789 })))
     expect(line).toMatchObject({ pA: 0.99999987654, tdP50Ms: 1234.6 })
   })
 })
 
-describe('results taken together', () => {
-  it('add up mistakes and time, and average the rest by time', () => {
+describe('pooled results', () => {
+  it('add up false positives and time, and average the rest by time', () => {
     const both = pool([
       result({ mistakes: 10, nodeDays: 10, bytesPerNodeSecond: 10 }),
       result({ mistakes: 0, mistakesPerNodeDay: 0, nodeDays: 30, bytesPerNodeSecond: 50 }),
@@ -48,7 +48,7 @@ describe('results taken together', () => {
     expect(both.mistakesUpper95).toBeCloseTo(13 / 40)
   })
 
-  it('without a mistake have the bound of the whole time', () => {
+  it('without a false positive have the bound of the whole time', () => {
     const clean = result({ mistakes: 0, nodeDays: 10 })
     expect(pool([clean, clean, clean]).mistakesUpper95).toBeCloseTo(0.1)
   })
@@ -60,31 +60,31 @@ describe('results taken together', () => {
     expect(both.tdQuantilesMs?.[100]).toBe(15_000)
   })
 
-  it('at healthy nodes are counted alone', () => {
+  it('can be restricted to healthy observers', () => {
     const all = result({ mistakes: 50, mistakesAtHealthy: 0 })
     expect(atHealthy(all)).toMatchObject({ mistakesPerNodeDay: 0, mistakesUpper95: 0.3 })
   })
 })
 
-describe('detectors are compared at equal mistakes', () => {
+describe('comparison at an equal false-positive rate', () => {
   const settings = [
     result({ mistakes: 1000 }, 1000),
     result({ mistakes: 1 }, 4000),
     result({ mistakes: 0 }, 9000),
   ]
 
-  it('on the line between two settings', () => {
+  it('interpolates between two settings', () => {
     // From 100 a day to 0.1 in 3 s: 1 a day is two thirds of the way.
     expect(timeAtRate(settings, 1).ms).toBeCloseTo(3000)
     expect(settingAtRate(settings, 1)).toBe(settings[1])
   })
 
-  it('or not at all, where no setting gets there, or none was watched long enough', () => {
+  it('has no result if no setting demonstrably reaches the rate', () => {
     expect(timeAtRate(settings.slice(0, 1), 1).ms).toBeNaN()
     expect(timeAtRate([result({ mistakes: 0, mistakesUpper95: 3 })], 1).ms).toBeNaN()
   })
 
-  it('at one a day, or the next power of ten that half of them reach', () => {
+  it('uses one per day, or the lowest power of ten that half of the detectors reach', () => {
     const reaching = (mistakes: number) => [result({ mistakes })]
     expect(rateCompared([reaching(1), reaching(2), reaching(5000)])).toBe(1)
     expect(rateCompared([reaching(1), reaching(400), reaching(5000)])).toBe(100)
@@ -93,7 +93,7 @@ describe('detectors are compared at equal mistakes', () => {
 })
 
 describe('panels', () => {
-  it('keep cases apart, take grids together, and leave out what has a part switched off', () => {
+  it('separate cases, pool grids and exclude ablations', () => {
     const names = panelsOf(RESULTS).map((panel) => [
       panel.scenario.id,
       panel.engine,
@@ -111,7 +111,7 @@ describe('panels', () => {
   })
 })
 
-it('figures have as many digits as one can use', () => {
+it('formats numbers with a useful precision', () => {
   expect([0.1234, 45.678, 999, 1234, 65_432, 3e6].map(timeText)).toEqual([
     '0.123 ms',
     '45.7 ms',

@@ -45,7 +45,7 @@ async function writeTwoLinks(): Promise<void> {
 }
 
 describe('a trace file', () => {
-  test('gives back links, beats, losses and pauses as they were written', async () => {
+  test('round-trips links, heartbeats, losses and pauses', async () => {
     await writeTwoLinks()
     const { title, links } = await readTraceFile(path)
     expect(title).toBe('test')
@@ -60,15 +60,15 @@ describe('a trace file', () => {
     expect(links[1]?.arrivedMs).toEqual(Float64Array.of(0.04))
   })
 
-  test('that was cut short says so, and gives what it has when asked', async () => {
+  test('reports truncation, and is readable with allowTruncated', async () => {
     await writeTwoLinks()
     const whole = await readFile(path)
     await writeFile(path, whole.subarray(0, whole.length - 5))
-    await expect(readTraceFile(path)).rejects.toThrow(/cut short after \d beats/)
+    await expect(readTraceFile(path)).rejects.toThrow(/truncated after \d heartbeats/)
     expect((await readTraceFile(path, { allowTruncated: true })).links[0]?.sentMs.length).toBeGreaterThan(1)
   })
 
-  test('whose recorder was killed between two flushes is cut short, too', async () => {
+  test('counts as truncated without its end marker', async () => {
     await writeTwoLinks()
     const lines = gunzipSync(await readFile(path))
       .toString()
@@ -88,7 +88,7 @@ describe('a trace file', () => {
     await expect(readTraceFile(path)).rejects.toMatchObject({ code: 'ERR_SKEIN_TRACE' })
   })
 
-  test('is never written over', async () => {
+  test('is never overwritten', async () => {
     await appendFile(path, 'mine')
     await expect(TraceWriter.create(path, HEADER)).rejects.toMatchObject({ code: 'ERR_SKEIN_TRACE' })
     expect(await readFile(path, 'utf8')).toBe('mine')
@@ -98,7 +98,7 @@ describe('a trace file', () => {
     await expect(readTraceFile(join(folder, 'none'))).rejects.toMatchObject({ code: 'ERR_SKEIN_TRACE' })
   })
 
-  test('takes no more than the disk can follow, and keeps what it took', async () => {
+  test('bounds its write backlog and keeps the accepted data', async () => {
     const writer = await TraceWriter.create(path, HEADER)
     const link = writer.addLink(LINK)
     let taken = 0
@@ -119,7 +119,7 @@ describe('a trace file', () => {
   })
 })
 
-test('pauses that overlap are one', () => {
+test('merges overlapping pauses', () => {
   const encoder = new TraceEncoder()
   const pauses = [
     [10, 20],
@@ -131,8 +131,8 @@ test('pauses that overlap are one', () => {
   expect(decode(text).links[0]?.pausesMs).toEqual(Float64Array.of(10, 40, 50, 60))
 })
 
-describe('beats of one link', () => {
-  test('are put in order; of two with one number the first to arrive counts', () => {
+describe('heartbeats of one link', () => {
+  test('are sorted, and the earliest duplicate counts', () => {
     const { links } = decode('seq,send_us,recv_us\n3,3000,3500\n1,1000,4000\n3,3000,3100\n2,2000,9000\n')
     expect(links[0]).toMatchObject({
       firstSequence: 1,
@@ -141,10 +141,10 @@ describe('beats of one link', () => {
     })
   })
 
-  test('with a gap that no loss explains are refused', () => {
+  test('are rejected if a gap exceeds the limit', () => {
     const rows = (gap: number) => `seq,send_us,recv_us\n0,0,0\n${gap + 1},1000,1000\n`
     expect(decode(rows(TRACE_LIMITS.gapBeatsMax)).links[0]?.sentMs.length).toBe(TRACE_LIMITS.gapBeatsMax + 2)
-    expect(() => decode(rows(TRACE_LIMITS.gapBeatsMax + 1))).toThrow(/no loss/)
+    expect(() => decode(rows(TRACE_LIMITS.gapBeatsMax + 1))).toThrow(/too many for packet loss/)
   })
 })
 
@@ -175,7 +175,7 @@ describe('bounds', () => {
   })
 })
 
-test('any beats come back, however the bytes are cut', () => {
+test('round-trips arbitrary heartbeats with any chunk size', () => {
   const time = fc.integer({ min: -1e12, max: 1e12 })
   const beats = fc.array(fc.tuple(time, fc.option(time, { nil: undefined })), { minLength: 1, maxLength: 50 })
   fc.assert(
@@ -193,7 +193,7 @@ test('any beats come back, however the bytes are cut', () => {
   )
 })
 
-test('whatever a file holds, it is a trace or a coded error', () => {
+test('arbitrary input yields a trace or a coded error', () => {
   const encoder = new TraceEncoder()
   const good =
     encoder.header(HEADER) + encoder.link(LINK) + encoder.beat(0, 1, 5, 9) + encoder.pause('a', 1, 2)

@@ -37,7 +37,7 @@ async function recorded(...batches: Partial<BeatBatch>[]) {
   return { recorder, links }
 }
 
-test('each connection of each member becomes a link: sequences begin anew with it', async () => {
+test('starts a new link for each connection', async () => {
   const events = [beat('u1', 1, 7, 10), beat('u2', 1, 1, 20), beat('u1', 1, 8, 1010), beat('u1', 2, 1, 5000)]
   const { recorder, links } = await recorded({ events })
   expect(
@@ -50,7 +50,7 @@ test('each connection of each member becomes a link: sequences begin anew with i
   expect([recorder.beats, recorder.subjects]).toEqual([4, 2])
 })
 
-test('so does each rhythm', async () => {
+test('starts a new link when the interval changes', async () => {
   const { links } = await recorded(
     { events: [beat('u1', 1, 1, 10)] },
     { events: [beat('u1', 1, 2, 1010)], intervalMs: 200 },
@@ -58,13 +58,13 @@ test('so does each rhythm', async () => {
   expect(links.map(({ intervalMs }) => intervalMs)).toEqual([1000, 200])
 })
 
-test('a pause of the observer ends with the next beat that it reads', async () => {
+test('a pause of the observer ends with the next heartbeat that it reads', async () => {
   const events: BeatEvent[] = [beat('u1', 1, 1, 10), { type: 'paused', gapMs: 700 }, beat('u1', 1, 2, 1200)]
   const { links } = await recorded({ events })
   expect(links[0]?.pausesMs).toEqual(Float64Array.of(500, 1200))
 })
 
-test('who has gone meanwhile goes by its uid', async () => {
+test('names a removed member by its uid', async () => {
   const { links } = await recorded({ events: [beat('u9', 1, 1, 10)] })
   expect(links[0]?.subject).toBe('u9')
 })

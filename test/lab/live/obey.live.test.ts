@@ -1,4 +1,4 @@
-/** Programs with live nodes end with whoever started them. */
+/** Node processes exit with their parent. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
@@ -6,7 +6,7 @@ import { afterEach, expect, it } from 'vitest'
 
 const OBEY = fileURLToPath(new URL('../../../dist/lab/live/obey.js', import.meta.url))
 
-/** Has something to do for ever. */
+/** A program that never exits by itself. */
 const program = (before: string) => `${before}
   const { obey } = await import(${JSON.stringify(OBEY)})
   setInterval(() => {}, 1000)
@@ -23,7 +23,7 @@ afterEach(() => {
   child.kill('SIGKILL')
 })
 
-it('a program ends when the process that it obeys has gone', async () => {
+it('a child exits when its parent disconnects', async () => {
   start(program(''))
   child.send({ id: 1, command: {} })
   await once(child, 'message')
@@ -31,7 +31,7 @@ it('a program ends when the process that it obeys has gone', async () => {
   expect(await once(child, 'exit')).toEqual([0, null])
 })
 
-it('a program ends when that process had gone before it was loaded', async () => {
+it('a child exits if its parent disconnected while it was loading', async () => {
   start(program(`await new Promise((resolve) => process.once('disconnect', resolve))`))
   child.disconnect()
   expect(await once(child, 'exit')).toEqual([0, null])

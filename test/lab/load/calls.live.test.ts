@@ -1,4 +1,4 @@
-/** Calls are counted in many processes, by when they were due: what adds up to lost, late and noticed, and how flows are written. */
+/** Flow parsing, call generation, and the aggregation of calls across processes. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { LOAD_BOUNDS } from '../../../src/lab/load/bounds.js'
 import { CallBook } from '../../../src/lab/load/work/call-book.js'
@@ -10,7 +10,7 @@ import { type Latencies, noteLatency, percentileMs } from '../../../src/lab/load
 const FLOWS = [readFlow('request:10/s'), readFlow('send:10/s')]
 const SPANS = { beforeMs: 0, fromMs: 1250, toMs: 3000, endMs: 4000 }
 
-/** As they travel. */
+/** Passes the journals through JSON, as IPC does. */
 function bookOf(...journals: readonly Journal[]): CallBook {
   const book = new CallBook(FLOWS)
   for (const journal of journals)
@@ -30,16 +30,16 @@ describe('flows', () => {
   it.each([
     ['ask:10/s', 'kinds are request, send'],
     ['request:0/s', 'more than 0'],
-    ['request:10/s,shards=3', 'does not go with request'],
+    ['request:10/s,shards=3', 'is not an option of request'],
     ['send:10/s,bytes=500..100', 'from 500 to'],
     ['session:10/s,to=any', 'expected partners, or a node'],
-    ['unit:10/s,name=a.b', 'is no name'],
+    ['unit:10/s,name=a.b', 'Invalid name'],
   ])('refuse %s', (text, why) => {
     expect(() => readFlow(text)).toThrow(why)
   })
 
-  it('are refused together', () => {
-    expect(() => checkFlows([...FLOWS, FLOWS[0]!], 8)).toThrow("two flows are called 'request'")
+  it('are validated as a set', () => {
+    expect(() => checkFlows([...FLOWS, FLOWS[0]!], 8)).toThrow("two flows are named 'request'")
     expect(() => checkFlows([readFlow('send:1/s,to=node-8')], 8)).toThrow('the last node is node-7')
     expect(() => flowOfProgram('bid', { rate: 5, call() {} }, 70)).toThrow('traffic.bid must be')
   })
@@ -56,8 +56,8 @@ it('percentiles are within 1 % of the exact ones', () => {
   expect(percentileMs({}, 0.5)).toBeNull()
 })
 
-describe('the book of calls', () => {
-  it('has each call where it was due, and says for how long that was noticed', () => {
+describe('call aggregation', () => {
+  it('assigns calls to their due time and sums the affected slots', () => {
     const journal = new Journal()
     for (const dueMs of [100, 1100, 1500, 1600, 2000, 2600, 3500]) journal.begun('request', dueMs)
     for (const dueMs of [100, 2000, 3500]) journal.done('request', dueMs, 2, 500)
@@ -78,7 +78,7 @@ describe('the book of calls', () => {
     ])
   })
 
-  it('does not let a message that comes twice, to two processes, make up for one that is lost', () => {
+  it('does not let a duplicate hide a lost message', () => {
     const [sender, first, second] = [new Journal(), new Journal(), new Journal()]
     sender.begun('send', 2000, 2)
     for (const receiver of [first, second]) {
@@ -89,7 +89,7 @@ describe('the book of calls', () => {
     expect(during).toMatchObject({ calls: 2, lost: 1, duplicates: 1, why: { neverArrived: 1 } })
   })
 
-  it('waits for a call until its timeout, and not for one that a session has given up', () => {
+  it('waits for a call until its timeout, unless its session gave up', () => {
     const journal = new Journal()
     journal.begun('send', 2000)
     const book = bookOf(journal)
@@ -107,7 +107,7 @@ describe('the book of calls', () => {
     expect(book.figures(SPANS)).toBeUndefined()
   })
 
-  it('tells only so many reasons apart', () => {
+  it('bounds the number of distinct failure reasons', () => {
     const journal = new Journal()
     for (let i = 0; i < 100; i++) journal.failed('request', 2000, 1, `order ${i} is unknown`)
     expect(bookOf(journal).figures(SPANS)!.during.why['other']).toBe(100 - LOAD_BOUNDS.reasonsMax)
@@ -130,13 +130,13 @@ describe('callers', () => {
   const during = (journal: Journal) =>
     bookOf(journal).figures({ beforeMs: undefined, fromMs: 0, toMs: 1e15, endMs: 1e15 })!.during
 
-  it('keep their rate while nothing comes back', async () => {
+  it('keep their rate without replies', async () => {
     const { journal } = calling(() => new Promise(() => {}))
     await vi.advanceTimersByTimeAsync(1000)
     expect(during(journal)).toMatchObject({ calls: 1000, lost: 1000 })
   })
 
-  it('let a node finish its calls, and fail where no node is left', async () => {
+  it('drain a leaving node, and fail if no node is left', async () => {
     const { journal, callers, desk } = calling(() => new Promise((resolve) => setTimeout(resolve, 600)))
     await vi.advanceTimersByTimeAsync(100)
     callers.remove(desk)

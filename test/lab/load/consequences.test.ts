@@ -1,4 +1,4 @@
-/** Owners and downings, from what all nodes have noted; and clocks, from questions and their answers. */
+/** Unit ownership, downings, clock offsets and packet rules in load tests. */
 import { describe, expect, it } from 'vitest'
 import { ruleLines } from '../../../src/lab/live/port-filter.js'
 import { ClockComparison } from '../../../src/lab/load/machines/clock-comparison.js'
@@ -26,8 +26,8 @@ const decides = (uid: string, atMs: number, decision: string, ...down: string[])
 })
 const signalled = (type: Standstill['type'], uid: string, atMs: number): Standstill => ({ type, uid, atMs })
 
-describe('owners', () => {
-  it('are one where a unit is handed over, in whatever order that is told', () => {
+describe('unit ownership', () => {
+  it('has one owner during a handover, in any event order', () => {
     const history = [starts('b1', 1300, 2), starts('a1', 0, 1), stops('a1', 1200)]
     expect(unitFigures(history, 1000, 2000)).toEqual({
       ...{ units: 1, starts: 1, ownersMax: 1, twoOwnersMs: 0, ownerlessMs: 100 },
@@ -37,7 +37,7 @@ describe('owners', () => {
     expect(unitFigures([], 0, 1)).toBeUndefined()
   })
 
-  it('are two until the first has ended, and a fence that does not rise is counted', () => {
+  it('detects overlapping owners and a repeated fencing token', () => {
     const history = [starts('a1', 0, 5), starts('b1', 1100, 5), ends('a1', 1400)]
     expect(unitFigures(history, 1000, 2000)).toMatchObject({
       ownersMax: 2,
@@ -46,7 +46,7 @@ describe('owners', () => {
     })
   })
 
-  it('are none while the process stands still, and two when it goes on beside another', () => {
+  it('excludes a paused process until it resumes', () => {
     const history = [starts('a1', 0, 1), signalled('stood', 'a1', 1000)]
     expect(unitFigures(history, 1000, 1500)).toMatchObject({ ownerlessMs: 500, withoutOwner: 1 })
     history.push(starts('b1', 1600, 2), signalled('wentOn', 'a1', 1800), stops('a1', 1810))
@@ -58,7 +58,7 @@ describe('owners', () => {
   })
 })
 
-it('says who was downed by whom, whether it still ran, and when it was back', () => {
+it('reports who downed each member, whether it was running, and when it rejoined', () => {
   const { downed, decisions } = downingsSince(
     [
       decides('a1', 500, 'downUnreachable', 'x1'),
@@ -80,7 +80,7 @@ it('says who was downed by whom, whether it still ran, and when it was back', ()
   ])
 })
 
-it('knows a clock within the error that it states, however lopsided the ways are and while it drifts', () => {
+it('estimates a clock offset within its error bound despite asymmetry and drift', () => {
   const clock = new ClockComparison()
   const behindMs = (atMs: number): number => 5000 + 40e-6 * atMs
   for (let i = 0; i < 600; i++) {
@@ -92,7 +92,7 @@ it('knows a clock within the error that it states, however lopsided the ways are
   expect(clock.errorAt(600_000)).toBeLessThan(4)
 })
 
-it('drops the packets of the nodes alone, and lets no other words into a rule', () => {
+it('filters only node ports and rejects rule injection', () => {
   expect(ruleLines({ from: ['10.0.0.2'], ports: [20001, 20002], share: 1 })).toEqual([
     'ip saddr 10.0.0.2 tcp sport { 20001, 20002 } drop',
     'ip saddr 10.0.0.2 tcp dport { 20001, 20002 } drop',

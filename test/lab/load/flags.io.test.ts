@@ -1,4 +1,4 @@
-/** What `skein load` makes of its flags before anything is started. */
+/** Flag validation of `skein load`. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,7 +14,7 @@ function file(name: string, content: string): string {
   return join(folder, name)
 }
 
-/** Throws what the command would end with. */
+/** Parses flags, and throws instead of exiting. */
 function wishes(...words: string[]): LoadWishes {
   const command = loadCommand()
     .exitOverride()
@@ -23,27 +23,37 @@ function wishes(...words: string[]): LoadWishes {
   return wishesOf(command, command.parse(words, { from: 'user' }).opts<LoadFlags>())
 }
 
-it('takes the limits of every file', () => {
+it('combines the limits of several files', () => {
   const [ours, theirs] = [file('ours.txt', '*.downed==0'), file('theirs.txt', '*.flaps==0')]
   const { limits } = wishes('--limits', ours, '--limits', theirs)
   expect(limits.map(({ text }) => text)).toEqual(['*.downed==0', '*.flaps==0'])
 })
 
-it('refuses a place that could not keep what is measured', () => {
+it('rejects unusable output paths', () => {
   const taken = file('results.json', '')
   expect(() => wishes('--results', taken)).toThrow(`${taken} is a file`)
   expect(() => wishes('--results', join(taken, 'below'))).toThrow(`${taken} is a file`)
-  expect(() => wishes('--report', folder)).toThrow('is a folder')
+  expect(() => wishes('--report', folder)).toThrow('is a directory')
   expect(() => wishes('--results', join(folder, 'not', 'yet'))).not.toThrow()
 })
 
 it.each([
   ['--timeout', '9999999', 'up to 604800'],
   ['--rest', '9999999', 'up to 604800'],
-  ['--scenario', 'quiet:9999999s', 'it may last 604800 s'],
-  ['--scenario', 'flap:0', 'one node at least'],
-  ['--scenario', 'hogs:100000', 'there may be 1024'],
-  ['--scenario', 'loss:150%', 'no more than 100 %'],
+  ['--scenario', 'quiet:9999999s', 'the maximum duration is 604800 s'],
+  ['--scenario', 'flap:0', 'at least one node'],
+  ['--scenario', 'hogs:100000', 'the maximum is 1024'],
+  ['--scenario', 'loss:150%', 'the maximum loss is 100%'],
+  ['--scenario', 'loss:0%', 'would do nothing'],
+  ['--scenario', 'pause:1:0s', 'would do nothing'],
+  ['--scenario', 'crash:1,form', 'only be the first'],
+  ['--sweep', '500,1,000', 'without thousands separators'],
+  ['--traffic', 'send:1/s,to=any,to=node-1', 'the same option twice'],
 ])('refuses %s %s', (flag, value, why) => {
   expect(() => wishes(flag, value)).toThrow(why)
+})
+
+it('runs the steps of every --scenario flag', () => {
+  const [plan] = wishes('--scenario', 'crash:1', '--scenario', 'add:2').plans
+  expect(plan!.scenarios.map(({ name }) => name)).toEqual(['form', 'crash:1', 'add:2'])
 })

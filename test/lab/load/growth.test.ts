@@ -8,7 +8,7 @@ const result = (nodes: number): LoadResult =>
     marginalRssKiBPerNode: 3 * nodes,
   }) as LoadResult
 
-it('costs that are constant, grow as the root and grow as the number of nodes have these exponents', () => {
+it('fits the exponents of constant, square-root and linear costs', () => {
   expect(growthOf([50, 100, 400, 1000].map(result))).toEqual({
     nodes: [50, 100, 400, 1000],
     exponents: { cpu: 0, bytes: 0.5, memory: 1 },

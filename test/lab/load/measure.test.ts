@@ -1,4 +1,4 @@
-/** Who counts as suspected by mistake, over all processes. */
+/** The aggregation of false positives across processes. */
 import { expect, it } from 'vitest'
 import type { Collected } from '../../../src/lab/load/host-protocol.js'
 import { resultOf } from '../../../src/lab/load/measure.js'
@@ -18,7 +18,7 @@ function told(
   }
 }
 
-it('is no mistake to miss a member after it was downed, or the restart of one that is being stopped', () => {
+it('ignores reports about downed members and restarted fault targets', () => {
   const { line, suspected } = resultOf(
     {
       ...{ scenario: 'flap:1', nodes: 5, atMs: 0, ok: true, remark: '', timeWait: 0, beatIntervalMs: 1000 },
@@ -32,4 +32,18 @@ it('is no mistake to miss a member after it was downed, or the restart of one th
     { nodeId: 'c', reports: 2 },
   ])
   expect(line.falseUnreachable).toBe(6)
+})
+
+it('counts nodes without measurements as not converged', () => {
+  const outcome = {
+    scenario: 'form',
+    nodes: 2,
+    atMs: 0,
+    ok: false,
+    remark: '',
+    timeWait: 0,
+    beatIntervalMs: 1000,
+  }
+  const { line } = resultOf({ ...outcome, unmeasured: 1, hurt: new Set(), downedMs: new Map() }, [told()])
+  expect(line).toMatchObject({ firstMs: 0, p50Ms: 0, lastMs: null, cpuMsPerNodeSecond: 1 })
 })

@@ -1,4 +1,4 @@
-/** Views are counted from events alone: who agrees, since when, and who was accused without a reason. */
+/** Convergence and false positives, as derived from node events. */
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { Member } from '../../../src/core/model/model.js'
@@ -28,7 +28,7 @@ function see(node: string, atMs: number, ...events: readonly ShellEvent[]): void
   observer.settle(atMs)
 }
 
-/** A and B, each of which sees all three. */
+/** Starts observers A and B, which both see all three members. */
 function formed(): void {
   observer.begin(1000)
   for (const node of [A, B]) observer.note(node, listening(node), 1000)
@@ -41,15 +41,15 @@ beforeEach(() => {
   observer = new Observer()
 })
 
-describe('agreement', () => {
-  it('dates from the last change of a view, also when it is known only later what to expect', () => {
+describe('convergence', () => {
+  it('dates from the last view change, even if the expectation is set later', () => {
     formed()
     observer.expect(all)
     const { agreedMs, disagreeing, disagreedMs } = observer.observed(2000)
     expect([agreedMs, disagreeing, disagreedMs]).toEqual([[1100, 1300], 0, 400])
   })
 
-  it('is kept when those who were to be missed are downed and removed', () => {
+  it('persists when failed members are downed and removed', () => {
     formed()
     observer.expect({ up: [A, B, C], unreachable: [C], excused: [C] })
     see(A, 1400, told('unreachable', C))
@@ -61,7 +61,7 @@ describe('agreement', () => {
     expect(observer.observed(7000)).toMatchObject({ agreedMs: [1400, 1500], disagreeing: 0 })
   })
 
-  it('is waited for, and told when the last node has come to it', async () => {
+  it('resolves when the last node has the expected view', async () => {
     formed()
     observer.expect({ up: [A, B, C], unreachable: [C], excused: [C] })
     let isAgreed = false
@@ -76,13 +76,13 @@ describe('agreement', () => {
     expect(observer.observed(1600).agreedMs).toEqual([1400, 1500])
   })
 
-  it('takes the same members, not as many: another incarnation is another member', () => {
+  it('compares incarnations, not only the member count', () => {
     formed()
     observer.expect({ ...all, up: [A, B, 'd'.repeat(16)] })
     expect(observer.observed(2000)).toMatchObject({ agreedMs: [], disagreeing: 2, disagreedMs: 2000 })
   })
 
-  it('asks nothing of a node that has closed', () => {
+  it('ignores a closed node', () => {
     formed()
     see(A, 1400, removed(B))
     observer.expect({ ...all, up: [A, C] })
@@ -91,7 +91,7 @@ describe('agreement', () => {
     expect(observer.observed(1600)).toMatchObject({ agreedMs: [1400], disagreeing: 0 })
   })
 
-  it('that is lost again counts as disagreement until it is back', () => {
+  it('counts a temporary divergence as disagreement', () => {
     formed()
     observer.begin(2000)
     observer.expect(all)
@@ -101,8 +101,8 @@ describe('agreement', () => {
   })
 })
 
-describe('mistakes', () => {
-  it('are members told unreachable to whom nothing is done, once for each node that is told', () => {
+describe('false positives', () => {
+  it('count once per observer and exclude fault targets', () => {
     formed()
     observer.expect({ ...all, excused: [B] })
     see(A, 1400, told('unreachable', B, C))
@@ -115,7 +115,7 @@ describe('mistakes', () => {
     expect(observer.observed(1700).falseUnreachable).toBe(2)
   })
 
-  it('are flaps when they come back and go again; a new scenario counts afresh', () => {
+  it('count as flaps when repeated within a scenario', () => {
     formed()
     const away = [told('unreachable', C), told('reachable', C)]
     see(A, 1400, ...away)
@@ -128,14 +128,14 @@ describe('mistakes', () => {
   })
 })
 
-it('what changes in one turn is one view', () => {
+it('changes in one batch count as one view', () => {
   formed()
   observer.begin(2000)
   see(A, 2100, told('unreachable', B), told('unreachable', C))
   expect(observer.observed(2200).views).toHaveLength(2)
 })
 
-it('samples tell how many nodes see how many members that can be reached', () => {
+it('samples count the nodes per reachable cluster size', () => {
   formed()
   see(A, 1400, told('unreachable', C))
   observer.sample(1500)

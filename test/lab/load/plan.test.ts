@@ -1,4 +1,4 @@
-/** What a load test does and where: settled, or refused with a reason, before anything is started. */
+/** Scenario parsing, process layout and capacity checks. */
 import { describe, expect, it } from 'vitest'
 import { isSkeinError } from '../../../src/errors.js'
 import { type Capacity, checkCapacity, NEEDS, processesNeeded } from '../../../src/lab/load/capacity.js'
@@ -22,12 +22,12 @@ function refusal(run: () => unknown): string {
 }
 
 describe('scenarios', () => {
-  it('begin with forming, written or not', () => {
+  it('always begin with form', () => {
     expect(readScenarios('crash:10').map(({ name }) => name)).toEqual(['form', 'crash:10'])
     expect(readScenarios('form')).toEqual([{ name: 'form', scenario: { kind: 'form' } }])
   })
 
-  it('are read as their usages say, with or without seconds', () => {
+  it('parse with or without a duration', () => {
     for (const usage of SCENARIO_USAGES) {
       const kind = usage.split(':')[0]
       expect(readScenarios(usage).at(-1)?.scenario.kind).toBe(kind)
@@ -38,15 +38,15 @@ describe('scenarios', () => {
     expect(scenariosOf('pause:10:7s,loss:0.5%')).toMatchObject([{}, { forMs: 7000 }, { share: 0.005 }])
   })
 
-  it('that are none are refused by what they should be', () => {
-    expect(() => readScenarios('crash')).toThrow("no scenario 'crash': write it as crash:10")
+  it('are rejected with the correct syntax if invalid', () => {
+    expect(() => readScenarios('crash')).toThrow("Invalid scenario 'crash': write it as crash:10")
     expect(() => readScenarios('crash:0')).toThrow('write it as')
-    expect(() => readScenarios('tea:3')).toThrow('there are form, ')
+    expect(() => readScenarios('tea:3')).toThrow('choose from form, ')
   })
 })
 
 describe('a layout', () => {
-  it('holds as many nodes as were asked for, and those that faults are done to apart', () => {
+  it('contains all nodes and puts victims in separate processes', () => {
     const { processes, sides } = layoutOf(100, 'crash:10,silent:10,pause:10,flap:3')
     expect(sides).toBe(1)
     expect(processes.reduce((sum, { nodes }) => sum + nodes, 0)).toBe(100)
@@ -55,7 +55,7 @@ describe('a layout', () => {
     ])
   })
 
-  it('gives each side of a cut its own nodes', () => {
+  it('gives each side of a partition its nodes', () => {
     const { processes } = layoutOf(100, 'partition:30|70,crash:5')
     const of = (side: number) =>
       processes.filter((plan) => plan.side === side).reduce((sum, { nodes }) => sum + nodes, 0)
@@ -97,28 +97,39 @@ describe('capacity', () => {
     memoryMiB: NEEDS.memoryMiBPerProcess + nodes * NEEDS.memoryMiBPerNode,
   })
 
-  it('is used to its edge and no further', () => {
+  it('is enforced exactly at the limit', () => {
     expect(refusal(() => checkCapacity([100], roomFor(100)))).toBe('not refused')
     const tight = roomFor(100)
     const fewer = { ...tight, descriptors: tight.descriptors - 1 }
-    expect(refusal(() => checkCapacity([100], fewer))).toMatch(/ERR_SKEIN_CAPACITY.* 2 processes would do/)
+    expect(refusal(() => checkCapacity([100], fewer))).toMatch(/ERR_SKEIN_CAPACITY.* --processes 2 /)
     const smaller = { ...tight, memoryMiB: tight.memoryMiB - 1 }
     expect(refusal(() => checkCapacity([100], smaller))).toMatch(/ERR_SKEIN_CAPACITY.* MiB/)
   })
 
-  it('says how many nodes there is room for, and what the rest takes', () => {
+  it('errors state how many nodes fit and what is required', () => {
     const small = { ...ROOM, memoryMiB: 2000 }
     expect(refusal(() => checkCapacity([500, 500], small))).toMatch(
       /room for about 324 nodes.* 4 such machines/,
     )
-    expect(refusal(() => checkCapacity([300], ROOM, 300))).toMatch(/room for 59\..* 6 processes would do/)
+    expect(refusal(() => checkCapacity([300], ROOM, 300))).toMatch(/room for 59\..* --processes 6 /)
   })
 
-  it('says how many processes it takes', () => {
+  it('determines the number of processes', () => {
     expect(processesNeeded(100, roomFor(100))).toBe(1)
     expect(processesNeeded(101, roomFor(100))).toBe(2)
     expect(refusal(() => processesNeeded(1, { descriptors: 70, memoryMiB: 1000 }))).toContain(
       'one node needs',
     )
   })
+})
+
+it.each([
+  [3, 'leave:1'],
+  [6, 'leave:3,rolling-restart:1'],
+  [5, 'crash:2,leave:1'],
+  [8, 'churn:10%/min:30s'],
+  [1, 'traffic:10/s'],
+])('rejects a step that can never happen with %i nodes: %s', (nodes, text) => {
+  expect(refusal(() => layoutOf(nodes, text))).toContain('can never happen')
+  expect(refusal(() => layoutOf(nodes, `add:20,${text}`))).toBe('not refused')
 })

@@ -1,4 +1,4 @@
-/** The page of a load test in a browser: what decides is in sight, and nothing is behind a scroll bar. */
+/** Checks the load report in a browser: the verdict comes first and tables fit the page. */
 import { existsSync } from 'node:fs'
 import { chromium } from 'playwright-core'
 import { expect, it } from 'vitest'
@@ -27,7 +27,9 @@ it.skipIf(executablePath === undefined)(
       page.on('pageerror', (error) => errors.push(error))
       await page.setContent(loadReport({ ...data, summary: summaryOf(data) }))
       await page.locator('#users svg').first().waitFor()
-      expect(await page.textContent('#verdict')).toBe('Failed: 1 of 1 check of limits failed.')
+      expect(await page.textContent('#verdict')).toBe(
+        'Failed: 1 of 1 limit check failed; 20 of 20,000 calls failed.',
+      )
       const { y, height } = (await page.locator('#answers').boundingBox())!
       expect(y + height).toBeLessThan(900)
       expect(await page.textContent('#users')).toContain('20 <b>ERR_SKEIN_UNREACHABLE')

@@ -1,4 +1,4 @@
-/** Results of a load test, made by hand. */
+/** Load test result fixtures. */
 import type { Measured } from '../../../src/lab/load/report/report-data.js'
 import type { CallFigures, LoadLine, LoadResult } from '../../../src/lab/load/result.js'
 

@@ -1,4 +1,4 @@
-// A program for the tests of `skein load`: it has options, handlers, a flow of its own, and calls that it makes by itself.
+// A test program for `skein load` with options, handlers, flows and `measure` calls.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { message } from 'skein'
 

@@ -1,4 +1,4 @@
-/** Limits hold only where they were measured to, and the summary says what decides. */
+/** The limits, verdict and summary of a load test. */
 import { describe, expect, it } from 'vitest'
 import { adviceFor } from '../../../src/lab/load/capacity.js'
 import { byMachine } from '../../../src/lab/load/machines/shared-cores.js'
@@ -9,7 +9,7 @@ import { CUT, measured, result } from './results.js'
 
 const scenarios = readScenarios('partition:6|2:30s,loss:0.5%,crash:2')
 const MEASURABLE = { scenarios, flows: ['bid'], hasProgram: true }
-/** The test has broken off before the crash. */
+/** The test was aborted before the crash scenario. */
 const RESULTS = [result({}), CUT, result({ scenario: 'loss:0.5%', lastMs: null })]
 
 const verdictsOf = (text: string) => judge([readLimit(text, MEASURABLE)], [{ nodes: 8, scenarios }], RESULTS)
@@ -26,7 +26,7 @@ describe('a limit', () => {
     ['partition.counts.pricesFallen==0', [true]],
     ['*.ok==true', [true, true, true, false]],
     ['*.before.failed==0', [true, false, false]],
-  ])('%s comes to %j', (text, holds) => {
+  ])('%s evaluates to %j', (text, holds) => {
     expect(verdictsOf(text).map((verdict) => verdict.holds)).toEqual(holds)
   })
 
@@ -35,21 +35,21 @@ describe('a limit', () => {
     'crash.lastMs<2000',
     'partition.counts.misspelt==0',
     'form.flows.other.after.lost!=1',
-  ])('%s does not hold, since it was not measured', (text) => {
+  ])('%s fails because it was not measured', (text) => {
     expect(verdictsOf(text)).toMatchObject([{ value: null, holds: false }])
   })
 
   it.each([
     ['crash.lastMs<2s', 'a number without a unit'],
     ['pause.lastMs<1', 'begin with one of form, partition, loss, crash or *'],
-    ['crash.lastms<1', 'is lastMs meant?'],
-    ['crash.noticedMs<1', 'give --traffic or --program'],
-    ['crash.counts.x<1', "there is no figure 'counts.x'"],
+    ['crash.lastms<1', 'Did you mean lastMs?'],
+    ['crash.noticedMs<1', 'requires --traffic or --program'],
+    ['crash.counts.x<1', "Unknown metric 'counts.x'"],
   ])('%s is refused', (text, why) => {
     expect(() => readLimit(text, { scenarios, flows: [], hasProgram: false })).toThrow(why)
   })
 
-  it('stands on a line of its own in a file', () => {
+  it('is read from each non-comment line of a file', () => {
     expect(limitLines('# ours\n\n a<1 # why\nb<2')).toEqual([
       [3, 'a<1'],
       [4, 'b<2'],
@@ -58,7 +58,7 @@ describe('a limit', () => {
 })
 
 describe('the summary', () => {
-  it('passes only with one view each, all limits, and an end', () => {
+  it('passes only if the test completed, converged and met all limits', () => {
     const passes = (...given: Parameters<typeof measured>) => summaryOf(measured(...given)).hasPassed
     expect(passes([CUT])).toBe(true)
     expect(passes([result({ ok: false })])).toBe(false)
@@ -66,15 +66,15 @@ describe('the summary', () => {
     expect(passes([], { breakdown: 'interrupted' })).toBe(false)
   })
 
-  it('says what users noticed, and who was downed', () => {
+  it('reports the impact on calls and the downed members', () => {
     const [noticed, downed] = summaryOf(measured([result({}), CUT])).answers
     expect(noticed).toMatchObject({ answer: '30 s, in partition:6|2:30s', isBad: true })
     expect(downed!.details).toEqual([
-      'partition:6|2:30s: node-6, node-7 downed by node-0 after 24 s; 2 of them ran, all were back after 31 s',
+      'partition:6|2:30s: node-6, node-7 downed by node-0 after 24 s; 2 still running at the time, all rejoined after 31 s',
     ])
   })
 
-  it('says where the machine gives way, and what it would take', () => {
+  it('reports an overload with measurements instead of a forecast', () => {
     const machine = { descriptors: 1, memoryMiB: 1, cores: 2 }
     const late = result({ nodes: 1000, loopLagP99Ms: 2000 })
     expect(adviceFor(result({ loopLagP99Ms: 500 }), 500, [machine])).toBeUndefined()
@@ -82,7 +82,7 @@ describe('the summary', () => {
     expect(advice).toMatchObject({
       nodesMax: 500,
       coresNeeded: 8,
-      text: expect.stringContaining('--hosts 4'),
+      text: expect.stringMatching(/^Event loop lag was 2000 ms.*more machines \(--hosts\)\.$/),
     })
     const { answers } = summaryOf(measured([result({ nodes: 200 }), { ...late, advice }]))
     expect(answers.at(-1)!.answer).toBe('Between 200 and 1,000 nodes')
@@ -95,9 +95,33 @@ describe('the summary', () => {
     })
     const shared = byMachine(new Array(4).fill(host('a', 2, 2)))
     expect(adviceFor(result({ nodes: 1000, loopLagP99Ms: 2000 }), 500, shared)?.text).toContain(
-      '2 cores answer for about 500 nodes; 1000 take about 8 cores, on 4 such machines',
+      'used 2 of 2 cores',
     )
     const apart = byMachine([host('a', 2, 16), host('b', 4, 4), host('a', 2, 16)])
     expect(apart.map(({ cores }) => cores)).toEqual([4, 4])
+  })
+})
+
+describe('the headline', () => {
+  it('states failures that do not fail the test', () => {
+    const { verdict } = summaryOf(measured([result({ falseUnreachable: 1 }), { ...CUT, isPartial: true }]))
+    expect(verdict).toMatch(
+      /^Passed with warnings: 20 of 20,000 calls failed; .*unreachable in form; too few nodes/,
+    )
+  })
+
+  it('fails a flow only if it succeeded in no scenario of a cluster', () => {
+    const failing = { ...CUT.users!.after, failed: 9000, lost: 1000 }
+    const broken = { ...CUT, users: { ...CUT.users!, flows: { bid: { during: failing, after: failing } } } }
+    expect(summaryOf(measured([CUT, broken])).hasPassed).toBe(true)
+    expect(summaryOf(measured([CUT, { ...broken, size: 16 }])).verdict).toMatch(
+      /^Failed: flow "bid" had no successful call at 16 nodes/,
+    )
+  })
+
+  it('fails a flow that made no call', () => {
+    expect(summaryOf(measured([CUT], { flows: { rare: '' } })).verdict).toMatch(
+      /^Failed: flow "rare".*none was due/,
+    )
   })
 })

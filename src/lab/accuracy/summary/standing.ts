@@ -29,16 +29,30 @@ export function rateOf({ series }: Panel): number {
  * The comparison rate depends on the sample, so it must also win at the lowest and highest plausible rate.
  */
 export function standingsOf(panel: Panel): Standing[] {
-  const curves = panel.series.map(({ settings }) => settings)
-  const least = rateCompared(curves, (one) =>
-    one.mistakesPerNodeDay > 0 ? (one.mistakesLower95 ?? 0) : one.mistakesUpper95,
-  )
-  const most = rateCompared(curves, ({ mistakesUpper95 }) => mistakesUpper95)
-  const others = [least, most].map((rate) => standingsAt(panel, rate))
+  const others = plausibleRates(panel).map((rate) => standingsAt(panel, rate))
   return standingsAt(panel, rateOf(panel)).map((own, i) => ({
     ...own,
     isWinner: own.isWinner && others.every((standings) => standings[i]!.isWinner),
   }))
+}
+
+/** The lowest and highest comparison rate that another sample could have chosen. */
+function plausibleRates({ series }: Panel): number[] {
+  const curves = series.map(({ settings }) => settings)
+  return [
+    rateCompared(curves, (one) =>
+      one.mistakesPerNodeDay > 0 ? (one.mistakesLower95 ?? 0) : one.mistakesUpper95,
+    ),
+    rateCompared(curves, ({ mistakesUpper95 }) => mistakesUpper95),
+  ]
+}
+
+function leadersAt(panel: Panel, rate: number): string[] {
+  const standings = standingsAt(panel, rate)
+  const fastestMs = Math.min(...standings.map(({ best }) => best.upperMs))
+  return standings
+    .filter(({ best }) => best.lowerMs < NEVER && best.lowerMs <= APART * fastestMs)
+    .map(({ series }) => series.detector)
 }
 
 function standingsAt(panel: Panel, rate: number): Standing[] {
@@ -92,11 +106,11 @@ export function winnerOf({ series }: Panel): AccuracyResult | undefined {
 export function leadersOf(panel: Panel): string[] {
   if (panel.series.length < 2) return []
   if (panel.engine === 'A') {
-    const standings = standingsOf(panel)
-    const fastestMs = Math.min(...standings.map(({ best }) => best.upperMs))
-    return standings
-      .filter(({ best }) => best.lowerMs < NEVER && best.lowerMs <= APART * fastestMs)
-      .map(({ series }) => series.detector)
+    const leaders = leadersAt(panel, rateOf(panel))
+    // Like a winner, a sole leader must also lead at the other plausible rates.
+    return leaders.length > 1
+      ? leaders
+      : [...new Set([...leaders, ...plausibleRates(panel).flatMap((rate) => leadersAt(panel, rate))])]
   }
   const runs = panel.series.flatMap(allAtBudget)
   const unbeaten = runs.filter(

@@ -12,7 +12,7 @@ const UNIX_TIME_MIN_MS = 1e11
 const RELATIVE_INTERVAL_MAX_MS = 10_000
 
 /**
- * Treats a `recv_us` of 0 or -1 as a loss, and any negative one on an otherwise positive clock. Such a value
+ * Treats a `recv_us` of 0 or -1 as a loss, and likewise a lone negative value such as -999. Such a value
  * remains a time if the delay that it implies is within the range of the link's other delays.
  */
 export function withLossMarkers(link: LinkTrace): LinkTrace {
@@ -22,8 +22,10 @@ export function withLossMarkers(link: LinkTrace): LinkTrace {
     throw new BadText(
       `send_us falls to 0 or less at seq ${firstSequence + unsent}. Omit the row of a lost heartbeat whose send time is unknown`,
     )
-  const startsPositive = (arrivedMs.find(Number.isFinite) ?? 0) >= -0.001
-  const isMarker = (ms: number) => ms === 0 || ms === -0.001 || (ms < 0 && startsPositive)
+  // A negative clock has many distinct readings, whereas a marker is a single repeated value.
+  const negative = arrivedMs.find((ms) => ms < -0.001)
+  const isNegativeClock = arrivedMs.some((ms) => ms < -0.001 && ms !== negative)
+  const isMarker = (ms: number) => ms === 0 || ms === -0.001 || (ms === negative && !isNegativeClock)
   if (!arrivedMs.some(isMarker)) return link
   let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
   arrivedMs.forEach((ms, i) => {

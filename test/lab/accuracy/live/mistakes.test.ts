@@ -6,8 +6,8 @@ function seen(atMs: number, kind: SightingKind, observer: string, subject: strin
   return { atMs, kind, observer, subject }
 }
 
-describe('mistakes about the living', () => {
-  it('of single observers are counted for each pair, from suspicion to trust', () => {
+describe('false positives in live runs', () => {
+  it('count per observer and subject at link level', () => {
     const sightings = [
       seen(10, 'suspected', 'a', 'x'),
       seen(20, 'suspected', 'b', 'x'),
@@ -22,7 +22,7 @@ describe('mistakes about the living', () => {
     ])
   })
 
-  it('of the cluster are one, from the first node that is wrong to the last that was', () => {
+  it('count once at cluster level, from the first report to the last recovery', () => {
     const sightings = [
       seen(10, 'unreachable', 'a', 'x'),
       seen(12, 'unreachable', 'b', 'x'),
@@ -39,7 +39,7 @@ describe('mistakes about the living', () => {
     ])
   })
 
-  it('are none of what single observers think, when the cluster is asked', () => {
+  it('exclude single suspicions at cluster level', () => {
     expect(mistakesOf([seen(1, 'suspected', 'a', 'x')], 'cluster', 100)).toEqual([])
   })
 })

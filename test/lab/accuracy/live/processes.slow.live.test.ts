@@ -1,4 +1,4 @@
-/** Engine C as it is run: real processes, of which none may be left. */
+/** Runs engine C with real processes and checks that none is left behind. */
 import { spawnSync } from 'node:child_process'
 import { afterEach, expect, it } from 'vitest'
 import { SkeinProcess } from '../../../cli/process.js'
@@ -19,7 +19,7 @@ interface Child {
   readonly state: string
 }
 
-/** Processes by `ps`, with a letter for what each is doing: T is stopped. */
+/** Lists processes with their `ps` state. T means stopped. */
 function processes(...which: string[]): Child[] {
   const { stdout } = spawnSync('ps', ['-o', 'pid=,stat=', ...which], { encoding: 'utf8' })
   const lines = stdout.split('\n').filter((line) => line.trim() !== '')
@@ -29,7 +29,7 @@ function processes(...which: string[]): Child[] {
   })
 }
 
-it('times real kills: never before the second refusal, and by everybody after somebody', {
+it('detects a kill after the second refused connection, first on one link and then everywhere', {
   timeout: PATIENCE_MS,
 }, async () => {
   const benchmark = run('--quick', '--scenarios', 'S12')

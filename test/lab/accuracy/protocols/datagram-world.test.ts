@@ -8,7 +8,7 @@ import {
 
 type Line = readonly [node: number, what: string, atMs: number]
 
-/** Every second each node says its name to all others; everything is noted. */
+/** Each node broadcasts its name every second. All events are recorded. */
 function talk(size: number, seed = 1): { world: DatagramWorld<string>; lines: Line[] } {
   const lines: Line[] = []
   const create = (port: Port<string>): Process<string> => {
@@ -30,14 +30,14 @@ const of = (lines: readonly Line[], node: number): string[] =>
   lines.filter(([at]) => at === node).map(([, what]) => what)
 
 describe('processes that send datagrams', () => {
-  test('hear each other in time, and all is counted', () => {
+  test('exchange messages, which are counted', () => {
     const { world, lines } = talk(2)
     world.clock.runFor(1500)
     expect(of(lines, 0)).toEqual(['tick', 'from 1'])
     expect(world.traffic()).toEqual({ messages: 2, bytes: 20 })
   })
 
-  test('repeat themselves for one seed', () => {
+  test('are deterministic for a seed', () => {
     const run = (seed: number): string => {
       const { world, lines } = talk(4, seed)
       world.lose(ALL, ALL, 0.5)
@@ -48,7 +48,7 @@ describe('processes that send datagrams', () => {
     expect(run(1)).not.toBe(run(2))
   })
 
-  test('do nothing while they are frozen, then wake first and read second', () => {
+  test('do nothing while frozen, then run timers before messages', () => {
     const { world, lines } = talk(2)
     world.clock.runFor(500)
     world.freeze(0, 2000)
@@ -58,7 +58,7 @@ describe('processes that send datagrams', () => {
     expect(of(lines, 0)).toEqual(['tick', 'from 1', 'from 1'])
   })
 
-  test('wake in time while their messages are blocked, which then go out and come in', () => {
+  test('run timers while blocked, and deliver queued messages afterwards', () => {
     const { world, lines } = talk(2)
     world.clock.runFor(500)
     world.block(0, 2000)
@@ -70,7 +70,7 @@ describe('processes that send datagrams', () => {
     expect(of(lines, 1).slice(2)).toEqual(['from 0', 'from 0'])
   })
 
-  test('hear nothing over a way that is cut, until it is healed', () => {
+  test('receive nothing over a cut link until it heals', () => {
     const { world, lines } = talk(3)
     world.cut(1, 0)
     world.clock.runFor(1500)
@@ -81,7 +81,7 @@ describe('processes that send datagrams', () => {
     expect(of(lines, 0).slice(2).sort()).toEqual(['from 1', 'from 2', 'tick'])
   })
 
-  test('end when they crash, and begin anew when they are started again', () => {
+  test('stop on a crash and restart with fresh state', () => {
     const { world, lines } = talk(2)
     world.crash(0)
     world.clock.runFor(1500)
@@ -91,7 +91,7 @@ describe('processes that send datagrams', () => {
     expect(of(lines, 0)).toEqual(['from 1', 'tick'])
   })
 
-  test('wake early when their clock goes ahead', () => {
+  test('fire timers early when their clock jumps', () => {
     const { world, lines } = talk(2)
     world.jumpClock(0, 3600)
     world.clock.runFor(1)

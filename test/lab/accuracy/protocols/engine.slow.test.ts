@@ -18,7 +18,7 @@ const played = (play: Play, name: string, intervalMs?: number): AccuracyResult[]
 }
 
 describe.each(PROTOCOLS)('$name', (protocol) => {
-  test('makes no mistake while nothing happens, and sends twelve messages a node and second at the common budget', () => {
+  test('has no false positives when idle, and sends 12 messages per second at the budget', () => {
     const [link] = played(QUIET, protocol.name, protocol.budgetIntervalMs)
     expect(link!.messagesPerNodeSecond).toBeGreaterThan(11.5)
     expect(link!.messagesPerNodeSecond).toBeLessThan(12.7)
@@ -27,7 +27,7 @@ describe.each(PROTOCOLS)('$name', (protocol) => {
     expect(link!.mistakesUpper95).toBeCloseTo(30 / link!.nodeDays!)
   })
 
-  test('notices a member without power within 15 s, everywhere, and repeats itself', () => {
+  test('detects a silent crash everywhere within 15 s, deterministically', () => {
     const play: Play = {
       ...QUIET,
       happen: (arena) => {
@@ -43,7 +43,7 @@ describe.each(PROTOCOLS)('$name', (protocol) => {
   })
 })
 
-test('without native beats a blocked loop is missed', () => {
+test('a blocked event loop is a false positive only without native heartbeats', () => {
   const play: Play = {
     ...QUIET,
     happen: (arena: Arena) => {
@@ -59,7 +59,7 @@ test('without native beats a blocked loop is missed', () => {
   expect(without!.parameters).toEqual({ without: 'nativeBeats' })
 })
 
-test('the engine plays what it is asked for, and says how far it is', async () => {
+test('the engine runs the selection and reports progress', async () => {
   const results: AccuracyResult[] = []
   const shares: number[] = []
   await protocolEngine(

@@ -13,8 +13,8 @@ function everybodyMisses(subject: number, on = true, observers = [0, 1, 2, 3, 4]
   for (const observer of observers) meter.misses(observer, subject, on)
 }
 
-describe('a living node', () => {
-  test('that views miss is a mistake of each view, and of the cluster once most do', () => {
+describe('suspecting a live node', () => {
+  test('counts once per view, and for the cluster once a majority agrees', () => {
     everybodyMisses(4, true, [0, 1])
     expect(meter.mistakes('cluster').atMs).toEqual([])
     nowMs = 10
@@ -27,7 +27,7 @@ describe('a living node', () => {
     expect(meter.mistakes('cluster').totalMs).toBe(15)
   })
 
-  test('is missed once, however often it is said', () => {
+  test('counts once if reported repeatedly', () => {
     meter.suspects(0, 1, true)
     meter.suspects(0, 1, true)
     meter.misses(1, 1, true)
@@ -35,7 +35,7 @@ describe('a living node', () => {
     expect(meter.mistakes('node').atMs).toHaveLength(0)
   })
 
-  test('that is still missed in the end counts until then, and from the start on only', () => {
+  test('counts only within the measured period', () => {
     meter.suspects(0, 1, true)
     nowMs = 5
     meter.reset()
@@ -44,7 +44,7 @@ describe('a living node', () => {
     expect(meter.mistakes('link')).toEqual({ atMs: [], atHealthy: 0, totalMs: 3 })
   })
 
-  test('that is impaired makes mistakes of its own kind, and is none', () => {
+  test('is correct if it is impaired, and counts separately if the observer is', () => {
     meter.impair(0)
     meter.misses(0, 1, true)
     meter.misses(2, 1, true)
@@ -54,7 +54,7 @@ describe('a living node', () => {
 })
 
 describe('a dead node', () => {
-  test('is detected when the first, and when the last one misses it for good', () => {
+  test('is detected at the first and last permanent suspicion', () => {
     meter.condemn(4)
     nowMs = 100
     everybodyMisses(4, true, [0])
@@ -70,7 +70,7 @@ describe('a dead node', () => {
     expect(meter.mistakes('node').atMs).toEqual([])
   })
 
-  test('that was missed before was detected at once, and was a mistake until then', () => {
+  test('is detected immediately if it was already suspected', () => {
     everybodyMisses(4)
     nowMs = 30
     meter.condemn(4)
@@ -80,13 +80,13 @@ describe('a dead node', () => {
     expect(meter.mistakes('node')).toMatchObject({ atMs: [0, 0, 0, 0], totalMs: 120 })
   })
 
-  test('says nothing that counts', () => {
+  test('has its own suspicions ignored', () => {
     meter.condemn(4)
     meter.misses(4, 0, true)
     expect(meter.mistakes('node').atMs).toEqual([])
   })
 
-  test('leaves nothing to the process that takes its place', () => {
+  test('passes no suspicions on to its replacement', () => {
     meter.condemn(4)
     everybodyMisses(4)
     meter.replace(4)
@@ -97,7 +97,7 @@ describe('a dead node', () => {
   })
 })
 
-test('whoever hears nothing over a bad link is right, and nobody else is', () => {
+test('only the receiver of a broken link is right to suspect', () => {
   meter.sever(0, 1)
   nowMs = 7
   meter.suspects(0, 1, true)
@@ -109,7 +109,7 @@ test('whoever hears nothing over a bad link is right, and nobody else is', () =>
   expect(meter.mistakes('node').atMs).toEqual([7])
 })
 
-test('what a view learns at one moment is one change of it', () => {
+test('simultaneous updates count as one view change', () => {
   meter.condemn(3)
   meter.condemn(4)
   everybodyMisses(3, true, [0, 1, 2])

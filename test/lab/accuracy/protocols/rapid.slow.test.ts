@@ -13,7 +13,7 @@ function cluster(size: number): Arena {
   return arena
 }
 
-describe('a view of Rapid', () => {
+describe('a Rapid configuration', () => {
   test.each([12, 100])('of %i members has ten different observers for each', (size) => {
     const view = new Configuration(3, everybody(size))
     for (const subject of everybody(size)) {
@@ -24,7 +24,7 @@ describe('a view of Rapid', () => {
     }
   })
 
-  test('changes who watches whom with every change', () => {
+  test('gets a new topology with every change', () => {
     const first = new Configuration(0, everybody(50))
     const next = first.without([7])
     expect(next.has(7)).toBe(false)
@@ -38,7 +38,7 @@ describe('a cut', () => {
     for (const observer of view.observersOf(subject).slice(0, times)) cuts.accuse(subject, observer)
   }
 
-  test('takes nine of ten observers', () => {
+  test('requires nine of ten observers', () => {
     const cuts = new CutDetector(view)
     accuse(cuts, 5, 8)
     expect(cuts.cut()).toEqual([])
@@ -46,7 +46,7 @@ describe('a cut', () => {
     expect(cuts.cut()).toEqual([5])
   })
 
-  test('waits for whoever is accused by three to eight, and not for whoever is by two', () => {
+  test('waits for a member with three to eight alerts, but not with two', () => {
     const cuts = new CutDetector(view)
     accuse(cuts, 5, 10)
     accuse(cuts, 6, 2)
@@ -57,7 +57,7 @@ describe('a cut', () => {
     expect(cuts.cut()).toEqual([5, 6])
   })
 
-  test('needs no word of those that are to be removed themselves', () => {
+  test('counts implicit alerts from failed observers', () => {
     const cuts = new CutDetector(view)
     const [observer] = view.observersOf(5)
     accuse(cuts, observer!, 10)
@@ -66,7 +66,7 @@ describe('a cut', () => {
   })
 })
 
-describe('a cluster of Rapid', () => {
+describe('a Rapid cluster', () => {
   test('removes a rack in one change of view, everywhere', () => {
     const arena = cluster(60)
     for (const node of [3, 17, 40]) arena.crash(node, 'silent')

@@ -1,4 +1,4 @@
-/** What is known of SWIM and Lifeguard without playing them: formulas of the papers, and constants. */
+/** Checks the SWIM and Lifeguard models against the formulas and constants of their papers. */
 import { describe, expect, test } from 'vitest'
 import { ALL, type Arena } from '../../../../src/lab/accuracy/protocols/arena.js'
 import { DatagramWorld } from '../../../../src/lab/accuracy/protocols/datagram-world.js'
@@ -31,7 +31,7 @@ describe('SWIM', () => {
         arena.crash(0, 'silent')
         arena.clock.runFor(12 * SWIM.periodMs)
         const [noticedMs] = arena.meter.detectedAfterMs('link')
-        // It is suspected when the period ends at whose start it was asked.
+        // The suspicion starts at the end of the probe's period.
         periods += Math.ceil(noticedMs! / SWIM.periodMs - 1)
       }
       expect(periods / crashes).toBeCloseTo(Math.E / (Math.E - 1), 0.4)
@@ -45,19 +45,19 @@ describe('SWIM', () => {
     expect((arena.traffic().messages - before) / (100 * size)).toBeCloseTo(2, 1)
   })
 
-  test('with a tenth of all packets lost it suspects as many living members as the paper says', () => {
+  test("matches the paper's false-positive rate at 10% loss", () => {
     const [size, periods, arrives] = [50, 600, 0.9]
     const arena = cluster(size, 3)
     arena.lose(ALL, ALL, 1 - arrives)
     arena.clock.runFor(periods * SWIM.periodMs)
-    // Neither the question nor any of three detours comes back.
+    // The direct probe and all three indirect probes fail.
     const expected = size * periods * (1 - arrives ** 2) * (1 - arrives ** 4) ** 3
     const seen = arena.meter.mistakes('link').atMs.length
     expect(seen).toBeGreaterThan(0.8 * expected)
     expect(seen).toBeLessThan(1.2 * expected)
   })
 
-  test('a member that is held dead and lives is a member again', () => {
+  test('a live member refutes being declared dead', () => {
     const arena = cluster(20, 1)
     arena.freeze(0, 40_000)
     arena.clock.runFor(30_000)
@@ -82,7 +82,7 @@ describe('Lifeguard', () => {
     },
   )
 
-  test("with the paper's from 10.5 to 63 s, and less with each member that confirms it", () => {
+  test("with the paper's constants, confirmations shorten a suspicion from 63 to 10.5 s", () => {
     const seconds = [0, 1, 2, 3].map((confirmed) => suspicionMs(LIFEGUARD, 128, confirmed) / 1000)
     expect(seconds[0]).toBeCloseTo(63.2, 1)
     expect(seconds[1]).toBeCloseTo(36.9, 1)
@@ -90,7 +90,7 @@ describe('Lifeguard', () => {
     expect(seconds).toEqual([...seconds].sort((a, b) => b - a))
   })
 
-  test('has members that starve believe a hundredth of the lies', () => {
+  test('reduces false positives under starvation a hundredfold', () => {
     const missed = (name: string): number => {
       const { create, budgetIntervalMs } = PROTOCOLS.find((protocol) => protocol.name === name)!
       const arena = create({ size: 128, seed: 1, removes: false }, budgetIntervalMs)

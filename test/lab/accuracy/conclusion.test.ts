@@ -1,0 +1,74 @@
+/** The conclusion of a benchmark run, and the options recommended for a trace. */
+import { describe, expect, it } from 'vitest'
+import { conclusionLines } from '../../../src/cli/accuracy/conclusion-lines.js'
+import { recommendationLines } from '../../../src/cli/accuracy/recommendation-lines.js'
+import { prepareCourse } from '../../../src/lab/accuracy/replay/course.js'
+import { recommend } from '../../../src/lab/accuracy/replay/recommend.js'
+import { LinkBuilder } from '../../../src/lab/accuracy/trace/trace.js'
+import { result } from './fixed-results.js'
+
+describe('the conclusion', () => {
+  const curves = (scenario: string, timesMs: Record<string, number>, name = '') =>
+    Object.entries(timesMs).flatMap(([detector, ms]) =>
+      [1000, 1].map((mistakes, i) =>
+        result({ scenario, detector, mistakes, parameters: { name } }, ms * 2 ** i),
+      ),
+    )
+  const findings = (...results: ReturnType<typeof curves>[]) =>
+    conclusionLines(results.flat(), (_, text) => text)
+      .slice(1, -1)
+      .map((line) => line.trim())
+
+  it('groups the scenarios by their leaders', () => {
+    expect(
+      findings(
+        curves('S0', { a: 100, b: 110, c: 120 }),
+        curves('S2', { a: 100, b: 900, c: 900 }),
+        curves('S3', { a: 100, b: 110, c: 900 }),
+        curves('S4', { a: 120, b: 110, c: 100 }),
+      ),
+    ).toEqual([
+      'Most often unbeaten (4 of 4 cases): a',
+      'all tie: quiet network, route changes',
+      'a leads: wide area',
+      'all tie except c: random loss',
+    ])
+  })
+
+  it('says when the leader depends on the case', () => {
+    expect(findings(curves('S2', { a: 100, b: 900 }, 'x'), curves('S2', { a: 900, b: 100 }, 'y'))).toEqual([
+      'a, b unbeaten in 1 of 2 cases: wide area',
+    ])
+  })
+
+  it('is empty for a single detector', () => {
+    expect(findings(curves('S0', { a: 100 }))).toEqual([])
+  })
+})
+
+describe('the recommendation', () => {
+  function recommended(intervalMs: number, beats: number, outageBeats = 0) {
+    const builder = new LinkBuilder({ observer: 'a', subject: 'b', intervalMs, oneClock: true })
+    for (let i = 0; i < beats; i++)
+      if (i < 500 || i >= 500 + outageBeats) builder.add(i, i * intervalMs, i * intervalMs + 1)
+    const links = [builder.finish()]
+    return recommend(
+      prepareCourse(links, () => undefined),
+      links,
+    )
+  }
+
+  it('goes below the default pause only with enough evidence', () => {
+    expect(recommended(10_000, 1000)).toMatchObject({ target: 'observed', result: { threshold: 20_000 } })
+    expect(recommended(10_000, 30_000)).toMatchObject({ target: 'proven', result: { threshold: 300 } })
+  })
+
+  it('outlasts the outages in the trace, or says that it cannot', () => {
+    expect(recommended(1000, 1000, 4)).toMatchObject({ lost: 4, result: { threshold: 4000, mistakes: 0 } })
+    expect(recommended(1000, 1000, 60)).toMatchObject({ target: 'missed', result: { threshold: 2000 } })
+  })
+
+  it('offers no options that joinCluster would reject', () => {
+    expect(recommendationLines(recommended(5, 1000)).at(-1)).toMatch(/^No recommendation/)
+  })
+})

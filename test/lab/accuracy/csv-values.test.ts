@@ -1,0 +1,127 @@
+/** CSV values are either read as their author meant them or rejected with the cause. */
+import { describe, expect, it } from 'vitest'
+import { TraceDecoder } from '../../../src/lab/accuracy/trace/decode-trace.js'
+
+const LOST = Number.POSITIVE_INFINITY
+const HEADER = 'seq,send_us,recv_us'
+
+function decode(...lines: string[]) {
+  const decoder = new TraceDecoder()
+  decoder.push(Buffer.from(lines.join('\n')))
+  return decoder.finish(false)
+}
+
+describe('one-way CSV', () => {
+  const rows = Array.from({ length: 12 }, (_, i) => [995 + i, 2e6 * (i + 1), 2e6 * (i + 1) + 400, 2000])
+  const header = `${HEADER},interval_ms`
+  const plain = rows.map(String)
+
+  it.each([
+    [',', ','],
+    [';', '.'],
+    ['\t', ','],
+    [';', '\u202f'],
+    [' ', '\u00a0'],
+    [',', "'"],
+  ])('with separator %j reads %j between thousands in every column', (separator, group) => {
+    const cell = (value: number) => value.toLocaleString('en').replaceAll(',', group)
+    const lines = rows.map((row) =>
+      row.map((value) => (separator === group ? `"${cell(value)}"` : cell(value))).join(separator),
+    )
+    expect(decode(header.replaceAll(',', separator), ...lines)).toEqual(decode(header, ...plain))
+  })
+
+  it.each(['0', '-1', '-999', 'timeout'])('reads an arrival of %s as a loss', (marker) => {
+    const [link] = decode(HEADER, `1,1000,${marker}`, '2,2000,2500', `3,3000,${marker}`, '4,4000,4500').links
+    expect([...link!.arrivedMs]).toEqual([LOST, 2.5, LOST, 4.5])
+  })
+
+  it('keeps an arrival of 0 that is the origin of the clock', () => {
+    expect([...decode(HEADER, '1,5000,0', '2,6000,900', '3,7000,2100').links[0]!.arrivedMs]).toEqual([
+      0, 0.9, 2.1,
+    ])
+  })
+
+  it('keeps the times of a negative clock', () => {
+    expect([...decode(HEADER, '1,0,-2000', '2,1000,-900', '3,2500,500').links[0]!.arrivedMs]).toEqual([
+      -2, -0.9, 0.5,
+    ])
+  })
+
+  it.each([
+    ['Total,1,2,', 'line 14: "Total" marks a totals row'],
+    ['12006,156000000,156004800,', 'the last row is a totals row'],
+    ['1007,26000000,26000400,2 s', 'interval_ms is "2 s"'],
+    ['1007,26000000,26000400,500', 'interval_ms changes'],
+    ['1007,0,0,2000', 'send_us falls to 0 or less at seq 1007'],
+  ])('rejects the row %s', (row, cause) => {
+    expect(() => decode(header, ...plain, row)).toThrow(cause)
+  })
+
+  it('rejects an interval that contradicts the send times', () => {
+    expect(() => decode(header, '1,0,5,2.000', '2,2000000,2000005,2.000')).toThrow('interval_ms is 2, but')
+  })
+})
+
+describe('round-trip CSV', () => {
+  const START_MS = Date.UTC(2026, 0, 1)
+
+  it.each<[string, (ms: number) => unknown]>([
+    ['seconds', (ms) => ms / 1000],
+    ['milliseconds', (ms) => ms],
+    ['microseconds', (ms) => ms * 1000],
+    ['nanoseconds', (ms) => `${ms}000000`],
+    ['ISO 8601', (ms) => new Date(ms).toISOString()],
+    ['a time zone', (ms) => new Date(ms + 3_600_000).toISOString().replace('T', ' ').replace('Z', '+01')],
+  ])('reads timestamps in %s, with marked and missing probes as losses', (_, format) => {
+    const probes = [
+      [0, '1.250'],
+      [500, '-1'],
+      [1000, '0'],
+      [1500, ''],
+      [2500, '"1,200.5"'],
+    ] as const
+    const { links, timing } = decode(
+      'Timestamp,RTT (ms)',
+      ...probes.map(([ms, rtt]) => `${format(START_MS + ms)},${rtt}`).reverse(),
+    )
+    expect([timing, links[0]!.intervalMs]).toEqual(['round trips', 500])
+    expect([...links[0]!.arrivedMs].map((ms) => ms - START_MS)).toEqual([
+      1.25,
+      LOST,
+      LOST,
+      LOST,
+      LOST,
+      3700.5,
+    ])
+  })
+
+  it('separates targets and reads decimal commas', () => {
+    const { links } = decode(
+      'host;timestamp_ms;rtt_ms',
+      'db 1;0;1,5',
+      'web;0;2',
+      'db\u00a01;100;1,250',
+      'web;100;3',
+    )
+    expect(links.map(({ arrivedMs }) => [...arrivedMs])).toEqual([
+      [1.5, 101.25],
+      [2, 103],
+    ])
+  })
+
+  it.each([
+    ['0,5\n1,"1,200"', 'line 3: rtt_ms is "1,200"'],
+    ['0,5\n200,5', 'the unit of timestamp is unclear'],
+    ['1,5\n1,6\n2,5', 'the same timestamp'],
+    ['01/02/2026 10:00,5', 'expected Unix time or ISO 8601'],
+  ])('rejects the ambiguous rows %j', (rows, cause) => {
+    expect(() => decode('timestamp,rtt_ms', rows)).toThrow(cause)
+  })
+})
+
+it('does not mistake an oddly written ping reply for a loss', () => {
+  const reply = '[1.5] 64 bytes from a: icmp_seq=1 ttl=64 time='
+  expect(decode('PING a', `${reply}2\u00a0ms`)).toEqual(decode('PING a', `${reply}2 ms`))
+  expect(() => decode('PING a', `${reply}1,200.5 ms`)).toThrow('cannot parse the ping reply')
+})
