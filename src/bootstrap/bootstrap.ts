@@ -1,6 +1,6 @@
 /** The coordinator among real contact points: asks them, asks discovery, keeps its timer, and tells what becomes of it. */
 import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
-import type { LastCluster, Participation } from '../core/model/model.js'
+import type { Discovered } from '../core/model/model.js'
 import { SkeinError } from '../errors.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
 import { askerText, type ContactAnswer, readAsker } from './contact.js'
@@ -10,12 +10,12 @@ import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 import { lookUpInTime } from './lookup.js'
 import type { ResolvedBootstrapOptions } from './options.js'
-import { Questioner } from './questioner.js'
+import { Questioner, Rejection } from './questioner.js'
 import { type Waiting, waitingText } from './waiting.js'
 
 /** What an operator is told of a node that has not joined yet. */
 export interface BootstrapExplanation {
-  readonly waitsFor: Waiting['for'] | 'nothing'
+  readonly waitsFor: Waiting['for'] | 'agreement' | 'nothing'
   readonly why: string
   readonly discovery: string
   readonly contactPoints: readonly {
@@ -35,8 +35,8 @@ export interface BootstrapParts {
   readonly credentials?: Credentials
   readonly clock: ShellClock
   readonly random: () => number
-  readonly lastCluster?: LastCluster | undefined
-  readonly takePart?: (participation: Participation) => void
+  readonly remembered?: readonly string[]
+  readonly discovered: (discovered: Discovered) => void
   readonly waits: (waiting: Waiting) => void
   readonly decided: (decision: 'found' | 'join', seeds: readonly Address[]) => void
   readonly gaveUp: (error: SkeinError) => void
@@ -50,13 +50,12 @@ export class Bootstrap {
   readonly #timer: OneTimer
   readonly #ended = new AbortController()
   #unwatch: (() => void) | undefined
-  #isMember = false
 
   constructor(options: ResolvedBootstrapOptions, parts: BootstrapParts) {
-    const { cluster, self, random, clock, lastCluster } = parts
+    const { cluster, self, random, clock, remembered = [] } = parts
     this.#options = options
     this.#parts = parts
-    this.#coordinator = new Coordinator({ ...options, cluster, self, random, lastCluster })
+    this.#coordinator = new Coordinator({ ...options, cluster, self, random, remembered })
     this.#questioner = new Questioner(options.probeTimeoutMs, parts.credentials)
     this.#timer = new OneTimer(clock, () => this.#handle())
   }
@@ -81,12 +80,6 @@ export class Bootstrap {
     if (this.#coordinator.waiting === undefined) return false
     this.#handle({ type: 'told', seeds })
     return true
-  }
-
-  /** This node is a member of the cluster that it has founded. */
-  founded(): void {
-    this.#isMember = true
-    this.#handle({ type: 'founded' })
   }
 
   explain(): BootstrapExplanation {
@@ -115,7 +108,8 @@ export class Bootstrap {
   #handle(...inputs: readonly BootstrapInput[]): void {
     if (this.#ended.signal.aborted) return
     const effects = this.#coordinator.handle(inputs, this.#parts.clock.nowMs())
-    for (const effect of effects) this.#apply(effect)
+    // An effect can make the machine found a cluster, which stops this bootstrap.
+    for (const effect of effects) if (!this.#ended.signal.aborted) this.#apply(effect)
     if (!this.#ended.signal.aborted) this.#timer.arm(this.#coordinator.nextDeadline())
   }
 
@@ -133,8 +127,8 @@ export class Bootstrap {
         return this.#parts.waits(effect.waiting)
       case 'decided':
         return this.#parts.decided(effect.decision, effect.seeds)
-      case 'takePart':
-        return this.#parts.takePart?.(effect.participation)
+      case 'discovered':
+        return this.#parts.discovered(effect.discovered)
       case 'gaveUp':
         return this.#parts.gaveUp(this.#timeout(effect.waiting))
       case 'over':
@@ -163,13 +157,18 @@ export class Bootstrap {
     const asker = askerText({
       contactPoint: formatAddress(this.#parts.contactPoint),
       uid: this.#parts.self.uid,
-      isMember: this.#isMember,
+      isMember: false,
     })
     try {
       const answer = await this.#questioner.ask(contactPoint, asker)
       this.#handle({ type: 'answered', contactPoint, answer })
     } catch (error) {
-      this.#handle({ type: 'silent', contactPoint, fault: messageOf(error) })
+      this.#handle({
+        type: 'silent',
+        contactPoint,
+        fault: messageOf(error),
+        isRejected: error instanceof Rejection,
+      })
     }
   }
 

@@ -12,16 +12,12 @@ export interface ContactPoint {
   readonly address: Address
   /** Undefined: never asked, or the last question failed. */
   answer: ContactAnswer | undefined
-  /** When that was asked for. */
-  heardMs: number
   /** The answer is of no use after this. */
   freshUntilMs: number
   /** When it was asked last. */
   askedMs: number
   /** A question is under way. */
   isAsked: boolean
-  /** There has been news since then, at either end: it is asked again as soon as it has answered. */
-  hasNews: boolean
   /** Its connection is open, so that asking again costs none. */
   isOpen: boolean
   dueMs: number
@@ -31,14 +27,13 @@ export interface ContactPoint {
   failures: number
   /** Of the last question. */
   fault: string
+  /** F4: the latest probe failed over a token or a certificate. */
+  isRejected?: boolean
   /** It is this node itself. */
   isSelf: boolean
-  /** Discovery still names it. */
-  isListed: boolean
 }
 
 export interface ProbeTimes {
-  readonly requiredContactPoints: number
   readonly probeIntervalMs: number
   readonly probeTimeoutMs: number
   readonly random: () => number
@@ -79,20 +74,14 @@ export class ContactPoints {
    */
   replace(
     addresses: readonly Address[],
-    kept: Uid | undefined,
     nowMs: number,
   ): { gone: readonly ContactPoint[]; hasChanged: boolean } {
     const listed = new Map(addresses.map((address) => [formatAddress(address), address]))
-    let hasChanged = false
-    for (const [key, point] of this.#points) {
-      hasChanged ||= point.isListed !== listed.has(key)
-      point.isListed = listed.has(key)
-    }
-    const gone = [...this.#points].filter(([, { isListed, answer }]) => !isListed && !isKept(answer, kept))
+    const gone = [...this.#points].filter(([key]) => !listed.has(key))
     for (const [key] of gone) this.#points.delete(key)
     const fresh = [...listed].filter(([key]) => !this.#points.has(key))
     for (const [key, address] of fresh) this.#points.set(key, newPoint(address, nowMs))
-    return { gone: gone.map(([, point]) => point), hasChanged: hasChanged || fresh.length > 0 }
+    return { gone: gone.map(([, point]) => point), hasChanged: gone.length + fresh.length > 0 }
   }
 
   /** Who is to be asked now. Only so many connections are being opened at once; open ones do not wait for that. */
@@ -115,7 +104,6 @@ export class ContactPoints {
 
   asked(point: ContactPoint, nowMs: number): void {
     point.isAsked = true
-    point.hasNews = false
     point.askedMs = nowMs
   }
 
@@ -126,17 +114,16 @@ export class ContactPoints {
     point.isAsked = false
     point.isOpen = waitMs <= BOOTSTRAP_LIMITS.silenceMaxMs
     point.answer = answer
-    point.heardMs = point.askedMs
     point.failures = 0
     point.fault = ''
     point.dueMs = nowMs + waitMs
     point.slackMs = point.isOpen ? waitMs * SLACK : 0
     point.freshUntilMs = point.dueMs + this.#times.probeTimeoutMs
-    if (point.hasNews) this.hasten(point, 0)
   }
 
   /** Exponential, with half of it drawn at random. What it said before is void. */
-  failed(point: ContactPoint, fault: string, nowMs: number): void {
+  failed(point: ContactPoint, fault: string, nowMs: number, isRejected = false): void {
+    point.isRejected = isRejected
     point.isAsked = false
     point.isOpen = false
     point.answer = undefined
@@ -147,7 +134,6 @@ export class ContactPoints {
     const backoffMs = Math.min(ceilingMs, intervalMs * 2 ** (Math.min(point.failures, 32) - 1))
     point.dueMs = nowMs + backoffMs * (0.5 + 0.5 * this.#times.random())
     point.slackMs = 0
-    if (!point.isListed) this.#points.delete(formatAddress(point.address))
   }
 
   /** Brings the next question forward, but never closer to the last one than `gapMs`. */
@@ -189,21 +175,12 @@ export class ContactPoints {
   }
 
   /**
-   * How long after it was asked for a node's word may be counted: the same for all nodes with the same settings, whatever each of them
-   * has on its list. Long enough for the next word to come where the required ones are half of the list or more.
-   */
-  wordLifeMs(): number {
-    const { requiredContactPoints, probeTimeoutMs } = this.#times
-    return (1 + JITTER) * this.intervalMs(2 * requiredContactPoints) + 2 * probeTimeoutMs
-  }
-
-  /**
    * As set, or what the number of contact points asks for: all nodes together ask its square. But no longer than connections stay
    * open, unless there are too many to ask all of them so often.
    */
-  intervalMs(contactPoints = this.#points.size): number {
+  intervalMs(): number {
     const { probesPerSecondMax: perSecond, probeIntervalMaxMs, silenceMaxMs } = BOOTSTRAP_LIMITS
-    const share = contactPoints / perSecond
+    const share = this.#points.size / perSecond
     const wantedMs = Math.max(this.#times.probeIntervalMs, 1000 * share ** 2)
     const keptMs = Math.min(wantedMs, silenceMaxMs / (1 + JITTER))
     return Math.min(probeIntervalMaxMs, Math.max(keptMs, 1000 * share))
@@ -214,25 +191,18 @@ export class ContactPoints {
   }
 }
 
-function isKept(answer: ContactAnswer | undefined, kept: Uid | undefined): boolean {
-  return answer !== undefined && answer.uid === kept
-}
-
 function newPoint(address: Address, nowMs: number): ContactPoint {
   return {
     address,
     answer: undefined,
-    heardMs: 0,
     freshUntilMs: 0,
     askedMs: Number.NEGATIVE_INFINITY,
     isAsked: false,
-    hasNews: false,
     isOpen: false,
     dueMs: nowMs,
     slackMs: 0,
     failures: 0,
     fault: 'not asked yet',
     isSelf: false,
-    isListed: true,
   }
 }

@@ -16,8 +16,6 @@ export interface ContactAnswer {
   readonly mayFound: boolean
   /** Whom this node would have found the cluster. Undefined until it has heard from as many as it must. */
   readonly founder: Uid | undefined
-  /** The members of its last cluster decide on the next one: whoever hears this founds none. */
-  readonly goesByMemory?: boolean
 }
 
 /** The answer of a node that belongs to a cluster; undefined for any other. Its own name comes first, so that newcomers spread. */
@@ -66,8 +64,7 @@ export function readContact(text: string): ContactAnswer | undefined {
   if (typeof cluster !== 'string' || typeof nodeId !== 'string' || !isUid(uid)) return undefined
   if (address === undefined || members === undefined || typeof mayFound !== 'boolean') return undefined
   if (founder !== null && !isUid(founder)) return undefined
-  const answer = { cluster, nodeId, uid, address, members, mayFound, founder: founder ?? undefined }
-  return json['goesByMemory'] === true ? { ...answer, goesByMemory: true } : answer
+  return { cluster, nodeId, uid, address, members, mayFound, founder: founder ?? undefined }
 }
 
 function readAddress(value: unknown): Address | undefined {

@@ -12,18 +12,18 @@ import {
   compareAddress,
   formatAddress,
   sameAddress,
-  type Uid,
   type UniqueAddress,
 } from '../core/model/address.js'
-import { Ballot, type Candidate } from './ballot.js'
 import type { Asker, ContactAnswer } from './contact.js'
 import { type ContactPoint, ContactPoints } from './contact-points.js'
 import type { BootstrapEffect, BootstrapInput } from './coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
-import { Recollection, type RecollectionSettings } from './recollection.js'
 import type { Waiting } from './waiting.js'
 
-export interface CoordinatorSettings extends RecollectionSettings {
+export interface CoordinatorSettings {
+  readonly newClusterEnabled: boolean
+  /** The nodeIds of the members of the last cluster. */
+  readonly remembered?: readonly string[]
   readonly cluster: string
   readonly self: UniqueAddress
   readonly requiredContactPoints: number
@@ -37,19 +37,17 @@ export interface CoordinatorSettings extends RecollectionSettings {
   readonly random: () => number
 }
 
-/** A founder asks those that do not agree yet so many times in an interval. */
-const CANVASSES = 10
 /** Between the beginnings of lookups, where discovery has news during each. */
 const LOOKUP_GAP_MS = 100
 
 export class Coordinator {
   readonly #settings: CoordinatorSettings
   readonly #points: ContactPoints
-  readonly #ballot: Ballot
-  readonly #recollection: Recollection
-  #phase: 'deciding' | 'decided' | 'telling' | 'over' = 'deciding'
+  #isOver = false
+  #published = ''
   #startedMs: number | undefined
   #changedMs = 0
+  #decidedMs = Number.POSITIVE_INFINITY
   #isLookingUp = false
   /** Discovery has had news since the last lookup began. */
   #isLookupStale = false
@@ -64,11 +62,6 @@ export class Coordinator {
   constructor(settings: CoordinatorSettings) {
     this.#settings = settings
     this.#points = new ContactPoints(settings)
-    this.#recollection = new Recollection(settings)
-    this.#ballot = new Ballot(settings.self.uid, ({ address }) => {
-      const point = this.#points.others().find(({ answer }) => answer && sameAddress(answer.address, address))
-      return point && { askedMs: point.heardMs, founder: point.answer?.founder }
-    })
   }
 
   /** Takes inputs, then does what is due. Without inputs it is the call for `nextDeadline`. */
@@ -77,15 +70,15 @@ export class Coordinator {
     for (const input of inputs) this.#take(input, nowMs)
     // Being asked changes nothing that a decision rests on, and happens most of all.
     const hasNews = nowMs >= this.#decisionDueMs() || inputs.some(({ type }) => type !== 'asked')
-    if (this.#phase === 'deciding' && hasNews) this.#decide(nowMs)
-    if (this.#phase === 'deciding') this.#ask(nowMs)
+    if (!this.#isOver && hasNews) this.#decide(nowMs)
+    if (!this.#isOver) this.#ask(nowMs)
     const effects = this.#effects
     this.#effects = []
     return effects
   }
 
   nextDeadline(): number | undefined {
-    if (this.#phase !== 'deciding' || this.#startedMs === undefined) return undefined
+    if (this.#isOver || this.#startedMs === undefined) return undefined
     return Math.min(
       this.#points.nextDueMs(),
       this.#isLookingUp ? Number.POSITIVE_INFINITY : this.#lookupDueMs,
@@ -95,7 +88,7 @@ export class Coordinator {
 
   /** What it waits for; as long as it does. */
   get waiting(): Waiting | undefined {
-    return this.#phase === 'deciding' ? this.#waiting : undefined
+    return this.#isOver ? undefined : this.#waiting
   }
 
   contactPoints(): readonly Readonly<ContactPoint>[] {
@@ -105,27 +98,15 @@ export class Coordinator {
   /** What this node answers at its own contact point while it belongs to no cluster. */
   answer(nowMs: number): ContactAnswer {
     const { cluster, self, newClusterEnabled } = this.#settings
-    // A founder stands by its word until it can name itself as a member; whoever joins elsewhere is no candidate.
-    const isOutside = this.#phase !== 'over'
-    const founder =
-      this.#phase === 'deciding'
-        ? this.#ballot.tell(this.#choice(nowMs), nowMs, this.#points.wordLifeMs())
-        : self.uid
-    return {
-      cluster,
-      ...self,
-      members: [],
-      mayFound: newClusterEnabled && isOutside,
-      founder: isOutside ? founder : undefined,
-      ...(this.#recollection.goesByMemory && { goesByMemory: true }),
-    }
+    const founder = this.#isOver ? undefined : this.#founder(nowMs)?.uid
+    return { cluster, ...self, members: [], mayFound: newClusterEnabled && !this.#isOver, founder }
   }
 
   #start(nowMs: number): void {
     this.#startedMs = nowMs
     this.#lookupDueMs = nowMs
     this.#changedMs = nowMs
-    this.#recollect(nowMs)
+    this.#publish(nowMs)
   }
 
   /** When time alone can change what is decided. */
@@ -134,17 +115,13 @@ export class Coordinator {
     const stableAtMs = this.#changedMs + stableMarginMs
     const endMs = (this.#startedMs as number) + timeoutMs
     return Math.min(
-      this.#waiting.for === 'stability' ? stableAtMs : Number.POSITIVE_INFINITY,
+      this.#decidedMs < stableAtMs ? stableAtMs : Number.POSITIVE_INFINITY,
       timeoutMs === 0 ? Number.POSITIVE_INFINITY : endMs,
     )
   }
 
   #take(input: BootstrapInput, nowMs: number): void {
-    if (this.#phase === 'telling') return this.#told(input, nowMs)
-    if (this.#phase === 'decided' && input.type === 'founded') return this.#tell(nowMs)
-    // Until it has founded the cluster, a founder still takes the answers that are under way: else it would tell nobody who gave one.
-    const isAwaited = this.#phase === 'decided' && (input.type === 'answered' || input.type === 'silent')
-    if (this.#phase !== 'deciding' && !isAwaited) return
+    if (this.#isOver) return
     switch (input.type) {
       case 'found':
         return this.#found(input.contactPoints, nowMs)
@@ -158,7 +135,7 @@ export class Coordinator {
         return this.#answered(input.contactPoint, input.answer, nowMs)
       case 'silent': {
         const point = this.#points.get(input.contactPoint)
-        if (point?.isAsked === true) this.#points.failed(point, input.fault, nowMs)
+        if (point?.isAsked === true) this.#points.failed(point, input.fault, nowMs, input.isRejected)
         return
       }
       case 'asked':
@@ -167,7 +144,7 @@ export class Coordinator {
         // An operator may have this node found the cluster, whoever is missing.
         const { address } = this.#settings.self
         const isOwn = input.seeds.every((seed) => sameAddress(seed, address))
-        return this.#conclude(isOwn ? 'found' : 'join', input.seeds)
+        return this.#conclude(isOwn ? 'found' : 'join', input.seeds, nowMs)
       }
     }
   }
@@ -178,8 +155,7 @@ export class Coordinator {
     this.#lookupFailures = 0
     this.#lookupFault = ''
     this.#planLookup(nowMs + Math.max(lookupIntervalMs, this.#points.intervalMs()) * (1 + 0.2 * random()))
-    // Whoever was named as the founder may have founded a cluster meanwhile, though discovery has forgotten it.
-    const { gone, hasChanged } = this.#points.replace(contactPoints, this.#ballot.named, nowMs)
+    const { gone, hasChanged } = this.#points.replace(contactPoints, nowMs)
     if (hasChanged) this.#changedMs = nowMs
     for (const { address } of gone) this.#effects.push({ type: 'hangUp', contactPoint: address })
   }
@@ -224,7 +200,6 @@ export class Coordinator {
     if (known !== undefined) {
       // Else each question would be answered by another.
       if (known.answer === undefined || by.isMember) this.#points.hasten(known, 0)
-      known.hasNews ||= by.isMember
       return
     }
     for (const point of others)
@@ -234,11 +209,14 @@ export class Coordinator {
 
   #decide(nowMs: number): void {
     const members = this.#members(nowMs)
-    if (members.length > 0) return this.#conclude('join', members)
-    this.#recollect(nowMs)
-    const waiting = this.#obstacle(nowMs)
-    const { self, timeoutMs } = this.#settings
-    if (waiting === undefined) return this.#conclude('found', [self.address])
+    if (members.length > 0) return this.#conclude('join', members, nowMs)
+    const { timeoutMs, stableMarginMs } = this.#settings
+    this.#decidedMs = nowMs
+    const founder = this.#founder(nowMs)
+    this.#points.leaveTo(founder === this.#settings.self ? undefined : founder?.uid)
+    const waiting = this.#obstacle(founder, nowMs)
+    const isStable = this.#lookupFault === '' && nowMs >= this.#changedMs + stableMarginMs
+    this.#publish(nowMs, isStable, waiting.for)
     this.#waiting = waiting
     if (timeoutMs > 0 && nowMs >= (this.#startedMs as number) + timeoutMs) {
       this.#effects.push({ type: 'gaveUp', waiting })
@@ -262,80 +240,53 @@ export class Coordinator {
     return [...named.values()]
   }
 
-  #recollect(nowMs: number): void {
-    const { requiredContactPoints, contactAllPoints, stableMarginMs, probeTimeoutMs } = this.#settings
-    const outside = this.#points.fresh(nowMs).filter(({ members }) => members.length === 0)
-    const stillMs = nowMs - this.#changedMs
-    // Silent hosts are asked a few at a time, which takes minutes where there are hundreds.
-    const isWhole = this.#lookupFault === '' && (!this.#points.hasUnasked() || stillMs >= 2 * probeTimeoutMs)
-    const isShort =
-      outside.length + 1 < requiredContactPoints ||
-      (contactAllPoints && this.#points.silent(nowMs).length > 0)
-    const isStuck = isShort && stillMs >= stableMarginMs
-    const isBound = this.#ballot.isBound(nowMs, this.#points.wordLifeMs())
-    this.#effects.push(...this.#recollection.review({ outside, isWhole, isStuck, isBound }))
+  /** Passes the addresses and the preconditions to the membership machine, if they have changed. */
+  #publish(nowMs: number, isStable = false, waitsFor?: Waiting['for']): void {
+    const { stableMarginMs, newClusterEnabled } = this.#settings
+    const candidates = this.#nonMembers(nowMs).flatMap(({ mayFound, address }) => (mayFound ? address : []))
+    const isRejected = this.#points.silent(nowMs).some((point) => point.failures > 0 && point.isRejected)
+    const discovered = {
+      candidates,
+      isStable: isStable && newClusterEnabled,
+      isCandidate: waitsFor === 'stability' && this.#founder(nowMs) === this.#settings.self,
+      isComplete: waitsFor === 'founder',
+      isRejected,
+      stableMarginMs,
+    }
+    const text = JSON.stringify(discovered)
+    if (text !== this.#published) this.#effects.push({ type: 'discovered', discovered })
+    this.#published = text
   }
 
-  /** What keeps this node from founding a cluster; undefined when nothing does. */
-  #obstacle(nowMs: number): Waiting | undefined {
+  /** The first precondition that is not met; `founder` if all are. */
+  #obstacle(founder: UniqueAddress | undefined, nowMs: number): Waiting {
     const { requiredContactPoints: required, stableMarginMs, contactAllPoints, self } = this.#settings
-    const nodes = this.#outside(nowMs)
-    const silent = this.#points.silent(nowMs).map(({ address, fault }) => ({ address, fault }))
-    const remembered = this.#recollection.waiting
-    const founder = nodes.length < required || remembered !== undefined ? undefined : lowest(nodes)
-    const isFounder = founder?.uid === self.uid
-    this.#points.leaveTo(isFounder ? undefined : founder?.uid)
     if (this.#lookupFault !== '') return { for: 'discovery', fault: this.#lookupFault }
-    if (remembered !== undefined) return remembered
-    if (nodes.length < required) return { for: 'contactPoints', answering: nodes.length, required, silent }
+    const nodes = [self, ...this.#nonMembers(nowMs)]
+    const silent = this.#points.silent(nowMs).map(({ address, fault }) => ({ address, fault }))
+    if (nodes.length < required) {
+      const present = new Set(nodes.map(({ nodeId }) => nodeId))
+      const missing = this.#settings.remembered?.filter((nodeId) => !present.has(nodeId)) ?? []
+      if (missing.length > 0 && this.#settings.newClusterEnabled) return { for: 'lastMembers', missing }
+      return { for: 'contactPoints', answering: nodes.length, required, silent }
+    }
     const remainingMs = Math.ceil(this.#changedMs + stableMarginMs - nowMs)
-    this.#askNamed(founder?.uid)
-    const agreeing = isFounder ? this.#canvass(nowMs) : 0
     if (remainingMs > 0) return { for: 'stability', remainingMs }
     if (contactAllPoints && silent.length > 0) return { for: 'silent', silent }
-    if (founder === undefined) return { for: 'cluster' }
-    if (!isFounder) return { for: 'founder', founder: founder.address }
-    return agreeing >= required ? undefined : { for: 'agreement', agreeing, required }
+    return founder === undefined ? { for: 'cluster' } : { for: 'founder', founder: founder.address }
   }
 
-  /**
-   * How many would have this node found the cluster, itself included. Those that do not agree yet are asked more often: they may
-   * only lack an answer of their own.
-   */
-  #canvass(nowMs: number): number {
-    const { self } = this.#settings
-    if (this.#ballot.name(self, nowMs, this.#points.wordLifeMs()) === undefined) return 0
-    const sinceMs = Math.max(this.#ballot.candidateSinceMs as number, nowMs - this.#points.wordLifeMs())
-    const agreeing = new Set([self.uid])
-    for (const point of this.#points.others()) {
-      const { answer, heardMs } = point
-      if (answer === undefined) continue
-      if (answer.founder === self.uid && heardMs >= sinceMs) agreeing.add(answer.uid)
-      else this.#points.hasten(point, this.#points.intervalMs() / CANVASSES)
-    }
-    return agreeing.size
+  /** The lowest node that may found a cluster, once enough nodes answer. */
+  #founder(nowMs: number): UniqueAddress | undefined {
+    const { self, newClusterEnabled, requiredContactPoints } = this.#settings
+    const others = this.#nonMembers(nowMs)
+    if (others.length + 1 < requiredContactPoints) return undefined
+    const candidates = [...others.filter(({ mayFound }) => mayFound), ...(newClusterEnabled ? [self] : [])]
+    return candidates.sort((a, b) => compareAddress(a.address, b.address))[0]
   }
 
-  /** Who is to be named no more is asked whether it still counts on it. */
-  #askNamed(choice: Uid | undefined): void {
-    const { named } = this.#ballot
-    if (named === undefined || named === choice) return
-    const point = this.#points.others().find(({ answer }) => answer?.uid === named)
-    if (point !== undefined) this.#points.hasten(point, this.#points.intervalMs() / CANVASSES)
-  }
-
-  /** Whom this node would have found the cluster; nobody before it has heard of enough. */
-  #choice(nowMs: number): Candidate | undefined {
-    if (this.#recollection.waiting !== undefined) return undefined
-    const nodes = this.#outside(nowMs)
-    return nodes.length >= this.#settings.requiredContactPoints ? lowest(nodes) : undefined
-  }
-
-  /** All nodes that answer and belong to no cluster, this one included. */
-  #outside(nowMs: number): readonly Outsider[] {
-    const { self, newClusterEnabled } = this.#settings
-    const others = this.#points.fresh(nowMs).filter(({ members }) => members.length === 0)
-    return [{ ...self, mayFound: newClusterEnabled }, ...others]
+  #nonMembers(nowMs: number): readonly ContactAnswer[] {
+    return this.#points.fresh(nowMs).filter(({ members }) => members.length === 0)
   }
 
   #ask(nowMs: number): void {
@@ -351,10 +302,10 @@ export class Coordinator {
     }
   }
 
-  #conclude(decision: 'found' | 'join', seeds: readonly Address[]): void {
-    this.#effects.push({ type: 'decided', decision, seeds }, ...this.#recollection.conclude(decision, seeds))
-    if (decision === 'join') this.#end()
-    else this.#phase = 'decided'
+  #conclude(decision: 'found' | 'join', seeds: readonly Address[], nowMs: number): void {
+    this.#publish(nowMs)
+    this.#effects.push({ type: 'decided', decision, seeds })
+    this.#end()
   }
 
   /** Not before discovery and everybody have been asked once: until then it is always for want of answers. */
@@ -363,62 +314,15 @@ export class Coordinator {
     const wantsAnswers = waiting.for === 'contactPoints' || waiting.for === 'lastMembers'
     if (wantsAnswers && this.#points.hasUnasked()) return
     if (waiting.for === 'discovery' && this.#lookupFailures === 0) return
+    if (waiting.for === 'founder' && waiting.founder === this.#settings.self.address) return
     this.#reported = waiting.for
     this.#effects.push({ type: 'waits', waiting })
   }
 
-  /** A founder asks everybody once more: that is how they learn of it before their next turn. */
-  #tell(nowMs: number): void {
-    this.#phase = 'telling'
-    for (const point of this.#points.others()) {
-      // What is under way was asked too early: that one is asked again when it has answered.
-      point.hasNews = point.isAsked
-      if (point.isAsked) continue
-      const hasAnswered = point.answer !== undefined
-      if (hasAnswered) this.#points.asked(point, nowMs)
-      this.#effects.push({ type: hasAnswered ? 'ask' : 'hangUp', contactPoint: point.address })
-    }
-    this.#endIfTold()
-  }
-
-  #told(input: BootstrapInput, nowMs: number): void {
-    if (input.type !== 'answered' && input.type !== 'silent') return
-    const point = this.#points.get(input.contactPoint)
-    if (point?.isAsked !== true) return
-    if (input.type === 'answered' && point.hasNews) {
-      this.#points.asked(point, nowMs)
-      this.#effects.push({ type: 'ask', contactPoint: point.address })
-      return
-    }
-    point.isAsked = false
-    this.#effects.push({ type: 'hangUp', contactPoint: point.address })
-    this.#endIfTold()
-  }
-
-  #endIfTold(): void {
-    if (this.#points.all().some((point) => point.isAsked)) return
-    this.#phase = 'over'
-    this.#effects.push({ type: 'over' })
-  }
-
   #end(): void {
-    this.#phase = 'over'
+    this.#isOver = true
     for (const { address } of this.#points.all())
       this.#effects.push({ type: 'hangUp', contactPoint: address })
     this.#effects.push({ type: 'over' })
   }
-}
-
-interface Outsider extends Candidate {
-  readonly mayFound: boolean
-}
-
-function lowest(nodes: readonly Outsider[]): Candidate | undefined {
-  return nodes
-    .filter(({ mayFound }) => mayFound)
-    .reduce<Outsider | undefined>(
-      (least, node) =>
-        least === undefined || compareAddress(node.address, least.address) < 0 ? node : least,
-      undefined,
-    )
 }

@@ -14,14 +14,10 @@ export const BOOTSTRAP_LIMITS = {
   answerBytesMax: 16 * 1024,
   /** Members that a contact point names. */
   membersNamedMax: 5,
-  /** Of those that go by their memory, so many are called by one node; and so many voters, which is all that a cluster has. */
-  calledMax: 15,
   /** Where the contact point of whoever asks is told. */
   askerBytesMax: 300,
   /** The longest interval between two probes: a management server keeps a silent connection for longer. */
   probeIntervalMaxMs: 30_000,
-  /** How long a node counts on the founder it has named though it hears nothing of it: it may have founded a cluster. */
-  wordBindsMs: 60_000,
   /** A silent contact point is tried again after no more than this, or the interval where that is longer. */
   backoffMaxMs: 15_000,
   /** The same for a discovery that fails. */

@@ -3,7 +3,8 @@
  * address of the other. So the leader goes on asking: now and then a few of the contact points that discovery names. Whoever answers
  * there for members that are none of this cluster belongs to another one, and where those are found is told.
  */
-import { type Address, formatAddress, type UniqueAddress } from '../core/model/address.js'
+import { distinct } from '../core/founding/contacts.js'
+import { type Address, formatAddress, sameAddress, type UniqueAddress } from '../core/model/address.js'
 import type { ClusterState } from '../core/model/model.js'
 import type { Discovery } from '../discovery/discovery.js'
 import { OneTimer, type ShellClock } from '../time/clock.js'
@@ -26,6 +27,9 @@ export interface LookoutParts {
   readonly state: () => ClusterState
   /** Members of another cluster of this name. */
   readonly found: (members: readonly Address[]) => void
+  /** A7b: the addresses of missing voters, and those of them that discovery does not list. */
+  readonly missing: () => readonly Address[]
+  readonly undiscovered: (addresses: readonly Address[]) => void
 }
 
 export class Lookout {
@@ -33,6 +37,7 @@ export class Lookout {
   readonly #timer: OneTimer
   readonly #questioner: Questioner
   readonly #ended = new AbortController()
+  #rounds = 0
 
   constructor(parts: LookoutParts) {
     this.#parts = parts
@@ -43,8 +48,7 @@ export class Lookout {
   start(): void {
     if (this.#ended.signal.aborted) return
     const { clock, random, lookupIntervalMs } = this.#parts
-    const intervalMs = BOOTSTRAP_LIMITS.lookoutIntervals * lookupIntervalMs
-    this.#timer.arm(clock.nowMs() + intervalMs * (0.8 + 0.4 * random()))
+    this.#timer.arm(clock.nowMs() + lookupIntervalMs * (0.8 + 0.4 * random()))
   }
 
   /** Idempotent. */
@@ -55,30 +59,50 @@ export class Lookout {
   }
 
   async #look(): Promise<void> {
-    const { state, self } = this.#parts
-    if (state().leader?.uid === self.uid) {
-      const answers = await Promise.all((await this.#lookUp()).map((point) => this.#ask(point)))
-      const others = answers.flatMap((answer) => (answer === undefined ? [] : this.#strangersIn(answer)))
-      const distinct = new Map(others.map((address) => [formatAddress(address), address]))
-      if (distinct.size > 0 && !this.#ended.signal.aborted)
-        this.#parts.found([...distinct.values()].slice(0, BOOTSTRAP_LIMITS.membersNamedMax))
-    }
+    const { state, self, undiscovered } = this.#parts
+    const searches =
+      ++this.#rounds % BOOTSTRAP_LIMITS.lookoutIntervals === 0 && state().leader?.uid === self.uid
+    const missing = this.#parts.missing()
+    const points = searches || missing.length > 0 ? await this.#lookUp() : []
+    if (missing.length > 0) undiscovered(await this.#unlisted(missing, points))
+    if (searches) await this.#search(points)
     this.start()
   }
 
-  /** A few at a time, drawn anew each time: of two clusters of a like size one of them belongs to the other soon. */
-  async #lookUp(): Promise<readonly Address[]> {
-    const { discovery, contactPoint, random } = this.#parts
-    try {
-      const named = await lookUpInTime(discovery, this.#ended.signal)
-      const keyed = named.map((point) => ({ point, key: random() })).sort((a, b) => a.key - b.key)
-      return keyed
-        .slice(0, BOOTSTRAP_LIMITS.lookoutProbesMax)
-        .map(({ point }) => ({ host: point.host, port: point.port ?? contactPoint.port }))
-    } catch {
-      // It is asked again at the next turn, and nothing here depends on it: this node is a member.
-      return []
+  /** Probes a new random sample each time, which soon includes a member of any cluster of a similar size. */
+  async #search(points: readonly Address[]): Promise<void> {
+    const keyed = points.map((point) => ({ point, key: this.#parts.random() })).sort((a, b) => a.key - b.key)
+    const sample = keyed.slice(0, BOOTSTRAP_LIMITS.lookoutProbesMax)
+    const answers = await Promise.all(sample.map(({ point }) => this.#ask(point)))
+    const others = distinct(answers.flatMap((answer) => (answer ? this.#strangersIn(answer) : [])))
+    if (others.length > 0 && !this.#ended.signal.aborted)
+      this.#parts.found(others.slice(0, BOOTSTRAP_LIMITS.membersNamedMax))
+  }
+
+  /**
+   * Discovery lists management servers, not members. For safety, an address counts as unlisted only if every
+   * contact point that could belong to it answers as another node. Hosts are compared only if discovery
+   * spells this node's host as it is advertised.
+   */
+  async #unlisted(missing: readonly Address[], points: readonly Address[]): Promise<readonly Address[]> {
+    const isOnHost = (point: Address, node: Address) => sameAddress({ ...point, port: node.port }, node)
+    const comparesHosts = points.some((point) => isOnHost(point, this.#parts.self.address))
+    let unlisted = points.length === 0 ? [] : missing
+    for (const point of points) {
+      const possible = unlisted.filter((node) => !comparesHosts || isOnHost(point, node))
+      if (possible.length === 0 || this.#ended.signal.aborted) continue
+      const answer = await this.#ask(point)
+      const listed = answer ? possible.filter((node) => sameAddress(node, answer.address)) : possible
+      unlisted = unlisted.filter((node) => !listed.includes(node))
     }
+    return unlisted
+  }
+
+  /** Empty if the lookup fails. The next round repeats it. */
+  async #lookUp(): Promise<readonly Address[]> {
+    const { discovery, contactPoint } = this.#parts
+    const points = await lookUpInTime(discovery, this.#ended.signal).catch(() => [])
+    return points.map(({ host, port }) => ({ host, port: port ?? contactPoint.port }))
   }
 
   async #ask(point: Address): Promise<ContactAnswer | undefined> {

@@ -17,7 +17,9 @@ import { BOOTSTRAP_LIMITS } from './limits.js'
 const CHANGING_OVER =
   'while a cluster changes over, set bootstrap.allowPlainHttp (of an agent: --allow-plain-contact-points)'
 
-class Unauthorized extends Error {}
+/** F4: a server answered, and a token or a certificate was not accepted. */
+export class Rejection extends Error {}
+class Unauthorized extends Rejection {}
 
 export class Questioner {
   readonly #timeoutMs: number
@@ -97,7 +99,7 @@ class Line {
           throw new Error(`it speaks no TLS; ${CHANGING_OVER}`, { cause: error })
         if (this.#isShakingHands && (code === undefined || code === 'ECONNRESET'))
           throw new Error(`${message}, perhaps since it speaks no TLS; ${CHANGING_OVER}`, { cause: error })
-        throw error
+        throw this.#isShakingHands ? new Rejection(message, { cause: error }) : error
       }
     }
   }
@@ -145,7 +147,7 @@ class Line {
           const hosts = [...new Set([point.host, answer.address.host])]
           const certificate = this.#certificate
           if (this.#way === 'secure' && !hosts.some((host) => certificate && isForHost(certificate, host)))
-            return fail(new Error(`its certificate is not for ${hosts.join(', nor for ')}`))
+            return fail(new Rejection(`its certificate is not for ${hosts.join(', nor for ')}`))
           clearTimeout(timer)
           resolve(answer)
         })

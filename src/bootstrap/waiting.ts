@@ -17,12 +17,10 @@ export type Waiting =
   | { readonly for: 'silent'; readonly silent: readonly SilentPoint[] }
   /** Another node is to found the cluster. */
   | { readonly for: 'founder'; readonly founder: Address }
-  /** This one would, but too few of the others agree. */
-  | { readonly for: 'agreement'; readonly agreeing: number; readonly required: number }
   /** There is no cluster yet, and none of those that answer may found one. */
   | { readonly for: 'cluster' }
   /** The members of the last cluster decide: of this node's, or of the one that `by` remembers. */
-  | { readonly for: 'lastMembers'; readonly missing: readonly string[]; readonly by?: Address }
+  | { readonly for: 'lastMembers'; readonly missing: readonly string[] }
 
 export interface SilentPoint {
   readonly address: Address
@@ -47,25 +45,18 @@ export function waitingText(waiting: Waiting): string {
       return `enough contact points answer, but not all: ${silentText(waiting.silent)}. Take them out of discovery, or set contactAllPoints to false`
     case 'founder':
       return `${formatAddress(waiting.founder)} is to found the cluster, since its address is the lowest`
-    case 'agreement':
-      return `this node is to found the cluster, but only ${waiting.agreeing} of ${waiting.required} contact points agree: the others see somebody else, or too few`
     case 'cluster':
       return 'no contact point belongs to a cluster, and newClusterEnabled is false for all that answer: start one that may found it'
     case 'lastMembers':
-      return `${lastMembersText(waiting.missing, waiting.by)}. Where they are gone for good, \`skein found\` ends the wait`
+      return `waiting for members of the last cluster; missing: ${listText(waiting.missing)}. If they are permanently gone, run \`skein found\``
   }
 }
 
-function lastMembersText(missing: readonly string[], by: Address | undefined): string {
-  if (by !== undefined)
-    return `${formatAddress(by)} remembers a cluster, whose members decide on the next one`
-  const more = missing.length > NAMED_MAX ? ` and ${missing.length - NAMED_MAX} more` : ''
-  const who = missing.length === 0 ? 'contact points' : `${missing.slice(0, NAMED_MAX).join(', ')}${more}`
-  return `the members of the last cluster decide on the next one; missing: ${who}`
+function silentText(silent: readonly SilentPoint[]): string {
+  return listText(silent.map(({ address, fault }) => `${formatAddress(address)} (${fault})`))
 }
 
-function silentText(silent: readonly SilentPoint[]): string {
-  const named = silent.slice(0, NAMED_MAX).map(({ address, fault }) => `${formatAddress(address)} (${fault})`)
-  const more = silent.length - named.length
-  return `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+function listText(items: readonly string[]): string {
+  const more = items.length > NAMED_MAX ? ` and ${items.length - NAMED_MAX} more` : ''
+  return `${items.slice(0, NAMED_MAX).join(', ')}${more}`
 }

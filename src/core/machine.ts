@@ -14,7 +14,6 @@ import { Pruning } from './convergence/tombstone-pruning.js'
 import { DataCenters } from './data-centers/data-centers.js'
 import { DowningDriver } from './downing/driver.js'
 import type { Observation as DowningObservation } from './downing/strategy.js'
-import { missedMembers } from './downing/unreachable-at-exit.js'
 import { Fence } from './fencing/self-fence.js'
 import { FormationTracker } from './founding/formation-facts.js'
 import { Broadcasts } from './gossip/broadcasts.js'
@@ -47,7 +46,7 @@ import type {
   ToldDate,
 } from './model/model.js'
 import { LATE_MS } from './model/pacing.js'
-import type { LastMember, MachineSettings } from './model/settings.js'
+import type { MachineSettings } from './model/settings.js'
 import { Seeking } from './reachability/direct-probes.js'
 import { Observation } from './reachability/local-suspicions.js'
 import { Cuts } from './reachability/partition-batching.js'
@@ -109,7 +108,7 @@ export class Machine {
   constructor(settings: MachineSettings) {
     this.env = new Env(settings)
     const { env, parts } = this
-    this.links = new Links(env, (to) => env.send(to, { type: 'initJoinAck', ...this.meeting.card() }))
+    this.links = new Links(env, (to) => this.meeting.sendCard(to))
     this.quarantine = parts.add(new Quarantine(env))
     this.returns = parts.add(new Returns(env))
     const isLinked = (uid: Uid) => this.links.peer(uid) !== undefined
@@ -127,6 +126,7 @@ export class Machine {
     this.meeting = parts.add(new Meeting(env, () => this.epochs.leader(), isFenced, this.links))
     this.admission = parts.add(
       new Admission(env, {
+        evidenceFor: (peer) => this.meeting.identity.evidenceFor(peer),
         names: () => this.joining.tell(),
         isLooking: () => this.fence.isLooking,
         seesGone: (uid) => this.observation.seesGone(uid),
@@ -257,24 +257,6 @@ export class Machine {
     return this.view.self()
   }
 
-  /** Members whose removal others may not know of: they are remembered like members. */
-  recentlyRemoved(): readonly LastMember[] {
-    return this.env.agreement.rememberedRemoved()
-  }
-
-  /** Of a node that was sent off with most others, or has given up its vote: it leaves the next founding to these. */
-  fewThatStay(): readonly MemberEntry[] {
-    return this.env.agreement.fewThatStay()
-  }
-
-  missedMembers(): ReadonlyMap<string, number> {
-    return missedMembers(this.env, this.downing.timing)
-  }
-
-  membersWhileOutside(): readonly LastMember[] | undefined {
-    return this.joining.membersWhileOutside()
-  }
-
   toldDate(): ToldDate | undefined {
     return this.env.dates.told
   }
@@ -322,7 +304,8 @@ export class Machine {
     switch (input.type) {
       case 'join':
         this.env.seeds = input.seeds ?? this.env.seeds
-        return this.joining.start(input)
+        this.meeting.identity.noteDiscovered(input.discovered?.candidates ?? input.seeds ?? [])
+        return this.joining.start(input.discovered)
       case 'linkUp':
         return this.linkUp(input.peer, input.session)
       case 'linkDown':
@@ -339,6 +322,7 @@ export class Machine {
         return this.observation.stalled(input.uid, input.stalled, input.loopAgeMs)
       case 'identityChanged':
         this.env.dials.answered(input.address ?? input.actual.address, input.actual)
+        this.meeting.identity.answered(input.address ?? input.actual.address, input.actual)
         this.restarts.answered(input.expected, input.actual)
         this.admission.probed(input.expected, 'gone')
         this.joining.answers(input.actual)
@@ -360,7 +344,8 @@ export class Machine {
         this.downing.dialFailed(input.address, input.isRefused)
         if (input.isAnswered !== true) this.meeting.search.unaware.missed(input.address)
         this.settling.wantedBy(this.meeting.search.unaware.nextDeadline())
-        return this.joining.dialFailed(input.address, input.isRefused)
+        if (!this.joining.done) this.settling.urge()
+        return
       case 'probeAddresses':
         return this.formation.probe(input.addresses)
       case 'undiscovered':
@@ -368,7 +353,7 @@ export class Machine {
         return
       case 'selfFound':
         this.env.dials.selfFound(input.address)
-        return this.joining.selfFound(input.address)
+        return this.joining.selfFound()
       case 'deadline':
         return
       default:
@@ -415,9 +400,14 @@ export class Machine {
     if (peer === undefined) return this.env.drop(from, 'staleSession')
     switch (message.type) {
       case 'initJoin':
-        this.joining.askedBy(peer, message.isAboutToFound === true)
+        this.joining.askedBy(from, message.isAboutToFound === true)
         return this.admission.initJoin(from)
       case 'initJoinAck':
+        if (!this.meeting.identity.accepts(peer, message.evidence)) {
+          // F5: the peer may still find proof in this node's evidence.
+          this.meeting.answer(from)
+          return this.joining.foreignAck(from)
+        }
         if (message.founder === undefined) this.meeting.hear(peer, message)
         else this.meeting.hearOf(peer, message.founder)
         return this.joining.ack(from, message.founder ?? message.lineage?.founder, message.lineage?.peak)

@@ -6,7 +6,7 @@ import { BOOTSTRAP_LIMITS } from '../bootstrap/limits.js'
 import { Lookout } from '../bootstrap/lookout.js'
 import { type ResolvedBootstrapOptions, resolveBootstrapOptions } from '../bootstrap/options.js'
 import { waitingText } from '../bootstrap/waiting.js'
-import type { Seeker } from '../cluster/founding/seeker.js'
+import type { Seeker } from '../cluster/lifecycle/incarnation.js'
 import type { FindSeeds } from '../cluster/lifecycle/supervisor.js'
 import type { Membership } from '../cluster/membership.js'
 import { type Address, formatAddress, parseAddress, type UniqueAddress } from '../core/model/address.js'
@@ -120,6 +120,8 @@ export class NodeManagement {
         credentials: this.#credentials,
         state: () => node.state,
         found: lookFor,
+        missing: seeker.missing,
+        undiscovered: seeker.undiscovered,
       }
       this.#lookout = new Lookout(parts)
       this.#lookout.start()
@@ -249,23 +251,20 @@ class SeedSearch {
         credentials: this.#credentials,
         clock: systemClock,
         random: Math.random,
-        lastCluster: seeker.lastCluster,
-        takePart: seeker.takePart,
+        remembered: seeker.remembered,
+        discovered: seeker.discovered,
         waits: (waiting) =>
           this.#publish({ type: 'bootstrapWaiting', waitsFor: waiting.for, why: waitingText(waiting) }),
         decided: (decision, seeds) => {
           this.#publish({ type: 'bootstrapDecided', decision, seeds })
+          if (decision === 'found') seeker.found()
           resolve(seeds)
         },
         gaveUp: reject,
       })
       this.#bootstrap = bootstrap
       bootstrap.start()
-      seeker.onceInside(() => {
-        bootstrap.join(this.#seedsIn(node))
-        // Not sooner: a founder may have to wait, and those that have named it must not name another meanwhile.
-        bootstrap.founded()
-      })
+      seeker.onceInside(() => bootstrap.join(this.#seedsIn(node)))
     })
   }
 

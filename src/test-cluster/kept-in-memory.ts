@@ -7,7 +7,6 @@ import type { LastMember } from '../core/model/settings.js'
 import { SkeinError } from '../errors.js'
 import type { ObjectStore, StoredObject } from '../services/snapshots/object-store.js'
 import type { Storage, StoragePart } from '../services/storage/storage.js'
-import type { ShellClock } from '../time/clock.js'
 
 export interface Writer {
   readonly isCrashed: boolean
@@ -43,7 +42,6 @@ export class BucketInMemory {
 export class DiskInMemory {
   readonly #parts = new Map<string, Map<string, Uint8Array>>()
   #lastMembers: readonly LastMember[] = []
-  #aliveMs = Number.NEGATIVE_INFINITY
 
   storageOf(writer: Writer, dataDir: string): Storage {
     const opened = new Map<string, StoragePart>()
@@ -55,17 +53,11 @@ export class DiskInMemory {
     return { dataDir, part, close: async () => {} }
   }
 
-  keeperOf(writer: Writer, clock: ShellClock): LastMembersKeeper {
+  keeperOf(writer: Writer): LastMembersKeeper {
     return {
       read: async () => this.#lastMembers,
       write: (members) => {
         if (!writer.isCrashed) this.#lastMembers = members
-      },
-      signOfLife: {
-        ageMs: async () => clock.nowMs() - this.#aliveMs,
-        give: () => {
-          if (!writer.isCrashed) this.#aliveMs = clock.nowMs()
-        },
       },
     }
   }

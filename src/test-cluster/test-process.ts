@@ -88,7 +88,7 @@ export class TestProcess {
     const { dataDir } = this.options
     try {
       if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
-      const keeper = dataDir === undefined ? undefined : disk.keeperOf(this, this.#clock)
+      const keeper = dataDir === undefined ? undefined : disk.keeperOf(this)
       const storage = dataDir === undefined ? undefined : disk.storageOf(this, dataDir)
       const made = (node: Cluster): void => this.#made(node)
       const node = await joinRemembering(this.#joinOptions(world, others), keeper, made, this.#clock, storage)

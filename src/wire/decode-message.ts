@@ -68,9 +68,7 @@ function readMessage(root: Root): Message {
     case MessageKind.initJoin:
       return { type: 'initJoin', ...(root.reply() && { isAboutToFound: true }) }
     case MessageKind.initJoinAck:
-      return root.reply()
-        ? { type: 'initJoinAck', ...optional('founder', readUid(root.digest(), 'founder')) }
-        : { type: 'initJoinAck', ...readCard(root, new DecodeTables(root)) }
+      return readAck(root, new DecodeTables(root))
     case MessageKind.initJoinNack:
       return {
         type: 'initJoinNack',
@@ -162,6 +160,17 @@ function readReport(root: Root, tables: DecodeTables): Message {
     members: Array.from(references, (reference) => tables.uid(reference, 'reporters')),
     ...optional('view', readDigest(root.digest())),
   }
+}
+
+function readAck(root: Root, tables: DecodeTables): Message {
+  const body = root.reply() ? optional('founder', readUid(root.digest(), 'founder')) : readCard(root, tables)
+  if (root.number() === 0) return { type: 'initJoinAck', ...body }
+  const evidence = {
+    isVouched: root.number() === 2,
+    seeds: readConfiguration(root, tables),
+    incarnations: Array.from(root.reportersArray() ?? [], (one) => tables.uid(one, 'incarnations')),
+  }
+  return { type: 'initJoinAck', ...body, evidence }
 }
 
 function readCard(root: Root, tables: DecodeTables): ClusterCard {

@@ -9,8 +9,8 @@ import { CENTER_WORDS, type DataCenterMessage } from '../core/data-centers/model
 import { NO_UID, type Uid } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import type {
-  ClusterCard,
   Delta,
+  IdentityEvidence,
   IdentityProof,
   JoinRequest,
   MemberEntry,
@@ -81,9 +81,7 @@ function encode(message: Message): Uint8Array {
     case 'unfollow':
       break
     case 'initJoinAck':
-      return message.founder === undefined
-        ? encodeCard(builder, tables, message)
-        : finish(builder, message.type, () => addWord(builder, message.founder, true))
+      return encodeAck(builder, tables, message)
     case 'initJoinNack':
       return encodeNack(builder, message)
     case 'join':
@@ -189,13 +187,29 @@ function addWord(builder: Builder, about: Uid | undefined, flag: boolean): void 
   if (about !== undefined) Root.addDigest(builder, createHalves(builder, halvesOf(about)))
 }
 
-function encodeCard(
+/** Writes the vectors, and returns a function that adds them to the root. */
+function writeEvidence(builder: Builder, tables: EncodeTables, evidence: IdentityEvidence): () => void {
+  const { isVouched, seeds, incarnations } = evidence
+  const uids = incarnations.map((one) => uid(tables, one, 'incarnations'))
+  const seedsAt = seeds.length === 0 ? 0 : Root.createTextsVector(builder, configuration(tables, seeds))
+  const uidsAt = uids.length === 0 ? 0 : Root.createReportersVector(builder, uids)
+  return () => {
+    Root.addNumber(builder, isVouched ? 2 : 1)
+    Root.addTexts(builder, seedsAt)
+    Root.addReporters(builder, uidsAt)
+  }
+}
+
+function encodeAck(
   builder: Builder,
   tables: EncodeTables,
-  { lineage, configuration, leader }: ClusterCard,
+  { founder, evidence, lineage, configuration, leader }: Extract<Message, { type: 'initJoinAck' }>,
 ): Uint8Array {
+  const addEvidence = evidence && writeEvidence(builder, tables, evidence)
   const address = writeAddresses(builder, tables, leader === undefined ? [] : [leader])
   return finishWith(builder, tables.write(builder), 'initJoinAck', () => {
+    addEvidence?.()
+    if (founder !== undefined) return addWord(builder, founder, true)
     address()
     addLineage(builder, lineage)
     if (configuration !== undefined) Root.addDigest(builder, createHalves(builder, configuration))

@@ -18,7 +18,7 @@ export function isSameMessage(a: Message, b: Message): boolean {
   if (a.type === 'initJoinNack' && b.type === 'initJoinNack')
     return a.reason === b.reason && a.named === b.named && a.remembers === b.remembers
   if (a.type === 'initJoinAck' && b.type === 'initJoinAck')
-    return a.founder !== undefined && a.founder === b.founder
+    return a.founder !== undefined && a.founder === b.founder && a.evidence === b.evidence
   return false
 }
 

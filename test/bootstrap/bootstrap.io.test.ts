@@ -9,6 +9,7 @@ import { type ContactAnswer, contactJson } from '../../src/bootstrap/contact.js'
 import { Lookout } from '../../src/bootstrap/lookout.js'
 import { type BootstrapOptions, resolveBootstrapOptions } from '../../src/bootstrap/options.js'
 import { Questioner } from '../../src/bootstrap/questioner.js'
+import type { Address } from '../../src/core/model/address.js'
 import type { Discovery } from '../../src/discovery/discovery.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import { waitFor } from '../cluster/support.js'
@@ -54,6 +55,7 @@ describe('a bootstrap', () => {
     const parts = {
       ...(await serve(answer)),
       cluster: 'w',
+      discovered: vi.fn(),
       waits: vi.fn(),
       decided: vi.fn(),
       gaveUp: vi.fn(),
@@ -75,7 +77,7 @@ describe('a bootstrap', () => {
     return { ...parts, bootstrap, start }
   }
 
-  it('asks at its own port, and tells as a member that it has founded', async () => {
+  it('asks at its own port, and ends at the first decision', async () => {
     const { bootstrap, start, contactPoint, askers, decided, unwatch } = await rig()
     const address = `${host}:${contactPoint.port}`
     await start()
@@ -85,9 +87,8 @@ describe('a bootstrap', () => {
       contactPoints: [{ address, nodeId: 'n2', fault: null }],
     })
     expect([1, 2].map((n) => bootstrap.join([addressOf(n)]))).toEqual([true, false])
-    bootstrap.founded()
     await waitFor(() => unwatch.mock.calls.length > 0)
-    expect(askers).toEqual([`${uidOf(1)}@${address}`, `${uidOf(1)}!@${address}`])
+    expect(askers).toEqual([`${uidOf(1)}@${address}`])
     expect([decided.mock.calls, bootstrap.explain().waitsFor]).toEqual([
       [['found', [addressOf(1)]]],
       'nothing',
@@ -167,13 +168,20 @@ describe('a lookout', () => {
   const strange = answerOf(3, { members: [addressOf(3)] })
 
   async function rig(answer = strange, leader = members[0]) {
-    const parts = { ...(await serve(answer)), found: vi.fn(), lookupIntervalMs: 1000, probeTimeoutMs: 60_000 }
+    const parts = {
+      ...(await serve(answer)),
+      found: vi.fn(),
+      missing: vi.fn((): Address[] => []),
+      undiscovered: vi.fn(),
+      lookupIntervalMs: 1000,
+      probeTimeoutMs: 60_000,
+    }
     const lookout = new Lookout({ ...parts, state: () => aState(members, { cluster: 'w', leader }) })
     onTestFinished(() => lookout.stop())
     lookout.start()
     const look = () => {
       parts.clock.runFor(8000)
-      return waitFor(() => parts.clock.nextEventMs() === 16_000)
+      return waitFor(() => parts.clock.nextEventMs() === 8800)
     }
     return { ...parts, lookout, look }
   }
@@ -188,6 +196,21 @@ describe('a lookout', () => {
     const { look, found, askers } = await rig({ ...strange, ...change })
     await look()
     expect([found.mock.calls.length, askers]).toEqual([count, [expect.stringContaining('!@')]])
+  })
+
+  it.each([
+    ['its contact point answers as another node', 3, 'answers', true],
+    ['its contact point answers as that node', 9, 'answers', false],
+    ['a contact point that may be its own is silent', 3, 'silent', false],
+    ['the lookup fails', 3, 'fails', false],
+  ])('reports whether a missing voter is undiscovered if %s', async (_, number, how, isUndiscovered) => {
+    const { missing, undiscovered, clock, server, discovery } = await rig(answerOf(number))
+    missing.mockReturnValue([addressOf(9)])
+    if (how === 'silent') server.on('connection', (socket) => socket.destroy())
+    if (how === 'fails') discovery.lookup.mockRejectedValue(new Error('no name server'))
+    clock.runFor(800)
+    await waitFor(() => undiscovered.mock.calls.length > 0)
+    expect(undiscovered.mock.calls).toEqual([[isUndiscovered ? [addressOf(9)] : []]])
   })
 
   it('asks nobody while another member leads, and plans nothing once it is stopped', async () => {
@@ -230,7 +253,7 @@ describe('a lookout', () => {
     clock.runFor(8000)
     expire()
     await turn()
-    expect(clock.nextEventMs()).toBe(16_000)
+    expect(clock.nextEventMs()).toBe(8800)
   })
 })
 

@@ -5,7 +5,7 @@ import { type ContactPoint, ContactPoints } from '../../src/bootstrap/contact-po
 import { BOOTSTRAP_LIMITS } from '../../src/bootstrap/limits.js'
 
 const at = (number: number) => ({ host: `10.0.0.${number}`, port: 7626 })
-const times = { requiredContactPoints: 2, probeIntervalMs: 1000, probeTimeoutMs: 3000, random: () => 1 }
+const times = { probeIntervalMs: 1000, probeTimeoutMs: 3000, random: () => 1 }
 const answerOf = (number: number): ContactAnswer => ({
   ...{ cluster: 'w', uid: number.toString(16).padStart(16, '0'), nodeId: `n${number}`, address: at(number) },
   ...{ members: [], mayFound: true, founder: undefined },
@@ -15,7 +15,6 @@ function pointsOf(count: number): { points: ContactPoints; all: readonly Contact
   const points = new ContactPoints(times)
   points.replace(
     Array.from({ length: count }, (_, i) => at(i + 1)),
-    undefined,
     0,
   )
   return { points, all: points.all() }
@@ -60,17 +59,10 @@ it('so many connections are opened at once, and the next when one of them has en
   }
 })
 
-it('who is not named any more goes at once, or when it falls silent where it may have founded a cluster', () => {
+it('drops a contact point that discovery no longer lists, and reports each change', () => {
   const { points, all } = pointsOf(3)
-  const [, second, third] = all as [ContactPoint, ContactPoint, ContactPoint]
-  points.asked(second, 0)
-  points.answered(second, answerOf(2), 0)
-  const { gone, hasChanged } = points.replace([at(1)], answerOf(2).uid, 1)
-  expect([gone, hasChanged, points.all().length]).toEqual([[third], true, 2])
-  expect(points.replace([at(1)], answerOf(2).uid, 2)).toEqual({ gone: [], hasChanged: false })
-  points.asked(second, 2000)
-  points.failed(second, 'timeout', 5000)
-  expect(points.all().map(({ address }) => address)).toEqual([at(1)])
-  expect(points.replace([at(1), at(2)], undefined, 6000).hasChanged, 'it is new again').toBe(true)
+  expect(points.replace([at(1)], 1)).toEqual({ gone: all.slice(1), hasChanged: true })
+  expect(points.replace([at(1)], 2)).toEqual({ gone: [], hasChanged: false })
+  expect(points.replace([at(1), at(2)], 6000).hasChanged).toBe(true)
   expect(points.get(at(2))).toMatchObject({ failures: 0, dueMs: 6000 })
 })

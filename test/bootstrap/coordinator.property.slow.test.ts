@@ -2,14 +2,10 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
-import { createRandom, type Random } from '../../src/time/random.js'
+import { createRandom } from '../../src/time/random.js'
 import { World } from './world.js'
 
 const SEEDS = fc.nat(0x7fffffff)
-/** These found two clusters where a node may name another candidate at once: what `Ballot` is there for. */
-const DOUBLE_FOUNDERS = [164, 224, 1194]
-/** And these, where the founder was cut off at once from everybody who had named it. */
-const LONELY_FOUNDERS = [184753015, 380125, 14531378, 30820761, 38779356]
 
 test('nodes that all find each other are one cluster within the stable margin and two intervals', () => {
   fc.assert(
@@ -40,50 +36,20 @@ test('nodes that all find each other are one cluster within the stable margin an
   )
 })
 
-describe('while discovery tells each node another thing, and links come and go', () => {
-  const HEALED_MS = 60_000
-
-  /** Of two nodes that may each have the lowest address in their own eyes, with the fewest checks besides the required majority. */
-  function troubledWorld(seed: number): World {
-    const random = createRandom(seed)
-    const size = 3 + Math.floor(random() * 5)
-    const plans = Array.from({ length: size }, () => ({ startMs: Math.floor(random() * 5000) }))
-    const isBad = passingTrouble(random)
-    return new World(plans, {
-      settings: {
-        requiredContactPoints: Math.floor(size / 2) + 1,
-        stableMarginMs: 0,
-        contactAllPoints: false,
-      },
-      random,
-      discover: (node, nowMs) =>
-        plans.map((_, other) => other).filter((other) => other === node || !isBad(node, other, nowMs)),
-      reaches: (a, b, nowMs) => !isBad(100 + Math.min(a, b), Math.max(a, b), nowMs),
-      latencyMs: 1 + Math.floor(random() * 300),
-    })
-  }
-
-  /** The same for a while, and over in the end. */
-  function passingTrouble(random: Random): (a: number, b: number, nowMs: number) => boolean {
-    const spellMs = 500 + Math.floor(random() * 8000)
-    const share = random() * 0.5
-    const salt = Math.floor(random() * 1e9)
-    return (a, b, nowMs) =>
-      nowMs < HEALED_MS &&
-      createRandom(salt + a * 1_000_003 + b * 10_007 + Math.floor(nowMs / spellMs))() < share
-  }
-
-  test('a required majority founds one cluster at most, and all are in it when that is over', () => {
-    fc.assert(
-      fc.property(SEEDS, (seed) => {
-        const world = troubledWorld(seed)
-        world.clock.runUntil(() => world.isWhole, HEALED_MS + 20_000)
-        expect(world.founders()).toHaveLength(1)
-        expect(world.isWhole).toBe(true)
-      }),
-      { numRuns: 100, examples: [...DOUBLE_FOUNDERS, ...LONELY_FOUNDERS].map((seed) => [seed]) },
-    )
+test('F3: two candidates that discovery hides from each other found one cluster', () => {
+  const plans = [0, 0, 0].map((startMs) => ({ startMs }))
+  const lists = [
+    [0, 2],
+    [1, 2],
+    [0, 1, 2],
+  ]
+  const world = new World(plans, {
+    settings: { requiredContactPoints: 2 },
+    random: createRandom(1),
+    discover: (node) => lists[node],
   })
+  expect(world.clock.runUntil(() => world.isWhole, 10_000)).toBe(true)
+  expect(world.founders()).toEqual([0])
 })
 
 describe('while nodes wait, each asks', () => {

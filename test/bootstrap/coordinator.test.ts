@@ -1,5 +1,5 @@
 /** What one node concludes from what others say, question by question. */
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { ContactAnswer } from '../../src/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
@@ -48,79 +48,6 @@ function answered(number: number, said: Partial<ContactAnswer> = {}): BootstrapI
 const found = (...numbers: number[]): BootstrapInput => ({ type: 'found', contactPoints: numbers.map(point) })
 const decisions = (effects: readonly BootstrapEffect[]) => effects.filter(({ type }) => type === 'decided')
 
-describe('a candidate', () => {
-  const many = Array.from({ length: 99 }, (_, index) => index + 2)
-  const settings = { contactAllPoints: false, probeTimeoutMs: 500, stableMarginMs: 2000 }
-
-  test('founds with the word of as many as are required', () => {
-    const node = new Alone(settings)
-    node.at(0, found(...many))
-    node.at(10, answered(2))
-    // Only now it is a candidate, and asks again.
-    node.at(800)
-    node.at(810, answered(2, { founder: uidOf(1) }))
-    expect(decisions(node.at(2000))).toEqual([
-      { type: 'decided', decision: 'found', seeds: [{ host: '10.0.0.1', port: 7355 }] },
-    ])
-  })
-
-  test('counts a word for no longer than whoever gave it holds to it, however long its own list is', () => {
-    const node = new Alone({ ...settings, stableMarginMs: 5000 })
-    node.at(0, found(...many))
-    node.at(10, answered(2))
-    // Only now it is a candidate, and asks again.
-    node.at(800)
-    node.at(810, answered(2, { founder: uidOf(1) }))
-    // By its own interval it would ask again after seven seconds; the other may have named somebody else since.
-    expect(decisions(node.at(5000))).toEqual([])
-    expect(node.coordinator.waiting).toEqual({ for: 'agreement', agreeing: 1, required: 2 })
-  })
-})
-
-describe('a node that has named a founder and hears no more of it', () => {
-  /** It names node 0, which falls silent; node 2 goes on answering. */
-  function bound(): Alone {
-    const node = new Alone({ contactAllPoints: false, stableMarginMs: 0 })
-    node.at(0, found(0, 2))
-    node.at(10, answered(0), answered(2))
-    expect(node.coordinator.answer(20).founder).toBe(uidOf(0))
-    node.at(1500)
-    node.at(4500, { type: 'silent', contactPoint: point(0), fault: 'timeout' }, answered(2))
-    return node
-  }
-
-  test('names nobody else for a minute: it may have founded a cluster', () => {
-    const node = bound()
-    expect(node.coordinator.answer(5000).founder).toBeUndefined()
-    const { wordBindsMs } = BOOTSTRAP_LIMITS
-    node.at(wordBindsMs)
-    node.at(wordBindsMs + 10, answered(2))
-    expect(node.coordinator.answer(wordBindsMs + 20).founder).toBeUndefined()
-    expect(node.coordinator.answer(wordBindsMs + 21).founder).toBe(uidOf(1))
-  })
-
-  test('is free at once when another process answers at that address', () => {
-    const node = bound()
-    node.at(6000)
-    node.at(6010, answered(0, { uid: uidOf(99) }))
-    expect(node.coordinator.answer(6020).founder).toBe(uidOf(99))
-  })
-})
-
-test('a founder tells everybody, also those whose answers were under way when it decided or founded', () => {
-  const node = new Alone({ requiredContactPoints: 2, contactAllPoints: false, stableMarginMs: 0 })
-  const ask = (...numbers: number[]) => numbers.map((each) => ({ type: 'ask', contactPoint: point(each) }))
-  expect(node.at(0, found(2, 3, 4))).toEqual(expect.arrayContaining(ask(2, 3, 4)))
-  node.at(10, answered(2))
-  expect(node.at(200)).toEqual(ask(2))
-  expect(decisions(node.at(210, answered(2, { founder: uidOf(1) })))).toMatchObject([{ decision: 'found' }])
-  node.at(211, answered(3))
-  expect(node.at(212, { type: 'founded' })).toEqual(ask(2, 3))
-  expect(node.at(213, answered(4))).toEqual(ask(4))
-  node.at(214, answered(2), answered(3))
-  expect(node.at(215, answered(4))).toContainEqual({ type: 'over' })
-})
-
 test('a node is never its own way into a cluster: an earlier incarnation may still be named at its address', () => {
   const node = new Alone({ newClusterEnabled: false })
   node.at(0, found(2))
@@ -159,8 +86,8 @@ test('a list that changes starts the margin anew, each time', () => {
   node.at(0, found(2))
   node.at(4000, found(2, 3))
   node.at(8000, found(3))
-  expect(decisions(node.at(12_999, found(3)))).toEqual([])
-  expect(decisions(node.at(13_000))).toMatchObject([{ decision: 'found' }])
+  expect(node.at(12_999, found(3)).map(({ type }) => type)).not.toContain('discovered')
+  expect(node.at(13_000)).toMatchObject([{ discovered: { isStable: true, isComplete: true } }])
 })
 
 test('discovery that fails is asked less and less often, down to a bound, and as often as before once it answers', () => {

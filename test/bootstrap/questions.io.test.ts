@@ -84,6 +84,8 @@ it('a leader looks for other clusters for as long as it is a member, and holds n
     clock,
     random: () => 0.5,
     state: () => ({ cluster: 'w', leader: self, members: [self] }) as unknown as ClusterState,
+    missing: () => [],
+    undiscovered: () => {},
     found: (members) => void found.push(members),
   })
   lookout.start()

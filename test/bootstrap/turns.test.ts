@@ -1,20 +1,17 @@
 /** When each contact point has its turn, and how long its word counts. */
 
 import { expect, it } from 'vitest'
-import { Ballot } from '../../src/bootstrap/ballot.js'
 import { ContactPoints } from '../../src/bootstrap/contact-points.js'
-import { answerOf, nodeOf, point, uidOf } from './answers.js'
+import { answerOf, point, uidOf } from './answers.js'
 
 function rig(count: number, probeIntervalMs = 1000) {
   const points = new ContactPoints({
-    requiredContactPoints: 25,
     probeIntervalMs,
     probeTimeoutMs: 3000,
     random: () => 0,
   })
   points.replace(
     Array.from({ length: count }, (_, n) => point(n)),
-    undefined,
     0,
   )
   const at = (n: number) => points.get(point(n))!
@@ -33,7 +30,7 @@ it.each([
   [1000, 30_000],
 ])('%i contact points are asked every %i ms', (count, ms) => {
   const { points } = rig(count)
-  expect([points.intervalMs(), points.wordLifeMs()]).toEqual([ms, 10_800])
+  expect(points.intervalMs()).toBe(ms)
 })
 
 it('an answer counts until the next is overdue, or a question fails; of one node the first', () => {
@@ -94,26 +91,4 @@ it('among very many nobody waits beyond half a minute, and a failure is tried no
   hear(1)
   points.failed(at(2), 'x', 0)
   expect([at(1), at(2)]).toMatchObject([{ dueMs: 30_000, isOpen: false, slackMs: 0 }, { dueMs: 15_000 }])
-})
-
-it('a kept one that is listed again is a change; one that never answered is not kept', () => {
-  const { points, hear } = rig(3)
-  hear(0)
-  hear(1)
-  expect(points.replace([0, 1].map(point), undefined, 0).gone).toHaveLength(1)
-  expect(points.replace([], uidOf(0), 0).gone).toHaveLength(1)
-  expect(points.replace([point(0)], uidOf(0), 0).hasChanged).toBe(true)
-})
-
-it('a node is free of its own candidacy at once, and of another no sooner than its word is old', () => {
-  const ballot = new Ballot(uidOf(1), () => undefined)
-  const told = (
-    [
-      [1, 0],
-      [2, 0],
-      [3, 90_000],
-      [3, 90_001],
-    ] as const
-  ).map(([n, nowMs]) => ballot.tell(nodeOf(n), nowMs, 90_000))
-  expect(told).toEqual([uidOf(1), uidOf(2), undefined, uidOf(3)])
 })

@@ -21,7 +21,6 @@ const asked = (n: number, isMember = false, from = n): BootstrapInput => ({
   by: { uid: uidOf(n), contactPoint: formatAddress(point(from)), isMember },
 })
 const failed: BootstrapInput = { type: 'lookupFailed', fault: 'no word' }
-const agrees = { founder: uidOf(5) }
 
 /** Node 5; `at` tells its effects in short. */
 function rig(settings: Partial<CoordinatorSettings> = {}) {
@@ -37,9 +36,9 @@ function rig(settings: Partial<CoordinatorSettings> = {}) {
   const at = (nowMs: number, ...inputs: BootstrapInput[]) =>
     node
       .handle(inputs, nowMs)
-      .map((effect) => {
+      .flatMap((effect) => {
         if ('contactPoint' in effect) return `${effect.type} ${effect.contactPoint.host.split('.')[3]}`
-        if (effect.type === 'takePart') return effect.participation.part
+        if (effect.type === 'discovered') return effect.discovered.isComplete ? 'complete' : []
         if ('waiting' in effect) return `${effect.type} ${effect.waiting.for}`
         return effect.type === 'decided' ? effect.decision : effect.type
       })
@@ -72,14 +71,13 @@ describe('what is waited for', () => {
   })
 
   it.each<[string, Partial<CoordinatorSettings>, BootstrapInput[]]>([
-    ['found', {}, [answered(4, { ...agrees, mayFound: false }), answered(6)]],
-    ['waits founder', {}, [answered(4, agrees), answered(6, agrees)]],
-    ['waits silent', {}, [silent(4), answered(6, agrees)]],
-    ['found', { contactAllPoints: false }, [silent(4), answered(6, agrees)]],
-    ['waits discovery', { contactAllPoints: false }, [failed, answered(6, agrees)]],
-    ['waits agreement', { contactAllPoints: false }, [answered(6, { founder: uidOf(4) })]],
+    ['complete', {}, [answered(4, { mayFound: false }), answered(6)]],
+    ['complete,waits founder', {}, [answered(4), answered(6)]],
+    ['waits silent', {}, [silent(4), answered(6)]],
+    ['complete', { contactAllPoints: false }, [silent(4), answered(6)]],
+    ['waits discovery', { contactAllPoints: false }, [failed, answered(6)]],
     ['waits cluster', { newClusterEnabled: false }, [4, 6].map((n) => answered(n, { mayFound: false }))],
-    ['waits contactPoints', {}, [silent(4), answered(6, { ...agrees, members: [addressOf(5)] })]],
+    ['waits contactPoints', {}, [silent(4), answered(6, { members: [addressOf(5)] })]],
     ['waits contactPoints', { requiredContactPoints: 3 }, [answered(4, answerOf(6)), answered(6)]],
     ['hangUp 4,waits contactPoints', {}, [answered(4, nodeOf(5)), silent(6)]],
     ['join,hangUp 4,hangUp 6,over', {}, [failed, answered(6, { members: [addressOf(6)] })]],
@@ -93,47 +91,13 @@ describe('what is waited for', () => {
     const { node, at } = rig({ requiredContactPoints: 1, stableMarginMs: 500 })
     at(9000, found())
     expect([node.waiting, node.nextDeadline()]).toEqual([{ for: 'stability', remainingMs: 500 }, 9500])
-    expect(at(9500)).toBe('found')
-  })
-
-  it('is a word that was asked for since it is a candidate, and asked for often', () => {
-    const { node, at } = rig({ probeIntervalMs: 2000 })
-    at(0, found(6))
-    expect([at(10, answered(6, agrees)), node.nextDeadline(), at(200), at(210, answered(6, agrees))]).toEqual(
-      ['waits agreement', 200, 'ask 6', 'found'],
-    )
-  })
-
-  it('is whoever it has named, though discovery forgets it and all others agree', () => {
-    const { node, at, dues } = rig({ contactAllPoints: false })
-    at(0, found(4, 6))
-    at(0, answered(4))
-    node.answer(0)
-    expect([at(1, found(6)), dues()[0]]).toEqual(['', 1000])
-    at(1000)
-    at(1000, silent(4), answered(6, agrees))
-    expect(node.waiting).toEqual({ for: 'agreement', agreeing: 0, required: 2 })
-  })
-
-  it('is the word of whom it has named, who is asked soon when there is a lower one', () => {
-    const { node, at } = rig()
-    at(0, found(3, 4))
-    expect(node.answer(0).founder).toBeUndefined()
-    at(0, answered(4))
-    node.answer(0)
-    at(10, answered(3))
-    expect([node.answer(10).founder, at(100)]).toEqual([undefined, 'ask 4'])
-    at(110, answered(4, { founder: uidOf(4) }))
-    expect([node.answer(110).founder, at(200)]).toEqual([undefined, 'ask 4'])
-    at(210, answered(4))
-    expect(node.answer(210).founder).toBe(uidOf(3))
+    expect(at(9500)).toBe('complete')
   })
 
   it('is said with five names at most', () => {
     const points = [1, 2, 3, 4, 5, 6].map((n) => ({ address: point(n), fault: 'x' }))
     expect(waitingText({ for: 'silent', silent: points })).toContain('10.0.0.5:7626 (x) and 1 more.')
     expect(waitingText({ for: 'silent', silent: points.slice(1) })).toContain('10.0.0.6:7626 (x).')
-    expect(waitingText({ for: 'agreement', agreeing: 1, required: 3 })).toContain('only 1 of 3')
     expect(waitingText({ for: 'contactPoints', answering: 1, required: 3, silent: [] })).toContain(
       'names no others',
     )
@@ -153,15 +117,6 @@ describe('who asks', () => {
     at(0, found(6, 7))
     at(0, answered(6), silent(7), input)
     expect(dues()).toEqual(dueMs)
-  })
-
-  it('as a member while a question is under way is asked again, once', () => {
-    const { at, dues } = rig({ requiredContactPoints: 9 })
-    at(0, found(6))
-    at(10, asked(6, true), asked(6), answered(6))
-    expect(at(100)).toBe('ask 6')
-    at(110, asked(6), answered(6))
-    expect(dues()).toEqual([1110])
   })
 })
 
@@ -194,18 +149,20 @@ it('a connection that would be silent for long is given up', () => {
   const { at } = rig({ probeIntervalMs: 3000 })
   at(0, found(4, 6))
   at(0, answered(4))
-  expect(at(0, answered(6))).toBe('hangUp 6,waits founder')
+  expect(at(0, answered(6))).toBe('hangUp 6,complete,waits founder')
 })
 
 describe('the end', () => {
   it('is a join through five members at most, the first of each list first', () => {
     const { node, at } = rig()
     at(0, found(6, 7))
-    const [decided] = node.handle(
+    const effects = node.handle(
       [6, 7].map((n) => answered(n, { members: [n, 10 + n, 20 + n].map(addressOf) })),
       1,
     )
-    expect(decided).toMatchObject({ seeds: [6, 7, 16, 17, 26].map(addressOf) })
+    expect(effects.find(({ type }) => type === 'decided')).toMatchObject({
+      seeds: [6, 7, 16, 17, 26].map(addressOf),
+    })
     expect(node.answer(1)).toEqual(answerOf(5, { mayFound: false }))
   })
 
@@ -222,27 +179,7 @@ describe('the end', () => {
       '',
       'gaveUp contactPoints,hangUp 6,over',
     ])
-    expect([at(200_000, found(7), { type: 'founded' }), node.nextDeadline(), node.waiting]).toEqual([
-      '',
-      undefined,
-      undefined,
-    ])
-  })
-
-  it('of a founder comes when all who answer know', () => {
-    const { node, at } = rig()
-    const order: BootstrapInput = { type: 'told', seeds: [addressOf(5)] }
-    at(0, found(6, 7, 8))
-    expect([at(1, order), at(2, order, silent(6), answered(7)), node.answer(2)]).toEqual([
-      'found',
-      '',
-      answerOf(5, agrees),
-    ])
-    expect([at(3, { type: 'founded' }), at(4, asked(7), answered(6), silent(8)), at(5, answered(7))]).toEqual(
-      ['hangUp 6,ask 7', 'hangUp 8', 'hangUp 7,over'],
-    )
-    expect(node.answer(5).founder).toBeUndefined()
-    expect(rig().at(0, order, { type: 'founded' })).toBe('found,over')
+    expect([at(200_000, found(7)), node.nextDeadline(), node.waiting]).toEqual(['', undefined, undefined])
   })
 })
 
@@ -256,43 +193,28 @@ it.each([found(), failed])('news during a lookup that ends as %j bring one more'
   expect(node.nextDeadline()).toBe(100_101)
 })
 
-describe('where a cluster is remembered', () => {
-  const remembering = (...numbers: number[]) => ({
-    lastCluster: { isDissolved: false, others: numbers.map(nodeOf), voters: numbers.map((n) => `n${n}`) },
-  })
+it('names the remembered members that are missing while too few contact points answer', () => {
+  const { node, at } = rig({ remembered: ['n5', 'n6', 'n7'], requiredContactPoints: 3 })
+  at(0, found(6, 7))
+  expect(at(1, answered(6), silent(7))).toBe('waits lastMembers')
+  expect(waitingText(node.waiting!)).toMatch(/missing: n7\./)
+})
 
-  it('contact points get no word while a member is missing, however many of them agree', () => {
-    const { node, at } = rig({ ...remembering(6, 7), contactAllPoints: false })
-    expect([at(0), at(1, found(6, 7)), at(2, answered(6, agrees))]).toEqual([
-      'asks,lookUp',
-      'ask 6,ask 7',
-      'asks',
-    ])
-    expect(at(3, silent(7))).toBe('stands,waits lastMembers')
-    expect(node.answer(3)).toMatchObject({ founder: undefined, goesByMemory: true })
-    expect(waitingText(node.waiting!)).toMatch(/missing: n7\./)
-    at(1100)
-    expect(at(1101, answered(6), answered(7))).toBe('asks,waits agreement')
-    at(1300)
-    expect(at(1301, answered(6, agrees))).toBe('found,founds')
-  })
+it('names the lowest candidate to older releases, once enough contact points answer', () => {
+  const { node, at } = rig({ requiredContactPoints: 3 })
+  at(0, found(3, 4))
+  at(1, answered(4))
+  expect(node.answer(1).founder).toBeUndefined()
+  at(2, answered(3, { mayFound: false }))
+  expect(node.answer(2).founder).toBe(uidOf(4))
+})
 
-  it('a node that remembers none founds none beside one that goes by its memory', () => {
-    const { node, at } = rig()
-    at(0, found(6, 7))
-    expect(at(1, answered(6, agrees), answered(7, { goesByMemory: true }))).toBe('votes,waits lastMembers')
-    expect(node.answer(1).founder).toBeUndefined()
-    expect(waitingText(node.waiting!)).toMatch(/^10.0.0.7:7355 remembers a cluster/)
-  })
-
-  it('a node that has named a contact point stands only when that one has withdrawn', () => {
-    const { node, at } = rig({ ...remembering(), stableMarginMs: 400 })
-    at(0, found(4, 7))
-    at(1, answered(4, { founder: uidOf(4) }), silent(7))
-    expect(node.answer(2).founder).toBe(uidOf(4))
-    expect(at(400)).not.toMatch(/stands/)
-    expect(node.answer(400)).toMatchObject({ founder: undefined, goesByMemory: true })
-    at(1100)
-    expect(at(1101, answered(4))).toBe('stands')
-  })
+it('F4: reports a contact point that rejects this node', () => {
+  const { node, at } = rig()
+  at(0, found(6))
+  const [effect] = node.handle(
+    [{ type: 'silent', contactPoint: point(6), fault: '401', isRejected: true }],
+    1,
+  )
+  expect(effect).toMatchObject({ discovered: { isRejected: true } })
 })

@@ -1,11 +1,12 @@
-/** Nodes that bootstrap in virtual time: the real coordinators, with a network and discoveries that a test can spoil. */
+/** Runs real coordinators and membership machines in virtual time. Discovery and HTTP are simulated. */
 
-import type { ContactAnswer } from '../../src/bootstrap/contact.js'
+import { type ContactAnswer, memberContact } from '../../src/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../src/bootstrap/coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from '../../src/bootstrap/coordinator-io.js'
 import type { Address, UniqueAddress } from '../../src/core/model/address.js'
-import { compareAddress, formatAddress } from '../../src/core/model/address.js'
-import { type Timer, VirtualClock } from '../../src/time/virtual-clock.js'
+import { formatAddress } from '../../src/core/model/address.js'
+import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
+import type { Timer, VirtualClock } from '../../src/time/virtual-clock.js'
 
 export interface NodePlan {
   readonly startMs: number
@@ -15,13 +16,9 @@ interface Node {
   readonly self: UniqueAddress
   readonly contactPoint: Address
   readonly coordinator: Coordinator
-  /** Number of the node that founded its cluster. */
-  cluster: number | undefined
-  memberSinceMs: number | undefined
   /** Contact points to which it holds a connection. */
   readonly open: Set<string>
-  isUp: boolean
-  gaveUp: boolean
+  process?: SimNode
   timer: Timer | undefined
 }
 
@@ -30,8 +27,6 @@ export interface WorldOptions {
   readonly random: () => number
   /** What discovery tells a node, by number; undefined when the lookup fails. */
   readonly discover: (node: number, nowMs: number) => readonly number[] | undefined
-  /** Whether a question gets its answer. Default: always. */
-  readonly reaches?: (from: number, to: number, nowMs: number) => boolean
   /** Default 1. */
   readonly latencyMs?: number
 }
@@ -48,13 +43,23 @@ export const DEFAULTS = {
 } as const
 
 export class World {
-  readonly clock = new VirtualClock()
+  readonly sim: Simulation
+  readonly clock: VirtualClock
   readonly nodes: Node[] = []
   questions = 0
   readonly #options: WorldOptions
 
   constructor(plans: readonly NodePlan[], options: WorldOptions) {
     this.#options = options
+    const { requiredContactPoints } = options.settings
+    const latency = { minMs: 0.1, maxMs: options.latencyMs ?? 1 }
+    this.sim = new Simulation({
+      seed: 1,
+      watched: false,
+      latency,
+      settings: { cluster: 'w', seeds: [], requiredContactPoints },
+    })
+    this.clock = this.sim.clock
     for (const [number, { startMs }] of plans.entries()) {
       const self = {
         uid: (number + 1).toString(16).padStart(16, '0'),
@@ -66,15 +71,11 @@ export class World {
         self,
         contactPoint: pointOf(number),
         coordinator: new Coordinator(settings),
-        cluster: undefined,
-        memberSinceMs: undefined,
         open: new Set(),
-        isUp: false,
-        gaveUp: false,
         timer: undefined,
       })
       this.clock.schedule(startMs, () => {
-        this.#node(number).isUp = true
+        this.#node(number).process = this.sim.start({ ...self, ...self.address })
         this.#handle(number, [])
       })
     }
@@ -85,15 +86,13 @@ export class World {
   }
 
   founders(): readonly number[] {
-    return [...new Set(this.nodes.flatMap(({ cluster }) => cluster ?? []))]
+    return this.nodes.flatMap(
+      ({ process }, number) => process?.eventsOf('clusterFounded').map(() => number) ?? [],
+    )
   }
 
   get isWhole(): boolean {
-    return this.nodes.every(({ cluster }) => cluster !== undefined)
-  }
-
-  tell(number: number, input: BootstrapInput): void {
-    this.#handle(number, [input])
+    return this.nodes.every(({ process }) => process?.state.members.length === this.nodes.length)
   }
 
   #node(number: number): Node {
@@ -124,24 +123,9 @@ export class World {
       this.clock.schedule(latencyMs, () => this.#handle(number, [input]))
     } else if (effect.type === 'ask') this.#ask(number, effect.contactPoint)
     else if (effect.type === 'hangUp') node.open.delete(formatAddress(effect.contactPoint))
-    else if (effect.type === 'gaveUp') node.gaveUp = true
-    else if (effect.type === 'decided') this.#decided(number, effect.decision, effect.seeds)
-  }
-
-  #decided(number: number, decision: 'found' | 'join', seeds: readonly Address[]): void {
-    if (decision === 'found') {
-      this.#enter(number, number)
-      this.clock.schedule(0, () => this.#handle(number, [{ type: 'founded' }]))
-      return
-    }
-    const seed = this.nodes.find(({ self }) => compareAddress(self.address, seeds[0] as Address) === 0)
-    this.clock.schedule(1, () => this.#enter(number, seed?.cluster as number))
-  }
-
-  #enter(number: number, cluster: number): void {
-    const node = this.#node(number)
-    node.cluster = cluster
-    node.memberSinceMs = this.nowMs
+    else if (effect.type === 'discovered')
+      this.sim.command(node.process!, { type: 'join', discovered: effect.discovered })
+    else if (effect.type === 'decided') this.sim.command(node.process!, { type: 'join', seeds: effect.seeds })
   }
 
   #ask(from: number, contactPoint: Address): void {
@@ -149,21 +133,16 @@ export class World {
     const to = Number(contactPoint.host.split('.')[3])
     const asker = this.#node(from)
     const target = this.#node(to)
-    const { latencyMs = 1, reaches = () => true } = this.#options
-    if (!target.isUp) {
+    const { latencyMs = 1 } = this.#options
+    if (target.process === undefined) {
       this.clock.schedule(latencyMs, () => this.#silent(from, contactPoint, 'refused'))
-      return
-    }
-    if (!reaches(from, to, this.nowMs)) {
-      const { probeTimeoutMs = DEFAULTS.probeTimeoutMs } = this.#options.settings
-      this.clock.schedule(probeTimeoutMs, () => this.#silent(from, contactPoint, 'timeout'))
       return
     }
     asker.open.add(formatAddress(contactPoint))
     const by = {
       uid: asker.self.uid,
       contactPoint: formatAddress(asker.contactPoint),
-      isMember: asker.cluster !== undefined,
+      isMember: false,
     }
     this.clock.schedule(latencyMs, () => {
       this.#handle(to, [{ type: 'asked', by }])
@@ -178,15 +157,8 @@ export class World {
   }
 
   #answer(number: number): ContactAnswer {
-    const { coordinator, cluster, self } = this.#node(number)
-    if (cluster === undefined) return coordinator.answer(this.nowMs)
-    return {
-      cluster: 'w',
-      ...self,
-      members: [self.address],
-      mayFound: false,
-      founder: undefined,
-    }
+    const { coordinator, process } = this.#node(number)
+    return memberContact(process!.state) ?? coordinator.answer(this.nowMs)
   }
 }
 

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest'
 import { VerdictTally } from '../../src/cluster/detection/false-positives.js'
 import { CounterSums } from '../../src/cluster/diagnostics/counter-sums.js'
 import { EventHub } from '../../src/cluster/events/hub.js'
-import { MembersMemory } from '../../src/cluster/founding/members-memory.js'
 import {
   type DrivenMachine,
   Driver,
@@ -15,7 +14,6 @@ import { LinkWishes } from '../../src/cluster/lifecycle/link-refs.js'
 import { Comebacks } from '../../src/cluster/lifecycle/rejoin-policy.js'
 import { formatAddress } from '../../src/core/model/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
-import type { LastMember } from '../../src/core/model/settings.js'
 import { silent } from '../../src/options/network.js'
 import { VirtualClock } from '../../src/time/virtual-clock.js'
 import type { Transport } from '../../src/transport/transport.js'
@@ -127,29 +125,6 @@ it('counters stay monotonic across incarnations', () => {
       sent: 5 * [5, 7, 8].indexOf(sent) + sent,
       lost: 1,
     })
-  }
-})
-
-it('the members of a cluster are written down a moment after each change, and once', async () => {
-  const clock = new VirtualClock()
-  const written: string[] = []
-  const keeper = {
-    read: async () => [],
-    write: (list: readonly LastMember[]) => void written.push(list.map(({ nodeId }) => nodeId).join()),
-  }
-  const memory = new MembersMemory(keeper, clock, silent)
-  await memory.load()
-  for (const nodeId of ['n2', 'n3', 'n4']) {
-    const look = () => [{ nodeId, address: { host: 'h', port: 1 } }]
-    for (let change = 0; change < 3; change++) {
-      memory.changed(look)
-      clock.runFor(300)
-    }
-    clock.runFor(1000)
-    expect(written.splice(0)).toEqual([expect.stringMatching(new RegExp(`^${nodeId}`))])
-    memory.changed(look)
-    memory.settle(look)
-    expect([written, clock.nextEventMs()]).toEqual([[], undefined])
   }
 })
 

@@ -181,14 +181,12 @@ describe('the members that are kept', () => {
     return { written, read: async () => known, write }
   }
 
-  it('are written where the machine asks for it', async () => {
-    const lastMembers = keeper()
-    const { life, run } = await member({}, { lastMembers })
-    await run(10)
-    life().removed = [aMember(9)]
-    life().act({ type: 'remember' })
-    await run(10)
-    expect(lastMembers.written.at(-1)).toBe('n1,n200,n9')
+  it('are empty if they cannot be read', async () => {
+    const { life } = await joining(
+      {},
+      { lastMembers: { ...keeper(), read: () => Promise.reject(new Error('damaged')) } },
+    )
+    expect(life().made?.facts?.lastMembers).toEqual([])
   })
 
   it('are read before the first join', async () => {
@@ -196,21 +194,16 @@ describe('the members that are kept', () => {
     expect(life().made?.facts?.lastMembers).toEqual([OTHER])
   })
 
-  it.each([
-    'memberJoined',
-    'memberWeaklyUp',
-    'memberUp',
-    'memberExited',
-    'memberRemoved',
-    'convergenceReached',
-  ] as const)('are written moments after %s', async (type) => {
-    const lastMembers = keeper()
-    const { life, run } = await member({}, { lastMembers })
-    life().removed = [aMember(9)]
-    life().publish({ type, member: OTHER, cause: 'left' } as ClusterEvent)
-    await run(10)
-    expect(lastMembers.written).toEqual(['n1,n200,n9'])
-  })
+  it.each(['memberJoined', 'memberWeaklyUp', 'memberUp', 'memberExited', 'memberRemoved'] as const)(
+    'are written moments after %s',
+    async (type) => {
+      const lastMembers = keeper()
+      const { life, run } = await member({}, { lastMembers })
+      life().publish({ type, member: OTHER, cause: 'left' } as ClusterEvent)
+      await run(10)
+      expect(lastMembers.written).toEqual(['n1,n200'])
+    },
+  )
 
   it.each([
     ['left', 'n200'],
@@ -225,25 +218,6 @@ describe('the members that are kept', () => {
     disk.resolve()
     await run()
     expect(told('closed')).toHaveLength(1)
-  })
-
-  it('tell the next incarnation for how long each was missed', async () => {
-    const { life, run } = await member(rejoin, { lastMembers: keeper([OTHER]) })
-    life().missed.set(OTHER.nodeId, 20_000)
-    life().end('downed')
-    await run(5000)
-    expect(life().made?.facts?.lastMembers).toContainEqual(
-      expect.objectContaining({ nodeId: OTHER.nodeId, missedForMs: 20_000 }),
-    )
-  })
-
-  it('are the few that stay, where it was sent off with most', async () => {
-    const lastMembers = keeper()
-    const { life, run } = await member({}, { lastMembers })
-    life().staying = [OTHER]
-    life().end('downed')
-    await run(300)
-    expect(lastMembers.written).toEqual(['n200'])
   })
 })
 

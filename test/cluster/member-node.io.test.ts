@@ -74,7 +74,6 @@ function makeNode(extra: Partial<MemberOptions> = {}, early: readonly TransportE
         nextDeadline: () => machine.nextDeadline(),
         memberCount: () => 0,
         self: () => machine.self(),
-        recentlyRemoved: () => machine.recentlyRemoved(),
         state: () => machine.state(),
         broadcastRoomInMs: (nowMs) => machine.broadcastRoomInMs(nowMs),
         explain: (nowMs) => machine.explain(nowMs),

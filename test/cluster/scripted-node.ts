@@ -26,9 +26,6 @@ export class Life {
   readonly transport: Transport
   state: ClusterState
   made: { seeds: readonly Address[]; facts: MachineFacts | undefined } | undefined
-  removed: Member[] = []
-  staying: Member[] = []
-  missed = new Map<string, number>()
   #sink: ((batch: readonly TransportEvent[]) => void) | undefined
   #effects: Effect[] = []
 
@@ -56,9 +53,6 @@ export class Life {
     state: () => this.state,
     self: () => this.state.self,
     memberCount: () => this.state.members.length,
-    recentlyRemoved: () => this.removed,
-    missedMembers: () => this.missed,
-    fewThatStay: () => this.staying,
     broadcastRoomInMs: () => 0,
     explain: unscripted,
     troubles: unscripted,

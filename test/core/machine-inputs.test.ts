@@ -250,7 +250,10 @@ it.each([
 it('counts a process pause neither against the join timeout nor as event loop lag', () => {
   const outside = setUp(0)
   outside.run(20_000, { type: 'join' })
-  expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(inShort)).toEqual(['selfPaused', 'probe 2'])
+  expect(outside.run(14_000, { type: 'paused', gapMs: 5000 }).map(inShort)).toEqual([
+    'selfPaused',
+    ...Array(14).fill('probe 2'),
+  ])
   const { machine } = setUp(2)
   machine.handle(
     [
@@ -284,7 +287,9 @@ it('asks a member that owes a roll call answer, or was probed, as soon as it is 
 
 it('nominates the asking peer in its first answer, and waits for a member that is verifying', () => {
   const { run } = setUp(0)
-  expect(run(0, { type: 'join' }, link(2), from(2, { type: 'initJoin' })).at(-1)).toMatchObject({
+  expect(
+    run(0, { type: 'join' }, link(2), from(2, { type: 'initJoin', isAboutToFound: true })).at(-1),
+  ).toMatchObject({
     message: { named: uid(2) },
   })
   run(5000, from(2, { type: 'initJoinAck' }))

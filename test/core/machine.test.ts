@@ -233,10 +233,11 @@ describe('membership machine', () => {
     const first = net.start(1)
     net.input(first, { type: 'linkUp', peer: closing, session: 1 })
     const message = { type: 'initJoinNack', reason: 'closing' } as const
-    net.input(first, { type: 'message', from: closing.uid, session: 1, message })
-    net.run(20_000)
+    for (let second = 0; second < 35; second++) {
+      net.input(first, { type: 'message', from: closing.uid, session: 1, message })
+      net.run(1000)
+    }
     expect(first.machine.state().members).toEqual([])
-    net.run(20_000)
     expect(first.terminated).toBe('joinTimeout')
   })
 

@@ -1,126 +1,68 @@
-/** What a node remembers of the last cluster that it was in, so that it finds that one again before it founds another. */
-import type { Uid } from '../../core/model/address.js'
-import type { ClusterEvent, ClusterState, Member, MemberStatus } from '../../core/model/model.js'
+/** Selects the members that a node remembers. They are its contacts after a restart (F1, F2). */
+import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
 import type { LastMember } from '../../core/model/settings.js'
-import type { SignOfLife } from './referee-absence.js'
 
-/** Of those that are asked without a vote: those of a large cluster are too many. */
+/** At most this many joining members, and this many earlier ones, are remembered beside the contacts. */
 const FORMER_MAX = 15
 
-const CHANGES: ReadonlySet<ClusterEvent['type']> = new Set([
-  'memberJoined',
-  'memberWeaklyUp',
-  // Of who comes up quickly, and of those that a newcomer finds, nothing earlier is told.
-  'memberUp',
-  'memberExited',
-  'memberRemoved',
-  // From then on all know who was removed.
-  'convergenceReached',
-  // Somebody may have been heard at a new address.
-  'foundingWaits',
-])
+const CHANGES = new Set(['memberJoined', 'memberWeaklyUp', 'memberUp', 'memberExited', 'memberRemoved'])
 
 export function changesLastMembers({ type }: ClusterEvent): boolean {
   return CHANGES.has(type)
 }
 
+/** An entry without a nodeId is a configured seed, or else the address of a cluster to join. */
+export type StoredMember = LastMember & { readonly isSeed?: boolean }
+
+/** Stores the remembered members across processes. */
 export interface LastMembersKeeper {
-  /** Read once, before the first join. Empty where nothing is remembered. */
-  read(): Promise<readonly LastMember[]>
-  /** Called when the members have changed, not for each event. What was written last counts. */
-  write(members: readonly LastMember[]): void
-  /** Resolves when what was to be written is, or cannot be. A node waits for it before it is closed. */
+  /** Called once, before the first join. */
+  read(): Promise<readonly StoredMember[]>
+  /** Replaces what is stored. */
+  write(members: readonly StoredMember[]): void
+  /** Resolves when pending writes have succeeded or failed. A node waits for this before it closes. */
   settled?(): Promise<void>
-  readonly signOfLife?: SignOfLife
 }
 
 /**
- * All members that count, until they are removed and all others know: also those that are marked as down, who may go on on another side, and
- * those that are being replaced by their restart. So all that end together remember the same; and who was alone remembers that. A newcomer
- * remembers the others without itself: it may have come up without knowing. The first members remember each other as soon as they are as many
- * as come up together. Newcomers are to be asked, and have no vote: they may go on when this node does not. Undefined where this node is no
- * member, or marked as down. One that exits counts no more, whether or not its process lives to see the removal.
+ * The members that have been up, including downed ones, which may still run behind a partition. Joining
+ * members are added as `isFormer`. Undefined, to keep the previous list, if this node is down or no member.
  */
-export function lastMembersOf(
-  state: ClusterState,
-  minMembers: number,
-  recentlyRemoved: readonly LastMember[] = [],
-): readonly LastMember[] | undefined {
+export function lastMembersOf(state: ClusterState, minMembers: number): readonly LastMember[] | undefined {
   const { self, members, formed } = state
   if (self.status === 'exiting') return othersOf(state)
   if (self.status === 'down' || !members.some(({ uid }) => uid === self.uid)) return undefined
-  if (!formed)
-    return members.length < minMembers
-      ? undefined
-      : members.map((member) => ({ ...identityOf(member), isJoining: true }))
-  const present = newestOf(members)
-  const gone = recentlyRemoved.filter(({ nodeId }) => !present.some((m) => m.nodeId === nodeId))
-  const counted = [...present, ...gone]
-  const here = new Set([self.nodeId, ...counted.map(({ nodeId }) => nodeId)])
-  const newcomers = members.filter(({ nodeId, status }) => isOnItsWayIn(status) && !here.has(nodeId))
-  return [...counted, ...newcomers.slice(0, FORMER_MAX).map((m) => ({ ...identityOf(m), isFormer: true }))]
+  if (!formed) return members.length < minMembers ? undefined : members.map(identityOf)
+  const joining = members.filter((m) => m.uid !== self.uid && ['joining', 'weaklyUp'].includes(m.status))
+  return withFormer(newestOf(members), joining)
 }
 
-/**
- * With those that were members before, the latest first. They are looked for as well: they may have been on their way to this cluster when it
- * ended, or have founded another one.
- */
+/** Appends the `known` nodes that are not among `members`. They are dialled, but do not count for F2. */
 export function withFormer(
   members: readonly LastMember[],
   known: readonly LastMember[],
 ): readonly LastMember[] {
   if (members.length === 0) return members
-  const here = new Set(members.map(({ nodeId }) => nodeId))
-  const former = known.filter(({ nodeId }) => !here.has(nodeId)).slice(0, FORMER_MAX)
-  return [...members, ...former.map(({ nodeId, address }) => ({ nodeId, address, isFormer: true }))]
+  const present = new Set(members.map(({ nodeId }) => nodeId))
+  const former = known.filter(({ nodeId }) => !present.has(nodeId)).slice(0, FORMER_MAX)
+  return [...members, ...former.map((member) => ({ ...identityOf(member), isFormer: true }))]
 }
 
-/** The cluster goes on without whoever leaves it, who founds no other one beside it. Undefined for the last one. */
+/** What a node remembers when it leaves. Undefined for the last member. */
 export function othersOf({ self, members }: ClusterState): readonly LastMember[] | undefined {
   const others = newestOf(members.filter(({ nodeId }) => nodeId !== self.nodeId))
   return others.length === 0 ? undefined : others
 }
 
-/** Whoever was sent off with most others has no vote, like one that has left: the few that stay go on by their last words. */
-export function stayersOf(few: readonly LastMember[]): readonly LastMember[] | undefined {
-  return few.length === 0 ? undefined : few.map(({ nodeId, address }) => ({ nodeId, address }))
-}
-
-/** What a node that has gone down remembers, with how long it had `missed` each. Undefined where it has not. */
-export function withMissed(
-  known: readonly LastMember[],
-  missed: ReadonlyMap<string, number> | undefined,
-): readonly LastMember[] | undefined {
-  if (missed === undefined || missed.size === 0) return undefined
-  return known.map(({ missedForMs: _, ...member }) => {
-    const missedForMs = missed.get(member.nodeId) ?? 0
-    return missedForMs > 0 && member.isFormer !== true ? { ...member, missedForMs } : member
-  })
-}
-
-/** Of each node that counts the newest incarnation. */
+/** The newest incarnation of each node that has been up and is not exiting. */
 function newestOf(members: readonly Member[]): readonly LastMember[] {
-  const counted = new Set(members.filter(hasCounted).map(({ nodeId }) => nodeId))
+  const counted = new Set(members.flatMap((m) => (m.upNumber > 0 && m.status !== 'exiting' ? m.nodeId : [])))
   const newest = new Map<string, Member>()
-  for (const member of members) {
-    const known = newest.get(member.nodeId)
-    if (counted.has(member.nodeId) && isNewer(member.uid, known?.uid)) newest.set(member.nodeId, member)
-  }
+  for (const m of members)
+    if (counted.has(m.nodeId) && m.uid > (newest.get(m.nodeId)?.uid ?? '')) newest.set(m.nodeId, m)
   return [...newest.values()].map(identityOf)
 }
 
-function isOnItsWayIn(status: MemberStatus): boolean {
-  return status === 'joining' || status === 'weaklyUp'
-}
-
-function identityOf({ nodeId, address }: Member): LastMember {
-  return { nodeId, address }
-}
-
-function hasCounted({ status, upNumber }: Member): boolean {
-  return upNumber > 0 && status !== 'exiting'
-}
-
-function isNewer(uid: Uid, than: Uid | undefined): boolean {
-  return than === undefined || uid > than
+function identityOf({ nodeId, address, uid }: LastMember): LastMember {
+  return { nodeId, address, ...(uid !== undefined && { uid }) }
 }

@@ -38,14 +38,6 @@ export interface DrivenMachine {
   /** How many members `state()` has, and this one of them, without making the rest. */
   memberCount(): number
   self(): Member
-  /** Members whose removal others may not know of. */
-  recentlyRemoved(): readonly LastMember[]
-  /** Where it was sent off with most others: those that go on. */
-  fewThatStay?(): readonly LastMember[]
-  /** Where it has gone down: for how long it had missed each nodeId. */
-  missedMembers?(): ReadonlyMap<string, number>
-  /** While it is outside: the members of its last cluster, where some were heard at new addresses, or in a later cluster. */
-  membersWhileOutside?(): readonly LastMember[] | undefined
   affiliationOf?(uid: Uid): Affiliation
   toldDate?(): ToldDate | undefined
   /** Until when the member that was asked for admission has time to answer. */
@@ -63,8 +55,7 @@ export interface DrivenMachine {
 export interface MachineFacts extends IdentityRules {
   readonly lastMembers?: readonly LastMember[]
   readonly clusterAt?: readonly Address[]
-  readonly isClusterLater?: boolean
-  readonly wasRefereeAway?: boolean
+  readonly hasNewSeeds?: boolean
   readonly metadata?: Metadata
 }
 
@@ -90,8 +81,6 @@ export interface DriverOutlet {
   terminated(reason: TerminationReason, detail: string, next: NextIncarnation | undefined): void
   /** Of the downing strategy. A `lease` input answers `acquire` and `note`. */
   lease(request: 'acquire' | 'release' | 'note', removed: readonly string[]): void
-  /** `membersWhileOutside` has changed. */
-  remember?(): void
   /** A message this node could not even encode or send: a bug worth a log line, never a crash. */
   sendFault(error: unknown, message: Message): void
   /** The machine or a listener's bracket broke; the driver has stopped. */
@@ -235,8 +224,6 @@ export class Driver {
       this.#outlet.terminated(effect.reason, effect.detail, effect.next)
     } else if (effect.type === 'acquireLease' || effect.type === 'releaseLease') {
       this.#outlet.lease(effect.type === 'acquireLease' ? 'acquire' : 'release', [])
-    } else if (effect.type === 'remember') {
-      this.#outlet.remember?.()
     } else if (effect.type === 'noteLease') {
       this.#outlet.lease('note', effect.removed)
     } else {
@@ -334,8 +321,11 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
         return { type: 'dialFailed', address: event.address, isRefused: true, isAnswered: true }
       return { type: 'dialFailed', address: event.address, isRefused: false, isAnswered: true }
     case 'badInput': {
-      const address = event.reason === 'quarantined' ? parseAddress(event.remote) : undefined
-      return address === undefined ? undefined : { type: 'quarantinedAnswers', address }
+      if (event.reason !== 'quarantined' && event.reason !== 'unauthenticated') return undefined
+      const address = parseAddress(event.remote)
+      if (address === undefined) return undefined
+      if (event.reason === 'quarantined') return { type: 'quarantinedAnswers', address }
+      return { type: 'dialFailed', address, isRefused: false, isAnswered: true }
     }
     case 'laneOpened':
     case 'laneFailed':
@@ -348,7 +338,7 @@ function command(
   links: LinkWisher,
   effect: Exclude<
     Effect,
-    { type: 'send' | 'publish' | 'terminate' | 'acquireLease' | 'releaseLease' | 'noteLease' | 'remember' }
+    { type: 'send' | 'publish' | 'terminate' | 'acquireLease' | 'releaseLease' | 'noteLease' }
   >,
 ): void {
   switch (effect.type) {

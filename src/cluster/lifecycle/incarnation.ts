@@ -4,8 +4,13 @@
  */
 import type { Address, UniqueAddress } from '../../core/model/address.js'
 import type { NextIncarnation } from '../../core/model/machine-io.js'
-import type { ClusterEvent, ClusterState, Message, TerminationReason } from '../../core/model/model.js'
-import type { LastMember } from '../../core/model/settings.js'
+import type {
+  ClusterEvent,
+  ClusterState,
+  Discovered,
+  Message,
+  TerminationReason,
+} from '../../core/model/model.js'
 import { isThenable } from '../../messaging/bytes.js'
 import type { TopicTable } from '../../messaging/dispatch/topics.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
@@ -20,7 +25,6 @@ import type { BeatRecord } from '../diagnostics/heartbeat-recorder.js'
 import type { Closed, ShellEvent } from '../events/events.js'
 import { withOwnTopic } from '../events/handler-failure.js'
 import type { EventHub } from '../events/hub.js'
-import { lastClusterOf, type Seeker } from '../founding/seeker.js'
 import { leaseOf } from '../lease/lease-majority.js'
 import { LeaseKeeper } from '../lease/lease-renewer.js'
 import { SHELL_LIMITS } from '../limits.js'
@@ -72,14 +76,10 @@ export interface Holder {
   /** Its user's word before the first join; undefined where there is none, or none any more. */
   takeSetup(): (() => unknown) | undefined
   factsOf(self: UniqueAddress): MachineFacts
-  /** Where an earlier process was to join a cluster. */
-  sentTo(): readonly Address[]
   /** Undefined: the seeds of the options. */
   findSeeds(self: UniqueAddress, seeker: Seeker): Promise<readonly Address[] | undefined> | undefined
   /** Told before everybody else. */
   noted(event: ClusterEvent): void
-  /** What is to be remembered has changed without an event. */
-  remember(): void
   /** Before the exit. */
   finishWork(done: () => void): void
   /** Up or weakly up. */
@@ -88,14 +88,21 @@ export interface Holder {
   ended(ending: Ending): void
 }
 
-const HAS_LAST_WORDS: ReadonlySet<TerminationReason> = new Set(['left', 'downed', 'yielded'])
-
-/** What an incarnation has from the one before. */
-interface Predecessor {
-  readonly address?: Address
-  readonly firstSeeds?: readonly Address[]
-  readonly isClusterLater?: boolean
+/** An incarnation, as discovery sees it. */
+export interface Seeker {
+  /** The nodeIds of the members of its last cluster. */
+  readonly remembered: readonly string[]
+  discovered(discovered: Discovered): void
+  /** Forces it to found a cluster, unless it is in one. */
+  found(): void
+  /** Calls `listener` when it has been admitted, or has founded a cluster. */
+  onceInside(listener: () => void): void
+  /** A7b: the addresses of missing voters, and those of them that discovery does not list. */
+  missing(): readonly Address[]
+  undiscovered(addresses: readonly Address[]): void
 }
+
+const HAS_LAST_WORDS: ReadonlySet<TerminationReason> = new Set(['left', 'downed', 'yielded'])
 
 export class Incarnation {
   readonly identity: NodeIdentity
@@ -106,8 +113,7 @@ export class Incarnation {
   readonly #parts: IncarnationParts
   readonly #holder: Holder
   /** Asked before all others. */
-  #firstSeeds: readonly Address[]
-  readonly #isClusterLater: boolean
+  #firstSeeds: readonly Address[] = []
   readonly #wishes: LinkWishes
   readonly #live: LiveEndpoint
   readonly #lease: LeaseKeeper
@@ -139,15 +145,13 @@ export class Incarnation {
     identity: NodeIdentity,
     parts: IncarnationParts,
     holder: Holder,
-    { address, firstSeeds = [], isClusterLater = false }: Predecessor = {},
+    address?: Address,
   ) {
     this.identity = identity
     this.transport = parts.transport
     this.#options = options
     this.#parts = parts
     this.#holder = holder
-    this.#firstSeeds = firstSeeds
-    this.#isClusterLater = isClusterLater
     this.#wishes = new LinkWishes(parts.transport)
     const { clock, defer, random, transport } = parts
     const dialler = {
@@ -208,8 +212,8 @@ export class Incarnation {
     return this.#machine?.state().members.some((member) => member.uid === uid) === true
   }
 
-  get membersWhileOutside(): readonly LastMember[] | undefined {
-    return this.#machine?.membersWhileOutside?.()
+  get state(): ClusterState | undefined {
+    return this.#machine?.state()
   }
 
   submit(...inputs: Parameters<Driver['submit']>[0]): void {
@@ -292,11 +296,9 @@ export class Incarnation {
 
   #makeMachine(address: Address): DrivenMachine {
     const self = { address, ...this.identity }
-    return this.#parts.makeMachine(self, this.#seedsFrom([address]), {
-      ...this.#holder.factsOf(self),
-      clusterAt: this.#firstSeeds,
-      isClusterLater: this.#isClusterLater,
-    })
+    const facts = this.#holder.factsOf(self)
+    this.#firstSeeds = facts.clusterAt ?? []
+    return this.#parts.makeMachine(self, this.#seedsFrom([address]), facts)
   }
 
   #seedsFrom(found: readonly Address[]): readonly Address[] {
@@ -306,7 +308,6 @@ export class Incarnation {
   /** Binds, then makes the machine and lets it join. What peers said in between is handled in order. */
   async #begin(): Promise<void> {
     const { transport, clock, codec } = this.#parts
-    if (this.#firstSeeds.length === 0) this.#firstSeeds = this.#holder.sentTo()
     const address = await transport.start((batch) => this.#receive(batch))
     // Given up or closed while it was binding: whoever did that closes the transport.
     if (this.#ending !== undefined) return
@@ -322,7 +323,6 @@ export class Incarnation {
       publish: (event) => this.#publish(event),
       terminated: (reason, detail, next) => this.#terminated(reason, detail, next),
       lease: (request, removed) => this.#lease[request](removed),
-      remember: () => this.#holder.remember(),
       crashed: (error) => this.#crashed(error),
       sendFault: (error, message) => this.#sendFault(error, message),
       malformed: (from, detail) =>
@@ -346,11 +346,13 @@ export class Incarnation {
   }
 
   #asSeeker(self: UniqueAddress): Seeker {
+    const { lastMembers = [] } = this.#holder.factsOf(self)
     return {
-      lastCluster: lastClusterOf(self, this.#holder.factsOf(self).lastMembers),
-      takePart: ({ seeds, ...rest }) => {
-        if (!this.#hasEntered) this.submit({ type: 'join', seeds: [...this.#firstSeeds, ...seeds], ...rest })
-      },
+      remembered: lastMembers.flatMap(({ nodeId, isFormer }) => (isFormer === true ? [] : nodeId)),
+      discovered: (discovered) => this.submit({ type: 'join', discovered }),
+      found: () => void this.found(),
+      missing: () => this.machine.formation.probed,
+      undiscovered: (addresses) => this.submit({ type: 'undiscovered', addresses }),
       onceInside: (listener) => {
         if (this.isInside) listener()
         else this.#onInside = listener
@@ -407,10 +409,6 @@ export class Incarnation {
   #batch(apply: () => void): void {
     this.#holder.hub.batch(apply, () => this.#holder.state)
     if (this.#member || this.#ending !== undefined) return
-    if (this.#onInside !== undefined && this.isInside) {
-      this.#parts.defer(this.#onInside)
-      this.#onInside = undefined
-    }
     if (this.machine.self().status === 'joining') return
     this.#member = true
     this.#joinMs = this.#parts.clock.nowMs() - this.#startedAtMs
@@ -420,6 +418,12 @@ export class Incarnation {
   }
 
   #publish(event: ClusterEvent): void {
+    const onInside = this.#onInside
+    // Called first, so that `bootstrapDecided` precedes the events of the membership.
+    if (onInside !== undefined && this.isInside) {
+      this.#onInside = undefined
+      onInside()
+    }
     this.#holder.noted(event)
     this.detection.note(event)
     if (event.type === 'selfFenced') this.endpoint.plane.hold(true)

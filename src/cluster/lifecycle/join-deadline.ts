@@ -95,7 +95,7 @@ export class JoinWatch {
       if (!machine.state().formed && isInside() && !isLimited) return
       const leftMs = (machine.answerDueMs ?? 0) - clock.nowMs()
       if (leftMs > 0) return this.#limit(machine, leftMs)
-      if (!this.#waitsToFound) return fail(this.failure('joinTimeout', ''))
+      if (isLimited || !this.#waitsToFound) return fail(this.failure('joinTimeout', ''))
       this.#waitsToFound = false
       this.#limit(machine, Math.max(this.#options.joinTimeoutMs, SHELL_LIMITS.foundingSilenceMs))
     })

@@ -12,8 +12,6 @@ export interface Comeback {
   readonly aheadMs?: number | undefined
   /** Where to ask first. */
   readonly firstSeeds: readonly Address[]
-  /** The cluster there was founded while this node was outside. */
-  readonly isClusterLater?: boolean
 }
 
 /** What is known of the incarnation that has ended, and of those before. */
@@ -54,7 +52,7 @@ export class Comebacks {
   #redraws = 0
   #refusals = 0
   /** Of the cluster that this node was to join last, until it has. */
-  #sentTo: Pick<Comeback, 'firstSeeds' | 'isClusterLater'> = { firstSeeds: [] }
+  #sentTo: Pick<Comeback, 'firstSeeds'> = { firstSeeds: [] }
 
   /** `rejoins`: also when it was downed or quarantined. */
   constructor(rejoins: boolean, random: () => number) {
@@ -67,8 +65,7 @@ export class Comebacks {
     const { reason, detail, next } = ending
     if (past.memberForMs !== undefined) this.#joined(past.memberForMs)
     if (reason === 'left' || ending.isFault === true) return undefined
-    if (next?.seeds !== undefined)
-      this.#sentTo = { firstSeeds: next.seeds, ...(next.isClusterLater && { isClusterLater: true }) }
+    if (next?.seeds !== undefined) this.#sentTo = { firstSeeds: next.seeds }
     if (reason === 'joinRefused' && PAST.has(refusalOf(detail))) {
       const draw = this.#redraw(next?.above)
       if (draw !== undefined) return { delayMs: 0, ...draw, ...this.#sentTo }

@@ -4,7 +4,6 @@
  */
 import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
-import type { LastMember } from '../../core/model/settings.js'
 import { SkeinError } from '../../errors.js'
 import { forgetAbort, whenAborted } from '../../options/signals.js'
 import { Deferred } from '../../time/deferred.js'
@@ -12,17 +11,7 @@ import type { TlsOptions, Transport } from '../../transport/transport.js'
 import type { DeathWatches } from '../death-watches.js'
 import { CounterSums } from '../diagnostics/counter-sums.js'
 import type { Closed, ShellEvent } from '../events/events.js'
-import {
-  changesLastMembers,
-  type LastMembersKeeper,
-  lastMembersOf,
-  othersOf,
-  stayersOf,
-  withMissed,
-} from '../founding/last-members.js'
-import { MembersMemory } from '../founding/members-memory.js'
-import { RefereeAbsence } from '../founding/referee-absence.js'
-import type { Seeker } from '../founding/seeker.js'
+import { changesLastMembers, type LastMembersKeeper } from '../founding/last-members.js'
 import type { Membership } from '../membership.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import {
@@ -31,9 +20,11 @@ import {
   Incarnation,
   type IncarnationParts,
   type NodeIdentity,
+  type Seeker,
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
-import { type Comeback, Comebacks } from './rejoin-policy.js'
+import { NodeLifecycle } from './node-lifecycle.js'
+import type { Comeback } from './rejoin-policy.js'
 
 /** What a node is made of; tests hand in their own clock, machine or codec. */
 export interface NodeParts extends IncarnationParts {
@@ -68,8 +59,7 @@ export type FindSeeds = (
 ) => Promise<readonly Address[] | undefined>
 
 /** What stays of a node while its incarnations come and go. */
-export interface StayingNode
-  extends Omit<Holder, 'state' | 'isNew' | 'sentTo' | 'remember' | 'entered' | 'ended'> {
+export interface StayingNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
   readonly watches: DeathWatches
   /** Tells to stop whatever it may do as a member only. */
   stopWork(): void
@@ -83,9 +73,7 @@ export class Incarnations {
   readonly #parts: NodeParts
   readonly #staying: StayingNode
   readonly #holder: Holder
-  readonly #memory: MembersMemory
-  readonly #absence: RefereeAbsence
-  readonly #comebacks: Comebacks
+  readonly #lifecycle: NodeLifecycle
   readonly #sums = new CounterSums()
   /** Those that have ended and still count: they are not in the sums yet. */
   readonly #closing = new Set<Incarnation>()
@@ -94,8 +82,6 @@ export class Incarnations {
   readonly #closed = new Deferred<Closed>()
   #current: Incarnation
   #isFirst = true
-  #hasJoined = false
-  #memberSinceMs: number | undefined
   /** Those before, and what stood on them. Resolves when the address is free. */
   #before: Promise<unknown> = Promise.resolve()
   #startTimer: { cancel(): void } | undefined
@@ -113,9 +99,12 @@ export class Incarnations {
     this.#parts = parts
     this.#staying = staying
     this.#tls = options.tls
-    this.#memory = new MembersMemory(parts.lastMembers, parts.clock, options.logger, options.rejoin)
-    this.#absence = new RefereeAbsence(options.downing, parts.clock, parts.lastMembers?.signOfLife)
-    this.#comebacks = new Comebacks(options.rejoin, parts.random)
+    this.#lifecycle = new NodeLifecycle(options, {
+      clock: parts.clock,
+      random: parts.random,
+      store: parts.lastMembers,
+      state: () => this.#current.state,
+    })
     this.#holder = this.#makeHolder()
     this.#current = new Incarnation(options, identity, parts, this.#holder)
     // Whoever joins awaits it; a failure before that must not count as unhandled.
@@ -138,7 +127,7 @@ export class Incarnations {
 
   /** Up, weakly up, or on its way out. */
   get isMember(): boolean {
-    return this.#memberSinceMs !== undefined
+    return this.#lifecycle.isMember
   }
 
   get closed(): Promise<Closed> {
@@ -154,8 +143,7 @@ export class Incarnations {
       if (fallbackReason !== undefined)
         logger.warn({ ...this.#current.identity }, `native transport: ${fallbackReason}`)
       if (signal?.aborted === true) onAbort()
-      if (this.#parts.lastMembers !== undefined)
-        await Promise.all([this.#memory.load(), this.#absence.load()])
+      if (this.#parts.lastMembers !== undefined) await this.#restore(this.#parts.lastMembers)
       if (!this.#current.hasEnded) void this.#current.start()
       await this.#admission.promise
     } finally {
@@ -173,7 +161,7 @@ export class Incarnations {
   /** A node that has lost its cluster, and is not up in another one yet, has nobody to wait for. */
   leave(): void {
     this.#isToEnd = true
-    if (this.#hasJoined && this.#memberSinceMs === undefined)
+    if (this.#lifecycle.hasJoined && !this.isMember)
       this.#current.retreat({ reason: 'left', detail: 'while it joined again' })
     else this.#current.submit({ type: 'leave', uid: this.#current.identity.uid })
   }
@@ -200,10 +188,21 @@ export class Incarnations {
     if (this.#ending !== undefined) throw this.#closedError()
   }
 
+  async #restore(store: LastMembersKeeper): Promise<void> {
+    try {
+      this.#lifecycle.memory.restore(await store.read())
+    } catch (err) {
+      this.#options.logger.warn(
+        { err },
+        'the members of the last cluster cannot be read; only the seeds are asked',
+      )
+    }
+  }
+
   #makeHolder(): Holder {
     const staying = this.#staying
     const state = () => this.state
-    const isNew = () => !this.#hasJoined
+    const isNew = () => !this.#lifecycle.hasJoined
     return {
       hub: staying.hub,
       topics: staying.topics,
@@ -215,19 +214,9 @@ export class Incarnations {
         return isNew()
       },
       takeSetup: () => staying.takeSetup(),
-      factsOf: (self) => ({
-        ...staying.factsOf(self),
-        lastMembers: this.#memory.members,
-        wasRefereeAway: this.#absence.wasAway(self.address),
-      }),
-      sentTo: () => this.#memory.sentTo,
-      findSeeds: (self, seeker) => {
-        // A listener may have closed it.
-        if (!this.#current.hasEnded) this.#absence.listens(self.address)
-        return staying.findSeeds(self, seeker)
-      },
+      factsOf: (self) => ({ ...staying.factsOf(self), ...this.#lifecycle.inherited }),
+      findSeeds: (self, seeker) => staying.findSeeds(self, seeker),
       noted: (event) => this.#note(event),
-      remember: () => this.#memory.changed(this.#membersNow),
       finishWork: (done) => staying.finishWork(done),
       entered: () => this.#entered(),
       ended: (ending) => this.#ended(ending),
@@ -236,26 +225,11 @@ export class Incarnations {
 
   #note(event: ClusterEvent): void {
     this.#staying.noted(event)
-    if (changesLastMembers(event)) this.#memory.changed(this.#membersNow)
-  }
-
-  readonly #membersNow = (): readonly LastMember[] | undefined =>
-    this.#current.isInside
-      ? lastMembersOf(this.state, this.#options.minMembers, this.#current.machine.recentlyRemoved())
-      : this.#current.membersWhileOutside
-
-  #membersWhenDown(): readonly LastMember[] | undefined {
-    if (!this.#current.isInside) return undefined
-    const { machine } = this.#current
-    return (
-      stayersOf(machine.fewThatStay?.() ?? []) ?? withMissed(this.#memory.members, machine.missedMembers?.())
-    )
+    if (changesLastMembers(event)) this.#lifecycle.membersChanged()
   }
 
   #entered(): void {
-    this.#memberSinceMs = this.#parts.clock.nowMs()
-    this.#hasJoined = true
-    this.#absence.entered()
+    this.#lifecycle.entered()
     this.#admission.resolve()
     if (this.#isFirst) return
     this.#staying.hub.publish({ type: 'rejoined', self: this.state.self })
@@ -266,32 +240,25 @@ export class Incarnations {
 
   #ended(ending: Ending): void {
     this.#staying.stopWork()
-    this.#absence.ended()
     this.#address = this.#current.address ?? this.#address
-    if (ending.reason === 'yielded') this.#memory.forget(ending.next?.seeds)
-    else if (ending.reason === 'left') this.#memory.settle(() => othersOf(this.state))
-    else this.#memory.settle(() => this.#membersWhenDown() ?? this.#membersNow())
-    const comeback = this.#comebackAfter(ending)
+    const comeback = this.#lifecycle.ended(ending, !this.#isToEnd && this.#parts.again !== undefined)
     if (comeback === undefined) this.#finish(ending)
     else this.#comeBack(ending, comeback)
   }
 
-  #comebackAfter(ending: Ending): Comeback | undefined {
-    const since = this.#memberSinceMs
-    const memberForMs = since === undefined ? undefined : this.#parts.clock.nowMs() - since
-    this.#memberSinceMs = undefined
-    if (this.#isToEnd || this.#parts.again === undefined) return undefined
-    return this.#comebacks.after(ending, { memberForMs, hasJoined: this.#hasJoined })
-  }
-
   /** The next incarnation stands in for the last one at once, and begins when that one has given its address back. */
-  #comeBack(ending: Ending, { delayMs, firstSeeds, isClusterLater = false, ...draw }: Comeback): void {
+  #comeBack(ending: Ending, { delayMs, firstSeeds: _, ...draw }: Comeback): void {
     const last = this.#current
     const place = { ...draw, address: this.#address, tls: this.#tls }
     const { uid, transport } = this.#parts.again!(place)
     const identity = { nodeId: this.#nodeId, uid }
-    const from = { firstSeeds, isClusterLater, ...(this.#address && { address: this.#address }) }
-    const next = new Incarnation(this.#options, identity, { ...this.#parts, transport }, this.#holder, from)
+    const next = new Incarnation(
+      this.#options,
+      identity,
+      { ...this.#parts, transport },
+      this.#holder,
+      this.#address,
+    )
     this.#closing.add(last)
     this.#current = next
     this.#isFirst = false
@@ -321,7 +288,7 @@ export class Incarnations {
   }
 
   async #close(closed: Closed): Promise<void> {
-    await Promise.all([this.#before, this.#current.closed, this.#memory.settled()])
+    await Promise.all([this.#before, this.#current.closed, this.#parts.lastMembers?.settled?.()])
     this.#staying.hub.publish({ type: 'closed', ...closed })
     this.#staying.hub.end()
     this.#staying.watches.close()

@@ -10,7 +10,6 @@ const ANYBODY: Uid = 'ffffffffffffffff'
 
 export type Caller =
   | 'joining'
-  | 'nomination'
   | 'invitation'
   | 'welcome'
   | 'probe'

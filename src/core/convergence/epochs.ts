@@ -13,7 +13,6 @@ import { type Env, nextAfter } from '../context/context.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
-import { sameView } from '../quorum/voting-members.js'
 import type { Verdicts } from '../reachability/aggregate.js'
 import { compareEpochs, type Epoch, NO_EPOCH, reportOf } from '../state/high-water-marks.js'
 import { standingOf } from '../state/member-status.js'
@@ -186,18 +185,6 @@ export class Epochs {
       reportLeader: self,
       view: agreement.view(),
     })
-  }
-
-  /**
-   * Whether all voters know of the recent removals. The leader may start the next epoch some time after a
-   * removal, and the previous epoch proves nothing about it.
-   */
-  areRemovalsKnown(): boolean {
-    const { agreement, state } = this.env
-    if (agreement.recentlyRemoved().length === 0 || !agreement.asksSettled()) return true
-    const epoch = this.highest()
-    const view = state.presences.get(epoch.leader)?.view
-    return this.isConcluded(epoch) && (view === undefined || sameView(view, agreement.view()))
   }
 
   /**

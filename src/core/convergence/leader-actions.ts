@@ -5,7 +5,6 @@
  */
 
 import { type Env, nextAfter } from '../context/context.js'
-import { silentMayFound } from '../join/initial-members.js'
 import { shutdownPhase } from '../leave/cluster-shutdown.js'
 import { compareAddress, type Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
@@ -24,8 +23,6 @@ export class Leadership {
   /** When this node learned that each member is down. */
   private readonly downSinceMs = new Map<Uid, number>()
   private notedVersion = -1
-  /** Joiners whose promotion is deferred by a removal, with the epoch of that removal. */
-  private readonly putOff = new Map<Uid, number>()
   /** Since when a joiner has been waiting without convergence. */
   private stuckSinceMs: number | undefined
 
@@ -63,7 +60,6 @@ export class Leadership {
       else if (member.status === 'leaving' && !handsOver)
         env.state.changeMember(member.uid, { status: 'exiting' })
     }
-    this.putOffNewcomers(covered)
     // Only joiners that acknowledged count towards `minMembers`: one may have crashed without being suspected
     // yet.
     if (!mayPromote(env, env.formed ? covered : covered.filter((m) => epochs.hasReported(m.uid)))) return
@@ -75,7 +71,7 @@ export class Leadership {
     promote(
       env,
       epochs,
-      newcomers.filter(({ uid }) => !unheard.has(uid) && !this.isPutOff(uid)),
+      newcomers.filter(({ uid }) => !unheard.has(uid)),
     )
   }
 
@@ -88,36 +84,6 @@ export class Leadership {
     if (env.count('up') > 0 || !env.formed || !mayPromote(env, env.living())) return false
     const silent = this.unheard()
     return env.living().some((m) => isEntering(m) && !env.isUnreachable(m.uid) && !silent.has(m.uid))
-  }
-
-  /**
-   * Defers promotions to the next epoch if this step removed a downed voter. For safety: a node that misses
-   * this step could form a cluster with the removed members, without counting the promoted ones. A large
-   * cluster may remove a member in every epoch, so it never defers a joiner twice in a row.
-   */
-  private putOffNewcomers(covered: readonly MemberEntry[]): void {
-    const { env, putOff } = this
-    const { state, agreement } = env
-    for (const uid of putOff.keys()) if (state.living(uid)?.upNumber !== 0) putOff.delete(uid)
-    if (env.settings.downing.isEnough === undefined) return
-    const isRemoved = (m: MemberEntry) =>
-      m.status === 'down' && m.upNumber > 0 && state.living(m.uid) === undefined
-    if (!covered.some(isRemoved) || agreement.recentlyRemoved().length === 0) {
-      if (env.isLarge) for (const uid of putOff.keys()) if (!this.isPutOff(uid)) putOff.delete(uid)
-      return
-    }
-    const concerned = env.isLarge ? covered.filter(({ uid }) => !putOff.has(uid)) : env.living()
-    for (const { uid } of concerned.filter(isEntering)) putOff.set(uid, state.ownPresence.cut)
-  }
-
-  /**
-   * Whether the joiner must still wait. In a small cluster it must also acknowledge the next epoch, since it
-   * may have been partitioned meanwhile. A large cluster sends no acks for a concluded epoch.
-   */
-  private isPutOff(uid: Uid): boolean {
-    const epoch = this.putOff.get(uid)
-    if (epoch === undefined) return false
-    return epoch === this.env.state.ownPresence.cut || (!this.env.isLarge && !this.epochs.hasReported(uid))
   }
 
   /**
@@ -188,7 +154,7 @@ export class Leadership {
 
 /** No member is promoted during a cluster shutdown, or before enough initial members are present. */
 function mayPromote(env: Env, candidates: readonly MemberEntry[]): boolean {
-  return shutdownPhase(env) === 'none' && (env.formed || (env.isEnough(candidates) && !silentMayFound(env)))
+  return shutdownPhase(env) === 'none' && (env.formed || env.isEnough(candidates))
 }
 
 /**

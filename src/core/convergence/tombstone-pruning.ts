@@ -40,9 +40,6 @@ export class Pruning {
     if (this.nextLookMs === undefined || env.nowMs < this.nextLookMs) return
     this.nextLookMs = env.nowMs + this.lookEveryMs()
     if (!this.epochs.isLeader || !this.epochs.isKnownToAll()) return
-    // Safety: these removals still count against this side's quorum. Pruning them could turn a minority into
-    // one.
-    if (env.agreement.recentlyRemoved().length > 0) return
     const floor = this.floor()
     if (floor === undefined) return
     env.state.raiseFloor(floor)

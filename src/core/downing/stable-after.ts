@@ -126,10 +126,6 @@ export class DowningTiming {
     return !isJudgedAlone || nowMs > absence.sinceMs + this.stableAfterMs
   }
 
-  absentForMs(uid: Uid, nowMs: number): number {
-    return nowMs - (this.absences.get(uid)?.sinceMs ?? nowMs)
-  }
-
   /**
    * Restarts `stableAfterMs` after the strategy ran. If it `acted` by downing a member, stops the down-all
    * timer.

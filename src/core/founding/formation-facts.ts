@@ -3,6 +3,7 @@ import type { Env } from '../context/context.js'
 import { type Address, addressKey, sameAddress } from '../model/address.js'
 import type { Input } from '../model/machine-io.js'
 import { configuredSeeds, DIAL_INTERVAL_MS } from './contacts.js'
+import type { FoundingReason } from './founding.js'
 
 export interface FirstStart {
   /**
@@ -73,9 +74,9 @@ export class FormationTracker {
     return isFoundAloneExplicit === true && foundAloneAfterMs > 0 ? foundAloneAfterMs : undefined
   }
 
-  founded(isForced: FirstStart['isForced']): void {
+  founded(reason: FoundingReason): void {
     const { settings, dials } = this.env
-    this.isForced = isForced
+    if (reason === 'operator' || (reason === 'timer' && settings.isFoundAloneExplicit)) this.isForced = reason
     this.missingNodeIds = settings.lastMembers
       .filter(({ isFormer, address }) => isFormer !== true && !dials.isOwn(address))
       .map(({ nodeId }) => nodeId)
@@ -97,6 +98,7 @@ export class FormationTracker {
 
   probe(addresses: readonly Address[]): void {
     this.probed = addresses
+    this.undiscovered = []
     this.env.calls.only('probe', addresses)
   }
 
@@ -113,7 +115,7 @@ export class FormationTracker {
   }
 
   /** Strikes off the seeds and remembered nodes that have become members. This outlasts their tombstones. */
-  noteMembers(): void {
+  private noteMembers(): void {
     const { state, dials } = this.env
     this.membersVersion = state.membersVersion
     if (this.missingSeeds.length + this.missingNodeIds.length === 0) return

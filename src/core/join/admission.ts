@@ -9,7 +9,14 @@ import { shutdownPhase } from '../leave/cluster-shutdown.js'
 import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import { digestOf } from '../model/config-check.js'
 import { CORE_LIMITS } from '../model/limits.js'
-import type { Digest, JoinRefusal, JoinRequest, MemberEntry, Message } from '../model/model.js'
+import type {
+  Digest,
+  IdentityEvidence,
+  JoinRefusal,
+  JoinRequest,
+  MemberEntry,
+  Message,
+} from '../model/model.js'
 import { LARGE_FROM_MEMBERS, PACE } from '../model/pacing.js'
 import { PATIENCE_SHARE } from './joining.js'
 
@@ -22,6 +29,8 @@ interface PendingJoin {
 }
 
 export interface AdmissionHooks {
+  /** F5: shows the peer which deployment this cluster belongs to. */
+  evidenceFor?(peer: Uid): IdentityEvidence
   /** Whom this node, which is outside itself, would have found one. */
   names(): { readonly named: Uid; readonly remembers?: boolean }
   /** This node stood still while all others of its cluster ended, and cannot go on alone. */
@@ -112,13 +121,14 @@ export class Admission {
   }
 
   private callIn(outsider: Uid): void {
-    this.env.send(outsider, this.acknowledgement())
+    this.env.send(outsider, this.acknowledgement(outsider))
     if (!this.env.state.members.has(outsider)) this.expected.add(outsider)
   }
 
-  private acknowledgement(): Message {
+  private acknowledgement(to: Uid): Message {
     const founder = this.env.state.lineage?.founder
-    return founder === undefined ? { type: 'initJoinAck' } : { type: 'initJoinAck', founder }
+    const evidence = this.hooks.evidenceFor?.(to)
+    return { type: 'initJoinAck', ...(founder !== undefined && { founder }), ...(evidence && { evidence }) }
   }
 
   /**
@@ -133,7 +143,7 @@ export class Admission {
   }
 
   linkUp(peer: UniqueAddress): void {
-    if (this.invited.has(peer.uid) && this.mayAdmit()) this.env.send(peer.uid, this.acknowledgement())
+    if (this.invited.has(peer.uid) && this.mayAdmit()) this.env.send(peer.uid, this.acknowledgement(peer.uid))
   }
 
   linkDown(uid: Uid): void {

@@ -9,17 +9,6 @@ import type { Uid } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
 import { memberView } from '../view/published-view.js'
 
-/**
- * So many of the first newcomers are silent that they may found a cluster by themselves: they cannot know that the founder goes on with others. Below
- * three they would wait for it (`founding-quorum.ts`).
- */
-export function silentMayFound(env: Env): boolean {
-  const { minMembers } = env.settings
-  const living = env.living()
-  if (env.formed || minMembers < 3 || living.length < minMembers) return false
-  return living.filter((m) => m.status === 'joining' && env.isUnreachable(m.uid)).length * 2 > minMembers
-}
-
 export class InitialMembers {
   private readonly env: Env
   private readonly epochs: Epochs
@@ -42,7 +31,6 @@ export class InitialMembers {
       if (member === undefined || env.nowMs < sinceMs + this.patienceMs()) continue
       // Also where it has been replaced since: nobody can agree to that without it.
       if (this.epochs.isAwaited(member) || env.agreement.counts(member)) return this.startOver(member)
-      if (silentMayFound(env)) return this.startOver(member)
       const decides =
         this.epochs.isLeader && env.selfEntry !== undefined && env.agreement.counts(env.selfEntry)
       if (env.settings.downing.stableAfterMs > 0 && decides && this.epochs.hasConverged) this.remove(member)

@@ -5,11 +5,17 @@
 
 import { type Env, earliest } from '../context/context.js'
 import type { FormationTracker } from '../founding/formation-facts.js'
-import { Founding } from '../founding/founding.js'
-import { type Address, addressKey, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
+import { FOUNDING_REASONS, Founding, type FoundingReason, type Peer } from '../founding/founding.js'
+import {
+  type Address,
+  compareAddress,
+  NO_UID,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from '../model/address.js'
 import { differences, digestOf } from '../model/config-check.js'
-import type { Delta, JoinRefusal, JoinRequest, MemberEntry, Message, Participation } from '../model/model.js'
-import type { LastMember } from '../model/settings.js'
+import type { Delta, Discovered, JoinRefusal, JoinRequest, MemberEntry, Message } from '../model/model.js'
 import { isSameCluster } from '../state/lineage.js'
 import { standingOf } from '../state/member-status.js'
 import { Stranding } from './orphaned-joiner.js'
@@ -17,14 +23,14 @@ import { Stranding } from './orphaned-joiner.js'
 /** A member that was asked for admission and says nothing for this share of the whole time is given up for another. */
 export const PATIENCE_SHARE = 0.2
 
-/** A candidate for founding asks again so soon for words that it needs, then later each time. */
-const CANVASS_MS = 10
-
 /** Where a member has spoken there is a cluster, also when it is silent since: it is looked for for so long before another one is founded. */
 const CLUSTER_GONE_MS = 10_000
 
 /** A member that is there has a link again within this time. */
 const RELINKS_MS = 2000
+
+/** A peer that has left this many questions unanswered is not asked again. */
+const UNANSWERED_MAX = 32
 
 type Phase = 'idle' | 'seeking' | 'asking' | 'done'
 
@@ -33,8 +39,6 @@ export class Joining {
   private phase: Phase = 'idle'
   private startedMs = 0
   private retryAtMs: number | undefined
-  private canvassMs = CANVASS_MS
-  private canvassAtMs: number | undefined
   private target: Uid | undefined
   /** The cluster that was asked last for admission. */
   private asked: { readonly by: Uid; readonly founder: Uid | undefined; readonly atMs: number } | undefined
@@ -52,7 +56,8 @@ export class Joining {
   private memberHeardMs = Number.NEGATIVE_INFINITY
   /** By the last word of a member. */
   private isClosing = false
-  private readonly linked = new Map<Uid, UniqueAddress>()
+  private readonly linked = new Map<Uid, Peer>()
+  private isForced = false
   /** Members asked again after admission, whose welcome is awaited. */
   private readonly askedAgain = new Set<Uid>()
   /** Since when those refuse it. */
@@ -61,7 +66,6 @@ export class Joining {
   private readonly givenUp = new Map<Uid, number>()
   /** Since when the time to join runs: not while this node waits for others before it founds a cluster. */
   private patienceMs = 0
-  private lastCallMs = Number.NEGATIVE_INFINITY
   /** Asks to be let in only where the configuration is the same. */
   private checked = true
   /** Until when the first member that was asked, or the one that has made room, has time to answer. */
@@ -74,7 +78,7 @@ export class Joining {
     private readonly formation: FormationTracker,
   ) {
     this.env = env
-    this.founding = new Founding(env)
+    this.founding = new Founding(env, this.linked)
     this.stranding = new Stranding(env, () => this.removed())
   }
 
@@ -82,98 +86,109 @@ export class Joining {
     return this.phase === 'done'
   }
 
-  start({ part, bystanders }: Partial<Participation> = {}): void {
-    if (this.done || (this.phase !== 'idle' && part === undefined)) return
-    if (bystanders !== undefined) this.founding.bystanders = bystanders
+  /** Starts to join, or continues with new seeds or discovery results. */
+  start(discovered?: Discovered): void {
+    if (this.done) return
+    if (discovered !== undefined) this.founding.discovered = discovered
+    const isFirst = this.phase === 'idle'
     const { settings, nowMs } = this.env
-    if (this.phase === 'idle') {
+    if (isFirst) {
       this.phase = 'seeking'
       this.startedMs = nowMs
       this.env.dates.start(nowMs)
       this.patienceMs = nowMs
       this.retryAtMs = nowMs + settings.joinRetryMs
-      this.founding.start(part)
-    } else this.founding.goOn(part)
-    for (const address of this.founding.callees()) this.env.calls.connect('joining', address)
-    if (this.phase === 'seeking') this.askAll()
+      this.founding.start()
+    }
+    this.updateContacts()
     this.foundIfDue()
+    if (this.phase === 'seeking' && isFirst) this.askAll()
+  }
+
+  private updateContacts(): void {
+    const { founding, env } = this
+    const before = founding.contacts.dialled
+    founding.updateContacts()
+    const { dialled } = founding.contacts
+    for (const address of dialled) env.calls.connect('joining', address)
+    // The member that is being asked for admission must keep its link.
+    if (this.phase === 'asking') return
+    for (const address of before)
+      if (!dialled.some((at) => sameAddress(at, address))) env.calls.disconnect('joining', address)
   }
 
   /** This process stood still. */
   excuse(gapMs: number): void {
     if (this.done) return
-    this.founding.excuse(gapMs)
+    this.founding.discountPause(gapMs)
     // Answers wait to be read: it would ask to be let in, and give up in the same step.
     if (gapMs >= this.env.settings.fenceAfterMs)
       this.patienceMs = Math.min(this.env.nowMs, this.patienceMs + gapMs)
   }
 
   /** Whom this node, which is outside, would have found a cluster. */
-  tell(): ReturnType<Founding['tell']> {
-    // A member that does not hear this node has a cluster all the same.
-    const isThere = this.members.size > 0 || this.founding.isMemberSilent
-    return this.founding.tell(isThere && !this.isClosing && this.env.nowMs < this.memberGoneMs)
+  tell(): { readonly named: Uid; readonly remembers?: boolean } {
+    const named = this.hearsMember && !this.isClosing ? NO_UID : this.founding.lowestCandidate()
+    const remembers = this.env.settings.lastMembers.some(({ isFormer }) => isFormer !== true)
+    return { named, ...(remembers && { remembers }) }
   }
 
-  askedBy(peer: UniqueAddress, isAboutToFound: boolean): void {
-    if (!this.done) this.founding.askedBy(peer, isAboutToFound)
+  askedBy(from: Uid, isCandidate: boolean): void {
+    const peer = this.linked.get(from)
+    if (peer !== undefined) peer.isCandidate = isCandidate
   }
 
-  dialFailed(address: Address, isRefused: boolean): void {
-    if (!this.done) this.founding.dialFailed(address, isRefused)
+  /** F5: the peer answered as a member of an unrelated cluster. */
+  foreignAck(from: Uid): void {
+    const peer = this.linked.get(from)
+    if (peer !== undefined) noteMember(peer, true)
   }
 
   /** Somebody has answered where it was called again. That makes no link, and the next dial may be seconds away. */
   answers(peer: UniqueAddress): void {
     if (this.phase !== 'seeking') return
-    if (this.linked.has(peer.uid)) return this.founding.answersAt(peer.address)
-    this.env.calls.connectNow('joining', peer)
-    this.founding.expect()
+    const linked = this.linked.get(peer.uid)
+    if (linked === undefined) this.env.calls.connectNow('joining', peer)
+    else if (linked.isForeign === true) this.inquire(linked)
   }
 
   /** This node itself answers there: what it took for others may be itself. */
-  selfFound(address: Address): void {
-    if (!this.done) this.founding.selfFound(address)
+  selfFound(): void {
+    if (this.phase !== 'idle' && !this.done) this.updateContacts()
   }
 
   /** An operator's word: found a cluster, whoever is silent. */
   order(): void {
-    if (this.phase === 'seeking' || this.phase === 'asking') this.founding.order()
+    if (this.phase === 'seeking' || this.phase === 'asking') this.isForced = true
   }
 
   /** Links to those that were asked are kept only where the overlay wants them. */
   letGo(): void {
     this.env.calls.only('joining', [])
-    this.env.calls.only('nomination', [])
   }
 
-  /** What is to be remembered while this node is outside; undefined where nothing has changed. */
-  membersWhileOutside(): readonly LastMember[] | undefined {
-    const { expected, moves } = this.founding
-    return this.done ? undefined : expected.later.notedIn(moves.lastMembers())
-  }
-
-  linkUp(peer: UniqueAddress): void {
+  linkUp(node: UniqueAddress): void {
     if (this.done) return
+    const peer = { ...node, unanswered: 0 }
     this.linked.set(peer.uid, peer)
-    this.founding.forget(peer.uid)
-    this.founding.linkUp(peer)
+    this.resolveNames(peer)
     if (this.phase === 'seeking') this.inquire(peer)
     else if (this.phase === 'asking' && peer.uid === this.target) this.ask()
+  }
+
+  /** The peer may be a seed that is listed under another name. Only a probe reports which node answers where. */
+  private resolveNames(peer: Peer): void {
+    const { founding, env } = this
+    if (founding.contacts.dialled.some((at) => sameAddress(env.dials.resolve(at), peer.address))) return
+    for (const address of founding.unlinked()) env.calls.again(address)
   }
 
   linkDown(uid: Uid): void {
     const peer = this.linked.get(uid)
     // Some member had called this node in, and will not do so again: it may have removed it meanwhile, and say so. Or it has ended, which only a call shows.
-    if (
-      !this.done &&
-      peer !== undefined &&
-      (this.members.has(uid) || this.founding.expected.isAt(peer.address))
-    )
+    if (!this.done && peer !== undefined && this.members.has(uid))
       this.env.calls.connect('joining', peer.address)
     this.linked.delete(uid)
-    if (!this.done) this.founding.nomination.linkDown(uid)
-    this.founding.forget(uid)
     if (this.members.delete(uid)) this.memberHeardMs = this.env.nowMs
     this.givenUp.delete(uid)
     this.stranding.linkDown(uid)
@@ -195,11 +210,11 @@ export class Joining {
   /** `peak`: of its cluster, where the peer tells of that unasked. */
   ack(from: Uid, founder: Uid | undefined, peak?: number): void {
     if (this.done) return this.askAgain(from, founder)
-    if (!this.linked.has(from)) return
+    const peer = this.linked.get(from)
+    if (peer === undefined) return
     // A member that is left over looks for the next cluster, and would put off its founding with each call.
-    if (peak === 0 && this.founding.isLeftOver(from)) return
+    if (peak === 0 && peer.answer?.named === NO_UID && peer.isCandidate === undefined) return
     this.speaks(from)
-    this.founding.speaksAsMember(this.linked.get(from) as UniqueAddress, founder)
     if (this.phase === 'asking' && founder !== undefined && this.asked?.founder !== undefined)
       if (this.isElsewhere(from, founder)) this.otherOffer = from
     if (this.phase !== 'seeking') return
@@ -246,7 +261,8 @@ export class Joining {
   }
 
   nack(from: Uid, word: Extract<Message, { type: 'initJoinNack' }>): void {
-    if (!this.linked.has(from) || this.done) return
+    const peer = this.linked.get(from)
+    if (peer === undefined || this.done) return
     if (from === this.target) {
       this.asked = undefined
       this.seekAgain()
@@ -255,12 +271,14 @@ export class Joining {
     if (this.isClosing) this.speaks(from)
     else {
       this.members.delete(from)
-      this.founding.answered(from, word)
+      peer.answer = { ...word, atMs: this.env.nowMs }
+      peer.unanswered = 0
     }
-    if (this.phase === 'seeking' && this.founding.isCandidate) this.canvass()
   }
 
   private speaks(member: Uid): void {
+    noteMember(this.linked.get(member) as Peer, false)
+    this.founding.withdraw()
     this.members.add(member)
     this.memberHeardMs = this.env.nowMs
   }
@@ -305,8 +323,6 @@ export class Joining {
   /** Admitted, or founder: from here on this node speaks for itself. */
   enter(): void {
     this.phase = 'done'
-    // Removals that it sees from now on count until all know of them, also before it has first seen all agree.
-    this.env.agreement.noteConverged()
     const { metadata } = this.env.settings
     if (metadata.length > 0) this.env.state.putMetadata(metadata)
   }
@@ -321,11 +337,9 @@ export class Joining {
 
   /** There is a cluster `at` this address: the next incarnation is to ask there, and must not help others to found one. */
   private startOver(at: Address | undefined, reason: JoinRefusal, above: Uid | undefined): void {
-    const isClusterLater = at !== undefined && !this.done && this.founding.expected.isLater
     const next = {
       ...(above !== undefined && { above }),
       ...(at !== undefined && { seeds: [at] }),
-      ...(isClusterLater && { isClusterLater }),
     }
     this.env.end('joinRefused', reason, next)
   }
@@ -360,19 +374,15 @@ export class Joining {
     if (this.done) this.stranding.tick(this.startedMs)
     if (this.phase !== 'seeking' && this.phase !== 'asking') return
     const { nowMs, settings } = this.env
-    // It may have named the founder of the cluster that it hears no more: another process would not know that.
-    const isCutOff = !this.isClosing && nowMs >= this.memberGoneMs
-    // To the bootstrap a cluster that closes is none, and it has a timeout of its own.
-    const isNone = this.members.size === 0 || (this.isClosing && this.founding.bystanders !== undefined)
-    if (this.founding.mayFound && (isNone || isCutOff)) this.patienceMs = nowMs
+    if (this.isTimeoutSuspended) this.patienceMs = nowMs
     if (nowMs >= this.patienceMs + settings.joinTimeoutMs) {
-      this.env.end('joinTimeout', this.founding.describe())
+      this.env.end('joinTimeout', this.describeContacts())
       return
     }
     const better = this.betterOffer()
     if (better !== undefined) return this.startOver(better, 'olderIncarnation', this.env.self)
     this.foundIfDue()
-    if (this.phase === 'seeking' && nowMs >= (this.canvassAtMs ?? Number.POSITIVE_INFINITY)) this.askVoters()
+    if (this.phase === 'seeking') this.founding.dialIfDue()
     if (this.done || this.retryAtMs === undefined || nowMs < this.retryAtMs) return
     this.retryAtMs = nowMs + settings.joinRetryMs
     // A link to somebody behind a cut, or stopped, may stand for long: whoever answers first now is asked instead.
@@ -384,18 +394,26 @@ export class Joining {
     }
     if (this.phase === 'asking') this.ask()
     else if (this.phase === 'seeking') this.askAll()
-    this.callBeforeGivingUp()
   }
 
-  /** The transport's back-off may be longer than the time that is left, and a seed may be back since the last dial. */
-  private callBeforeGivingUp(): void {
-    const { nowMs, settings } = this.env
-    const dueMs = this.patienceMs + settings.joinTimeoutMs - Math.min(RELINKS_MS, settings.joinTimeoutMs / 2)
-    if (this.phase !== 'seeking' || nowMs < dueMs || this.lastCallMs >= dueMs) return
-    this.lastCallMs = nowMs
-    const linked = new Set([...this.linked.values()].map(({ address }) => addressKey(address)))
-    for (const address of this.founding.callees())
-      if (!linked.has(addressKey(address))) this.env.calls.again(address)
+  /**
+   * `joinTimeoutMs` does not run while this node waits to found a cluster, or for discovery, which has its own
+   * timeout. An explicit `joinTimeoutMs` is enforced by `cluster/lifecycle/join-deadline.ts`.
+   */
+  private get isTimeoutSuspended(): boolean {
+    const hasCluster = this.members.size > 0 && this.hearsMember
+    if (this.env.settings.requiredContactPoints !== undefined) return !hasCluster || this.isClosing
+    return !hasCluster && this.founding.contacts.mayFound && !this.founding.isRejected
+  }
+
+  private describeContacts(): string {
+    const { dials, nowMs } = this.env
+    const unlinked = this.founding.unlinked()
+    const linked = this.founding.contacts.dialled.length - unlinked.length
+    const refusing = unlinked.filter((address) => dials.refusals(address, nowMs) !== undefined).length
+    const rejecting = unlinked.filter((address) => dials.isRejected(address)).length
+    const silent = unlinked.length - refusing - rejecting
+    return `contacts: ${linked} connected, ${refusing} refusing connections, ${rejecting} rejecting the handshake, ${silent} silent`
   }
 
   nextDeadline(): number | undefined {
@@ -405,33 +423,22 @@ export class Joining {
     return earliest(
       this.retryAtMs,
       this.patienceMs + settings.joinTimeoutMs,
-      this.phase === 'seeking' ? earliest(this.canvassAtMs, this.founding.nextDeadline()) : undefined,
+      this.phase === 'seeking' ? this.founding.nextDeadline() : undefined,
       this.memberGoneMs > this.env.nowMs ? this.memberGoneMs : undefined,
     )
   }
 
-  /** What others say depends on whom they have heard: while nodes start together that changes within moments. */
-  private canvass(): void {
-    const atMs = this.env.nowMs + this.canvassMs
-    if (this.canvassAtMs !== undefined || atMs >= (this.retryAtMs ?? 0)) return
-    this.canvassAtMs = atMs
-    this.canvassMs = Math.min(2 * this.canvassMs, this.env.settings.joinRetryMs)
-  }
-
-  private askVoters(): void {
-    this.canvassAtMs = undefined
-    for (const peer of this.founding.heardVoters()) this.inquire(peer)
-  }
-
   private askAll(): void {
-    this.canvassAtMs = undefined
     for (const peer of this.linked.values()) this.inquire(peer)
   }
 
   /** Each question is answered once, in order; the answer says whether the peer is a member, or whom it would have found a cluster. */
-  private inquire(peer: UniqueAddress): void {
-    if (this.founding.isSilent(peer.uid)) return
-    this.env.send(peer.uid, this.founding.questionTo(peer))
+  private inquire(peer: Peer): void {
+    if (++peer.unanswered > UNANSWERED_MAX) return
+    // F3: only higher addresses defer. A lower node of 0.2.0 would wait for this one if it got the flag.
+    const isAboutToFound =
+      this.founding.isCandidate && compareAddress(this.env.settings.self.address, peer.address) < 0
+    this.env.send(peer.uid, { type: 'initJoin', ...(isAboutToFound && { isAboutToFound }) })
   }
 
   /** Admitted by members that did not live to tell the others: a newcomer asks again, one that is up is known to all. */
@@ -465,13 +472,7 @@ export class Joining {
   }
 
   private get hearsMember(): boolean {
-    const { nowMs } = this.env
-    return nowMs < this.memberGoneMs || (this.members.size > 0 && nowMs < this.memberGivenUpMs)
-  }
-
-  /** The link to a process that is stopped stands for ever. */
-  private get memberGivenUpMs(): number {
-    return this.memberHeardMs + (this.env.settings.foundAloneAfterMs || Number.POSITIVE_INFINITY)
+    return this.env.nowMs < this.memberGoneMs
   }
 
   /** When whoever has spoken as a member last is taken for gone, or cut off: before the time to join is over. */
@@ -481,22 +482,16 @@ export class Joining {
 
   private foundIfDue(): void {
     if (this.phase !== 'seeking') return
-    const why = this.founding.decide(this.hearsMember)
-    if (why !== undefined) return this.found(why)
-    if (this.hearsMember && this.env.nowMs >= this.memberGoneMs) {
-      const silent = [...this.members].flatMap((uid) => this.linked.get(uid)?.address ?? [])
-      this.founding.waitsFor(silent, this.memberGivenUpMs)
-    }
-    if (!this.founding.votes.asksAgain) return
-    this.founding.votes.asksAgain = false
-    this.askVoters()
+    if (this.isForced) return this.found('operator')
+    const reason = this.hearsMember ? undefined : this.founding.decide()
+    if (reason !== undefined) this.found(reason)
   }
 
   /**
    * The first member of a new cluster is up at once, so that the oldest is determined before anybody else comes in; unless
    * the first ones are to come up together.
    */
-  private found(why: string): void {
+  private found(reason: FoundingReason): void {
     const { self, roles, appVersion, site } = this.env.settings
     const alone = this.env.isEnough([{ uid: self.uid, status: 'up', roles }])
     // From its first word on it goes before a member that is left over from the last cluster, which has no peak.
@@ -513,9 +508,10 @@ export class Joining {
       cause: 'none',
       downReason: 'none',
     })
-    const isTimer = why.includes('silent') && this.env.settings.isFoundAloneExplicit === true
-    this.formation.founded(why.includes('operator') ? 'operator' : isTimer ? 'timer' : undefined)
-    const peers = this.founding.returning()
+    this.formation.founded(reason)
+    // If there was a cluster, it may have admitted any of the peers without their knowing.
+    const wasCluster = Number.isFinite(this.memberHeardMs) || this.env.settings.clusterAt.length > 0
+    const peers = [...this.linked.values()].filter(({ answer }) => answer && (answer.remembers || wasCluster))
     const returning = [...new Set(peers.map(({ nodeId }) => nodeId))]
     const newestUid = peers
       .map(({ uid }) => uid)
@@ -523,11 +519,18 @@ export class Joining {
       .at(-1)
     this.env.publish({
       type: 'clusterFounded',
-      why,
+      why: FOUNDING_REASONS[reason],
       ...(newestUid !== undefined && { returning, newestUid }),
     })
     // Whoever grants admission only now belongs to another cluster: its state must not be mixed with this one.
     this.givenUp.clear()
     this.enter()
   }
+}
+
+function noteMember(peer: Peer, isForeign: boolean): void {
+  peer.answer = undefined
+  peer.isCandidate &&= false
+  peer.isForeign = isForeign
+  peer.unanswered = 0
 }

@@ -52,11 +52,9 @@ export class Departure {
    * is gossiped with all its state, because a quorum without it must know what it acknowledged.
    */
   sayLastWord(): void {
-    const { state, selfEntry, agreement } = this.env
+    const { state, selfEntry } = this.env
     if (selfEntry?.status !== 'down') return
-    const isVoteless =
-      selfEntry.downReason === 'operator' && agreement.giveUpVote((uid) => !this.env.isUnreachable(uid))
-    state.putPresence({ ...state.ownPresence, exitConfirmed: true, ...(isVoteless && { isVoteless }) })
+    state.putPresence({ ...state.ownPresence, exitConfirmed: true })
   }
 
   /** Closes the links to members that have left, after `LINK_LINGER_MS`. */

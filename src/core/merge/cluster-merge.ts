@@ -12,6 +12,7 @@ import { type Address, formatAddress, type Uid, type UniqueAddress } from '../mo
 import { digestOf } from '../model/config-check.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from '../model/model.js'
 import { givesWay, isSameCluster, precedes } from '../state/lineage.js'
+import { ClusterIdentity } from './cluster-identity.js'
 import { ClusterSearch } from './cluster-search.js'
 import { Estrangement } from './mutual-removal.js'
 import { Twins } from './same-lineage.js'
@@ -60,6 +61,7 @@ export class Meeting {
   private readonly told = new Map<string, { outcome: OtherCluster['outcome']; heardMs: number }>()
   private readonly estrangement: Estrangement
   private readonly twins: Twins
+  readonly identity: ClusterIdentity
   readonly search: ClusterSearch
   private list: readonly OtherCluster[] = []
   /** The last word of somebody who says that it is all that is left of its cluster. */
@@ -76,13 +78,14 @@ export class Meeting {
     env: Env,
     leader: () => MemberEntry | undefined,
     isFenced: () => boolean,
-    private readonly links: Pick<Links, 'peers' | 'flushNow'>,
+    private readonly links: Pick<Links, 'peer' | 'peers' | 'flushNow'>,
   ) {
     this.env = env
     this.leader = leader
     this.isFenced = isFenced
     this.configuration = digestOf(env.settings.configuration)
     this.estrangement = new Estrangement(env)
+    this.identity = new ClusterIdentity(env, (uid) => links.peer(uid))
     this.twins = new Twins(env)
     this.search = new ClusterSearch(env, {
       leads: () => this.leads,
@@ -133,6 +136,10 @@ export class Meeting {
       configuration: this.configuration,
       ...(leader !== undefined && leader.uid !== self && { leader: leader.address }),
     }
+  }
+
+  sendCard(to: Uid): void {
+    this.env.send(to, { type: 'initJoinAck', ...this.card(), evidence: this.identity.evidenceFor(to) })
   }
 
   private claim(lineage: Lineage): void {
@@ -203,12 +210,12 @@ export class Meeting {
     return this.env.nowMs >= sinceMs + STRANGE_AFTER_MS
   }
 
-  private answer(uid: Uid): void {
+  answer(uid: Uid): void {
     const { env } = this
-    if (this.isInDoubt || this.isYielding) return
+    if (!env.isMember || this.isInDoubt || this.isYielding) return
     if (env.nowMs < (this.answeredMs.get(uid) ?? Number.NEGATIVE_INFINITY) + GREET_INTERVAL_MS) return
     this.answeredMs.set(uid, env.nowMs)
-    env.send(uid, { type: 'initJoinAck', ...this.card() })
+    this.sendCard(uid)
   }
 
   /** The peer has no cluster that could be joined. */
@@ -412,7 +419,7 @@ export class Meeting {
     contact.greetedMs = env.nowMs
     if (this.isYielding && !this.isAhead(contact.card))
       env.send(contact.peer.uid, { type: 'initJoinNack', reason: 'closing' })
-    else env.send(contact.peer.uid, { type: 'initJoinAck', ...this.card() })
+    else this.sendCard(contact.peer.uid)
   }
 
   /** Alone at once; else all together, as soon as everybody knows. The leader alone decides, for it alone may raise the peak. */

@@ -5,6 +5,7 @@
 
 import { type Env, earliest } from '../context/context.js'
 import { isReached } from '../downing/quorum-observation.js'
+import { dialledMembers } from '../founding/contacts.js'
 import {
   type Address,
   addressKey,
@@ -85,7 +86,8 @@ export class ClusterSearch {
   isSought({ uid, address }: UniqueAddress): boolean {
     const { calls, state } = this.env
     return (
-      !state.members.has(uid) && (calls.isCalled('search', address) || calls.isCalled('meeting', address))
+      !state.members.has(uid) &&
+      (['search', 'meeting', 'probe'] as const).some((by) => calls.isCalled(by, address))
     )
   }
 
@@ -161,7 +163,7 @@ export class ClusterSearch {
   /** Where members were in the last cluster that are elsewhere now. A process that starts there under the same name has to hear that it is taken. */
   private movedFrom(): readonly Address[] {
     const now = new Map(this.env.living().map((m) => [m.nodeId, m.address]))
-    return this.env.settings.lastMembers
+    return dialledMembers(this.env.settings)
       .filter(({ nodeId, address }) => !sameAddress(now.get(nodeId) ?? address, address))
       .slice(0, MISSED_MAX)
       .map((m) => m.address)
@@ -171,7 +173,7 @@ export class ClusterSearch {
   private missed(): readonly Address[] {
     const { settings } = this.env
     const here = new Set(this.env.living().map((m) => m.nodeId))
-    return settings.lastMembers
+    return dialledMembers(settings)
       .filter((m) => !here.has(m.nodeId))
       .slice(0, MISSED_MAX)
       .map((m) => m.address)

@@ -6,7 +6,7 @@
  */
 
 import { type Env, earliest } from '../context/context.js'
-import { differing } from '../founding/voters.js'
+import { distinct } from '../founding/contacts.js'
 import {
   type Address,
   formatAddress,
@@ -232,7 +232,7 @@ export class Estrangement {
     for (const { uid, nodeId, address, cause } of state.tombstones()) {
       if (cause === 'left' && !this.leavers.has(uid)) {
         this.leavers.add(uid)
-        this.left = differing([address, ...this.left]).slice(0, VACATED_MAX)
+        this.left = distinct([address, ...this.left]).slice(0, VACATED_MAX)
       }
       if (cause !== 'downed' || this.known.has(uid)) continue
       companions ??= new Set(this.env.living().map((m) => m.uid))
@@ -244,7 +244,7 @@ export class Estrangement {
     for (const [uid, { node }] of this.lost) {
       if (this.lost.size <= LOST_MAX && !this.isBack(node)) continue
       this.forget(uid)
-      this.vacated = differing([node.address, ...this.vacated]).slice(0, VACATED_MAX)
+      this.vacated = distinct([node.address, ...this.vacated]).slice(0, VACATED_MAX)
     }
   }
 

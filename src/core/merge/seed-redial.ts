@@ -4,7 +4,7 @@
  */
 
 import type { Env } from '../context/context.js'
-import { LISTEN_MS } from '../founding/founding-quorum.js'
+import { LISTEN_MS } from '../founding/contacts.js'
 import { type Address, sameAddress } from '../model/address.js'
 
 const CALL_INTERVAL_MS = LISTEN_MS / 2
@@ -16,7 +16,7 @@ const CALLS_FOR_MS = 300_000
 const ANSWERED_AFTER_MS = 60_000
 
 /** Discovery may have named hundreds. */
-export const CALLED_MAX = 5
+const CALLED_MAX = 5
 
 export class UnawareSeeds {
   private seeds: readonly Address[] = []

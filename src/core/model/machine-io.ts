@@ -5,16 +5,16 @@
 import type { Address, Uid, UniqueAddress } from './address.js'
 import type {
   ClusterEvent,
+  Discovered,
   Message,
   Metadata,
-  Participation,
   QuarantineCause,
   TerminationReason,
 } from './model.js'
 
 export type Input =
-  /** Begins to join through these seeds, by default through those of the settings. With a part, a join that is under way goes on with them. */
-  | ({ readonly type: 'join' } & Partial<Participation>)
+  /** Starts to join, by default through the seeds of the settings. Later ones update seeds or discovery. */
+  | { readonly type: 'join'; readonly seeds?: readonly Address[]; readonly discovered?: Discovered }
   | { readonly type: 'linkUp'; readonly peer: UniqueAddress; readonly session: number }
   | { readonly type: 'linkDown'; readonly uid: Uid; readonly session: number }
   | { readonly type: 'message'; readonly from: Uid; readonly session: number; readonly message: Message }
@@ -112,8 +112,6 @@ export type Effect =
   | { readonly type: 'releaseLease' }
   /** Has the lease note, under its newest token, that these are removed; one `lease` input answers. */
   | { readonly type: 'noteLease'; readonly removed: readonly Uid[] }
-  /** `membersWhileOutside` has changed, and is to be kept for the next process. */
-  | { readonly type: 'remember' }
   | { readonly type: 'publish'; readonly event: ClusterEvent }
   /** This node's membership is over; nothing follows. The shell closes the transport. `next`: for the next incarnation of this node. */
   | {
@@ -129,6 +127,4 @@ export interface NextIncarnation {
   readonly above?: Uid | undefined
   /** Where to ask first. */
   readonly seeds?: readonly Address[] | undefined
-  /** As in `MachineSettings`, of the cluster at `seeds`. */
-  readonly isClusterLater?: boolean
 }

@@ -71,7 +71,7 @@ export interface PresenceEntry {
   readonly reportLeader: Uid
   /** Set by an exiting node that has finished its work. */
   readonly exitConfirmed: boolean
-  /** With a last word: this node leaves the next founding to the others, so that half of them may go on. */
+  /** Set and read only by 0.2.0. Later releases relay it. */
   readonly isVoteless?: true
   /** This node knows that the whole cluster is about to be shut down. */
   readonly shuttingDown: boolean
@@ -207,7 +207,11 @@ export type Message =
   /** Asks a seed whether it can let someone in. `isAboutToFound`: the sender founds a cluster in a moment, unless it hears of one. */
   | { readonly type: 'initJoin'; readonly isAboutToFound?: boolean }
   /** To outsiders only the founder is told, who tells clusters apart. */
-  | ({ readonly type: 'initJoinAck'; readonly founder?: Uid | undefined } & ClusterCard)
+  | ({
+      readonly type: 'initJoinAck'
+      readonly founder?: Uid | undefined
+      readonly evidence?: IdentityEvidence | undefined
+    } & ClusterCard)
   /** `named`: whom the sender, which is outside too, would have found the cluster; `NO_UID` for nobody. Undefined of 9bb8f11 and older. */
   | {
       readonly type: 'initJoinNack'
@@ -432,7 +436,7 @@ export type ClusterEvent =
       readonly heard: readonly Address[]
       readonly missing: readonly Address[]
       readonly foundsInMs: number | undefined
-      /** Present on members of a large cluster that leave the founding to others; `heard` and `missing` are those others. */
+      /** Never set since 0.3.0, in which every former member may found a cluster. */
       readonly hasVote?: false
     }
   /** This node has founded a cluster. `why` is a sentence. `returning`: the nodeIds of members of an earlier one that wait to join; `newestUid`: the highest of their uids. */
@@ -493,24 +497,27 @@ export interface ToldDate {
   readonly atMs: number
 }
 
-/**
- * What a node does towards a founding while discovery has a say. It `asks` for a cluster, and names no founder; `votes` for the lowest of its seeds
- * that remembers one; `stands` itself, as with seeds; or `founds`, since contact points have agreed on it.
- */
-export type FoundingPart = 'asks' | 'votes' | 'stands' | 'founds'
-
-export interface Participation {
-  readonly part: FoundingPart
-  readonly seeds: readonly Address[]
-  /** Voters that never found a cluster. */
-  readonly bystanders: readonly Uid[]
+/** F5: what a member sends to show which deployment it belongs to. Absent from 0.2.0 and older. */
+export interface IdentityEvidence {
+  /** The sender has proof already that the receiver belongs to the same deployment. */
+  readonly isVouched: boolean
+  /** Its configured seeds, as `host:port`. */
+  readonly seeds: readonly string[]
+  /** Some incarnations that it has known as members. */
+  readonly incarnations: readonly Uid[]
 }
 
-/** What the bootstrap is told of the cluster that a node remembers. */
-export interface LastCluster {
-  /** Only former members are remembered. */
-  readonly isDissolved: boolean
-  readonly others: readonly Pick<UniqueAddress, 'nodeId' | 'address'>[]
-  /** Those of them that decide on the next one, by nodeId. */
-  readonly voters: readonly string[]
+/** What discovery contributes to founding: addresses and preconditions. */
+export interface Discovered {
+  /** The other nodes that answer as non-members and may found a cluster. */
+  readonly candidates: readonly Address[]
+  /** `newClusterEnabled` is set, and lookups have given the same result for `stableMarginMs`. */
+  readonly isStable: boolean
+  /** F3: this node has the lowest address that it knows, and waits for `stableMarginMs`. */
+  readonly isCandidate: boolean
+  /** `requiredContactPoints` and `contactAllPoints` are satisfied. This takes the place of "most" in F2. */
+  readonly isComplete: boolean
+  /** F4: a contact point rejects this node's token, or has a certificate that is not trusted. */
+  readonly isRejected: boolean
+  readonly stableMarginMs: number
 }

@@ -1,7 +1,7 @@
 /** What a machine is told once, at its start. The shell validates and fills it; the simulator writes it by hand. */
 
 import type { DowningStrategy } from '../downing/strategy.js'
-import type { Address, UniqueAddress } from './address.js'
+import type { Address, Uid, UniqueAddress } from './address.js'
 import type { IdentityProof, Metadata } from './model.js'
 import type { Site } from './site.js'
 
@@ -25,16 +25,10 @@ export interface IdentityRules {
 export interface LastMember {
   readonly nodeId: string
   readonly address: Address
-  /** It was a member before: it is asked for its cluster as well, and has no vote. */
+  /** F5: the incarnation that was a member. Files of 0.2.0 have none. */
+  readonly uid?: Uid
+  /** It was still joining, or a member earlier: it is dialled, but is no contact (F2). */
   readonly isFormer?: boolean
-  /** It was joining with the first members: whether these came up is not known. */
-  readonly isJoining?: boolean
-  /** It was removed, and this node has said that it knows. Some may still count it, and others go on without counting it. */
-  readonly isRemoved?: boolean
-  /** For so long nothing had been heard of it, through anybody, when this node went down. */
-  readonly missedForMs?: number
-  /** It has spoken since for a cluster that was founded while this node was outside: by whom. */
-  readonly laterFounder?: string
 }
 
 export interface MachineSettings extends IdentityRules {
@@ -60,12 +54,10 @@ export interface MachineSettings extends IdentityRules {
    * another cluster only with more than half of them all. Without them the seeds decide.
    */
   readonly lastMembers: readonly LastMember[]
+  /** F5: none of the seeds that were stored with `lastMembers` is configured any more. */
+  readonly hasNewSeeds?: boolean
   /** Where there was a cluster a moment ago, by the word of an earlier incarnation: it was sent there, or refused there. It may be on the list of seeds, too. */
   readonly clusterAt: readonly Address[]
-  /** That cluster was founded while this node was outside: it may go on, however many of `lastMembers` are outside as well. */
-  readonly isClusterLater: boolean
-  /** This node is the referee, and its process was gone for so long that the others may have founded a cluster: it has one vote, like any. */
-  readonly wasRefereeAway: boolean
   /** Other hosts may have known an earlier process at this address, and call there: it is not on loopback, and its port was not drawn. */
   readonly mayBeSought: boolean
   /** How long a node that hears too few of those that decide with it waits before it founds a cluster without them; 0: for ever. */
@@ -132,8 +124,6 @@ export const MACHINE_DEFAULTS = {
   maxLoopStallMs: 30_000,
   lastMembers: [],
   clusterAt: [],
-  isClusterLater: false,
-  wasRefereeAway: false,
   mayBeSought: false,
   foundAloneAfterMs: 120_000,
   yieldsToOthers: true,

@@ -7,11 +7,9 @@
  */
 
 import type { DowningStrategy } from '../downing/strategy.js'
-import { VOTERS_MAX } from '../founding/voters.js'
-import { sameAddress, type Uid } from '../model/address.js'
+import type { Uid } from '../model/address.js'
 import { VectorDigest } from '../model/hash.js'
 import type { Digest, MemberEntry } from '../model/model.js'
-import type { LastMember } from '../model/settings.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 import { Quorum } from './quorum.js'
 
@@ -19,10 +17,6 @@ import { Quorum } from './quorum.js'
 const VIEWED = { up: 1, over: 2, down: 3, downAndOver: 4, removedAsDown: 5, left: 6 } as const
 
 interface Count {
-  /** Those that have ended by themselves could found another cluster, and count as if they had said nothing. */
-  readonly keepsEnded: boolean
-  /** All that count, and those that have ended. */
-  readonly known: readonly MemberEntry[]
   readonly all: readonly MemberEntry[]
   readonly settled: readonly MemberEntry[]
   readonly quorum: Quorum
@@ -35,11 +29,6 @@ export class Agreement {
   /** Counts what only this node knows: restarts, and removals that all have heard of. */
   private findings = 0
   private count: { readonly version: number; readonly count: Count } | undefined
-  /** Members whose removal all that count know of; undefined until this node is one. */
-  private buried: ReadonlySet<Uid> | undefined
-  private buriedVersion = -1
-  /** Who decides on the next founding, where this node has given up its vote. */
-  private otherVoters: readonly MemberEntry[] | undefined
 
   constructor(
     private readonly state: ReplicatedState,
@@ -72,7 +61,7 @@ export class Agreement {
   /** Its process has been restarted: it counts as having said its last word. Not part of the view, since only this node knows it. */
   noteRestart(uid: Uid): void {
     for (const known of this.restarted)
-      if (!this.state.members.has(known) || this.buried?.has(known)) this.restarted.delete(known)
+      if (this.state.living(known) === undefined) this.restarted.delete(known)
     this.restarted.add(uid)
     this.findings++
   }
@@ -92,16 +81,9 @@ export class Agreement {
 
   /** Until it is removed, whatever is said against it. */
   counts(member: MemberEntry): boolean {
-    const isDown = member.status === 'down'
-    return this.mayCount(member) && !(isDown && this.isOver(member) && !this.counting().keepsEnded)
-  }
-
-  /** Also who has ended after it was marked as down. */
-  private mayCount(member: MemberEntry): boolean {
     const { uid, status, upNumber } = member
     if (upNumber === 0 && !this.state.settled.has(uid)) return false
-    if (status === 'removed' || this.isRestarted(uid) || this.isRuledOut(member)) return false
-    return status === 'down' || !this.isOver(member)
+    return status !== 'removed' && !this.hasEnded(member) && !this.isRuledOut(member)
   }
 
   /** Whether all that count are known to be settled. */
@@ -116,19 +98,14 @@ export class Agreement {
 
   /** Whether those that are `reached` may remove the others that count. Whoever remains when nobody is missing always may. */
   isEnough(reached: (uid: Uid) => boolean): boolean {
-    const { all, settled, known, quorum } = this.counting()
-    if (known.length > all.length && this.couldFound(known, (m) => this.isOver(m) || !reached(m.uid)))
-      return false
+    const { all, settled, quorum } = this.counting()
     if (all.every((m) => reached(m.uid))) return true
     // Nobody is up yet: without the founder the others start over (`formation.ts`), whatever the strategy.
     if (all.every((m) => m.upNumber === 0)) return false
     const here = new Set<Uid>()
     for (const { uid } of all) if (reached(uid)) here.add(uid)
     if (!quorum.isMetBy(here) || (!this.isSettled && !this.isQuorum(settled, here))) return false
-    if (this.mayGoOnWithoutExiting(all, here)) return false
-    const removed = this.recentlyRemoved()
-    for (const member of removed) if (this.isBackAsNewcomer(member)) here.add(member.uid)
-    return removed.length === 0 || !this.areTooFew(here, all)
+    return !this.mayGoOnWithoutExiting(all, here)
   }
 
   /**
@@ -142,89 +119,6 @@ export class Agreement {
     if (others.every(({ status }) => status === 'exiting')) return false
     // To a strategy that does not say who is enough both sides are.
     return this.isQuorum(rest, new Set(others.map(({ uid }) => uid))) && !this.isQuorum(rest, here)
-  }
-
-  /** Whoever has spoken as a newcomer remembers this cluster without itself, and founds none with those that have not heard of its removal. */
-  private isBackAsNewcomer(removed: MemberEntry): boolean {
-    const { members, presences } = this.state
-    return members.values().some((m) => m.upNumber === 0 && presences.has(m.uid) && this.succeeds(m, removed))
-  }
-
-  /** At another address it may be a copy, unless the restart was proven. */
-  private succeeds({ nodeId, address }: MemberEntry, removed: MemberEntry): boolean {
-    return (
-      sameAddress(address, removed.address) || (nodeId === removed.nodeId && this.isRestarted(removed.uid))
-    )
-  }
-
-  /** All that count know the same: nobody who ends now could found another cluster with those that were removed. */
-  noteConverged(): void {
-    const { state } = this
-    if (state.membersVersion === this.buriedVersion) return
-    this.buriedVersion = state.membersVersion
-    this.buried = new Set(state.tombstones().map(({ uid }) => uid))
-    if (this.count?.count.keepsEnded === true) this.findings++
-  }
-
-  /** After a mark, and perhaps still members to somebody who has ended since. Not whoever has given up its vote. */
-  recentlyRemoved(): readonly MemberEntry[] {
-    return this.removedBeside(this.counted())
-  }
-
-  /** They are remembered like members. Where this node has reported a removal to a leader, that one may have seen all report it. */
-  rememberedRemoved(): readonly LastMember[] {
-    const { self, ownPresence: own } = this.state
-    const hasReported = own.reportLeader !== self && own.reportNumber >= own.cut
-    return this.recentlyRemoved().map(({ nodeId, address, origin }) =>
-      origin !== self || hasReported ? { nodeId, address, isRemoved: true } : { nodeId, address },
-    )
-  }
-
-  private removedBeside(members: readonly MemberEntry[]): readonly MemberEntry[] {
-    const { buried, strategy, state } = this
-    if (buried === undefined || strategy.decidesByLease === true) return []
-    // Whoever is back has one vote in a founding, not two.
-    const isBack = (removed: MemberEntry) => members.some((m) => this.succeeds(m, removed))
-    return state
-      .tombstones()
-      .filter((m) => m.cause === 'downed' && !buried.has(m.uid))
-      .filter(({ downReason }) => downReason !== 'none')
-      .filter((m) => !state.voteless.has(m))
-      .filter((m) => m.upNumber > 0 && !isBack(m))
-  }
-
-  /**
-   * Of a node that obeys an order. It keeps its vote in the next founding, so that a majority does not wait for silent hosts. But where those that are
-   * `reached` win without it, and would have to end only because it could found a cluster with the others, it gives the vote up. True then.
-   */
-  giveUpVote(reached: (uid: Uid) => boolean): boolean {
-    const { known } = this.counting()
-    const rest = known.filter((m) => m.uid !== this.state.self && !this.isOver(m))
-    const stayers = rest.filter(({ uid, status }) => status !== 'down' && reached(uid))
-    const here = new Set(stayers.map(({ uid }) => uid))
-    // A single member gives way to those that could found a cluster. Among many this node might not be asked, and be counted all the same.
-    if (here.size < 2 || known.length > VOTERS_MAX || !this.isQuorum(rest, here)) return false
-    if (!this.couldFound(known, ({ uid }) => !here.has(uid))) return false
-    this.otherVoters = rest
-    return true
-  }
-
-  /**
-   * Who goes on by the last words of this node and of others that were sent off, where these could found a cluster beside them: they are
-   * most, or have the referee. All others where it has given up its vote. Empty in any other case.
-   */
-  fewThatStay(): readonly MemberEntry[] {
-    if (this.state.living(this.state.self)?.status !== 'down') return []
-    if (this.otherVoters !== undefined) return this.otherVoters
-    const { known } = this.counting()
-    const marked = known.filter(({ status }) => status === 'down')
-    if (!marked.some(({ uid }) => uid === this.state.self) || !marked.every((m) => this.isMeantToGo(m)))
-      return []
-    const rest = known.filter(({ status }) => status !== 'down')
-    const stayers = new Set(rest.map(({ uid }) => uid))
-    const haveReferee =
-      this.strategy.keepsOne === true && this.isQuorum(known, new Set(marked.map(({ uid }) => uid)))
-    return haveReferee || this.areTooFew(stayers, known) ? rest : []
   }
 
   /** How many count, and how many of them are `reached`: for people. */
@@ -254,12 +148,9 @@ export class Agreement {
   private counting(): Count {
     const { version } = this
     if (this.count?.version === version) return this.count.count
-    const known = this.state.members.values().filter((m) => this.mayCount(m))
-    const hasEnded = this.state.lastWordsVersion > 0 && known.some((m) => this.isOver(m))
-    const keepsEnded = hasEnded && this.couldFound(known, (m) => this.isOver(m))
-    const all = keepsEnded || !hasEnded ? known : known.filter((m) => !this.isOver(m))
+    const all = this.state.members.values().filter((m) => this.counts(m))
     const settled = this.settledOf(all)
-    const count = { keepsEnded, known, all, settled, quorum: new Quorum(all, this.strategy) }
+    const count = { all, settled, quorum: new Quorum(all, this.strategy) }
     this.count = { version, count }
     return count
   }
@@ -274,41 +165,6 @@ export class Agreement {
     })
     // As a rule all are, and one list is kept for both.
     return chosen.length === members.length ? members : chosen
-  }
-
-  /**
-   * Whether those that are out are a majority, which founds a cluster when its processes are back. Nobody then goes on without them: it would be a
-   * second one. Unless all of them were sent off, those that are marked or just removed vote there like the others.
-   */
-  private couldFound(members: readonly MemberEntry[], isOut: (member: MemberEntry) => boolean): boolean {
-    if (members.every((member) => !isOut(member) || this.isSentOff(member))) return false
-    const others = new Set<Uid>()
-    for (const member of members) if (this.isVoteless(member) || !isOut(member)) others.add(member.uid)
-    if (this.areTooFew(others, members)) return true
-    // Those that have ended do not remember a member that exits, and may be most without it.
-    const stayers = members.filter(({ status }) => status !== 'exiting')
-    return stayers.length < members.length && this.couldFound(stayers, isOut)
-  }
-
-  private isVoteless({ uid }: MemberEntry): boolean {
-    return this.state.presences.get(uid)?.isVoteless === true
-  }
-
-  /** To keep the rest of these `members` from founding a cluster. */
-  private areTooFew(some: ReadonlySet<Uid>, members: readonly MemberEntry[]): boolean {
-    const voters = [...members, ...this.removedBeside(members)]
-    return some.size * 2 < voters.length && !this.isQuorum(voters, some)
-  }
-
-  /** Meant to go, and aware of that. */
-  private isSentOff(member: MemberEntry): boolean {
-    return this.isMeantToGo(member) && (member.downReason === 'operator' || this.isOver(member))
-  }
-
-  /** Marked by somebody who meant to go on without it. */
-  private isMeantToGo({ uid, origin, downReason }: MemberEntry): boolean {
-    if (downReason === 'operator') return true
-    return downReason === 'strategy' && origin !== uid && this.state.living(origin)?.status !== 'down'
   }
 
   private digest(): Digest {

@@ -111,8 +111,6 @@ export class ReplicatedState {
   /** Incremented when a rows entry changes. */
   rowsVersion = 0
   readonly tally = new RowTally()
-  /** Tombstones of members that this node saw give up their vote. */
-  readonly voteless = new WeakSet<MemberEntry>()
   /** Incremented when a member's metadata changes. */
   metadataVersion = 0
   /** Incremented when a broadcasts entry changes. */
@@ -475,7 +473,6 @@ export class ReplicatedState {
     if (isLiving) return
     this.tally.replace(this.rows.get(uid), undefined)
     if (this.rows.delete(uid)) this.rowsVersion++
-    if (this.presences.get(uid)?.isVoteless || (before && this.voteless.has(before))) this.voteless.add(entry)
     this.presences.delete(uid)
     this.summary = undefined
     this.metadata.delete(uid)

@@ -295,7 +295,7 @@ export class View {
     // Joiners that cannot be promoted yet do not prevent convergence.
     const mayWait = !formed || shutdown !== 'none'
     const settled = mayWait ? env.count('up', 'joining') : env.count('up')
-    const agreed = env.isMember && !isBlocked && epoch.leader === leader && this.epochs.areRemovalsKnown()
+    const agreed = env.isMember && !isBlocked && epoch.leader === leader
     return {
       leader,
       roleLeaders: this.roleLeaders(),
@@ -429,7 +429,6 @@ export class View {
   private publishConvergence(before: Facts): void {
     const { nowMs } = this.env
     const { converged, isBlocked } = this.facts
-    if (converged) this.env.agreement.noteConverged()
     if (converged && !before.converged) this.env.publish({ type: 'convergenceReached' })
     if (!isBlocked) {
       this.blockedSinceMs = undefined

@@ -3,18 +3,11 @@
  * node does by itself when its membership is over it does as the live shell.
  */
 
-import {
-  lastMembersOf,
-  othersOf,
-  stayersOf,
-  withFormer,
-  withMissed,
-} from '../../cluster/founding/last-members.js'
-import { RefereeAbsence } from '../../cluster/founding/referee-absence.js'
-import { type Comeback, Comebacks } from '../../cluster/lifecycle/rejoin-policy.js'
+import type { StoredMember } from '../../cluster/founding/last-members.js'
+import { NodeLifecycle } from '../../cluster/lifecycle/node-lifecycle.js'
+import type { Comeback } from '../../cluster/lifecycle/rejoin-policy.js'
 import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../core/model/address.js'
 import type { Effect } from '../../core/model/machine-io.js'
-import type { LastMember } from '../../core/model/settings.js'
 import { createRandom, type Random, randomInteger } from '../../time/random.js'
 import { Acquaintance } from './acquaintance.js'
 import type { Plan } from './plan/plan.js'
@@ -38,18 +31,12 @@ interface Host {
   readonly seeds: readonly Address[]
   /** How far its wall clock is ahead. */
   aheadMs: number
-  /** On its disk: the other members, as its node last saw them. */
-  lastMembers: readonly LastMember[]
-  /** There, too: where the cluster is that its last one has given way to, until it has members again. */
-  sentTo: readonly Address[]
   /** All incarnations of its node, the newest last. */
   readonly lives: SimNode[]
-  process: Process
-  /** On its disk: when a referee last gave a sign of life. */
-  aliveMs: number
-  hasForgotten: boolean
-  /** Of its present process. */
-  absence?: RefereeAbsence
+  /** The contents of `last-members.json`. */
+  stored: readonly StoredMember[]
+  /** Belongs to the current process. */
+  lifecycle?: NodeLifecycle
 }
 
 /** One node of the plan, as it stands. */
@@ -64,20 +51,8 @@ export interface Post {
 /** How an incarnation began. */
 export interface Start {
   readonly startedMs: number
-  /** Whom it asks for admission. */
-  readonly asks: readonly Address[]
-  /** Nothing ran there before. */
-  readonly isFirst: boolean
   /** In the process of the one before. */
   readonly isComeback: boolean
-  /** Its host has lost a disk that told of a cluster. */
-  readonly hasForgotten: boolean
-}
-
-/** What a process knows that its host does not. */
-interface Process {
-  readonly comebacks: Comebacks
-  hasJoined: boolean
 }
 
 export class SimulatedFleet {
@@ -116,17 +91,10 @@ export class SimulatedFleet {
   mayFound(node: SimNode): boolean {
     const host = this.hostOf(node)
     if (host === undefined) return false
-    return host.lastMembers.length > 0 || this.sim.seeds.some((seed) => sameAddress(seed, node.address))
-  }
-
-  /**
-   * Whether these can know that no others go on: somebody remembers the last cluster, or they are most of the seeds. To whoever has lost its
-   * `dataDir` a cluster that has ended behind a cut looks like one that was founded there without it.
-   */
-  mayFoundTogether(nodes: readonly SimNode[]): boolean {
-    const isSeed = (node: SimNode) => this.sim.seeds.some((seed) => sameAddress(seed, node.address))
-    const remembers = nodes.some((node) => (this.hostOf(node)?.lastMembers.length ?? 0) > 0)
-    return remembers || nodes.filter(isSeed).length * 2 > this.sim.seeds.length
+    return (
+      host.stored.some(({ nodeId }) => nodeId !== '') ||
+      this.sim.seeds.some((seed) => sameAddress(seed, node.address))
+    )
   }
 
   /** The newest incarnation of each of these. */
@@ -149,12 +117,8 @@ export class SimulatedFleet {
       nodeId,
       seeds: this.seedsOf(address),
       aheadMs: errorMs === 0 ? 0 : randomInteger(this.random, -errorMs, errorMs),
-      lastMembers: [],
-      sentTo: [],
+      stored: [],
       lives: [],
-      process: this.newProcess(),
-      aliveMs: Number.NEGATIVE_INFINITY,
-      hasForgotten: false,
     }
     this.hosts.set(number, host)
     this.run(host, address)
@@ -170,7 +134,6 @@ export class SimulatedFleet {
   /** It stays down until it is started again, also where it was about to come back. */
   killed(node: SimNode): void {
     this.returning.delete(node)
-    this.hostOf(node)?.absence?.ended()
   }
 
   /** After a crash, by whoever looks after it. */
@@ -178,14 +141,7 @@ export class SimulatedFleet {
     const host = this.hostOf(node)
     // Somebody else has started it again already, or it was a copy that nobody is to have.
     if (host?.lives.at(-1) !== node) return
-    this.remember(host, node)
-    if (losesDisk || this.plan.settings.dataDir === 'lost') {
-      host.hasForgotten ||= host.lastMembers.length + host.sentTo.length > 0
-      host.lastMembers = []
-      host.sentTo = []
-      host.aliveMs = Number.NEGATIVE_INFINITY
-    }
-    host.process = this.newProcess()
+    if (losesDisk || this.plan.settings.dataDir === 'lost') host.stored = []
     this.run(host, isElsewhere ? this.nextAddress() : node.address)
   }
 
@@ -198,10 +154,8 @@ export class SimulatedFleet {
   /** A membership ends with the step under way: its process goes on as another incarnation, or ends and is started again. */
   ending(node: SimNode, ending: Ending): void {
     const host = this.hostOf(node)
-    host?.absence?.ended()
+    const comeback = host?.lifecycle?.ended(ending)
     if (host === undefined || ending.reason === 'left') return
-    if (ending.reason === 'yielded') host.sentTo = ending.next?.seeds ?? []
-    const comeback = this.comebackOf(host, node, ending)
     const { restartAfterMs } = this.plan.settings
     if (comeback === undefined && restartAfterMs === 0) return
     this.returning.add(node)
@@ -212,65 +166,38 @@ export class SimulatedFleet {
       if (ending.reason === 'joinRefused' && this.isHeldByCopy(host)) return
       if (comeback === undefined) return this.startAgain(node, false)
       if (host.lives.at(-1) !== node) return
-      this.remember(host, node)
       this.run(host, node.address, comeback)
     })
   }
 
-  private comebackOf({ process }: Host, node: SimNode, ending: Ending): Comeback | undefined {
-    const joined = node.events.find(
-      ({ event }) =>
-        (event.type === 'memberUp' || event.type === 'memberWeaklyUp') && event.member.uid === node.uid,
+  private startProcess(host: Host): NodeLifecycle {
+    const { minMembers, rejoin } = this.plan.settings
+    const write = (stored: readonly StoredMember[]) => {
+      // A write that was still pending is lost with its process.
+      if (host.lifecycle === lifecycle && host.lives.at(-1)?.ended !== 'crashed') host.stored = stored
+    }
+    const lifecycle = new NodeLifecycle(
+      { seeds: host.seeds, minMembers, rejoin },
+      { clock: this.sim.clock, random: this.random, store: { write }, state: () => host.lives.at(-1)?.state },
     )
-    const memberForMs = joined === undefined ? undefined : this.sim.nowMs - joined.atMs
-    process.hasJoined ||= memberForMs !== undefined
-    return process.comebacks.after(ending, { memberForMs, hasJoined: process.hasJoined })
-  }
-
-  private newProcess(): Process {
-    return { comebacks: new Comebacks(this.plan.settings.rejoin, this.random), hasJoined: false }
+    lifecycle.memory.restore(host.stored)
+    return lifecycle
   }
 
   private run(host: Host, address: Address, comeback?: Comeback): void {
-    const { nodeId, lastMembers } = host
-    const { firstSeeds = [] } = comeback ?? {}
-    const clusterAt = firstSeeds.length > 0 ? firstSeeds : host.sentTo
-    const seeds = [...clusterAt, ...host.seeds]
+    if (comeback === undefined || host.lifecycle === undefined) host.lifecycle = this.startProcess(host)
+    const { nodeId } = host
+    const { inherited } = host.lifecycle
+    const settings = { ...inherited, seeds: [...inherited.clusterAt, ...host.seeds] }
     const uid = this.drawUid(host, comeback)
-    const asks = [...seeds, ...lastMembers.map(({ address }) => address)]
-    this.latest = {
-      startedMs: this.sim.nowMs,
-      asks,
-      isFirst: host.lives.length === 0,
-      isComeback: comeback !== undefined,
-      hasForgotten: host.hasForgotten,
-    }
-    if (comeback === undefined || host.absence === undefined) host.absence = this.absenceOn(host)
-    const settings = {
-      seeds,
-      lastMembers,
-      clusterAt,
-      isClusterLater: comeback?.isClusterLater ?? false,
-      wasRefereeAway: host.absence.wasAway(address),
-    }
-    host.absence.listens(address)
+    const asks = [...settings.seeds, ...inherited.lastMembers.map(({ address }) => address)]
+    this.latest = { startedMs: this.sim.nowMs, isComeback: comeback !== undefined }
     const node = this.sim.start({ nodeId, ...address, uid, settings })
     this.acquaintance.learn(node, asks)
     this.starts.set(node, this.latest)
     host.lives.push(node)
-    noteEntry(host, node)
+    this.noteMembers(node)
     this.started()
-  }
-
-  private absenceOn(host: Host): RefereeAbsence {
-    const { sim } = this
-    const ageMs = sim.nowMs - host.aliveMs
-    const give = () => {
-      if (host.lives.at(-1)?.frozen !== true) host.aliveMs = sim.nowMs
-    }
-    const absence = new RefereeAbsence(sim.downing, sim.clock, { ageMs: async () => ageMs, give })
-    absence.recall(ageMs)
-    return absence
   }
 
   /** As the live shell draws it: by the wall clock, and above what it was refused for, and its last one. */
@@ -286,28 +213,8 @@ export class SimulatedFleet {
   noteMembers(node: SimNode): void {
     const host = this.hostOf(node)
     if (host?.lives.at(-1) !== node) return
-    this.remember(host, node)
-    noteEntry(host, node)
-  }
-
-  private remember(host: Host, { state, ended, machine }: SimNode): void {
-    if (ended === 'yielded') {
-      host.lastMembers = []
-      return
-    }
-    const { minMembers } = this.plan.settings
-    const members =
-      ended === 'left' ? othersOf(state) : lastMembersOf(state, minMembers, machine.recentlyRemoved())
-    // Who has moved is written down while a founding is waited for, and at an orderly end.
-    const seen =
-      members ??
-      (ended === 'crashed'
-        ? undefined
-        : (stayersOf(machine.fewThatStay()) ??
-          withMissed(host.lastMembers, machine.missedMembers()) ??
-          machine.membersWhileOutside()))
-    if (seen !== undefined) host.lastMembers = withFormer(seen, host.lastMembers)
-    if (host.lastMembers.length > 0) host.sentTo = []
+    host.lifecycle?.membersChanged()
+    if (node.state.self.status !== 'joining') host.lifecycle?.entered()
   }
 
   private isHeldByCopy({ nodeId, lives }: Host): boolean {
@@ -334,8 +241,4 @@ export class SimulatedFleet {
     this.moved += 1
     return { host: OTHER_HOST, port: MOVED_PORT + this.moved }
   }
-}
-
-function noteEntry({ absence }: Host, { state }: SimNode): void {
-  if (state.self.status === 'up' || state.self.status === 'weaklyUp') absence?.entered()
 }

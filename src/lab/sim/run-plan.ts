@@ -146,10 +146,9 @@ export class Run {
       ...(this.sites?.rules ?? []),
       {
         name: 'triggers',
-        step: ({ node, events, effects }) => {
+        step: ({ node, events }) => {
           for (const event of events) this.injector.heard(event)
-          if (events.some(changesLastMembers) || effects.some(({ type }) => type === 'remember'))
-            fleet().noteMembers(node)
+          if (events.some(changesLastMembers)) fleet().noteMembers(node)
         },
       },
       {

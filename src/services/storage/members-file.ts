@@ -1,10 +1,9 @@
 /** The members of a node's last cluster in a small file, so that it looks for them after a restart before it founds a cluster of its own. */
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { formatAddress, parseAddress, type UniqueAddress } from '../../core/model/address.js'
+import { formatAddress, isUid, parseAddress, type UniqueAddress } from '../../core/model/address.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
 import { type OnFault, reasonOf, WriteWatch } from './faults.js'
-import { SignFile } from './sign-file.js'
 
 /** Raised when an older release could misunderstand a new file. Further fields are no such change. */
 const FORMAT = 1
@@ -18,14 +17,12 @@ export function membersFileIn(dataDir: string, cluster: string, onFault: OnFault
 
 interface LastMember extends Pick<UniqueAddress, 'nodeId' | 'address'> {
   readonly isFormer?: boolean
-  readonly isJoining?: boolean
-  readonly isRemoved?: boolean
-  readonly missedForMs?: number
-  readonly laterFounder?: string
+  readonly uid?: string
+  /** A configured seed, not a member. Its nodeId is empty. */
+  readonly isSeed?: boolean
 }
 
 export class MembersFile {
-  readonly signOfLife: SignFile
   readonly #path: string
   readonly #cluster: string
   readonly #onFault: OnFault
@@ -39,7 +36,6 @@ export class MembersFile {
   /** Nothing is touched yet. The folder is made with the first write. */
   constructor(path: string, cluster: string, onFault: OnFault) {
     this.#path = path
-    this.signOfLife = new SignFile(`${path}.alive`, onFault)
     this.#cluster = cluster
     this.#onFault = onFault
     this.#watch = new WriteWatch(path, onFault)
@@ -81,7 +77,7 @@ export class MembersFile {
 
   /** Resolves when what was to be written is on disk, or was told to have failed. */
   async settled(): Promise<void> {
-    await Promise.all([this.#writing, this.signOfLife.settled()])
+    await this.#writing
   }
 
   async #writeAll(): Promise<void> {
@@ -126,18 +122,18 @@ function textOf(members: readonly LastMember[], cluster: string): string {
   if (members.length === 0) return NOBODY
   const told = (isFormer: boolean) =>
     members
-      .filter((member) => (member.isFormer ?? false) === isFormer)
-      .map(({ nodeId, address, isJoining, isRemoved, missedForMs, laterFounder }) => ({
-        nodeId,
-        address: formatAddress(address),
-        isJoining,
-        isRemoved,
-        missedForMs,
-        laterFounder,
-      }))
+      .filter((member) => member.isSeed !== true && (member.isFormer ?? false) === isFormer)
+      .map(({ nodeId, address, uid }) => ({ nodeId, address: formatAddress(address), uid }))
   // Whoever is only to be asked stands apart: releases that do not know of it would wait for its vote.
   const former = told(true)
-  const file = { format: FORMAT, cluster, members: told(false), ...(former.length === 0 ? {} : { former }) }
+  const seeds = members.flatMap(({ isSeed, address }) => (isSeed === true ? formatAddress(address) : []))
+  const file = {
+    format: FORMAT,
+    cluster,
+    members: told(false),
+    ...(former.length > 0 && { former }),
+    ...(seeds.length > 0 && { seeds }),
+  }
   return `${JSON.stringify(file, undefined, 2)}\n`
 }
 
@@ -152,27 +148,22 @@ function membersIn(text: string, cluster: string): readonly LastMember[] | strin
   if (!isObject(file)) return 'it is damaged'
   if (file['format'] !== FORMAT) return 'it has a format that this release does not know'
   if (file['cluster'] !== cluster) return `it is of another cluster, ${JSON.stringify(file['cluster'])}`
-  const { members, former = [] } = file
-  if (!Array.isArray(members) || !Array.isArray(former)) return 'it is damaged'
+  const { members, former = [], seeds = [] } = file
+  if (!Array.isArray(members) || !Array.isArray(former) || !Array.isArray(seeds)) return 'it is damaged'
   const asked = former.map(memberOf).map((member) => member && { ...member, isFormer: true })
-  const read = [...members.map(memberOf), ...asked]
+  const listed = seeds
+    .map((address) => memberOf({ nodeId: '', address }))
+    .map((seed) => seed && { ...seed, isSeed: true })
+  const read = [...members.map(memberOf), ...asked, ...listed]
   return read.every((member) => member !== undefined) ? read : 'it is damaged'
 }
 
 function memberOf(member: unknown): LastMember | undefined {
   if (!isObject(member)) return undefined
-  const { nodeId, address: text, isJoining, isRemoved, missedForMs, laterFounder } = member
+  const { nodeId, address: text, uid } = member
   const address = typeof text === 'string' ? parseAddress(text) : undefined
   if (typeof nodeId !== 'string' || address === undefined) return undefined
-  const wasMissed = typeof missedForMs === 'number' && missedForMs > 0
-  return {
-    nodeId,
-    address,
-    ...(isJoining === true && { isJoining }),
-    ...(isRemoved === true && { isRemoved }),
-    ...(wasMissed && { missedForMs }),
-    ...(typeof laterFounder === 'string' && { laterFounder }),
-  }
+  return { nodeId, address, ...(isUid(uid) && { uid }) }
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -5,7 +5,7 @@ import { Leadership } from '../../../src/core/convergence/leader-actions.js'
 import { Pruning } from '../../../src/core/convergence/tombstone-pruning.js'
 import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
-import { Formation } from '../../../src/core/join/initial-members.js'
+import { InitialMembers } from '../../../src/core/join/initial-members.js'
 import { prepareShutdown } from '../../../src/core/leave/cluster-shutdown.js'
 import { NO_UID } from '../../../src/core/model/address.js'
 import { begunAnew } from '../../../src/core/state/lineage.js'
@@ -15,7 +15,7 @@ function setUp(count = 3, setup: Setup = {}) {
   const s = new Scene(count, setup)
   const epochs = new Epochs(s.env, new Reports(s.env, () => []))
   const leader = new Leadership(s.env, epochs, () => new Set())
-  const formation = new Formation(s.env, epochs)
+  const formation = new InitialMembers(s.env, epochs)
   const pruning = new Pruning(s.env, epochs)
   const agree = (...members: number[]) => {
     epochs.cutAfter(Number.POSITIVE_INFINITY)
@@ -55,21 +55,6 @@ it('promotes covered, reachable joiners in address order, and downs duplicates',
     'up 5 none',
     'joining 0 none',
   ])
-})
-
-it.each([3, 40])('among %i members, promotes no joiner in the epoch of a removal', (count) => {
-  const { s, agree, act } = setUp(count, { downing: keepMajority() })
-  const others = range(2, count - 1)
-  const newcomer = count + 1
-  s.env.agreement.noteConverged()
-  s.admit(newcomer)
-  s.move(count, 'down', { downReason: 'strategy' })
-  s.misses([count])
-  agree(...others, newcomer)
-  expect([act().status(count), s.env.isLarge]).toEqual(['removed', count === 40])
-  expect([act().status(newcomer), act().status(newcomer)]).toEqual(['joining', 'joining'])
-  agree(...others, newcomer)
-  expect(act().status(newcomer)).toBe('up')
 })
 
 it('makes healthy joiners weakly up each time convergence stays blocked', () => {
@@ -145,8 +130,6 @@ it('counts initial members by their acks, and waits while the silent ones could 
   expect(act().status(1)).toBe('joining')
   s.report(3)
   s.misses([4, 5])
-  expect(act().status(1)).toBe('joining')
-  s.misses([4])
   expect(act().status(1)).toBe('up')
 })
 
@@ -196,22 +179,6 @@ it.each(['silent', 'down'])(
   },
 )
 
-it.each([
-  [3, 3, 2, true],
-  [2, 3, 2, false],
-  [4, 4, 2, false],
-  [5, 4, 3, false],
-])(
-  'with minMembers %i and %i joiners of which %i are silent, starts over: %s',
-  (minMembers, count, silent, ends) => {
-    const { s, form } = setUp(0, { minMembers })
-    for (const n of range(1, count)) s.admit(n)
-    s.misses(range(2, silent + 1))
-    form()
-    expect(form(5000).env.ended).toBe(ends)
-  },
-)
-
 it('raises the floor up to the first tombstone that must stay, once all have acknowledged', () => {
   const { s, pruning, agree, prune } = setUp(6, { self: peer(6), tombstoneKeepMs: 8000 })
   s.move(5, 'down')
@@ -237,17 +204,6 @@ it('raises the floor up to the first tombstone that must stay, once all have ack
   agree(7)
   s.misses([], [6])
   expect(prune(21_000).state.floor).toBe(uid(3))
-})
-
-it('does not prune a removed member that still counts in the quorum', () => {
-  const { s, agree, prune } = setUp(3, { self: peer(2), tombstoneKeepMs: 8000 })
-  s.env.agreement.noteConverged()
-  s.move(1, 'removed', { cause: 'downed', downReason: 'strategy' })
-  prune()
-  agree(3)
-  expect(prune(20_000).state.floor).toBe(NO_UID)
-  s.env.agreement.noteConverged()
-  expect(prune(21_000).state.floor).toBe(uid(1))
 })
 
 it("under another leader's floor, prunes half-aged tombstones and the one at the floor", () => {

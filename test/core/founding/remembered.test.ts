@@ -3,8 +3,6 @@ import { describe, expect, it } from 'vitest'
 import { Env } from '../../../src/core/context/context.js'
 import { Calls } from '../../../src/core/context/dial-targets.js'
 import { Inquiry } from '../../../src/core/fencing/membership-check.js'
-import { Outsiders } from '../../../src/core/founding/outsiders.js'
-import { Refusals } from '../../../src/core/founding/refusals.js'
 import { DeathWatch } from '../../../src/core/leave/death-watch.js'
 import { Quarantine } from '../../../src/core/leave/quarantine.js'
 import { Restarts } from '../../../src/core/leave/restart-detection.js'
@@ -51,33 +49,6 @@ it('a link that comes and goes is held back, and forgiven after some quiet minut
   expect(first).toEqual([0, 5000, 15_000])
   nowMs += 3_600_000
   expect(holds()).toEqual(first)
-})
-
-it('an address that was answered at has to refuse for the whole time again', () => {
-  const env = withPeer()
-  const refusals = new Refusals(env, () => 5000)
-  for (const _ of [1, 2]) {
-    refusals.dialFailed(peer.address, true)
-    expect(refusals.goneAtMs(peer.address)).toBe(env.nowMs + 5000)
-    env.nowMs += 4000
-    refusals.linkUp(peer.address)
-    expect([refusals.has(peer.address), refusals.nextDeadline()]).toEqual([false, undefined])
-    refusals.dialFailed(peer.address, true)
-    env.nowMs += 4000
-    refusals.dialFailed(peer.address, true)
-    expect(refusals.isGone(peer.address)).toBe(false)
-    refusals.excuse(2000)
-    env.nowMs += 2000
-    refusals.dialFailed(peer.address, true)
-    expect(refusals.isGone(peer.address), 'this node stood still for a part of it').toBe(false)
-    env.nowMs += 1000
-    refusals.dialFailed(peer.address, true)
-    expect(refusals.isGone(peer.address)).toBe(true)
-    refusals.dialFailed(peer.address, false)
-    expect(refusals.has(peer.address), 'silence is no refusal').toBe(false)
-    // A shorter silence is a lost dial.
-    env.nowMs += 10_001
-  }
 })
 
 it('a member that was silent once, and is heard again, counts as heard until it is silent again', () => {
@@ -226,23 +197,15 @@ it('another cluster is told of for as long as one of its members is linked', () 
   }
 })
 
-it('a quarantine is told once, a voter that is forgotten is not heard, and who did not answer is asked again', () => {
+it('a quarantine is told once, and who did not answer is asked again', () => {
   const env = withPeer()
   const quarantine = new Quarantine(env)
-  const outsiders = new Outsiders()
   const inquiry = new Inquiry(env)
   inquiry.begin({ number: 1, byVector: false })
-  const voter = { address: peer.address, nodeId: undefined }
   for (const number of [3, 4]) {
     quarantine.add(nodeOf(number), 'operator')
     for (const _ of [1, 2]) quarantine.tell()
     expect(env.takeEffects().map(({ type }) => type)).toEqual(['quarantine', 'publish'])
-
-    outsiders.asked(peer)
-    outsiders.answered(peer.uid, { type: 'initJoinNack', reason: 'notJoined' }, 0)
-    expect(outsiders.heard(voter)?.peer).toBe(peer)
-    outsiders.forget(peer.uid)
-    expect(outsiders.heard(voter)).toBeUndefined()
 
     expect([inquiry.mayAsk(peer.uid), inquiry.mayAsk(peer.uid)]).toEqual([true, false])
     env.nowMs = inquiry.nextDeadline()!

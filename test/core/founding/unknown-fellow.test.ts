@@ -1,5 +1,6 @@
 /** Node 1 has let in 2, and then 3, and is lost before 2 has heard of 3. */
 import { expect, it } from 'vitest'
+import { FormationTracker } from '../../../src/core/founding/formation-facts.js'
 import { Joining } from '../../../src/core/join/joining.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
 import { delta, entry, peer, Scene, uid } from '../scene.js'
@@ -11,7 +12,7 @@ function hearsOfThird(missed: readonly number[], status: MemberStatus = 'joining
   const s = new Scene(1, { self: peer(2) })
   s.admit(2, { status })
   s.state.lineage = lineage
-  const joining = new Joining(s.env)
+  const joining = new Joining(s.env, new FormationTracker(s.env))
   joining.enter()
   s.misses(missed)
   joining.stranding.knownTo(uid(3))

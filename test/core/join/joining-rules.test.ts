@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { FormationTracker } from '../../../src/core/founding/formation-facts.js'
 import { Joining } from '../../../src/core/join/joining.js'
 import { NO_UID } from '../../../src/core/model/address.js'
 import type { MemberStatus } from '../../../src/core/model/model.js'
@@ -9,7 +10,7 @@ const WELCOME = delta({ members: [entry(1)] })
 /** Linked to its seeds 2 and 3. */
 function setUp(setup: Setup = {}) {
   const s = new Scene(0, { seeds: [at(2), at(3)], ...setup })
-  const joining = new Joining(s.env)
+  const joining = new Joining(s.env, new FormationTracker(s.env))
   joining.start()
   joining.linkUp(peer(2))
   joining.linkUp(peer(3))
@@ -33,7 +34,7 @@ function admitted(status: MemberStatus = 'joining') {
 
 it('does nothing before it is started, and starts once', () => {
   const s = new Scene(0, { seeds: [at(2)] })
-  const joining = new Joining(s.env)
+  const joining = new Joining(s.env, new FormationTracker(s.env))
   joining.linkUp(peer(2))
   joining.order()
   joining.removed()
@@ -58,7 +59,7 @@ it('asks one member again and again, and gives it up when it is silent', () => {
   expect(step(7499).did()).toEqual([])
   joining.linkUp(peer(2))
   joining.linkUp(peer(3))
-  expect(s.did()).toEqual(['probe 3', 'join 2'])
+  expect(s.did()).toEqual(['join 2'])
   s.time(8000)
   joining.pending(uid(2))
   expect(step(13_500).did()).toEqual(['join 2'])
@@ -67,7 +68,7 @@ it('asks one member again and again, and gives it up when it is silent', () => {
   expect(joining.expectsWelcome(uid(2), WELCOME)).toBe(true)
   joining.linkDown(uid(2))
   expect(joining.expectsWelcome(uid(2), WELCOME)).toBe(false)
-  expect(step(14_500).did()).toEqual(['initJoin 3'])
+  expect(step(14_500).did()).toEqual(['probe 2', 'initJoin 3'])
 })
 
 it('waits for an answer once more where making room has cost the link, and not again', () => {
@@ -84,7 +85,7 @@ it('waits for an answer once more where making room has cost the link, and not a
   })
   expect(dueMs).toEqual([3500, 30_400, 30_400])
   s.did()
-  expect(step(30_399).did()).toEqual(['initJoin 3', 'probe 2'])
+  expect(step(30_399).did()).toEqual(['probe 2', 'initJoin 3'])
   expect(step(30_400).did()).toEqual([expect.stringContaining('joinTimeout')])
 })
 
@@ -106,7 +107,7 @@ it('takes a welcome or a refusal only from whom it has asked', () => {
   ])
 })
 
-it('calls back a member whose link has gone, and the last that was one, and no other outsider', () => {
+it('calls back a member whose link has gone, and no non-member', () => {
   const { s, joining, ack, nack } = setUp()
   for (const n of [6, 7, 8, 9]) joining.linkUp(peer(n))
   for (const n of [7, 6, 8]) ack(n)
@@ -114,7 +115,7 @@ it('calls back a member whose link has gone, and the last that was one, and no o
   joining.pending(uid(9))
   s.did()
   for (const n of [6, 7, 8, 9]) joining.linkDown(uid(n))
-  expect(ack(2).did()).toEqual(['connect 7', 'connect 8', 'connect 9', 'join 2'])
+  expect(ack(2).did()).toEqual(['connect 7', 'connect 9', 'join 2'])
 })
 
 it.each([
@@ -172,9 +173,10 @@ it.each([
   ['closing', true],
   ['silent', false],
 ])('as a voter beside a member that is %s gives up: %s', (how, ends) => {
-  const { joining, nack, step } = setUp({ seeds: [1, 2, 3].map(at) })
+  const { s, joining, nack, step } = setUp({ seeds: [1, 2, 3].map(at) })
+  joining.pending(uid(2))
+  s.time(29_500)
   if (how === 'closing') nack(2, 'closing')
-  else joining.pending(uid(2))
   expect(step(30_000).env.ended).toBe(ends)
 })
 
@@ -188,23 +190,8 @@ it.each([
   joining.linkDown(uid(2))
   expect(step(ms - 1).status(1)).toBeUndefined()
   expect(joining.nextDeadline()).toBe(ms)
-  expect(step(ms).status(1)).toBe('up')
-})
-
-it('asks its voters again soon, and later each time', () => {
-  const { joining, nack, step } = setUp({ seeds: [1, 2, 3].map(at) })
-  for (const ms of [10, 30, 70, 150, 310]) {
-    nack(2)
-    nack(2)
-    expect(joining.nextDeadline()).toBe(ms)
-    expect(step(ms).did()).toEqual(['initJoin 2'])
-  }
-  nack(2)
-  step(500)
-  nack(2)
-  expect(joining.nextDeadline()).toBe(820)
-  step(1000)
-  expect(joining.nextDeadline()).toBe(1500)
+  step(ms)
+  expect(step(ms + 1000).status(1)).toBe('up')
 })
 
 it('stops asking a peer that never answers, until its link is new', () => {
@@ -212,7 +199,7 @@ it('stops asking a peer that never answers, until its link is new', () => {
   for (const n of range(1, 40)) step(n * 500)
   expect(s.did()).toHaveLength(62)
   joining.linkUp(peer(2))
-  expect(s.did()).toEqual(['probe 3', 'initJoin 2'])
+  expect(s.did()).toEqual(['initJoin 2'])
 })
 
 it.each(['joining', 'weaklyUp'] as const)('asks again while %s, and takes one answer each time', (status) => {
@@ -280,37 +267,13 @@ it('is no orphan while somebody hands over, or where all have left', () => {
 })
 
 it('founds alone later by the time that it stood still, and says who waits to return', () => {
-  const { s, joining, step } = setUp({ seeds: [1, 2, 3].map(at), foundAloneAfterMs: 2000 })
+  const { s, joining, step } = setUp({ seeds: [1, 2, 3, 4].map(at), foundAloneAfterMs: 2000 })
   joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: NO_UID, remembers: true })
   s.time(500)
   joining.excuse(500)
   expect(step(2499).status(1)).toBeUndefined()
   expect(step(2500).events().at(-1)).toMatchObject({ type: 'clusterFounded', returning: ['n2'] })
   expect(s.state.lineage).toEqual({ generation: 0, founder: uid(1), peak: 1 })
-})
-
-it('forgets the refusals of an address that is linked, and not that a member was there', () => {
-  const { s, joining, step } = setUp({ seeds: [at(1), at(2)] })
-  for (const ms of [0, 5000]) {
-    s.time(ms)
-    joining.dialFailed(at(2), true)
-  }
-  joining.linkUp(peer(2))
-  expect(step().status(1)).toBeUndefined()
-  joining.dialFailed(at(2), true)
-  joining.ack(uid(3), uid(3))
-  joining.linkDown(uid(3))
-  s.time(20_000)
-  joining.dialFailed(at(2), true)
-  expect(step().status(1)).toBeUndefined()
-  joining.dialFailed(at(3), true)
-  expect(step().status(1)).toBe('up')
-})
-
-it('asks its voters once more, and only once, when enough agree', () => {
-  const { joining, step } = setUp({ seeds: [at(1), at(2)] })
-  joining.nack(uid(2), { type: 'initJoinNack', reason: 'notJoined', named: uid(1) })
-  expect([step().did(), step().did()]).toEqual([['initJoin 2'], []])
 })
 
 it('waits as a newcomer for as long as nobody is up, or somebody who is can be reached', () => {

@@ -70,16 +70,16 @@ it('the word of a seed counts for no longer than its link, a second time too', (
   pass(2000)
   for (const port of [2, 3, 4, 2]) {
     const uid = link(port)
-    pass(500)
+    pass(1500)
     expect(isFounder(), 'two of five').toBe(false)
     const session = linked.get(uid)!
     linked.delete(uid)
     take({ type: 'linkDown', uid, session })
   }
   link(4)
-  pass(500)
+  pass(1500)
   expect(isFounder()).toBe(false)
   link(5)
-  pass(500)
+  pass(1500)
   expect(isFounder(), 'three of five').toBe(true)
 })

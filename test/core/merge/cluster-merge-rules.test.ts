@@ -18,7 +18,7 @@ function setUp(count = 3, setup: Setup = {}) {
     s.env,
     () => s.state.living(uid(node.leader)),
     () => node.isFenced,
-    { peers: () => node.peers, flushNow: () => void node.flushes++ },
+    { peer: () => undefined, peers: () => node.peers, flushNow: () => void node.flushes++ },
   )
   return { s, node, meeting, step: s.stepper(() => meeting.settle()) }
 }
@@ -86,7 +86,13 @@ it('answers a strange founder once a second on each link, and not while in doubt
   node.leader = 2
   meeting.linkDown(uid(9))
   expect(hear().sent()).toEqual([
-    { type: 'initJoinAck', ...cardOf(3, 1), configuration: digestOf([]), leader: at(2) },
+    {
+      type: 'initJoinAck',
+      evidence: expect.anything(),
+      ...cardOf(3, 1),
+      configuration: digestOf([]),
+      leader: at(2),
+    },
   ])
   node.isFenced = true
   meeting.hear(peer(9), cardOf(5))

@@ -15,7 +15,7 @@ function setUp() {
     s.env,
     () => s.state.living(uid(node.leader)),
     () => node.isFenced,
-    { peers: () => [], flushNow() {} },
+    { peer: () => undefined, peers: () => [], flushNow() {} },
   )
   const generationsAt = (n: number, ...timesMs: number[]) =>
     timesMs.map((atMs) => {

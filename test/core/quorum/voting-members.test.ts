@@ -83,18 +83,12 @@ describe('whoever is enough goes on', () => {
     expect(areOne()).toBe(true)
   })
 
-  it.each([
-    [3, 'n1'],
-    [5, ''],
-  ])('of %i without both ends of a bad link, who leave the next founding to "%s"', (size, few) => {
+  it.each([3, 5])('of %i without both ends of a bad link', (size) => {
     const { net, group, between, areOne } = cluster(size, { aggregation: 'any' })
     between('cut', group(2), group(3))
     net.run(20_000)
     expect(areOne()).toBe(true)
-    for (const { machine, terminated } of group(2, 3)) {
-      const stayers = machine.fewThatStay().map(({ nodeId }) => nodeId)
-      expect([terminated, stayers.join(' ')]).toEqual(['downed', few])
-    }
+    expect(group(2, 3).map(({ terminated }) => terminated)).toEqual(['downed', 'downed'])
   })
 
   it('also without a member of two that is sent off in the moment of its arrival', () => {

@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest'
 import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
 import { manual } from '../../../src/core/downing/strategies/manual.js'
-import { Joining } from '../../../src/core/join/joining.js'
 import { goOnWithout, whatItTakes } from '../../../src/core/merge/force-new-cluster.js'
 import { sameView } from '../../../src/core/quorum/voting-members.js'
 import { givesWay, isSameCluster, mergeLineages } from '../../../src/core/state/lineage.js'
-import { delta, entry, numberOf, peer, range, Scene, uid } from '../scene.js'
+import { delta, entry, numberOf, range, Scene, uid } from '../scene.js'
 
 const isEnough = (s: Scene, ...reached: number[]) =>
   s.env.agreement.isEnough((of) => reached.includes(numberOf(of)))
@@ -26,92 +25,20 @@ it('needs a quorum of both all voters and the committed ones, or only of all wit
   expect([isEnough(s, 1, 4, 5), s.env.agreement.isSettled]).toEqual([true, true])
 })
 
-it('counts members removed by a strategy until all know of the removal', () => {
-  const s = new Scene(7)
-  const { agreement } = s.env
-  const removed = () => agreement.recentlyRemoved().map((m) => numberOf(m.uid))
-  const down = (n: number) => s.move(n, 'removed', { cause: 'downed', downReason: 'strategy' })
-  down(7)
-  expect(removed()).toEqual([])
-  new Joining(s.env).enter()
-  s.admit(8)
-  s.remove(6)
-  for (const n of [4, 5, 8]) down(n)
-  expect([removed(), isEnough(s, 1, 2)]).toEqual([[4, 5], false])
-  s.add(9, peer(9, 5))
-  expect(removed()).toEqual([4])
-  agreement.noteConverged()
-  expect(removed()).toEqual([])
-})
-
-it.each([
-  ['at its address', 1, false, true],
-  ['elsewhere', 9, false, false],
-  ['elsewhere, after a proven restart', 9, true, true],
-])('a removed member that has returned as a joiner %s', (_, place, isProven, isOnThisSide) => {
-  const s = new Scene(3, { self: peer(2) })
-  s.env.agreement.noteConverged()
-  if (isProven) s.env.agreement.noteRestart(uid(1))
-  s.move(1, 'removed', { cause: 'downed', downReason: 'replaced' })
-  s.admit(4, peer(4, 1, place))
-  expect(isEnough(s, 2)).toBe(false)
-  s.says(4, {})
-  expect(isEnough(s, 2)).toBe(isOnThisSide)
-  s.remove(4)
-  expect(isEnough(s, 2)).toBe(false)
-})
-
-it('remembers which removals it has acknowledged to a leader', () => {
-  const s = new Scene(5)
-  const { agreement } = s.env
-  const told = () => agreement.rememberedRemoved().map(({ isRemoved }) => isRemoved === true)
-  const removal = { cause: 'downed', downReason: 'strategy' } as const
-  agreement.noteConverged()
-  s.state.putPresence({ ...s.state.ownPresence, cut: 1 })
-  s.move(4, 'removed', removal)
-  s.state.merge(delta({ members: [entry(5, { status: 'removed', ...removal, origin: uid(2) })] }), uid(2))
-  expect(told()).toEqual([false, true])
-  s.state.putPresence({ ...s.state.ownPresence, reportNumber: 2, reportLeader: uid(2) })
-  expect(told()).toEqual([true, true])
-})
-
 it('does not count members downed by the lease holder', () => {
   const s = new Scene(3, { downing: leaseMajorityRule() })
-  s.env.agreement.noteConverged()
   s.move(2, 'down', { downReason: 'strategy' })
   s.move(3, 'down', { downReason: 'operator' })
   expect(counted(s)).toEqual([1, 3])
-  s.remove(2)
-  expect(s.env.agreement.recentlyRemoved()).toEqual([])
 })
 
-it.each([
-  ['strategy', 'itself', 5],
-  ['strategy', 'one that is down', 5],
-  ['strategy', 'one that goes on', 2],
-  ['operator', 'itself', 2],
-  ['replaced', 'one that goes on', 5],
-] as const)('if a majority has exited, each downed (%s) by %s, counts %i', (downReason, by, count) => {
-  const s = new Scene(5)
-  for (const n of [3, 4, 5]) {
-    const origin = uid({ itself: n, 'one that is down': 3, 'one that goes on': 2 }[by])
-    s.state.merge(delta({ members: [entry(n, { status: 'down', downReason, origin })] }), uid(2))
-    s.says(n, { exitConfirmed: true })
-  }
-  expect(counted(s)).toHaveLength(count)
-  expect(s.env.living().filter((m) => s.env.agreement.counts(m))).toHaveLength(count)
-})
-
-it.each([
-  [5, false],
-  [4, true],
-])('of %i members, some exited and one unreachable, two are a quorum: %s', (count, expected) => {
+it.each([4, 5])('of %i members, those that confirmed their exit do not count for a quorum', (count) => {
   const s = new Scene(count)
   for (const n of range(4, count)) {
     s.move(n, 'down')
     s.says(n, { exitConfirmed: true })
   }
-  expect([counted(s), isEnough(s, 2, 3)]).toEqual([[1, 2, 3], expected])
+  expect([counted(s), isEnough(s, 2, 3)]).toEqual([[1, 2, 3], true])
 })
 
 it('treats a quorum rule that throws as absent, but always needs the founder', () => {

@@ -327,16 +327,3 @@ it('explains roll calls, suspicions, quarantines and why a joiner leads', () => 
     downing: { notEnough: undefined },
   })
 })
-
-it('treats removals as known to all once an epoch that covers them has converged', () => {
-  const { s, step, epochs } = setUp()
-  s.move(4, 'removed', { cause: 'downed', downReason: 'strategy' })
-  s.misses([3])
-  expect(step().env.agreement.recentlyRemoved()).toHaveLength(1)
-  s.misses([])
-  expect(step().env.agreement.recentlyRemoved()).toHaveLength(1)
-  s.time(1000)
-  epochs.cutAfter(1000)
-  epochs.conclude()
-  expect(step().env.agreement.recentlyRemoved()).toEqual([])
-})

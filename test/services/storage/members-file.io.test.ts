@@ -35,8 +35,8 @@ test('a node remembers the last members, and nobody where nobody remained', asyn
 test('what is known of a member outlasts the process', async () => {
   const { file, path } = await fileIn()
   const remembered = [
-    { ...B, laterFounder: '62f42b8e97adc906' },
-    { ...C, isRemoved: true, missedForMs: 20_001 },
+    { ...B, uid: '62f42b8e97adc906' },
+    { nodeId: '', address: C.address, isSeed: true },
   ]
   file.write(remembered)
   await file.settled()
@@ -45,14 +45,11 @@ test('what is known of a member outlasts the process', async () => {
 
 test('those that are only to be asked stand apart, where older releases do not look', async () => {
   const { file, path, faults } = await fileIn()
-  const remembered = [
-    { ...B, isJoining: true },
-    { ...C, isFormer: true },
-  ]
+  const remembered = [B, { ...C, isFormer: true }]
   file.write(remembered)
   await file.settled()
   expect(JSON.parse(await readFile(path, 'utf8')).members).toEqual([
-    { nodeId: 'b', address: '10.0.0.6:7355', isJoining: true },
+    { nodeId: 'b', address: '10.0.0.6:7355' },
   ])
   const again = await fileIn(join(path, '..'))
   expect(await again.file.read()).toEqual(remembered)

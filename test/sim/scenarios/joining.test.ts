@@ -29,9 +29,10 @@ it('#31 a node lets others in once it is a member itself', () => {
   machine.handle([{ type: 'join' }], 0)
   machine.handle([{ type: 'linkUp', peer: other, session: 1 }], 1)
   expect(answers(1, ask)).toEqual([{ type: 'initJoinNack', reason: 'notJoined', named: self.uid }])
-  const yes = { type: 'initJoinAck', founder: self.uid }
-  expect(answers(100, { type: 'deadline' })).toContainEqual(yes)
-  expect(answers(200, ask)).toContainEqual(yes)
+  const yes = { type: 'initJoinAck', founder: self.uid, evidence: expect.anything() }
+  answers(500, { type: 'deadline' })
+  expect(answers(1000, { type: 'deadline' })).toContainEqual(yes)
+  expect(answers(1100, ask)).toContainEqual(yes)
 })
 
 it('#32 seeds that start within moments of each other form one cluster', () => {

@@ -13,13 +13,16 @@ const SAMPLES: Record<'membersFile' | 'leaseLogLine', string[]> = JSON.parse(
 const folder = await mkdtemp(join(tmpdir(), 'skein-formats-'))
 afterAll(() => rm(folder, { recursive: true }))
 
+/** Hints for the founding rules of 0.2.0. They are accepted and ignored. */
+const RETIRED = /,\s+"(isJoining|isRemoved|missedForMs|laterFounder)": [^,\n]+/g
+
 test.each(SAMPLES.membersFile)('members file %# is read, and written back unchanged', async (sample) => {
   const file = (name: string) => new MembersFile(join(folder, name), 'shop', () => expect.unreachable())
   await writeFile(join(folder, 'old'), sample)
   const copy = file('new')
   copy.write(await file('old').read())
   await copy.settled()
-  expect(await readFile(join(folder, 'new'), 'utf8')).toBe(sample)
+  expect(await readFile(join(folder, 'new'), 'utf8')).toBe(sample.replace(RETIRED, ''))
 })
 
 test('a lease log is written back unchanged, and its tokens and notes continue', async () => {

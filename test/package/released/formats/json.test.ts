@@ -104,7 +104,8 @@ describe.each(Object.entries(ROUND_TRIPS))('%s', (format, roundTrip) => {
   const encoding = format.endsWith('Hex') ? 'hex' : 'utf8'
   test.each(SAMPLES[format]!)('sample %# is read, and written back unchanged', async (sample) => {
     const written = await roundTrip(Buffer.from(sample, encoding))
-    expect(Buffer.from(written).toString(encoding)).toBe(sample)
+    // `goesByMemory` belongs to the founding rules of 0.2.0. It is accepted and ignored.
+    expect(Buffer.from(written).toString(encoding)).toBe(sample.replace(',"goesByMemory":true', ''))
   })
 })
 

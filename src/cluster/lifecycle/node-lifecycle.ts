@@ -1,0 +1,100 @@
+/**
+ * What one process carries from one incarnation to the next: the members that it remembers, and whether, when
+ * and where it rejoins. It does no I/O. The live node (`supervisor.ts`) and the simulator both run it.
+ */
+import type { Address } from '../../core/model/address.js'
+import type { ClusterState } from '../../core/model/model.js'
+import type { MachineSettings } from '../../core/model/settings.js'
+import type { ShellClock } from '../../time/clock.js'
+import { type LastMembersKeeper, lastMembersOf, othersOf } from '../founding/last-members.js'
+import { MembersMemory } from '../founding/members-memory.js'
+import type { Ending } from './incarnation.js'
+import { type Comeback, Comebacks } from './rejoin-policy.js'
+
+/** Changes are batched for a time that grows with the cluster, as the cost of listing its members does. */
+const BATCH_PER_MEMBER_MS = 2
+const BATCH_MAX_MS = 1000
+
+export interface LifecycleOptions {
+  readonly seeds: readonly Address[] | undefined
+  readonly minMembers: number
+  readonly rejoin: boolean
+}
+
+export interface LifecyclePorts {
+  readonly clock: ShellClock
+  readonly random: () => number
+  readonly store: Pick<LastMembersKeeper, 'write'> | undefined
+  /** The view of the current incarnation. Undefined before it has one. */
+  state(): ClusterState | undefined
+}
+
+export class NodeLifecycle {
+  readonly memory: MembersMemory
+  /** Some incarnation of this process has been up or weakly up. */
+  hasJoined = false
+  readonly #options: LifecycleOptions
+  readonly #ports: LifecyclePorts
+  readonly #policy: Comebacks
+  #memberSinceMs: number | undefined
+  #firstSeeds: readonly Address[] = []
+  #timer: { cancel(): void } | undefined
+
+  constructor(options: LifecycleOptions, ports: LifecyclePorts) {
+    this.#options = options
+    this.#ports = ports
+    this.memory = new MembersMemory(options.seeds ?? [], ports.store)
+    this.#policy = new Comebacks(options.rejoin, ports.random)
+  }
+
+  get isMember(): boolean {
+    return this.#memberSinceMs !== undefined
+  }
+
+  /** The settings that the next machine inherits. `clusterAt` goes before its configured seeds. */
+  get inherited(): Required<Pick<MachineSettings, 'lastMembers' | 'hasNewSeeds' | 'clusterAt'>> {
+    const { members, hasNewSeeds, sentTo } = this.memory
+    return {
+      lastMembers: members,
+      hasNewSeeds,
+      clusterAt: this.#firstSeeds.length > 0 ? this.#firstSeeds : sentTo,
+    }
+  }
+
+  /** The current incarnation is up or weakly up. */
+  entered(): void {
+    this.#memberSinceMs ??= this.#ports.clock.nowMs()
+    this.hasJoined = true
+  }
+
+  /** Call this for each event that `changesLastMembers`. */
+  membersChanged(): void {
+    if (this.#ports.store === undefined && !this.#options.rejoin) return
+    const delayMs = Math.min(BATCH_MAX_MS, this.memory.members.length * BATCH_PER_MEMBER_MS)
+    this.#timer ??= this.#ports.clock.schedule(delayMs, () => this.#remember())
+  }
+
+  /** Records the end of an incarnation. Returns how to start the next one, or undefined if the node closes. */
+  ended(ending: Ending, mayRejoin = true): Comeback | undefined {
+    this.#remember(ending)
+    const sinceMs = this.#memberSinceMs
+    this.#memberSinceMs = undefined
+    if (!mayRejoin) return undefined
+    const memberForMs = sinceMs === undefined ? undefined : this.#ports.clock.nowMs() - sinceMs
+    const next = this.#policy.after(ending, { memberForMs, hasJoined: this.hasJoined })
+    this.#firstSeeds = next?.firstSeeds ?? []
+    return next
+  }
+
+  #remember(ending?: Ending): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    // The members of a cluster that has yielded must not found it again.
+    if (ending?.reason === 'yielded') return this.memory.update([], ending.next?.seeds)
+    const state = this.#ports.state()
+    if (state === undefined) return
+    this.memory.update(
+      ending?.reason === 'left' ? othersOf(state) : lastMembersOf(state, this.#options.minMembers),
+    )
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * F5: decides whether a member of another cluster belongs to this deployment. Addresses are reused, so having
+ * reached it proves nothing. A node joins or merges only if seeds, discovery or a common incarnation connect
+ * the two sides. Either side may find the proof; it then vouches for it to the other.
+ */
+import type { Env } from '../context/context.js'
+import { configuredSeeds } from '../founding/contacts.js'
+import {
+  type Address,
+  formatAddress,
+  parseAddress,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from '../model/address.js'
+import { CORE_LIMITS } from '../model/limits.js'
+import type { IdentityEvidence } from '../model/model.js'
+
+/** A member trusts a discovery result for this long. Discovery repeats it while it holds. */
+const DISCOVERED_VALID_MS = 30_000
+
+/** At most this many seeds, and this many incarnations, are sent. */
+const EVIDENCE_MAX = 16
+
+/** Beyond this, the oldest proof is forgotten. */
+const RELATED_MAX = 256
+
+export class ClusterIdentity {
+  private readonly related = new Set<Uid>()
+  private readonly seeds: readonly Address[]
+  private discovered: readonly Address[] = []
+  private discoveredUntilMs = 0
+
+  /** `peerOf` returns the node at the other end of a link. */
+  constructor(
+    private readonly env: Env,
+    private readonly peerOf: (uid: Uid) => UniqueAddress | undefined,
+  ) {
+    this.seeds = configuredSeeds(env.settings)
+  }
+
+  noteDiscovered(addresses: readonly Address[]): void {
+    this.discovered = addresses
+    this.discoveredUntilMs = this.env.nowMs + DISCOVERED_VALID_MS
+  }
+
+  /** `peer` answered a dial to `address`. Behind a load balancer, another node may answer the next one. */
+  answered(address: Address, peer: UniqueAddress): void {
+    if (this.listed().some((at) => sameAddress(at, address))) this.noteRelated(peer.uid)
+  }
+
+  /** What this member sends with an `initJoinAck`. */
+  evidenceFor(to: Uid): IdentityEvidence {
+    const { state, settings, dials } = this.env
+    const peer = this.peerOf(to)
+    if (peer !== undefined && this.knows(peer)) return { isVouched: true, seeds: [], incarnations: [] }
+    // Every node knows its own earlier incarnations, so those of the two ends are the best evidence.
+    const all = [...state.members.values(), ...settings.lastMembers]
+    const ofEnds = all.filter(({ nodeId }) => nodeId === peer?.nodeId || nodeId === settings.self.nodeId)
+    const some = [ofEnds.slice(-4), settings.lastMembers.slice(0, 4), all.slice(0, EVIDENCE_MAX)].flat()
+    const uids = [state.lineage?.founder, ...some.map(({ uid }) => uid)].filter((uid) => uid !== undefined)
+    return {
+      isVouched: false,
+      seeds: this.seeds
+        .slice(0, EVIDENCE_MAX)
+        .map((seed) => formatAddress(dials.resolve(seed)))
+        .filter((text) => text.length <= CORE_LIMITS.configurationLineBytesMax),
+      incarnations: [...new Set(uids)].slice(0, EVIDENCE_MAX),
+    }
+  }
+
+  /** Nodes of 0.2.0 and older send no evidence. They are accepted, as they accept each other. */
+  accepts(peer: UniqueAddress, evidence: IdentityEvidence | undefined): boolean {
+    const isRelated =
+      evidence === undefined ||
+      evidence.isVouched ||
+      this.knows(peer) ||
+      evidence.seeds
+        .flatMap((text) => parseAddress(text) ?? [])
+        .some((seed) => this.isListed(seed) || this.hasMemberAt(seed, peer)) ||
+      evidence.incarnations.some((uid) => this.hasKnown(uid))
+    if (isRelated) this.noteRelated(peer.uid)
+    return isRelated
+  }
+
+  private knows({ uid, nodeId, address }: UniqueAddress): boolean {
+    const { settings, calls } = this.env
+    if (this.related.has(uid) || this.isListed(address) || this.hasKnown(uid)) return true
+    // A related member has named this address as that of its leader.
+    if (calls.isCalled('meeting', address)) return true
+    // Files of 0.2.0 have no uids.
+    return settings.lastMembers.some(
+      (m) => m.uid === undefined && m.nodeId === nodeId && sameAddress(m.address, address),
+    )
+  }
+
+  private hasKnown(uid: Uid): boolean {
+    const { state, settings } = this.env
+    if (state.members.has(uid) || uid === state.lineage?.founder) return true
+    return settings.lastMembers.some((member) => member.uid === uid)
+  }
+
+  /** A member that has died stays in the view for a while, and its address may have been reused already. */
+  private hasMemberAt(seed: Address, peer: UniqueAddress): boolean {
+    const { env } = this
+    if (sameAddress(seed, peer.address)) return false
+    return env
+      .living()
+      .some((m) => sameAddress(m.address, seed) && m.status !== 'down' && !env.isUnreachable(m.uid))
+  }
+
+  private isListed(address: Address): boolean {
+    return this.listed().some(
+      (at) => sameAddress(at, address) || sameAddress(this.env.dials.resolve(at), address),
+    )
+  }
+
+  /** Until a node has joined, `env.seeds` includes the cluster that its previous incarnation was sent to. */
+  private listed(): readonly Address[] {
+    const { isMember, seeds, nowMs } = this.env
+    if (!isMember) return [...seeds, ...this.discovered]
+    return nowMs < this.discoveredUntilMs ? [...this.seeds, ...this.discovered] : this.seeds
+  }
+
+  private noteRelated(uid: Uid): void {
+    this.related.add(uid)
+    if (this.related.size > RELATED_MAX) this.related.delete(this.related.values().next().value as Uid)
+  }
+}
