@@ -1,7 +1,7 @@
 // Checks how often the 95% confidence bounds of the false-positive rate contain the true rate, on synthetic
 // recordings.
 import { detectorNamed } from '../../../dist/detectors/catalogue.js'
-import { prepareCourse } from '../../../dist/lab/accuracy/replay/course.js'
+import { prepareCourse } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../dist/lab/accuracy/replay/sweep.js'
 import { createRandom } from '../../../dist/time/random.js'
 import { readFlags } from '../../lib/flags.mjs'

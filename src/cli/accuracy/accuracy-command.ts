@@ -1,6 +1,6 @@
 /** Defines `skein accuracy`, which compares failure detectors. */
 import { Command } from 'commander'
-import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
+import type { OwnScenario } from '../../lab/accuracy/custom/scenario.js'
 import type { EngineName } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
 import { exitHelp } from '../exit.js'

@@ -1,9 +1,9 @@
 /** Formats the one-screen conclusion of `skein accuracy`. */
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import { type Conclusion, conclusionOf, type Ranking } from '../../lab/accuracy/summary/conclusion.js'
+import { timeText } from '../../lab/accuracy/summary/format.js'
 import { groupBy } from '../../lab/accuracy/summary/group.js'
 import { type Panel, panelsOf, widestViews } from '../../lab/accuracy/summary/panel.js'
-import { timeText } from '../../lab/accuracy/summary/words.js'
 import type { Paint } from '../style.js'
 import { wrapText } from '../wrap-text.js'
 

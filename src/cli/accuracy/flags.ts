@@ -2,9 +2,9 @@
 import { accessSync, existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
+import type { OwnScenario } from '../../lab/accuracy/custom/scenario.js'
+import { readScenarioFile } from '../../lab/accuracy/custom/scenario-file.js'
 import { ACCURACY_LIMITS } from '../../lab/accuracy/limits.js'
-import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
-import { readScenarioFile } from '../../lab/accuracy/own/scenario-file.js'
 import type { Selection } from '../../lab/accuracy/replay/candidates.js'
 import type { EngineName } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
@@ -12,7 +12,7 @@ import { nearest } from '../../options/nearest.js'
 import { expectFolder } from '../expect-folder.js'
 import { whole } from '../whole.js'
 import type { AccuracyOutput } from './accuracy.js'
-import { detectorNames } from './play.js'
+import { detectorNames } from './run-job.js'
 
 export const SCENARIO_IDS = SCENARIOS.map(({ id }) => id)
 export const DETECTORS_HELP =

@@ -1,5 +1,5 @@
 /** Splits the benchmark into jobs that can run in parallel. */
-import type { OwnScenario } from '../../lab/accuracy/own/scenario.js'
+import type { OwnScenario } from '../../lab/accuracy/custom/scenario.js'
 import type { ReplayTraceOptions } from '../../lab/accuracy/replay/engine.js'
 import type { EngineName, EngineOptions } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'

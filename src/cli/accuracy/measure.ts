@@ -5,10 +5,10 @@ import type { SkeinError } from '../../errors.js'
 import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../exit.js'
 import { type Failure, tellFailure } from '../failure.js'
-import { BenchmarkCrew } from './crew.js'
 import { InOrder } from './in-order.js'
 import type { Job } from './jobs.js'
 import { AccuracyProgress } from './progress.js'
+import { BenchmarkCrew } from './worker-pool.js'
 
 export interface Measured {
   readonly results: readonly AccuracyResult[]

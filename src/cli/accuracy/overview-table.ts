@@ -1,7 +1,8 @@
 /** Formats detection times at an equal false-positive rate: one row per case, one column per detector. */
+
+import { countText, withinText } from '../../lab/accuracy/summary/format.js'
 import type { Panel } from '../../lab/accuracy/summary/panel.js'
 import { rateOf, standingsOf } from '../../lab/accuracy/summary/standing.js'
-import { countText, withinText } from '../../lab/accuracy/summary/words.js'
 import type { Paint } from '../style.js'
 import { columnWidths, tableLines } from '../table.js'
 

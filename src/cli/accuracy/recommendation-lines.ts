@@ -1,6 +1,6 @@
 /** Formats the `joinCluster` options that `skein accuracy replay` recommends. */
 import type { Recommendation } from '../../lab/accuracy/result.js'
-import { countText, timeText } from '../../lab/accuracy/summary/words.js'
+import { countText, timeText } from '../../lab/accuracy/summary/format.js'
 
 /** The range of `heartbeat.intervalMs`. */
 const INTERVAL_MS = { min: 20, max: 60_000 }

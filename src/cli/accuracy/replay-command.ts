@@ -2,7 +2,7 @@
 import { Command } from 'commander'
 import { accuracy } from './accuracy.js'
 import { DETECTORS_HELP, detectorsNamed, expectOutputs, namesIn, TRACE_HELP, withOutputs } from './flags.js'
-import { detectorNames } from './play.js'
+import { detectorNames } from './run-job.js'
 
 interface ReplayFlags {
   readonly trace: string

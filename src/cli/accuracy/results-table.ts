@@ -1,14 +1,6 @@
 /** Formats the detailed result tables. A star marks a detector that is significantly the best. */
 import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import {
-  conditionsText,
-  type Panel,
-  panelsOf,
-  type Series,
-  widestViews,
-} from '../../lab/accuracy/summary/panel.js'
-import { rateOf, standingsOf, winnerOf } from '../../lab/accuracy/summary/standing.js'
-import {
   atRateText,
   countText,
   meanDetectionText,
@@ -18,7 +10,15 @@ import {
   timeText,
   withinText,
   wordsOf,
-} from '../../lab/accuracy/summary/words.js'
+} from '../../lab/accuracy/summary/format.js'
+import {
+  conditionsText,
+  type Panel,
+  panelsOf,
+  type Series,
+  widestViews,
+} from '../../lab/accuracy/summary/panel.js'
+import { rateOf, standingsOf, winnerOf } from '../../lab/accuracy/summary/standing.js'
 import type { Paint } from '../style.js'
 import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
 import type { Job } from './jobs.js'
-import { play } from './play.js'
+import { play } from './run-job.js'
 
 export type WorkerMessage =
   | { readonly type: 'result'; readonly result: AccuracyResult }

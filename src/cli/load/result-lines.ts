@@ -12,7 +12,7 @@ import {
   unitsText,
   valueText,
   wholeText,
-} from '../../lab/load/verdicts/words.js'
+} from '../../lab/load/verdicts/format.js'
 import { flowText } from '../../lab/load/work/flows.js'
 import { timeText } from '../../page/words.js'
 import type { Paint } from '../style.js'

@@ -2,7 +2,7 @@
  * The result and engine types of the accuracy benchmark. One result is one line of `--json`. Field names
  * follow Chen et al., who call a false positive a "mistake".
  */
-import type { OwnScenario } from './own/scenario.js'
+import type { OwnScenario } from './custom/scenario.js'
 
 /** A replays traces, B simulates protocols, and C runs live processes. */
 export type EngineName = 'A' | 'B' | 'C'

@@ -6,7 +6,7 @@ import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'
 import type { ViewResult } from './result.js'
 import type { Scenario } from './scenarios.js'
-import { PARTNERS_AT } from './work/own-calls.js'
+import { PARTNERS_AT } from './work/built-in-flows.js'
 
 type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 

@@ -12,9 +12,9 @@ import { TRAFFIC_TOPIC } from './host-traffic.js'
 import { factsOf, importSkein, nodeOptions } from './setup/node-options.js'
 import { hasWholeNodes } from './setup/node-setup.js'
 import type { Brought } from './setup/program.js'
+import { type Line, openLine } from './work/built-in-flows.js'
 import { Callers, Desk } from './work/callers.js'
 import type { Journal } from './work/journal.js'
-import { type Line, openLine } from './work/own-calls.js'
 import { testClockMs } from './work/test-clock.js'
 
 export interface Joined {

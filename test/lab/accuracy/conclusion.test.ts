@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { conclusionLines } from '../../../src/cli/accuracy/conclusion-lines.js'
 import { recommendationLines } from '../../../src/cli/accuracy/recommendation-lines.js'
-import { prepareCourse } from '../../../src/lab/accuracy/replay/course.js'
+import { prepareCourse } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { recommend } from '../../../src/lab/accuracy/replay/recommend.js'
 import { LinkBuilder } from '../../../src/lab/accuracy/trace/trace.js'
 import { result } from './fixed-results.js'

@@ -1,7 +1,7 @@
 /** A sample of what `node bench/membership/accuracy/reference-curves.mjs` compares in full. */
 import { expect, test } from 'vitest'
 import { type DetectorSettings, detectorNamed } from '../../../src/detectors/catalogue.js'
-import { prepareCourse } from '../../../src/lab/accuracy/replay/course.js'
+import { prepareCourse } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { recordedLinks } from '../../../src/lab/accuracy/replay/recorded.js'
 import {
   compareWithReference,

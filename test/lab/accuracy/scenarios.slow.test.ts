@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { WHOLE_RUNS } from '../../../src/lab/accuracy/live/runs.js'
-import { playsOf } from '../../../src/lab/accuracy/protocols/plays.js'
+import { playsOf } from '../../../src/lab/accuracy/protocols/experiments.js'
 import { REPLAY_SCENARIOS } from '../../../src/lab/accuracy/replay/scenarios.js'
 import { SCENARIOS } from '../../../src/lab/accuracy/scenarios.js'
 

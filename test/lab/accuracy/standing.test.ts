@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
 import type { AccuracyResult } from '../../../src/lab/accuracy/result.js'
 import { timeAtRate } from '../../../src/lab/accuracy/summary/curve.js'
+import { atRateText, withinText } from '../../../src/lab/accuracy/summary/format.js'
 import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
 import { atBudget, bestAtBudget, standingsOf, winnerOf } from '../../../src/lab/accuracy/summary/standing.js'
-import { atRateText, withinText } from '../../../src/lab/accuracy/summary/words.js'
 import { result } from './fixed-results.js'
 
 /** False positives in ten days at 1, 2, 4, .. times `firstMs`. */

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { resultJson } from '../../../src/lab/accuracy/result-json.js'
 import { rateCompared, settingAtRate, timeAtRate } from '../../../src/lab/accuracy/summary/curve.js'
+import { caseText, mistakesText, shareText, timeText } from '../../../src/lab/accuracy/summary/format.js'
 import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
 import { atHealthy, pool } from '../../../src/lab/accuracy/summary/pool.js'
-import { caseText, mistakesText, shareText, timeText } from '../../../src/lab/accuracy/summary/words.js'
 import { RESULTS, result } from './fixed-results.js'
 
 describe('a line of JSON', () => {

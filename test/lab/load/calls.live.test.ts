@@ -1,7 +1,7 @@
 /** Flow parsing, call generation, and the aggregation of calls across processes. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { LOAD_BOUNDS } from '../../../src/lab/load/bounds.js'
-import { CallBook } from '../../../src/lab/load/work/call-book.js'
+import { CallBook } from '../../../src/lab/load/work/call-stats.js'
 import { Callers, Desk } from '../../../src/lab/load/work/callers.js'
 import { checkFlows, flowOfProgram, readFlow } from '../../../src/lab/load/work/flows.js'
 import { Journal } from '../../../src/lab/load/work/journal.js'

@@ -1,6 +1,6 @@
 // Compares the replay engine with the exact quality of service of NFD-S (Chen, Toueg, Aguilera 2002, theorem
 // 5). Uses the paper's setting: one heartbeat per second, 1% loss, exponential delays of 20 ms.
-import { prepareCourse } from '../../../../dist/lab/accuracy/replay/course.js'
+import { prepareCourse } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { exponential } from '../../../../dist/lab/accuracy/trace/distributions.js'
 import { independentLoss } from '../../../../dist/lab/accuracy/trace/loss.js'

@@ -1,7 +1,7 @@
 // Compares the false positives of Lifeguard and SWIM (Dadgar, Phillips, Currey 2018). 128 agents run with the
 // paper's intervals, while some are blocked intermittently for two minutes.
-import { playOut } from '../../../../dist/lab/accuracy/protocols/play.js'
-import { starvation } from '../../../../dist/lab/accuracy/protocols/plays/stalls.js'
+import { playOut } from '../../../../dist/lab/accuracy/protocols/experiment.js'
+import { starvation } from '../../../../dist/lab/accuracy/protocols/experiments/stalls.js'
 import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'
 import { readFlags } from '../../../lib/flags.mjs'
 

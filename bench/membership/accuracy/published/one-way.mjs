@@ -1,7 +1,8 @@
 // Compares Rapid and memberlist, at their published intervals, while 1% of the nodes lose packets in one
 // direction (Suresh et al. 2018, figures 9 and 10).
-import { ALL } from '../../../../dist/lab/accuracy/protocols/arena.js'
+
 import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'
+import { ALL } from '../../../../dist/lab/accuracy/protocols/testbed.js'
 import { readFlags } from '../../../lib/flags.mjs'
 
 const TURN_MS = 20_000

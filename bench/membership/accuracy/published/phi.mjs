@@ -2,7 +2,7 @@
 // by threshold and window size, compared with Chen's and Bertier's detectors. Runs on a model of the paper's
 // link, or on the trace files given as arguments.
 import { detectorNamed } from '../../../../dist/detectors/catalogue.js'
-import { prepareCourse } from '../../../../dist/lab/accuracy/replay/course.js'
+import { prepareCourse } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { qualityAt, REFERENCE_CURVES } from '../../../../dist/lab/accuracy/replay/reference-curves.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { synthesise } from '../../../../dist/lab/accuracy/trace/synthesise.js'

@@ -6,7 +6,7 @@ import { forkRandom, type Random } from '../../../time/random.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { exponential, lognormal } from '../trace/distributions.js'
 import type { LiveHost } from './live-cluster.js'
-import type { Fault } from './living.js'
+import type { Fault } from './no-crash.js'
 
 /** Models long garbage collections and synchronous work: p50 0.4 s, p99 4 s. */
 const STALL = { medianMs: 400, sigma: 1, maxMs: 20_000 }

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../live/free-ports.js'
-import { Guardian } from '../../live/guardian.js'
 import type { HostNetwork } from '../../live/host-network.js'
 import { HostProcess } from '../../live/host-process.js'
+import { Guardian } from '../../live/resume-watchdog.js'
 import type { HostAnswer, HostCommand, LiveSettings, Sighting } from './host-protocol.js'
 
 const PROGRAM = new URL('./host.js', import.meta.url)

@@ -3,7 +3,7 @@ import { describeOptions } from '../../../cluster/options/describe.js'
 import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
 import type { LiveSettings } from './host-protocol.js'
-import type { Watched } from './living.js'
+import type { Watched } from './no-crash.js'
 
 export interface Row {
   readonly scenario: string

@@ -9,7 +9,7 @@ import { type CrashKind, type CrashTimes, crashProcesses } from './crashes.js'
 import { blockForEver } from './dead-loops.js'
 import { freezeObserver, hogProcessors, stallAtRandom } from './faults.js'
 import type { LiveSettings } from './host-protocol.js'
-import { type Fault, type LivingPlan, watchLiving } from './living.js'
+import { type Fault, type LivingPlan, watchLiving } from './no-crash.js'
 import { detectionRow, mistakesRow, type Row } from './rows.js'
 
 export interface Run {

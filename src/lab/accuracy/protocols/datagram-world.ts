@@ -9,8 +9,8 @@ import { createRandom, forkRandom, type Random } from '../../../time/random.js'
 import { type Timer, VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/ways.js'
 import { NodeClock } from '../../sim/node-clock.js'
-import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './arena.js'
 import { Meter } from './meter.js'
+import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './testbed.js'
 
 /** A protocol node: a state machine driven by messages and timers. */
 export interface Process<M> {

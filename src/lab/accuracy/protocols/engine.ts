@@ -2,10 +2,10 @@
  * Engine B: runs membership protocols in virtual time. A result depends only on scenario, protocol and seed.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { ownPlays } from '../own/clusters.js'
+import { ownPlays } from '../custom/clusters.js'
 import type { Engine } from '../result.js'
-import { type Play, playOut, type Setting } from './play.js'
-import { playsOf } from './plays.js'
+import { type Play, playOut, type Setting } from './experiment.js'
+import { playsOf } from './experiments.js'
 import { PROTOCOLS, SKEIN, skeinWithout } from './protocols.js'
 
 export const protocolEngine: Engine = async (options, reporter) => {

@@ -2,7 +2,7 @@
 import { detectorNamed } from '../../../detectors/catalogue.js'
 import type { AccuracyResult, Recommendation } from '../result.js'
 import type { LinkTrace } from '../trace/trace.js'
-import type { Course } from './course.js'
+import type { Course } from './prepared-trace.js'
 import { sweep } from './sweep.js'
 
 /** False positives per link and day. */

@@ -11,7 +11,7 @@ import { driftingLognormal, lognormal, pareto } from '../trace/distributions.js'
 import { heavyBurstLoss, independentLoss } from '../trace/loss.js'
 import type { StallModel } from '../trace/stalls.js'
 import { type LinkPlan, synthesise } from '../trace/synthesise.js'
-import { type Course, prepareCourse } from './course.js'
+import { type Course, prepareCourse } from './prepared-trace.js'
 import type { Quality } from './quality.js'
 import { qualityOf } from './sweep.js'
 

@@ -4,9 +4,9 @@ import { encodeHeartbeat } from '../../../wire/frame.js'
 import { mistakeFigures } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
 import { blame, type Candidate, combinationsOf } from './candidates.js'
-import { BLOCKS, type Course } from './course.js'
 import { freshnessPoints } from './freshness.js'
 import { nativeDetector } from './native-replay.js'
+import { BLOCKS, type Course } from './prepared-trace.js'
 import { addQuality, Quality } from './quality.js'
 
 const DAY_MS = 86_400_000

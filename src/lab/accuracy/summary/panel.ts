@@ -2,9 +2,9 @@
 import type { AccuracyResult, EngineName, Level } from '../result.js'
 import { SCENARIOS, type Scenario } from '../scenarios.js'
 import { detectionMs } from './curve.js'
+import { caseText } from './format.js'
 import { groupBy } from './group.js'
 import { pool } from './pool.js'
-import { caseText } from './words.js'
 
 export interface Series {
   readonly detector: string

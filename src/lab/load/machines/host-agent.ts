@@ -14,7 +14,8 @@ import { noPortFilter, PortFilter } from '../../live/port-filter.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { describeMachine, machineText } from '../../report/machine.js'
 import { capacityOfMachine } from '../capacity.js'
-import type { NodeProcess } from './ground.js'
+import type { NodeProcess } from './environment.js'
+import { OwnProcesses } from './local-processes.js'
 import {
   type Hello,
   NETWORK_NAME,
@@ -25,7 +26,6 @@ import {
   VERSION,
   type Welcome,
 } from './orders.js'
-import { OwnProcesses } from './own-processes.js'
 import { hardwareHere } from './shared-cores.js'
 
 const HELLO_AGAIN_MS = 250

@@ -9,7 +9,7 @@ import { sharedClockMs } from '../../live/shared-clock.js'
 import type { HostAnswer } from '../host-protocol.js'
 import type { HostFacts } from '../result.js'
 import { ClockComparison } from './clock-comparison.js'
-import type { NodeProcess } from './ground.js'
+import type { NodeProcess } from './environment.js'
 import { type Hello, type Order, type Reply, SILENCE_MAX_MS, TOPIC } from './orders.js'
 
 const FIRST_COMPARISONS = 20

@@ -5,8 +5,8 @@ import { cannotPlay, capacityOfMachine } from '../capacity.js'
 import { added } from '../layout.js'
 import { Places } from '../places.js'
 import { dropsPackets } from '../scenarios.js'
-import type { Machines } from './ground.js'
-import { OwnProcesses } from './own-processes.js'
+import type { Machines } from './environment.js'
+import { OwnProcesses } from './local-processes.js'
 
 export const THIS_MACHINE: Machines = {
   capacities: () => [capacityOfMachine()],

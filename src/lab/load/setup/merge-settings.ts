@@ -1,5 +1,5 @@
 /** Describes the options of all nodes at once, including options that differ between nodes. */
-import { counted, settingText } from '../verdicts/words.js'
+import { counted, settingText } from '../verdicts/format.js'
 import type { Options } from './program.js'
 
 /** An option with more distinct values is summarised by their number. */

@@ -1,7 +1,7 @@
 /** Decides whether a load test passed, and states every kind of failure in one headline. */
 import type { Measured, Summary } from '../report/report-data.js'
 import type { CallFigures, LoadResult, Phases } from '../result.js'
-import { counted, namesText, wholeText } from './words.js'
+import { counted, namesText, wholeText } from './format.js'
 
 export type NameOf = (result: LoadResult) => string
 

@@ -2,8 +2,8 @@
 import { countText, timeText } from '../../../page/words.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
 import type { Costs, LoadResult } from '../result.js'
+import { counted, downedText, harmText, namesText, unitsText, wholeText } from './format.js'
 import { headlineOf, type NameOf } from './headline.js'
-import { counted, downedText, harmText, namesText, unitsText, wholeText } from './words.js'
 
 /** Lines per summary card. The report's tables have the rest. */
 const DETAILS_MAX = 5

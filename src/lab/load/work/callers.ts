@@ -4,9 +4,9 @@
  */
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { LOAD_BOUNDS } from '../bounds.js'
+import type { Line } from './built-in-flows.js'
 import { type Flow, isOneWay } from './flows.js'
 import { type Journal, reasonOf } from './journal.js'
-import type { Line } from './own-calls.js'
 import { testClockMs } from './test-clock.js'
 
 const TICK_MS = 5

@@ -1,7 +1,7 @@
 /** Merges the journals of all processes and derives the effects of each scenario. */
 import type { Uid } from '../../../core/model/address.js'
 import type { Consequences } from '../result.js'
-import { CallBook, type Spans } from './call-book.js'
+import { CallBook, type Spans } from './call-stats.js'
 import { downingsSince, fatesIn } from './downings.js'
 import type { Flow } from './flows.js'
 import type { Happening, Notes } from './journal.js'

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { ALL } from '../../../../src/lab/accuracy/protocols/arena.js'
 import {
   DatagramWorld,
   type Port,
   type Process,
 } from '../../../../src/lab/accuracy/protocols/datagram-world.js'
+import { ALL } from '../../../../src/lab/accuracy/protocols/testbed.js'
 
 type Line = readonly [node: number, what: string, atMs: number]
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { Arena } from '../../../../src/lab/accuracy/protocols/arena.js'
 import { protocolEngine } from '../../../../src/lab/accuracy/protocols/engine.js'
-import { type Play, playOut } from '../../../../src/lab/accuracy/protocols/play.js'
+import { type Play, playOut } from '../../../../src/lab/accuracy/protocols/experiment.js'
 import { PROTOCOLS, skeinWithout } from '../../../../src/lab/accuracy/protocols/protocols.js'
+import type { Arena } from '../../../../src/lab/accuracy/protocols/testbed.js'
 import type { AccuracyResult } from '../../../../src/lab/accuracy/result.js'
 
 const QUIET: Play = {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import type { Arena } from '../../../../src/lab/accuracy/protocols/arena.js'
 import { PROTOCOLS } from '../../../../src/lab/accuracy/protocols/protocols.js'
 import { Configuration, OBSERVERS } from '../../../../src/lab/accuracy/protocols/rapid/configuration.js'
 import { CutDetector } from '../../../../src/lab/accuracy/protocols/rapid/cut-detector.js'
+import type { Arena } from '../../../../src/lab/accuracy/protocols/testbed.js'
 
 const everybody = (size: number): number[] => Array.from({ length: size }, (_, node) => node)
 

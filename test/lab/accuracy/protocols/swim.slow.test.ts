@@ -1,8 +1,7 @@
 /** Checks the SWIM and Lifeguard models against the formulas and constants of their papers. */
 import { describe, expect, test } from 'vitest'
-import { ALL, type Arena } from '../../../../src/lab/accuracy/protocols/arena.js'
 import { DatagramWorld } from '../../../../src/lab/accuracy/protocols/datagram-world.js'
-import { starvation } from '../../../../src/lab/accuracy/protocols/plays/stalls.js'
+import { starvation } from '../../../../src/lab/accuracy/protocols/experiments/stalls.js'
 import { PROTOCOLS } from '../../../../src/lab/accuracy/protocols/protocols.js'
 import {
   LIFEGUARD,
@@ -12,6 +11,7 @@ import {
   suspicionMs,
 } from '../../../../src/lab/accuracy/protocols/swim/settings.js'
 import { type SwimMessage, SwimNode } from '../../../../src/lab/accuracy/protocols/swim/swim-node.js'
+import { ALL, type Arena } from '../../../../src/lab/accuracy/protocols/testbed.js'
 import { createRandom } from '../../../../src/time/random.js'
 
 function cluster(size: number, seed: number, settings: SwimSettings = SWIM): Arena {

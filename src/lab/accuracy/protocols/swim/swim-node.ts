@@ -10,8 +10,8 @@
 import { randomInteger } from '../../../../time/random.js'
 import type { Timer } from '../../../../time/virtual-clock.js'
 import type { Port, Process } from '../datagram-world.js'
-import { News, NO_NEWS, type Status, type Word } from './news.js'
 import { type SwimSettings, suspicionMs } from './settings.js'
+import { News, NO_NEWS, type Status, type Word } from './update-queue.js'
 
 export type SwimMessage =
   /** `number` identifies the probe. `pingFor` requests an indirect probe, and `noAnswer` is a nack. */

@@ -2,8 +2,8 @@
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
+import { countText, timeText, wordsOf } from '../../summary/format.js'
 import type { Series } from '../../summary/panel.js'
-import { countText, timeText, wordsOf } from '../../summary/words.js'
 import { horizontalAxis, logAxis } from './axes.js'
 
 /** A metric to compare, with its formatting. */

@@ -1,8 +1,6 @@
 /** Plots each detector's detection time and confidence interval at an equal false-positive rate. */
 import * as Plot from '@observablehq/plot'
 import { detectionMs, type TimeAtRate } from '../../summary/curve.js'
-import type { Panel } from '../../summary/panel.js'
-import { rateOf, type Standing, standingsOf } from '../../summary/standing.js'
 import {
   atRateText,
   countText,
@@ -10,7 +8,9 @@ import {
   settingsText,
   timeText,
   withinText,
-} from '../../summary/words.js'
+} from '../../summary/format.js'
+import type { Panel } from '../../summary/panel.js'
+import { rateOf, type Standing, standingsOf } from '../../summary/standing.js'
 import { horizontalAxis, timeAxis } from './axes.js'
 import { classOf, lookOf } from './series.js'
 

@@ -1,8 +1,8 @@
 /** Plots the cumulative distribution of detection times. */
 import * as Plot from '@observablehq/plot'
+import { timeText } from '../../summary/format.js'
 import type { Panel } from '../../summary/panel.js'
 import { settingShown } from '../../summary/standing.js'
-import { timeText } from '../../summary/words.js'
 import { horizontalAxis, timeAxis } from './axes.js'
 import { classOf, lookOf } from './series.js'
 

@@ -3,7 +3,7 @@ import { element } from '../../../../page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
-import { caseText, countText, mistakesText, settingsText, shareText, timeText } from '../../summary/words.js'
+import { caseText, countText, mistakesText, settingsText, shareText, timeText } from '../../summary/format.js'
 
 const COLUMNS: readonly Column<AccuracyResult>[] = [
   { heading: 'Scenario', text: ({ scenario }) => scenario },

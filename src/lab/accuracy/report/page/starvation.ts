@@ -2,9 +2,9 @@
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { rateShown } from '../../summary/curve.js'
+import { countText, mistakesText, timeText } from '../../summary/format.js'
 import { groupBy } from '../../summary/group.js'
 import { pool } from '../../summary/pool.js'
-import { countText, mistakesText, timeText } from '../../summary/words.js'
 import { logAxis } from './axes.js'
 import { classOf, lookOf } from './series.js'
 

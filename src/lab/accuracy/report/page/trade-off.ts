@@ -2,9 +2,9 @@
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
+import { countText, mistakesText, settingsText, shareText, timeText } from '../../summary/format.js'
 import type { Panel, Series } from '../../summary/panel.js'
 import { standingsOf } from '../../summary/standing.js'
-import { countText, mistakesText, settingsText, shareText, timeText } from '../../summary/words.js'
 import { type Domain, horizontalAxis, type LogAxis, logAxis, timeAxis } from './axes.js'
 import { classOf, lookOf } from './series.js'
 

@@ -3,7 +3,7 @@
 import { countText, timeText } from '../../../../page/words.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { HostFacts, LoadLine, LoadResult } from '../../result.js'
-import { outcomeText, settingText } from '../../verdicts/words.js'
+import { outcomeText, settingText } from '../../verdicts/format.js'
 import type { LoadReport } from '../report-data.js'
 import { numbers, table } from './table.js'
 

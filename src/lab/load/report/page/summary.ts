@@ -1,7 +1,7 @@
 /** Builds the top of the report: the verdict, four summary cards and the limits. */
 import { element } from '../../../../page/element.js'
 import type { Verdict } from '../../result.js'
-import { valueText } from '../../verdicts/words.js'
+import { valueText } from '../../verdicts/format.js'
 import type { Summary } from '../report-data.js'
 import { table } from './table.js'
 

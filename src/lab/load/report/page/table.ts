@@ -1,7 +1,7 @@
 /** Table helpers for the load report. */
 import { element } from '../../../../page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
-import { wholeText } from '../../verdicts/words.js'
+import { wholeText } from '../../verdicts/format.js'
 
 /** Returns a table with an optional heading, or nothing if there are no rows. */
 export function table<T>(

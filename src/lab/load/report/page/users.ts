@@ -4,7 +4,7 @@ import { element } from '../../../../page/element.js'
 import { timeText } from '../../../../page/words.js'
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
-import { countsText, harmText, namesText } from '../../verdicts/words.js'
+import { countsText, harmText, namesText } from '../../verdicts/format.js'
 import { numbers, table } from './table.js'
 
 const MARGINS = { marginLeft: 54, marginRight: 12, marginTop: 24 } as const

@@ -1,7 +1,7 @@
 /** Pause and clock experiments: S5 to S8, S13 and S18. */
 import type { Random } from '../../../../time/random.js'
-import type { Arena } from '../arena.js'
-import { type Play, runsOf } from '../play.js'
+import { type Play, runsOf } from '../experiment.js'
+import type { Arena } from '../testbed.js'
 
 const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS

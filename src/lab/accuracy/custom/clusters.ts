@@ -1,6 +1,7 @@
 /** Converts the clusters of a custom scenario to engine B experiments. */
-import { ALL, type Arena } from '../protocols/arena.js'
-import type { Play } from '../protocols/play.js'
+
+import type { Play } from '../protocols/experiment.js'
+import { ALL, type Arena } from '../protocols/testbed.js'
 import type { Fault, OwnScenario } from './scenario.js'
 
 export function ownPlays({ name: scenario, clusters }: OwnScenario, quick: boolean): Play[] {

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import { HostNetwork } from '../../live/host-network.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
+import { type Mistake, mistakesOf } from './false-positives.js'
 import type { LiveSettings, Sighting } from './host-protocol.js'
 import { LiveCluster, type LiveHost } from './live-cluster.js'
-import { type Mistake, mistakesOf } from './mistakes.js'
 
 /** Injects a fault for `forMs` and resolves when it has ended. */
 export type Fault = (

@@ -1,7 +1,7 @@
 /** Packet loss experiments: S2, S3 and S9 to S11. */
 import type { Random } from '../../../../time/random.js'
-import { ALL, type Arena } from '../arena.js'
-import { type Play, runsOf } from '../play.js'
+import { type Play, runsOf } from '../experiment.js'
+import { ALL, type Arena } from '../testbed.js'
 
 const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS

@@ -1,9 +1,9 @@
 /** Owns the node processes on this machine. They never outlive this process. */
 import { rmSync } from 'node:fs'
-import { Guardian } from '../../live/guardian.js'
 import { HostProcess } from '../../live/host-process.js'
+import { Guardian } from '../../live/resume-watchdog.js'
 import type { HostAnswer, HostCommand } from '../host-protocol.js'
-import type { NodeProcess } from './ground.js'
+import type { NodeProcess } from './environment.js'
 
 const PROGRAM = new URL('../host.js', import.meta.url)
 

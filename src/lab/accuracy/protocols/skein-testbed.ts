@@ -15,8 +15,8 @@ import type { LatencyRange } from '../../../transport/memory/ways.js'
 import type { HeartbeatOptions } from '../../../transport/transport.js'
 import type { Step } from '../../sim/rules/rule.js'
 import { type SimEnd, type SimNode, Simulation } from '../../sim/simulation.js'
-import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './arena.js'
 import { Meter } from './meter.js'
+import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './testbed.js'
 
 /** How long the unreachable set must be stable before the majority removes it. */
 const STABLE_AFTER_MS = 5000

@@ -3,8 +3,8 @@ import { createRandom, forkRandom, type Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
 import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult, Level } from '../result.js'
-import type { Arena, Traffic } from './arena.js'
 import type { Aim, Protocol, Tuning } from './protocols.js'
+import type { Arena, Traffic } from './testbed.js'
 
 export interface Play {
   readonly scenario: string

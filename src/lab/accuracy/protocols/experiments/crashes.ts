@@ -1,7 +1,7 @@
 /** Crash and restart experiments: S0, S12 and S14 to S17. */
 import type { Random } from '../../../../time/random.js'
-import { ALL, type Arena } from '../arena.js'
-import { type Play, runsOf } from '../play.js'
+import { type Play, runsOf } from '../experiment.js'
+import { ALL, type Arena } from '../testbed.js'
 
 const SECOND_MS = 1000
 /** One packet in 500,000, as in a quiet data centre. */

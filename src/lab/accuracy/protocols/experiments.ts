@@ -1,7 +1,7 @@
 /** Lists the experiments of engine B, in their quick or full form. */
-import type { Play } from './play.js'
-import { crashes, deployment, neverReading, quiet, rack, restarts } from './plays/crashes.js'
-import { badLink, flapping, heavyLoss, randomLoss, wideArea } from './plays/links.js'
+import type { Play } from './experiment.js'
+import { crashes, deployment, neverReading, quiet, rack, restarts } from './experiments/crashes.js'
+import { badLink, flapping, heavyLoss, randomLoss, wideArea } from './experiments/links.js'
 import {
   deadLoops,
   jumpingClocks,
@@ -9,7 +9,7 @@ import {
   overloadedHost,
   senderStalls,
   starvation,
-} from './plays/stalls.js'
+} from './experiments/stalls.js'
 
 export function playsOf(quick: boolean): readonly Play[] {
   return [

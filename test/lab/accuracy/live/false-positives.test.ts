@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { mistakesOf } from '../../../../src/lab/accuracy/live/false-positives.js'
 import type { Sighting, SightingKind } from '../../../../src/lab/accuracy/live/host-protocol.js'
-import { mistakesOf } from '../../../../src/lab/accuracy/live/mistakes.js'
 
 function seen(atMs: number, kind: SightingKind, observer: string, subject: string): Sighting {
   return { atMs, kind, observer, subject }
