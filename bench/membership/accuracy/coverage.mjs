@@ -1,7 +1,7 @@
 // Checks how often the 95% confidence bounds of the false-positive rate contain the true rate, on synthetic
 // recordings.
 import { detectorNamed } from '../../../dist/detectors/catalogue.js'
-import { prepareCourse } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
+import { prepareTrace } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../dist/lab/accuracy/replay/sweep.js'
 import { createRandom } from '../../../dist/time/random.js'
 import { readFlags } from '../../lib/flags.mjs'
@@ -11,14 +11,14 @@ const INTERVAL_MS = 10_000
 const BEATS = 8640
 
 /**
- * Loss bursts start at random, `spells` times a day, and last `beats` heartbeats. Each link's loss rate is
+ * Loss bursts start at random, `episodes` times a day, and last `beats` heartbeats. Each link's loss rate is
  * `loss` during a burst, and `ownLoss` otherwise.
  */
 const CAUSES = [
-  { name: 'each loss on its own, 5 links', links: 5, spells: 0, beats: 1, loss: 0, ownLoss: 0.002 },
-  { name: 'outages that 20 links see', links: 20, spells: 24, beats: 1, loss: 1, ownLoss: 0.0005 },
-  { name: 'spells of ten minutes, 1 link', links: 1, spells: 24, beats: 60, loss: 0.2, ownLoss: 0.0005 },
-  { name: 'spells that 20 links share', links: 20, spells: 24, beats: 60, loss: 0.05, ownLoss: 0.0005 },
+  { name: 'each loss on its own, 5 links', links: 5, episodes: 0, beats: 1, loss: 0, ownLoss: 0.002 },
+  { name: 'outages that 20 links see', links: 20, episodes: 24, beats: 1, loss: 1, ownLoss: 0.0005 },
+  { name: 'spells of ten minutes, 1 link', links: 1, episodes: 24, beats: 60, loss: 0.2, ownLoss: 0.0005 },
+  { name: 'spells that 20 links share', links: 20, episodes: 24, beats: 60, loss: 0.05, ownLoss: 0.0005 },
 ]
 
 const values = readFlags(process.argv.slice(2), {
@@ -33,8 +33,8 @@ for (const cause of CAUSES) {
   const truth = BEATS * mistakesPerBeat(cause)
   let [sum, upperHeld, lowerHeld] = [0, 0, 0]
   for (let recording = 0; recording < recordings; recording += 1) {
-    const course = prepareCourse(record(cause, random), () => undefined)
-    const [result] = sweep({ scenario: 'trace' }, course, detectorNamed('fixed'), [1.5 * INTERVAL_MS])
+    const prepared = prepareTrace(record(cause, random), () => undefined)
+    const [result] = sweep({ scenario: 'trace' }, prepared, detectorNamed('fixed'), [1.5 * INTERVAL_MS])
     sum += result.mistakesPerNodeDay
     if (result.mistakesUpper95 >= truth) upperHeld += 1
     if (result.mistakesLower95 <= truth) lowerHeld += 1
@@ -47,8 +47,8 @@ for (const cause of CAUSES) {
 }
 
 /** With a deadline of 1.5 intervals, a false positive is a lost heartbeat that follows a received one. */
-function mistakesPerBeat({ spells, beats, loss, ownLoss }) {
-  const noneBegins = 1 - spells / BEATS
+function mistakesPerBeat({ episodes, beats, loss, ownLoss }) {
+  const noneBegins = 1 - episodes / BEATS
   const neither = noneBegins ** (beats + 1)
   const justOne = noneBegins ** beats - neither
   const both = 1 - neither - 2 * justOne
@@ -59,10 +59,10 @@ function mistakesPerBeat({ spells, beats, loss, ownLoss }) {
   )
 }
 
-function record({ links, spells, beats, loss, ownLoss }, random) {
+function record({ links, episodes, beats, loss, ownLoss }, random) {
   const losses = new Float64Array(BEATS).fill(ownLoss)
   for (let beat = 1 - beats; beat < BEATS; beat += 1)
-    if (random() < spells / BEATS) losses.fill(loss, Math.max(0, beat), beat + beats)
+    if (random() < episodes / BEATS) losses.fill(loss, Math.max(0, beat), beat + beats)
   return Array.from({ length: links }, (_, link) => {
     const phaseMs = random() * INTERVAL_MS
     const sentMs = losses.map((_, beat) => phaseMs + beat * INTERVAL_MS)

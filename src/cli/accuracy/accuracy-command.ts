@@ -1,6 +1,6 @@
 /** Defines `skein accuracy`, which compares failure detectors. */
 import { Command } from 'commander'
-import type { OwnScenario } from '../../lab/accuracy/custom/scenario.js'
+import type { CustomScenario } from '../../lab/accuracy/custom/scenario.js'
 import type { EngineName } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
 import { exitHelp } from '../exit.js'
@@ -26,7 +26,7 @@ import { replayCommand } from './replay-command.js'
 
 interface AccuracyFlags {
   readonly quick: boolean
-  readonly scenarios?: readonly (ScenarioId | OwnScenario)[]
+  readonly scenarios?: readonly (ScenarioId | CustomScenario)[]
   readonly engines?: readonly EngineName[]
   readonly detectors?: readonly string[]
   readonly seed: number

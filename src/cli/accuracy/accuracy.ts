@@ -41,7 +41,7 @@ export async function accuracy(
   const machine = machineText(describeMachine())
   const print = linePrinter()
   const signed = (result: AccuracyResult): AccuracyResult => ({ ...result, ...origin, version })
-  const { results, recommendations, troubles, exit } = await measure(jobs, (result) => {
+  const { results, recommendations, errors, exit } = await measure(jobs, (result) => {
     if (json)
       print(resultJson(signed(result.isDefault === false ? { ...result, tdQuantilesMs: [] } : result)))
   })
@@ -69,7 +69,7 @@ export async function accuracy(
       accuracyReport({
         results,
         conclusion: [...conclusionLines(results, painter(false)), ...advice.flat()],
-        run: { ...run, notes: [...troubles, ...notes] },
+        run: { ...run, notes: [...errors, ...notes] },
       }),
     )
     console.error(`Wrote the report to ${report}`)

@@ -3,7 +3,7 @@ import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { Command, Option } from 'commander'
 import { SkeinError } from '../../errors.js'
-import type { OwnScenario } from '../../lab/accuracy/custom/scenario.js'
+import type { CustomScenario } from '../../lab/accuracy/custom/scenario.js'
 import { caseText } from '../../lab/accuracy/summary/format.js'
 import type { LinkTrace } from '../../lab/accuracy/trace/trace.js'
 import { traceCsv } from '../../lab/accuracy/trace/trace-csv.js'
@@ -18,7 +18,7 @@ import { scenariosIn, TRACE_HELP } from './flags.js'
 interface ExportFlags {
   readonly trace?: string
   readonly allowTruncated: boolean
-  readonly scenario?: readonly (string | OwnScenario)[]
+  readonly scenario?: readonly (string | CustomScenario)[]
   readonly case?: number
   readonly seed: number
   readonly out: string

@@ -2,7 +2,7 @@
 import { accessSync, existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
-import type { OwnScenario } from '../../lab/accuracy/custom/scenario.js'
+import type { CustomScenario } from '../../lab/accuracy/custom/scenario.js'
 import { readScenarioFile } from '../../lab/accuracy/custom/scenario-file.js'
 import { ACCURACY_LIMITS } from '../../lab/accuracy/limits.js'
 import type { Selection } from '../../lab/accuracy/replay/candidates.js'
@@ -35,7 +35,7 @@ export function namesIn(value: string): string[] {
 }
 
 /** Parses a list of built-in scenario ids and scenario files, and reads the files. */
-export function scenariosIn(value: string): (ScenarioId | OwnScenario)[] {
+export function scenariosIn(value: string): (ScenarioId | CustomScenario)[] {
   const taken = new Set<string>([...SCENARIO_IDS, 'trace'])
   return [...new Set(namesIn(value))].map((name) => {
     if (!FILE.test(name)) return existing(name, SCENARIO_IDS)
@@ -56,7 +56,7 @@ export function repeats(value: string): number {
   throw new InvalidArgumentError(`expected 1 to ${ACCURACY_LIMITS.repeatMax}`)
 }
 
-export interface Chosen extends Selection {
+export interface DetectorSelection extends Selection {
   /** The engines that can run at least one selected detector. */
   readonly engines: readonly EngineName[]
 }
@@ -68,7 +68,7 @@ export interface Chosen extends Selection {
 export async function detectorsNamed(
   command: Command,
   words: readonly string[] | undefined,
-): Promise<Chosen> {
+): Promise<DetectorSelection> {
   if (words === undefined) return { engines: ['A', 'B', 'C'] }
   const known = await detectorNames()
   try {

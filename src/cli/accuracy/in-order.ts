@@ -7,7 +7,7 @@ export class InOrder<Job, Item> {
 
   constructor(
     jobs: readonly Job[],
-    private readonly handOn: (item: Item) => void,
+    private readonly emit: (item: Item) => void,
   ) {
     this.waiting = new Map(jobs.map((job) => [job, { items: [], hasEnded: false }]))
   }
@@ -25,7 +25,7 @@ export class InOrder<Job, Item> {
 
   private release(): void {
     for (const [job, { items, hasEnded }] of this.waiting) {
-      for (const item of items.splice(0)) this.handOn(item)
+      for (const item of items.splice(0)) this.emit(item)
       if (!hasEnded) return
       this.waiting.delete(job)
     }

@@ -1,5 +1,5 @@
 /** Splits the benchmark into jobs that can run in parallel. */
-import type { OwnScenario } from '../../lab/accuracy/custom/scenario.js'
+import type { CustomScenario } from '../../lab/accuracy/custom/scenario.js'
 import type { ReplayTraceOptions } from '../../lab/accuracy/replay/engine.js'
 import type { EngineName, EngineOptions } from '../../lab/accuracy/result.js'
 import { SCENARIOS, type ScenarioId } from '../../lab/accuracy/scenarios.js'
@@ -19,13 +19,13 @@ export interface TraceJob extends ReplayTraceOptions {
 
 export type Job = ScenarioJob | TraceJob
 
-export interface Wanted extends Omit<EngineOptions, 'scenarios'> {
-  readonly scenarios: readonly (ScenarioId | OwnScenario)[]
+export interface JobSelection extends Omit<EngineOptions, 'scenarios'> {
+  readonly scenarios: readonly (ScenarioId | CustomScenario)[]
   readonly engines: readonly EngineName[]
 }
 
 /** Returns the selected jobs in execution order. */
-export function jobsOf({ scenarios, engines, ...options }: Wanted): ScenarioJob[] {
+export function jobsOf({ scenarios, engines, ...options }: JobSelection): ScenarioJob[] {
   const jobs: ScenarioJob[] = SCENARIOS.filter(({ id }) => scenarios.includes(id)).flatMap(
     ({ id, engines: players }) =>
       players.map((engine) => ({ name: id, engine, options: { ...options, scenarios: [id] } })),
@@ -36,10 +36,10 @@ export function jobsOf({ scenarios, engines, ...options }: Wanted): ScenarioJob[
   }
   return jobs
     .filter(({ engine }) => engines.includes(engine))
-    .sort((a, b) => Number(needsQuiet(a)) - Number(needsQuiet(b)))
+    .sort((a, b) => Number(needsIdleMachine(a)) - Number(needsIdleMachine(b)))
 }
 
 /** True for live runs, whose timings would be distorted by other jobs. */
-export function needsQuiet(job: Job): boolean {
+export function needsIdleMachine(job: Job): boolean {
   return 'engine' in job && job.engine === 'C'
 }

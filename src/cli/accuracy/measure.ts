@@ -8,12 +8,12 @@ import { type Failure, tellFailure } from '../failure.js'
 import { InOrder } from './in-order.js'
 import type { Job } from './jobs.js'
 import { AccuracyProgress } from './progress.js'
-import { BenchmarkCrew } from './worker-pool.js'
+import { WorkerPool } from './worker-pool.js'
 
 export interface Measured {
   readonly results: readonly AccuracyResult[]
   /** Error messages, already printed to standard error. */
-  readonly troubles: readonly string[]
+  readonly errors: readonly string[]
   readonly recommendations: readonly Recommendation[]
   readonly exit: number
 }
@@ -25,13 +25,13 @@ export async function measure(
 ): Promise<Measured> {
   const results: AccuracyResult[] = []
   const recommendations: Recommendation[] = []
-  const troubles: string[] = []
+  const errors: string[] = []
   const progress = new AccuracyProgress(jobs)
   let exit: number = EXIT.done
-  const complain = (failure: Failure, plain = failure.message): void => {
+  const reportFailure = (failure: Failure, plain = failure.message): void => {
     // A broken custom detector fails identically in every scenario, so report it once.
-    if (troubles.includes(plain)) return
-    troubles.push(plain)
+    if (errors.includes(plain)) return
+    errors.push(plain)
     progress.clear()
     tellFailure(failure, plain)
   }
@@ -40,7 +40,7 @@ export async function measure(
     progress.clear()
     onResult(result)
   })
-  const crew = new BenchmarkCrew({
+  const pool = new WorkerPool({
     result: (job, result) => inOrder.add(job, result),
     recommendation: (recommendation) => recommendations.push(recommendation),
     progress: (job, share, doing) => progress.at(job, share, doing),
@@ -50,8 +50,8 @@ export async function measure(
       const { message } = error
       const isCoded = code.startsWith('ERR_SKEIN_')
       exit = isCoded ? EXIT.notBegun : EXIT.failed
-      if (isCoded) complain({ code, message }, `${code}: ${message}`)
-      else complain({ code, message: `${nameOf(job)} failed: ${message}` })
+      if (isCoded) reportFailure({ code, message }, `${code}: ${message}`)
+      else reportFailure({ code, message: `${nameOf(job)} failed: ${message}` })
     },
     ended: (job) => {
       progress.ended(job)
@@ -60,20 +60,20 @@ export async function measure(
   })
   const onSignal = (signal: NodeJS.Signals): void => {
     exit = EXIT[signal as EndingSignal]
-    crew.stop()
+    pool.stop()
   }
   for (const signal of ENDING_SIGNALS) process.once(signal, onSignal)
-  const left = await crew.run(jobs, availableParallelism())
+  const left = await pool.run(jobs, availableParallelism())
   for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
   for (const job of left) inOrder.end(job)
   progress.close()
   if (left.length > 0) {
     // An interruption is deliberate, so it has no error code.
     const remark = `Interrupted: ${left.length} of ${jobs.length} jobs did not finish.`
-    troubles.push(remark)
+    errors.push(remark)
     console.error(remark)
   }
-  return { results, recommendations, troubles, exit }
+  return { results, recommendations, errors, exit }
 }
 
 function nameOf(job: Job): string {

@@ -4,7 +4,7 @@ import { StatusLine } from '../status-line.js'
 import type { Job } from './jobs.js'
 
 /** Minimum progress for a useful estimate of the remaining time. */
-const SHARE_TO_TELL = 0.05
+const ESTIMATE_FROM_SHARE = 0.05
 
 export class AccuracyProgress extends StatusLine {
   private readonly shares = new Map<Job, number>()
@@ -16,7 +16,7 @@ export class AccuracyProgress extends StatusLine {
       const done = [...this.shares.values()].reduce((sum, share) => sum + share, 0) / jobs.length
       const passedMs = performance.now() - startedMs
       const parts = [`${Math.floor(100 * done)} %`, durationText(passedMs)]
-      if (done > SHARE_TO_TELL) parts.push(`about ${durationText((passedMs / done) * (1 - done))} left`)
+      if (done > ESTIMATE_FROM_SHARE) parts.push(`about ${durationText((passedMs / done) * (1 - done))} left`)
       return [...parts, ...this.running.values()].join(', ')
     })
   }

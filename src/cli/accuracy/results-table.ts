@@ -3,8 +3,8 @@ import type { AccuracyResult } from '../../lab/accuracy/result.js'
 import {
   atRateText,
   countText,
+  falsePositivesText,
   meanDetectionText,
-  mistakesText,
   settingsText,
   shareText,
   timeText,
@@ -109,12 +109,12 @@ function protocolTable(panel: Panel): Table {
       countText(result.messagesPerNodeSecond ?? Number.NaN),
     ],
   })
-  const rows = panel.series.flatMap(({ detector, settings, variants, standard, crippled }) => [
+  const rows = panel.series.flatMap(({ detector, settings, variants, standard, ablations }) => [
     row(detector, standard),
     ...[...settings.filter((setting) => setting !== standard), ...variants.flat()].map((result) =>
       row(`- every ${timeText(result.threshold)}${result.settings === undefined ? '' : ', tuned'}`, result),
     ),
-    ...crippled.map((result) => row(`- without ${wordsOf(String(result.parameters?.['without']))}`, result)),
+    ...ablations.map((result) => row(`- without ${wordsOf(String(result.parameters?.['without']))}`, result)),
   ])
   return { headings: ['MEAN DETECTION', ...FIGURES, 'BYTES/S', 'MESSAGES/S'], rows }
 }
@@ -123,7 +123,7 @@ function figureCells(result: AccuracyResult): string[] {
   return [
     timeText(result.tdP50Ms),
     timeText(result.tdP99Ms),
-    mistakesText(result),
+    falsePositivesText(result),
     countText(result.mistakesUpper95),
 
     shareText(result.pA),

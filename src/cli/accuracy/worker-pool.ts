@@ -1,10 +1,10 @@
 /** Runs benchmark jobs in parallel worker threads, then the jobs that need an idle machine one at a time. */
 import { Worker } from 'node:worker_threads'
 import type { AccuracyResult, Recommendation } from '../../lab/accuracy/result.js'
-import { type Job, needsQuiet } from './jobs.js'
+import { type Job, needsIdleMachine } from './jobs.js'
 import type { WorkerMessage } from './worker.js'
 
-export interface CrewListener {
+export interface PoolListener {
   result(job: Job, result: AccuracyResult): void
   recommendation(recommendation: Recommendation): void
   progress(job: Job, share: number, doing: string): void
@@ -18,18 +18,18 @@ export interface CrewListener {
  */
 const STOP_GRACE_MS = 1000
 
-export class BenchmarkCrew {
+export class WorkerPool {
   private readonly workers = new Set<Worker>()
   private readonly finished = new Set<Job>()
   private isStopped = false
 
-  constructor(private readonly listener: CrewListener) {}
+  constructor(private readonly listener: PoolListener) {}
 
   /** Resolves with the unfinished jobs once all jobs have ended or the pool was stopped. */
   async run(jobs: readonly Job[], workers: number): Promise<readonly Job[]> {
-    const together = jobs.filter((job) => !needsQuiet(job)).values()
+    const together = jobs.filter((job) => !needsIdleMachine(job)).values()
     await Promise.all(Array.from({ length: workers }, () => this.work(together)))
-    await this.work(jobs.filter(needsQuiet).values())
+    await this.work(jobs.filter(needsIdleMachine).values())
     return jobs.filter((job) => !this.finished.has(job))
   }
 

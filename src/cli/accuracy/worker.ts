@@ -19,14 +19,14 @@ const post = (message: WorkerMessage): void => port.postMessage(message)
 // Any message is a request to stop. Exit handlers end the processes that the job started.
 port.on('message', () => process.exit())
 
-let toldMs = Number.NEGATIVE_INFINITY
+let reportedMs = Number.NEGATIVE_INFINITY
 await play(workerData as Job, {
   result: (result) => post({ type: 'result', result }),
   recommendation: (recommendation) => post({ type: 'recommendation', recommendation }),
   progress: (share, doing) => {
     const nowMs = performance.now()
-    if (nowMs - toldMs < PROGRESS_INTERVAL_MS) return
-    toldMs = nowMs
+    if (nowMs - reportedMs < PROGRESS_INTERVAL_MS) return
+    reportedMs = nowMs
     post({ type: 'progress', share, doing })
   },
 })

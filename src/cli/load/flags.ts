@@ -5,8 +5,8 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { type Address, parseAddress } from '../../core/model/address.js'
 import { LOAD_BOUNDS } from '../../lab/load/bounds.js'
 import type { LoadPlan } from '../../lab/load/load.js'
-import type { CoordinatorWishes } from '../../lab/load/machines/coordinator.js'
-import type { HostWishes } from '../../lab/load/machines/host-agent.js'
+import type { CoordinatorConfig } from '../../lab/load/machines/coordinator.js'
+import type { HostConfig } from '../../lab/load/machines/host-agent.js'
 import { type NamedScenario, readScenarios } from '../../lab/load/scenarios.js'
 import type { NamedDowning, NodeSetup, PROFILES } from '../../lab/load/setup/node-setup.js'
 import { limitLines } from '../../lab/load/verdicts/limits.js'
@@ -45,20 +45,20 @@ export interface LoadFlags extends DowningFlags {
   readonly allowCuts?: boolean
 }
 
-export interface LoadWishes {
+export interface LoadConfig {
   /** The plans run in sequence, each with a new cluster. */
   readonly plans: readonly LoadPlan[]
   readonly limits: readonly WrittenLimit[]
   /** Undefined if the nodes run on this machine. */
-  readonly coordinator: CoordinatorWishes | undefined
+  readonly coordinator: CoordinatorConfig | undefined
 }
 
 /** A sweep compares the cost per node in an idle cluster. */
 const QUIET = 'quiet:10s'
-const OF_A_HOST = ['host', 'listen', 'secretFile', 'allowCuts', 'timeout', 'json']
+const HOST_FLAGS = ['host', 'listen', 'secretFile', 'allowCuts', 'timeout', 'json']
 
 /** Exits with a usage error if flags conflict. */
-export function wishesOf(command: Command, flags: LoadFlags): LoadWishes {
+export function configOf(command: Command, flags: LoadFlags): LoadConfig {
   const limits = [...(flags.limits ?? []), ...(flags.expect ?? []).map((text) => ({ text }))]
   const wrong =
     misplacedFlag(flags) ??
@@ -80,10 +80,10 @@ export function wishesOf(command: Command, flags: LoadFlags): LoadWishes {
 }
 
 /** Validates the flags of `--host`. Only the coordinator accepts flags that define the test. */
-export function hostWishesOf(command: Command, flags: LoadFlags): HostWishes {
+export function hostConfigOf(command: Command, flags: LoadFlags): HostConfig {
   const stray = command.options.find((option) => {
     const name = option.attributeName()
-    return !OF_A_HOST.includes(name) && command.getOptionValueSource(name) === 'cli'
+    return !HOST_FLAGS.includes(name) && command.getOptionValueSource(name) === 'cli'
   })
   const wrong =
     stray === undefined

@@ -13,12 +13,12 @@ import { whole } from '../whole.js'
 import { wrapText } from '../wrap-text.js'
 import {
   address,
-  hostWishesOf,
+  configOf,
+  hostConfigOf,
   type LoadFlags,
   limitsIn,
   settingsIn,
   type WrittenLimit,
-  wishesOf,
 } from './flags.js'
 import { host } from './host.js'
 import { load } from './load.js'
@@ -34,8 +34,8 @@ export function loadCommand(): Command {
   return command.addHelpText('after', HELP).action(async function (this: Command, flags: LoadFlags) {
     if (flags.report !== undefined) expectFolder(this, flags.report, 'report')
     process.exitCode = await (flags.host === undefined
-      ? load(wishesOf(this, flags), flags)
-      : host(hostWishesOf(this, flags)))
+      ? load(configOf(this, flags), flags)
+      : host(hostConfigOf(this, flags)))
   })
 }
 

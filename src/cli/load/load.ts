@@ -10,7 +10,7 @@ import { THIS_MACHINE } from '../../lab/load/machines/this-machine.js'
 import { loadReport } from '../../lab/load/report/load-report.js'
 import type { LoadReport, Measured } from '../../lab/load/report/report-data.js'
 import type { HostFacts, LoadResult } from '../../lab/load/result.js'
-import { hasWholeNodes, type SetupFacts } from '../../lab/load/setup/node-setup.js'
+import { needsServices, type SetupFacts } from '../../lab/load/setup/node-setup.js'
 import { figuresOf } from '../../lab/load/verdicts/figures.js'
 import { judge, type Limit, readLimit } from '../../lab/load/verdicts/limits.js'
 import { summaryOf } from '../../lab/load/verdicts/summary.js'
@@ -21,7 +21,7 @@ import { tellCoded } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
 import { isLive, painter, wantsColours } from '../style.js'
 import { endingOf } from './ending.js'
-import type { LoadWishes } from './flags.js'
+import type { LoadConfig } from './flags.js'
 import { LoadProgress } from './progress.js'
 import { growthLine, hostLine, resultLines, setupLines, verdictLines } from './result-lines.js'
 
@@ -34,11 +34,11 @@ export interface LoadOutput {
 }
 
 /** Resolves with the exit code. A signal ends the test early with partial results. */
-export function load(wishes: LoadWishes, output: LoadOutput): Promise<number> {
-  return new Telling(wishes, output).run()
+export function load(config: LoadConfig, output: LoadOutput): Promise<number> {
+  return new LoadRunner(config, output).run()
 }
 
-class Telling {
+class LoadRunner {
   private readonly startedAt = new Date()
   private readonly machine = machineText(describeMachine())
   private readonly printLine = linePrinter()
@@ -50,7 +50,7 @@ class Telling {
   private hosts: readonly HostFacts[] = []
 
   constructor(
-    private readonly wishes: LoadWishes,
+    private readonly config: LoadConfig,
     private readonly output: LoadOutput,
   ) {}
 
@@ -74,11 +74,11 @@ class Telling {
   }
 
   private async test(signal: AbortSignal): Promise<void> {
-    const { plans, coordinator: wanted } = this.wishes
+    const { plans, coordinator: wanted } = this.config
     const described: SetupFacts[] = []
     for (const plan of plans) described.push(await describeLoad(plan, signal))
     this.facts = described[0]!
-    this.limits = limitsOf(this.wishes, this.facts)
+    this.limits = limitsOf(this.config, this.facts)
     const coordinator = wanted && (await HostCoordinator.gather(wanted, (line) => this.remark(line), signal))
     try {
       if (!this.output.json)
@@ -92,10 +92,10 @@ class Telling {
   }
 
   private listener(): LoadListener {
-    const { progress, wishes, output } = this
-    const { setup } = wishes.plans[0]!
+    const { progress, config, output } = this
+    const { setup } = config.plans[0]!
     // For compatibility, a membership-only test prints only the fields of `LoadLine`.
-    const isPlain = !hasWholeNodes(setup) && setup.downing === undefined && wishes.limits.length === 0
+    const isPlain = !needsServices(setup) && setup.downing === undefined && config.limits.length === 0
     return {
       doing: (scenario) => progress.doing(scenario),
       pulse: isLive(process.stderr) ? (pulses) => progress.pulse(pulses) : undefined,
@@ -130,7 +130,7 @@ class Telling {
       hosts,
       results,
       growth: growthAmong(results),
-      verdicts: judge(this.limits, this.wishes.plans, results),
+      verdicts: judge(this.limits, this.config.plans, results),
       breakdown,
     }
   }
@@ -147,7 +147,7 @@ class Telling {
 }
 
 /** Parses the limits. Throws `ERR_SKEIN_INVALID_OPTION`. */
-function limitsOf({ limits, plans }: LoadWishes, { flows }: SetupFacts): readonly Limit[] {
+function limitsOf({ limits, plans }: LoadConfig, { flows }: SetupFacts): readonly Limit[] {
   const { scenarios, setup } = plans[0]!
   const measurable = {
     scenarios,

@@ -46,7 +46,7 @@ export function detectionFigures(runs: readonly (readonly number[])[]): Detectio
 }
 
 /** Computes the false-positive rate and its bounds. See `mistakesInterval` for the arguments. */
-export function mistakeFigures(blocks: readonly number[], together: number, nodeDays: number) {
+export function falsePositiveFigures(blocks: readonly number[], together: number, nodeDays: number) {
   const mistakes = blocks.reduce((sum, count) => sum + count, 0)
   const { lower, upper } = mistakesInterval(blocks, together)
   return {

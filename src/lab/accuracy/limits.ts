@@ -12,7 +12,7 @@ export const ACCURACY_LIMITS = {
   /** Heartbeats per link. */
   beatsMax: 5_000_000,
   /** Stalls or outages of one kind on one link. */
-  spellsMax: 5_000_000,
+  episodesMax: 5_000_000,
   nodesMax: 1000,
   runsMax: 100,
   faultsMax: 1000,

@@ -2,7 +2,7 @@
  * The result and engine types of the accuracy benchmark. One result is one line of `--json`. Field names
  * follow Chen et al., who call a false positive a "mistake".
  */
-import type { OwnScenario } from './custom/scenario.js'
+import type { CustomScenario } from './custom/scenario.js'
 
 /** A replays traces, B simulates protocols, and C runs live processes. */
 export type EngineName = 'A' | 'B' | 'C'
@@ -91,7 +91,7 @@ export interface EngineOptions {
   /** Paths of custom detector modules, which engine A runs in addition. */
   readonly modules?: readonly string[] | undefined
   /** A custom scenario to run instead of `scenarios`. */
-  readonly own?: OwnScenario | undefined
+  readonly own?: CustomScenario | undefined
   /** Multiplies the replicates of engines A and B. Default: 1. */
   readonly repeat?: number | undefined
 }

@@ -11,7 +11,7 @@ const PERIOD_US = 100_000
 /** The kernel's minimum. */
 const QUOTA_MIN_US = 1000
 /** A watchdog script that removes the cgroup after this process exits, even by SIGKILL. */
-const KEEPER = `trap '' INT TERM HUP; read -r _; n=0
+const WATCHDOG = `trap '' INT TERM HUP; read -r _; n=0
 until rmdir "$1" || [ $n -ge 300 ]; do n=$((n + 1)); sleep 0.1; done`
 
 /** Returns why CPU quotas are unavailable, or undefined if they are available. */
@@ -34,13 +34,13 @@ export function noCpuQuota(): string | undefined {
 export class CpuQuota {
   readonly #pids: readonly number[]
   readonly #group = join(ownGroup(), `skein-${process.pid}`)
-  readonly #keeper: ChildProcess
+  readonly #watchdog: ChildProcess
 
   /** `cores` is the total quota, with a minimum of 0.01. */
   constructor(pids: readonly number[], cores: number) {
     this.#pids = pids
     mkdirSync(this.#group)
-    this.#keeper = spawn('/bin/sh', ['-c', KEEPER, 'sh', this.#group], {
+    this.#watchdog = spawn('/bin/sh', ['-c', WATCHDOG, 'sh', this.#group], {
       stdio: ['pipe', 'ignore', 'ignore'],
     })
     writeFileSync(join(this.#group, 'cpu.cfs_period_us'), `${PERIOD_US}`)
@@ -53,7 +53,7 @@ export class CpuQuota {
   close(): void {
     this.#move(ownGroup())
     rmdirSync(this.#group)
-    this.#keeper.kill('SIGKILL')
+    this.#watchdog.kill('SIGKILL')
   }
 
   #move(group: string): void {

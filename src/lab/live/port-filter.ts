@@ -14,7 +14,7 @@ export interface PacketRule {
   readonly share: number
 }
 
-const KEEPER = `trap '' INT TERM HUP; read -r _; nft delete table inet "$1"`
+const WATCHDOG = `trap '' INT TERM HUP; read -r _; nft delete table inet "$1"`
 
 /** Returns why nftables is unavailable, or undefined if it is available. Changes nothing. */
 export function noPortFilter(): string | undefined {
@@ -41,22 +41,22 @@ export function ruleLines({ from, ports, share }: PacketRule): string[] {
 
 export class PortFilter {
   readonly #table = `skein_load_${randomBytes(4).toString('hex')}`
-  #keeper: ChildProcess | undefined
+  #watchdog: ChildProcess | undefined
 
   /** Replaces the current rule. */
   set(rule: PacketRule): void {
     const chain = ['chain input {', 'type filter hook input priority 0', ...ruleLines(rule), '}'].join('\n')
-    this.#keeper ??= spawn('/bin/sh', ['-c', KEEPER, 'sh', this.#table], {
+    this.#watchdog ??= spawn('/bin/sh', ['-c', WATCHDOG, 'sh', this.#table], {
       stdio: ['pipe', 'ignore', 'ignore'],
     })
     this.#apply(`table inet ${this.#table} {\n${chain}\n}\n`)
   }
 
   clear(): void {
-    if (this.#keeper === undefined) return
+    if (this.#watchdog === undefined) return
     this.#apply('')
-    this.#keeper.kill('SIGKILL')
-    this.#keeper = undefined
+    this.#watchdog.kill('SIGKILL')
+    this.#watchdog = undefined
   }
 
   #apply(table: string): void {

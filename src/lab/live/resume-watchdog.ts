@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 /** Collects pids until stdin closes. Ignores terminal signals, which are meant for the parent. */
 const SCRIPT = `trap '' INT TERM HUP; while read -r pid; do pids="$pids $pid"; done; kill -CONT $pids`
 
-export class Guardian {
+export class ResumeWatchdog {
   /** Not needed on Windows, which cannot stop processes. */
   readonly #shell: ChildProcess | undefined =
     process.platform === 'win32'

@@ -62,7 +62,7 @@ export function checkCapacity(nodesOfProcesses: readonly number[], capacity: Cap
   )
 }
 
-export function cannotPlay(why: string): SkeinError {
+export function unsupportedScenario(why: string): SkeinError {
   return tooSmall(why, 'remove these scenarios')
 }
 

@@ -4,7 +4,7 @@ import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { victimsKey } from './layout.js'
 import type { LoadCluster, LoadHost } from './load-cluster.js'
-import { allUp, type Happened, type LoadTest } from './load-test.js'
+import { type ActionOutcome, allUp, type LoadTest } from './load-test.js'
 import type { Expectation } from './observer.js'
 import type { ViewResult } from './result.js'
 import type { Scenario } from './scenarios.js'
@@ -74,18 +74,18 @@ export function flap(test: LoadTest, scenario: Of<'flap'>): Promise<ViewResult> 
  */
 export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<ViewResult> {
   const { cluster } = test
-  const { ground } = test.parts
-  return test.measure(async (): Promise<Happened> => {
+  const { environment } = test.parts
+  return test.measure(async (): Promise<ActionOutcome> => {
     const across = ({ side }: LoadHost): readonly Uid[] =>
       uidsOf(cluster.hosts.filter((host) => host.side !== side))
     await cluster.expect((host) => without(cluster.uids, across(host)))
     const cutMs = sharedClockMs()
-    await ground.cut()
+    await environment.cut()
     const hasSeen = await cluster.agree(cutMs + forMs)
     const seenMs = sharedClockMs()
     await test.sleep(Math.max(0, cutMs + forMs - seenMs))
     await cluster.expect((host) => allUp(cluster.uids, across(host)))
-    await ground.heal()
+    await environment.heal()
     const remark = hasSeen
       ? `each side saw the other unreachable after ${seconds(seenMs - cutMs)}`
       : `the sides did not fully detect the partition within ${seconds(forMs)}`
@@ -96,13 +96,13 @@ export function partition(test: LoadTest, { forMs }: Of<'partition'>): Promise<V
 /** Drops a share of the packets. No member should become unreachable. */
 export function loss(test: LoadTest, { share, forMs }: Of<'loss'>): Promise<ViewResult> {
   const { cluster } = test
-  const { ground } = test.parts
+  const { environment } = test.parts
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids))
     const atMs = sharedClockMs()
-    await ground.lose(share)
+    await environment.lose(share)
     await test.sleep(forMs)
-    await ground.heal()
+    await environment.heal()
     return { atMs }
   })
 }

@@ -16,7 +16,7 @@ const LEAVE_TIMEOUT_MS = 120_000
 const RETRY_MS = 1000
 
 /** A node id and address that successive incarnations share. */
-interface Seat {
+interface NodeSlot {
   readonly place: NodePlace
   /** The last incarnation that started listening. */
   uid: Uid | undefined
@@ -31,18 +31,18 @@ interface Seat {
 export class HostNodes {
   /** The nodes that have finished joining. */
   readonly members = new Set<Membership>()
-  private readonly seats = new Map<string, Seat>()
+  private readonly slots = new Map<string, NodeSlot>()
   /** Includes old incarnations, because the coordinator may not know of a restart yet. */
-  private readonly seatOf = new Map<Uid, Seat>()
+  private readonly slotsByUid = new Map<Uid, NodeSlot>()
 
   constructor(private readonly work: HostWork) {}
 
   listens(nodeId: string, uid: Uid): void {
-    const seat = this.seats.get(nodeId)!
-    seat.uid = uid
-    seat.isListening = true
-    this.seatOf.set(uid, seat)
-    seat.listens.resolve(uid)
+    const slot = this.slots.get(nodeId)!
+    slot.uid = uid
+    slot.isListening = true
+    this.slotsByUid.set(uid, slot)
+    slot.listens.resolve(uid)
   }
 
   /**
@@ -50,17 +50,17 @@ export class HostNodes {
    * listened.
    */
   ends(nodeId: string): { readonly uid: Uid; readonly isUnasked: boolean } | undefined {
-    const seat = this.seats.get(nodeId)!
-    if (!seat.isListening) return undefined
-    seat.isListening = false
-    return { uid: seat.uid!, isUnasked: !seat.isEnding }
+    const slot = this.slots.get(nodeId)!
+    if (!slot.isListening) return undefined
+    slot.isListening = false
+    return { uid: slot.uid!, isUnasked: !slot.isEnding }
   }
 
   roster(): Roster {
-    const seats = [...this.seats.values()].filter(({ isGivenUp }) => !isGivenUp)
+    const slots = [...this.slots.values()].filter(({ isGivenUp }) => !isGivenUp)
     return {
-      uids: seats.flatMap(({ uid }) => uid ?? []),
-      isWhole: seats.every(({ isListening }) => isListening),
+      uids: slots.flatMap(({ uid }) => uid ?? []),
+      isWhole: slots.every(({ isListening }) => isListening),
     }
   }
 
@@ -68,10 +68,16 @@ export class HostNodes {
   async start(places: readonly NodePlace[]): Promise<Started> {
     const uids = places.map((place) => {
       const flags = { isListening: false, isEnding: false, isGivenUp: false }
-      const seat: Seat = { place, uid: undefined, ...flags, listens: new Deferred(), joined: new Deferred() }
-      this.seats.set(place.nodeId, seat)
-      this.keep(seat).catch((error) => this.work.fail(error))
-      return seat.listens.promise
+      const slot: NodeSlot = {
+        place,
+        uid: undefined,
+        ...flags,
+        listens: new Deferred(),
+        joined: new Deferred(),
+      }
+      this.slots.set(place.nodeId, slot)
+      this.keep(slot).catch((error) => this.work.fail(error))
+      return slot.listens.promise
     })
     const startedMs = testClockMs()
     return { uids: await Promise.race([Promise.all(uids), this.work.failed]), startedMs }
@@ -80,48 +86,48 @@ export class HostNodes {
   /** Starts graceful leaves. A node that fails to leave shows up as a failure to converge. */
   leave(uids: readonly Uid[]): void {
     for (const uid of uids) {
-      const seat = this.seated(uid)
-      seat.isGivenUp = true
-      this.end(seat, (cluster) => cluster.leave()).catch(() => {})
+      const slot = this.slotOf(uid)
+      slot.isGivenUp = true
+      this.end(slot, (cluster) => cluster.leave()).catch(() => {})
     }
   }
 
   async replace(uid: Uid, end: 'leave' | 'close'): Promise<Started> {
-    const seat = this.seated(uid)
-    if (end === 'leave') await this.end(seat, (cluster) => cluster.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
-    else await this.end(seat, (cluster) => cluster.close(), false)
-    return this.start([seat.place])
+    const slot = this.slotOf(uid)
+    if (end === 'leave') await this.end(slot, (cluster) => cluster.leave({ timeoutMs: LEAVE_TIMEOUT_MS }))
+    else await this.end(slot, (cluster) => cluster.close(), false)
+    return this.start([slot.place])
   }
 
   private async end(
-    seat: Seat,
+    slot: NodeSlot,
     how: (cluster: Membership) => Promise<unknown>,
     drains = true,
   ): Promise<void> {
-    seat.isEnding = true
-    const { cluster, drained } = await seat.joined.promise
+    slot.isEnding = true
+    const { cluster, drained } = await slot.joined.promise
     if (drains) await drained()
     await how(cluster)
     await cluster.closed
   }
 
-  private seated(uid: Uid): Seat {
-    const seat = this.seatOf.get(uid)
-    if (seat === undefined) throw new Error(`node ${uid} never ran in this process`)
-    return seat
+  private slotOf(uid: Uid): NodeSlot {
+    const slot = this.slotsByUid.get(uid)
+    if (slot === undefined) throw new Error(`node ${uid} never ran in this process`)
+    return slot
   }
 
   /** Keeps a node running until the test stops it. Rejects if the first join fails. */
-  private async keep(seat: Seat): Promise<void> {
-    let node = await this.work.join(seat.place)
+  private async keep(slot: NodeSlot): Promise<void> {
+    let node = await this.work.join(slot.place)
     for (;;) {
-      seat.joined.resolve(node)
+      slot.joined.resolve(node)
       this.members.add(node.cluster)
       await node.cluster.closed
       this.members.delete(node.cluster)
-      if (seat.isEnding) return
-      seat.joined = new Deferred()
-      node = await this.joinAgain(seat.place)
+      if (slot.isEnding) return
+      slot.joined = new Deferred()
+      node = await this.joinAgain(slot.place)
     }
   }
 

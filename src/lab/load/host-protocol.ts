@@ -10,7 +10,7 @@ export interface NodePlace {
   readonly listen: string
 }
 
-export interface JoinTerms {
+export interface ProcessConfig {
   readonly cluster: string
   readonly seeds: readonly string[]
   /** The initial cluster size. */
@@ -24,9 +24,9 @@ export interface JoinTerms {
 
 export type HostCommand =
   /** Loads and validates the user's modules. Sent to a process that does nothing else. */
-  | { readonly cmd: 'describe'; readonly terms: JoinTerms }
+  | { readonly cmd: 'describe'; readonly terms: ProcessConfig }
   /** Loads the user's modules. Must precede all commands below. */
-  | { readonly cmd: 'prepare'; readonly nodes: readonly NodePlace[]; readonly terms: JoinTerms }
+  | { readonly cmd: 'prepare'; readonly nodes: readonly NodePlace[]; readonly terms: ProcessConfig }
   /** Starts nodes. Replies with their incarnations once they listen, without waiting for them to join. */
   | { readonly cmd: 'start'; readonly nodes: readonly NodePlace[] }
   /** Resets the measurements. `offsetMs` is the test clock minus this machine's clock. */

@@ -7,13 +7,13 @@ import type { JoinOptions } from '../../index.js'
 import type { Cluster } from '../../node/skein-node.js'
 import type { ProgramContext } from '../../subpaths/load.js'
 import { Deferred } from '../../time/deferred.js'
-import type { JoinTerms, NodePlace } from './host-protocol.js'
+import type { NodePlace, ProcessConfig } from './host-protocol.js'
 import { TRAFFIC_TOPIC } from './host-traffic.js'
 import { factsOf, importSkein, nodeOptions } from './setup/node-options.js'
-import { hasWholeNodes } from './setup/node-setup.js'
-import type { Brought } from './setup/program.js'
-import { type Line, openLine } from './work/built-in-flows.js'
-import { Callers, Desk } from './work/callers.js'
+import { needsServices } from './setup/node-setup.js'
+import type { UserModules } from './setup/program.js'
+import { type FlowClient, openFlow } from './work/built-in-flows.js'
+import { Callers, CallSource } from './work/callers.js'
 import type { Journal } from './work/journal.js'
 import { testClockMs } from './work/test-clock.js'
 
@@ -28,8 +28,8 @@ export class HostWork {
   private readonly failure = new Deferred<never>()
 
   constructor(
-    private readonly terms: JoinTerms,
-    private readonly brought: Brought,
+    private readonly terms: ProcessConfig,
+    private readonly modules: UserModules,
     readonly journal: Journal,
   ) {
     this.callers = new Callers(journal, terms.process)
@@ -47,19 +47,19 @@ export class HostWork {
 
   /** Returns the parent directories that the test creates for these nodes' `dataDir`. */
   foldersOf(places: readonly NodePlace[]): readonly string[] {
-    const folders = places.flatMap((place) => nodeOptions(place, this.terms, this.brought).dataDir ?? [])
+    const folders = places.flatMap((place) => nodeOptions(place, this.terms, this.modules).dataDir ?? [])
     return [...new Set(folders.map((folder) => dirname(folder)))]
   }
 
   /** Starts generating this share of all calls. */
   call(share: number): void {
-    this.callers.start(this.brought.flows, share)
+    this.callers.start(this.modules.flows, share)
   }
 
   async join(place: NodePlace): Promise<Joined> {
-    const options = nodeOptions(place, this.terms, this.brought)
-    const node = hasWholeNodes(this.terms.setup)
-      ? await this.joinWhole(place, options)
+    const options = nodeOptions(place, this.terms, this.modules)
+    const node = needsServices(this.terms.setup)
+      ? await this.joinWithServices(place, options)
       : { cluster: await joinAsMember(options), drained: async () => {} }
     node.cluster.handle(TRAFFIC_TOPIC, () => undefined)
     this.noteJoin(node.cluster)
@@ -67,45 +67,45 @@ export class HostWork {
     return node
   }
 
-  private async joinWhole(place: NodePlace, options: JoinOptions): Promise<Joined> {
-    const { brought, callers } = this
+  private async joinWithServices(place: NodePlace, options: JoinOptions): Promise<Joined> {
+    const { modules, callers } = this
     const { joinCluster } = await importSkein()
     const ended = new AbortController()
     setMaxListeners(0, ended.signal)
     const context = this.contextOf(place, ended.signal)
-    const lines = new Map<string, Line>()
+    const lines = new Map<string, FlowClient>()
     const setup = async (cluster: Cluster): Promise<void> => {
       await options.setup?.(cluster)
-      await brought.setup?.(cluster, context)
-      this.openLines(lines, cluster, context)
+      await modules.setup?.(cluster, context)
+      this.openFlows(lines, cluster, context)
     }
     const cluster = await joinCluster({ ...options, setup }).catch((error: unknown) => {
       ended.abort()
       throw error
     })
-    const desk = new Desk(lines)
-    callers.add(desk)
-    cluster.on('rejoining', () => callers.remove(desk))
-    cluster.on('rejoined', () => callers.add(desk))
+    const source = new CallSource(lines)
+    callers.add(source)
+    cluster.on('rejoining', () => callers.remove(source))
+    cluster.on('rejoined', () => callers.add(source))
     cluster.on('closed', () => {
-      callers.remove(desk)
+      callers.remove(source)
       ended.abort()
     })
     void this.run(cluster, context)
     const drained = (): Promise<void> => {
-      callers.remove(desk)
-      return desk.drained()
+      callers.remove(source)
+      return source.drained()
     }
     return { cluster, drained }
   }
 
-  private openLines(lines: Map<string, Line>, cluster: Cluster, context: ProgramContext): void {
-    const { brought, journal } = this
-    for (const flow of brought.flows) {
-      const ofProgram = { call: () => brought.calls.get(flow.name)!(cluster, context) }
+  private openFlows(lines: Map<string, FlowClient>, cluster: Cluster, context: ProgramContext): void {
+    const { modules, journal } = this
+    for (const flow of modules.flows) {
+      const ofProgram = { call: () => modules.calls.get(flow.name)!(cluster, context) }
       lines.set(
         flow.name,
-        flow.kind === 'call' ? ofProgram : openLine(flow, { ...context, cluster, journal }),
+        flow.kind === 'call' ? ofProgram : openFlow(flow, { ...context, cluster, journal }),
       )
     }
   }
@@ -113,7 +113,7 @@ export class HostWork {
   /** Runs the program's default export. Ignores errors thrown after its node has closed. */
   private async run(cluster: Cluster, context: ProgramContext): Promise<void> {
     try {
-      await this.brought.run?.(cluster, context)
+      await this.modules.run?.(cluster, context)
     } catch (cause) {
       const isEnd = context.signal.aborted || (cause as { code?: string } | null)?.code === 'ERR_SKEIN_CLOSED'
       const told = cause instanceof Error ? cause.stack : String(cause)

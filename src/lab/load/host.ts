@@ -8,13 +8,13 @@ import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { obey } from '../live/obey.js'
 import { CostMeter } from './host-costs.js'
 import { HostNodes } from './host-nodes.js'
-import type { HostAnswer, HostCommand, JoinTerms } from './host-protocol.js'
+import type { HostAnswer, HostCommand, ProcessConfig } from './host-protocol.js'
 import { Traffic } from './host-traffic.js'
 import { HostWork } from './host-work.js'
 import { Observer, SAMPLE_INTERVAL_MS } from './observer.js'
 import { describeSetup, importSkein } from './setup/node-options.js'
-import { hasWholeNodes } from './setup/node-setup.js'
-import { loadBrought } from './setup/program.js'
+import { needsServices } from './setup/node-setup.js'
+import { loadUserModules } from './setup/program.js'
 import { noteEvent } from './work/event-notes.js'
 import { Journal } from './work/journal.js'
 import { setTestClock, testClockMs } from './work/test-clock.js'
@@ -44,7 +44,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
   switch (command.cmd) {
     case 'describe': {
       const { terms } = command
-      return { facts: await describeSetup(terms, await loadBrought(terms.setup, terms.nodes)) }
+      return { facts: await describeSetup(terms, await loadUserModules(terms.setup, terms.nodes)) }
     }
     case 'prepare': {
       const digest = await prepare(command.terms)
@@ -72,18 +72,18 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
   }
 }
 
-async function prepare(terms: JoinTerms): Promise<string> {
-  const brought = await loadBrought(terms.setup, terms.nodes)
+async function prepare(terms: ProcessConfig): Promise<string> {
+  const modules = await loadUserModules(terms.setup, terms.nodes)
   // Import now, so that loading is not measured as part of formation.
-  if (hasWholeNodes(terms.setup)) await importSkein()
-  work = new HostWork(terms, brought, journal)
+  if (needsServices(terms.setup)) await importSkein()
+  work = new HostWork(terms, modules, journal)
   nodes = new HostNodes(work)
   meter = new CostMeter(nodes.members)
   diagnostics.subscribe(EVENT_CHANNEL, (message) => {
     // Ignore other clusters that the program may have started.
     if ((message as DiagnosticsMessage).cluster === terms.cluster) hear(message as DiagnosticsMessage)
   })
-  return brought.digest
+  return modules.digest
 }
 
 function hear(message: DiagnosticsMessage): void {

@@ -8,14 +8,14 @@ import type { Scenario } from './scenarios.js'
 
 export const SEEDS = 3
 
-export interface Spot {
+export interface Placement {
   /** The side of a partition. */
   readonly side: number
   /** The machine index. With several machines, each belongs to one side. */
   readonly host: number
 }
 
-export interface ProcessPlan extends Spot {
+export interface ProcessPlan extends Placement {
   readonly nodes: number
   /** The `victimsKey` of the faults that target this process. It then contains only victims. */
   readonly victimsOf?: string
@@ -26,7 +26,7 @@ export interface Layout {
   readonly sides: number
 }
 
-export interface LayoutWishes {
+export interface LayoutConfig {
   readonly nodes: number
   /** The total on all machines, excluding victim processes. */
   readonly processes?: number | undefined
@@ -39,25 +39,25 @@ export interface LayoutWishes {
  * Throws `ERR_SKEIN_CAPACITY` if a machine is too small for its share, and `ERR_SKEIN_INVALID_OPTION` if the
  * scenarios do not fit the cluster size.
  */
-export function layOut(wishes: LayoutWishes, ...machines: readonly Capacity[]): Layout {
-  const { nodes, processes, scenarios, lanes } = wishes
+export function layOut(config: LayoutConfig, ...machines: readonly Capacity[]): Layout {
+  const { nodes, processes, scenarios, lanes } = config
   const victims = victimsOf(scenarios)
-  const hurt = victims.reduce((sum, process) => sum + process.nodes, 0)
+  const targeted = victims.reduce((sum, process) => sum + process.nodes, 0)
   const sizes = sidesOf(nodes, scenarios)
-  if (2 * hurt >= nodes)
-    throw new InvalidOptionError('nodes', nodes, `more than twice the ${hurt} nodes that faults target`)
-  if (sizes[0]! < 1 || sizes.at(-1)! <= hurt)
+  if (2 * targeted >= nodes)
+    throw new InvalidOptionError('nodes', nodes, `more than twice the ${targeted} nodes that faults target`)
+  if (sizes[0]! < 1 || sizes.at(-1)! <= targeted)
     throw invalidPartition(
       sizes,
-      `a node on each side, and on the second more than the ${hurt} that other faults target`,
+      `a node on each side, and on the second more than the ${targeted} that other faults target`,
     )
-  const lots = lotsOf(sizes, hurt, machines.length)
-  const plans = lots.map(({ nodes: size, ...spot }) => {
-    const machine = machines[spot.host]!
+  const lots = lotsOf(sizes, targeted, machines.length)
+  const plans = lots.map(({ nodes: size, ...placement }) => {
+    const machine = machines[placement.host]!
     const here = machines.length === 1 ? nodes : size
     const usual = Math.max(machine.cores ?? availableParallelism(), processesNeeded(here, machine, lanes))
     const count = processes === undefined ? (usual * size) / here : (processes * size) / nodes
-    return shares(size, Math.max(1, Math.round(count))).map((own) => ({ nodes: own, ...spot }))
+    return shares(size, Math.max(1, Math.round(count))).map((own) => ({ nodes: own, ...placement }))
   })
   const { side, host } = lots.at(-1)!
   // The first processes hold the seeds, so interleave the machines.
@@ -71,7 +71,7 @@ export function layOut(wishes: LayoutWishes, ...machines: readonly Capacity[]): 
   checkSteps(
     scenarios,
     nodes,
-    seedsIn(layout).reduce((sum, seeds) => sum + seeds, hurt),
+    seedsIn(layout).reduce((sum, seeds) => sum + seeds, targeted),
   )
   return layout
 }
@@ -97,13 +97,13 @@ function checkSteps(scenarios: readonly Scenario[], initialNodes: number, reserv
 }
 
 /** Groups the non-victim nodes by side and machine. The last group shrinks to make room for the victims. */
-function lotsOf(sizes: readonly number[], hurt: number, machines: number): readonly ProcessPlan[] {
+function lotsOf(sizes: readonly number[], targeted: number, machines: number): readonly ProcessPlan[] {
   const [left = 0, right = 0] = sizes
   const onLeft = right === 0 ? machines : Math.round((machines * left) / (left + right))
   const first = machines === 1 || right === 0 ? machines : Math.min(machines - 1, Math.max(1, onLeft))
   return sizes.flatMap((size, side) => {
     const count = side === 0 ? first : Math.max(1, machines - first)
-    const away = side === sizes.length - 1 ? hurt : 0
+    const away = side === sizes.length - 1 ? targeted : 0
     const even = shares(size, count)
     const lots = even.at(-1)! > away ? even.with(-1, even.at(-1)! - away) : shares(size - away, count)
     return lots.map((nodes, i) => ({ nodes, side, host: machines === 1 ? 0 : side * first + i }))
@@ -152,7 +152,7 @@ export function victimsKey(scenario: Scenario): string | undefined {
   }
 }
 
-function victimsOf(scenarios: readonly Scenario[]): readonly Omit<ProcessPlan, keyof Spot>[] {
+function victimsOf(scenarios: readonly Scenario[]): readonly Omit<ProcessPlan, keyof Placement>[] {
   const keys = new Set(scenarios.flatMap((scenario) => victimsKey(scenario) ?? []))
   return [...keys].flatMap((key) => {
     const [kind, count] = key.split(' ')

@@ -7,9 +7,9 @@ import { Deferred } from '../../time/deferred.js'
 import { LiveFailure } from '../live/host-process.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { DEADLINE_GRACE_MS, Deadline } from './deadline.js'
-import type { Collected, HostAnswer, HostCommand, JoinTerms, NodePlace, Pulse } from './host-protocol.js'
-import type { Spot } from './layout.js'
-import type { Ground, NodeProcess } from './machines/environment.js'
+import type { Collected, HostAnswer, HostCommand, NodePlace, ProcessConfig, Pulse } from './host-protocol.js'
+import type { Placement } from './layout.js'
+import type { Environment, NodeProcess } from './machines/environment.js'
 import type { Expectation } from './observer.js'
 import { hasWork, type SetupFacts } from './setup/node-setup.js'
 import { Ledger } from './work/ledger.js'
@@ -22,7 +22,7 @@ const ROSTER_EVERY_MS = 1000
 const NOTES_EVERY_MS = 1000
 
 /** The properties of a process that survive its restart. */
-export interface HostSpec extends Spot {
+export interface HostSpec extends Placement {
   readonly name: string
   readonly places: readonly NodePlace[]
   /** The first `seeds` nodes are seeds, which scenarios never remove. */
@@ -48,9 +48,9 @@ export class LoadCluster {
   readonly ledger: Ledger
   /** The expected cluster size. */
   members = 0
-  readonly #terms: Omit<JoinTerms, 'host' | 'process'>
+  readonly #terms: Omit<ProcessConfig, 'host' | 'process'>
   readonly #digest: string
-  readonly #ground: Ground
+  readonly #environment: Environment
   readonly #hosts = new Set<LoadHost>()
   /** Rejects if a process exits unexpectedly, a machine is lost, or the test times out or is interrupted. */
   readonly #broken = new Deferred<never>()
@@ -66,9 +66,9 @@ export class LoadCluster {
 
   /** Aborting `signal` rejects all pending operations. */
   constructor(
-    terms: Omit<JoinTerms, 'host' | 'process'>,
+    terms: Omit<ProcessConfig, 'host' | 'process'>,
     facts: SetupFacts,
-    ground: Ground,
+    environment: Environment,
     signal: AbortSignal,
     timeoutMs: number,
   ) {
@@ -79,10 +79,10 @@ export class LoadCluster {
     this.#terms = terms
     this.members = terms.nodes
     this.#digest = facts.digest
-    this.#ground = ground
+    this.#environment = environment
     this.ledger = new Ledger(facts.flows)
     this.#broken.promise.catch(() => {})
-    ground.failed.catch(this.#broken.reject)
+    environment.failed.catch(this.#broken.reject)
     const interrupt = () => this.#broken.reject(new LiveFailure('interrupted'))
     if (signal.aborted) interrupt()
     else signal.addEventListener('abort', interrupt, { once: true })
@@ -101,7 +101,7 @@ export class LoadCluster {
 
   /** Starts a process without nodes. Resolves when it has loaded the user's modules. */
   async addHost(spec: HostSpec): Promise<LoadHost> {
-    const process = this.#ground.start(spec.name, spec)
+    const process = this.#environment.start(spec.name, spec)
     const host: LoadHost = { ...spec, process, uids: [], isStopped: false }
     const terms = { ...this.#terms, host: spec.host, process: ++this.#processes }
     const { prepared } = await this.ask(host, { cmd: 'prepare', nodes: spec.places, terms })
@@ -129,14 +129,14 @@ export class LoadCluster {
   /** Resets the measurements in all processes. */
   async begin(): Promise<void> {
     this.#checkpoints = new Map()
-    await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#ground.offsetMs(host) }))
+    await this.#askAll(({ host }) => ({ cmd: 'begin', offsetMs: this.#environment.offsetMs(host) }))
   }
 
   /** Sets the view that each process should converge to. Calls `of` again whenever a node restarts. */
   async expect(of: (host: LoadHost) => Expectation): Promise<void> {
     this.members = this.uids.length
     this.#expectation = of
-    await this.#tellExpectation()
+    await this.#sendExpectation()
   }
 
   async excuse(uids: readonly Uid[]): Promise<void> {
@@ -151,7 +151,7 @@ export class LoadCluster {
       const over = new AbortController()
       const later = sleep(Math.min(leftMs, ROSTER_EVERY_MS), false, { signal: over.signal })
       const hasAgreed = await Promise.race([agreed, later]).finally(() => over.abort())
-      const { isWhole, isChanged } = await this.#callRoll()
+      const { isWhole, isChanged } = await this.#refreshIncarnations()
       if (hasAgreed && isWhole && !isChanged) return true
       if (hasAgreed || isChanged) agreed = undefined
       if (hasAgreed && !isWhole) await this.sleep(ROSTER_EVERY_MS)
@@ -228,7 +228,7 @@ export class LoadCluster {
     clearInterval(this.#noting)
     this.deadline.cancel()
     this.#hosts.clear()
-    await this.#ground.close()
+    await this.#environment.close()
   }
 
   get #awake(): readonly LoadHost[] {
@@ -256,24 +256,24 @@ export class LoadCluster {
     }
   }
 
-  async #tellExpectation(): Promise<void> {
+  async #sendExpectation(): Promise<void> {
     await this.#askAll((host) => ({ cmd: 'expect', expectation: this.#expectation!(host) }))
   }
 
   /** Finds nodes that have restarted, and updates the expected view with their new incarnations. */
-  async #callRoll(): Promise<{ readonly isWhole: boolean; readonly isChanged: boolean }> {
+  async #refreshIncarnations(): Promise<{ readonly isWhole: boolean; readonly isChanged: boolean }> {
     const hosts = this.#awake
     const rosters = (await this.#askAll(() => ({ cmd: 'roster' }))).map(({ roster }) => roster!)
     const isChanged = hosts.some(({ uids }, i) => uids.join() !== rosters[i]!.uids.join())
     for (const [i, host] of hosts.entries()) host.uids = rosters[i]!.uids
-    if (isChanged) await this.#tellExpectation()
+    if (isChanged) await this.#sendExpectation()
     return { isWhole: rosters.every(({ isWhole }) => isWhole), isChanged }
   }
 
   async #takeNotesOf(host: LoadHost, isLast: boolean): Promise<void> {
     const { notes } = await this.ask(host, {
       cmd: 'notes',
-      offsetMs: this.#ground.offsetMs(host.host),
+      offsetMs: this.#environment.offsetMs(host.host),
       isLast,
     })
     this.ledger.add(notes!)

@@ -4,7 +4,7 @@ import type { Uid } from '../../core/model/address.js'
 import { sharedClockMs } from '../live/shared-clock.js'
 import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
 import type { HostMeasurement, HostSpec, LoadCluster, LoadHost } from './load-cluster.js'
-import type { Ground } from './machines/environment.js'
+import type { Environment } from './machines/environment.js'
 import { resultOf } from './measure.js'
 import type { Expectation } from './observer.js'
 import type { ViewResult } from './result.js'
@@ -12,7 +12,7 @@ import type { ViewResult } from './result.js'
 /** How long the expected view must persist to count as converged. */
 const CALM_MS = 1000
 
-export interface Happened {
+export interface ActionOutcome {
   /** The origin of convergence times, on the test clock. A node that converged earlier counts as 0. */
   readonly atMs: number
   /** An explanation to print with the result. */
@@ -26,7 +26,7 @@ export interface TestParts {
   readonly cluster: LoadCluster
   readonly beatIntervalMs: number
 
-  readonly ground: Ground
+  readonly environment: Environment
   /** Allocates a process and addresses for added nodes. */
   readonly moreHosts: (count: number) => HostSpec
 }
@@ -36,7 +36,10 @@ export class LoadTest {
   /** The name of the current scenario. */
   scenario = 'form'
   /** How far the current scenario has come, for `timedOut`. */
-  private progress: { atMs: number; hurt: readonly LoadHost[]; result?: ViewResult } = { atMs: 0, hurt: [] }
+  private progress: { atMs: number; targeted: readonly LoadHost[]; result?: ViewResult } = {
+    atMs: 0,
+    targeted: [],
+  }
 
   constructor(readonly parts: TestParts) {}
 
@@ -45,22 +48,22 @@ export class LoadTest {
   }
 
   /** Runs `act`, which applies the change and sets the expected view, then waits for convergence. */
-  async measure(act: () => Promise<Happened>, hurt: readonly LoadHost[] = []): Promise<ViewResult> {
-    this.progress = { atMs: sharedClockMs(), hurt }
+  async measure(act: () => Promise<ActionOutcome>, targeted: readonly LoadHost[] = []): Promise<ViewResult> {
+    this.progress = { atMs: sharedClockMs(), targeted }
     await this.cluster.begin()
     const happened = await act()
     this.progress.atMs = happened.atMs
     const hasConverged = await this.settled(this.cluster.deadline.atMs)
     const hasFailed = !hasConverged || happened.hasFailed === true
-    this.progress.result = await this.collectResult({ ...happened, hasFailed }, hurt)
+    this.progress.result = await this.collectResult({ ...happened, hasFailed }, targeted)
     return this.progress.result
   }
 
   /** Builds the failed result of a scenario that timed out, from the measurements already received. */
   timedOut({ message }: LoadTimeout): ViewResult {
-    const { atMs, hurt } = this.progress
+    const { atMs, targeted } = this.progress
     const { measurements, unresponsive } = this.cluster.lastCheckpoint()
-    const result = this.progress.result ?? this.resultOf({ atMs }, hurt, measurements)
+    const result = this.progress.result ?? this.resultOf({ atMs }, targeted, measurements)
     const silent = `${unresponsive} process(es) did not answer for ${DEADLINE_GRACE_MS / 1000} s`
     return {
       ...result,
@@ -112,16 +115,16 @@ export class LoadTest {
     return this.cluster.sleep(ms)
   }
 
-  private async collectResult(happened: Happened, hurt: readonly LoadHost[]): Promise<ViewResult> {
+  private async collectResult(happened: ActionOutcome, targeted: readonly LoadHost[]): Promise<ViewResult> {
     const collected = await this.cluster.collect()
     await this.cluster.takeNotes()
-    const result = this.resultOf(happened, hurt, collected)
+    const result = this.resultOf(happened, targeted, collected)
     return happened.isPartial === true ? { ...result, isPartial: true } : result
   }
 
   private resultOf(
-    happened: Happened,
-    hurt: readonly LoadHost[],
+    happened: ActionOutcome,
+    targeted: readonly LoadHost[],
     collected: readonly HostMeasurement[],
   ): ViewResult {
     const { cluster, beatIntervalMs } = this.parts
@@ -139,10 +142,10 @@ export class LoadTest {
         ok: !hasFailed,
         timeWait: Math.max(0, timeWait() - this.timeWaitBefore),
         beatIntervalMs,
-        hurt: new Set(hurt.flatMap(({ places }) => places.map(({ nodeId }) => nodeId))),
+        targeted: new Set(targeted.flatMap(({ places }) => places.map(({ nodeId }) => nodeId))),
         downedMs: cluster.ledger.downedMs(),
       },
-      collected.map(({ host, collected }) => ({ ...collected, isHurt: hurt.includes(host) })),
+      collected.map(({ host, collected }) => ({ ...collected, isVictim: targeted.includes(host) })),
     )
   }
 }

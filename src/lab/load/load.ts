@@ -11,8 +11,8 @@ import type { Pulse } from './host-protocol.js'
 import { type Layout, layOut, SEEDS, seedsIn } from './layout.js'
 import { type HostSpec, LoadCluster } from './load-cluster.js'
 import { LoadTest } from './load-test.js'
-import type { Ground, Machines } from './machines/environment.js'
-import { OwnProcesses } from './machines/local-processes.js'
+import type { Environment, Machines } from './machines/environment.js'
+import { LocalProcesses } from './machines/local-processes.js'
 import { Phases } from './phases.js'
 import { hogs, NEED_MS, quota } from './pressure.js'
 import type { LoadResult, ViewResult } from './result.js'
@@ -48,7 +48,7 @@ export async function describeLoad(
   { setup, nodes, timeoutMs }: LoadPlan,
   signal: AbortSignal,
 ): Promise<SetupFacts> {
-  const own = new OwnProcesses()
+  const own = new LocalProcesses()
   const stop = () => void own.close()
   signal.addEventListener('abort', stop)
   // Placeholder addresses for validation. Nothing connects to them.
@@ -82,21 +82,27 @@ export async function runLoad(plan: LoadPlan, { facts, machines, listener, signa
   const scenarios = plan.scenarios.map(({ scenario }) => scenario)
   const capacities = machines.capacities()
   const layout = layOut({ ...plan, scenarios, lanes: lanesFor(facts.flows, nodes) }, ...capacities)
-  const ground = await machines.open(layout, scenarios)
-  const specs = specsOf(layout, ground)
+  const environment = await machines.open(layout, scenarios)
+  const specs = specsOf(layout, environment)
   const seeds = specs.flatMap((spec) => spec.places.slice(0, spec.seeds).map(({ listen }) => listen))
   const name = `load-${randomBytes(3).toString('hex')}`
-  const cluster = new LoadCluster({ cluster: name, seeds, nodes, setup }, facts, ground, signal, timeoutMs)
+  const cluster = new LoadCluster(
+    { cluster: name, seeds, nodes, setup },
+    facts,
+    environment,
+    signal,
+    timeoutMs,
+  )
   const moreHosts = (count: number): HostSpec => {
-    const spot = { side: 0, host: 0 }
+    const placement = { side: 0, host: 0 }
     return {
       name: `process ${cluster.hosts.length} (added)`,
-      places: ground.places(spot, count),
+      places: environment.places(placement, count),
       seeds: 0,
-      ...spot,
+      ...placement,
     }
   }
-  const test = new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, ground, moreHosts })
+  const test = new LoadTest({ cluster, beatIntervalMs: facts.beatIntervalMs, environment, moreHosts })
   const phases = new Phases(test, hasWork(setup) ? plan.restMs : undefined)
   const lagMaxMs = Math.min(facts.beatIntervalMs, ...facts.flows.map(({ lateMs }) => lateMs * 2)) / 2
   const pulse = watchPulse(cluster, listener)
@@ -142,10 +148,10 @@ function plannedMs(scenario: Scenario): number {
   return 'forMs' in scenario ? scenario.forMs : 0
 }
 
-function specsOf(layout: Layout, ground: Ground): readonly HostSpec[] {
+function specsOf(layout: Layout, environment: Environment): readonly HostSpec[] {
   const seeds = seedsIn(layout)
   return layout.processes.map(({ nodes, ...plan }, i) => {
-    return { ...plan, name: `process ${i}`, places: ground.places(plan, nodes), seeds: seeds[i]! }
+    return { ...plan, name: `process ${i}`, places: environment.places(plan, nodes), seeds: seeds[i]! }
   })
 }
 

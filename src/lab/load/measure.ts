@@ -23,15 +23,15 @@ export interface Outcome {
   readonly timeWait: number
   readonly beatIntervalMs: number
   /** The fault targets, by node id because they may have restarted. */
-  readonly hurt: ReadonlySet<string>
+  readonly targeted: ReadonlySet<string>
   /** When incarnations were downed. */
   readonly downedMs: ReadonlyMap<Uid, number>
 }
 
-/** `isHurt` marks a process that was a fault target. Its reports about other nodes are ignored. */
+/** `isVictim` marks a process that was a fault target. Its reports about other nodes are ignored. */
 export function resultOf(
   outcome: Outcome,
-  collected: readonly (Collected & { readonly isHurt: boolean })[],
+  collected: readonly (Collected & { readonly isVictim: boolean })[],
 ): ViewResult {
   const { scenario, nodes, atMs, ok, remark, timeWait, beatIntervalMs } = outcome
   const observed = collected.map((host) => host.observed)
@@ -44,7 +44,7 @@ export function resultOf(
     return ms === undefined ? null : Math.round(ms)
   }
   // Exclude paused processes, whose lag was injected.
-  const untouched = collected.filter(({ isHurt }) => !isHurt)
+  const untouched = collected.filter(({ isVictim }) => !isVictim)
   const loopLagP99Ms = Math.round(Math.max(0, ...untouched.map((host) => host.costs.loopLagP99Ms)))
   const bytes = spreadOf(costs, (node) => node.bytes)
   const suspected = suspectedAmong(
@@ -100,7 +100,10 @@ export function resultOf(
 }
 
 /** Selects the false positives. A member that was first reported after being downed had really gone. */
-function suspectedAmong(suspicions: readonly Suspicion[], { hurt, downedMs }: Outcome): readonly Suspected[] {
+function suspectedAmong(
+  suspicions: readonly Suspicion[],
+  { targeted, downedMs }: Outcome,
+): readonly Suspected[] {
   const merged = new Map<Uid, Suspicion>()
   for (const suspicion of suspicions.toSorted((a, b) => a.firstMs - b.firstMs)) {
     const first = merged.get(suspicion.uid)
@@ -108,7 +111,7 @@ function suspectedAmong(suspicions: readonly Suspicion[], { hurt, downedMs }: Ou
     else first.reports += suspicion.reports
   }
   return [...merged.values()]
-    .filter(({ nodeId }) => !hurt.has(nodeId))
+    .filter(({ nodeId }) => !targeted.has(nodeId))
     .filter(({ uid, firstMs }) => firstMs < (downedMs.get(uid) ?? Number.POSITIVE_INFINITY))
     .map(({ nodeId, reports }) => ({ nodeId, reports }))
 }

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { conclusionLines } from '../../../src/cli/accuracy/conclusion-lines.js'
 import { recommendationLines } from '../../../src/cli/accuracy/recommendation-lines.js'
-import { prepareCourse } from '../../../src/lab/accuracy/replay/prepared-trace.js'
+import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { recommend } from '../../../src/lab/accuracy/replay/recommend.js'
 import { LinkBuilder } from '../../../src/lab/accuracy/trace/trace.js'
 import { result } from './fixed-results.js'
@@ -53,7 +53,7 @@ describe('the recommendation', () => {
       if (i < 500 || i >= 500 + outageBeats) builder.add(i, i * intervalMs, i * intervalMs + 1)
     const links = [builder.finish()]
     return recommend(
-      prepareCourse(links, () => undefined),
+      prepareTrace(links, () => undefined),
       links,
     )
   }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { detectorNamed } from '../../../src/detectors/catalogue.js'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
 import { meanInterval, mistakesInterval } from '../../../src/lab/accuracy/replay/confidence.js'
-import { prepareCourse } from '../../../src/lab/accuracy/replay/prepared-trace.js'
+import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../src/lab/accuracy/replay/sweep.js'
 import type { LinkTrace } from '../../../src/lab/accuracy/trace/trace.js'
 import { createRandom } from '../../../src/time/random.js'
@@ -59,8 +59,8 @@ describe('links of a recording', () => {
     return { ...info, firstSequence: 0, sentMs, arrivedMs, pausesMs: new Float64Array() }
   }
   const upperOf = (links: readonly LinkTrace[], watching?: 'inTurn'): number => {
-    const course = prepareCourse(links, () => undefined, watching)
-    return [...sweep({ scenario: 'trace' }, course, detectorNamed('fixed')!, [1500])][0]!.mistakesUpper95
+    const prepared = prepareTrace(links, () => undefined, watching)
+    return [...sweep({ scenario: 'trace' }, prepared, detectorNamed('fixed')!, [1500])][0]!.mistakesUpper95
   }
   const twenty = (make: (i: number) => LinkTrace) => Array.from({ length: 20 }, (_, i) => make(i))
 

@@ -1,7 +1,7 @@
 /** A sample of what `node bench/membership/accuracy/reference-curves.mjs` compares in full. */
 import { expect, test } from 'vitest'
 import { type DetectorSettings, detectorNamed } from '../../../src/detectors/catalogue.js'
-import { prepareCourse } from '../../../src/lab/accuracy/replay/prepared-trace.js'
+import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { recordedLinks } from '../../../src/lab/accuracy/replay/recorded.js'
 import {
   compareWithReference,
@@ -39,11 +39,11 @@ test.each([
 ])(
   '%s at %d ms matches the reference on the recorded trace',
   async (name, tdMs, mistakesPerHour, tmMs, pA) => {
-    const course = prepareCourse(await recordedLinks(), () => undefined)
+    const prepared = prepareTrace(await recordedLinks(), () => undefined)
     const entry = detectorNamed(name)!
     // The reference learns every interval.
     const create = (settings: DetectorSettings) => entry.create({ ...settings, learnOutages: true })
-    const quality = qualityAt(course, { ...entry, create }, tdMs)
+    const quality = qualityAt(prepared, { ...entry, create }, tdMs)
     const isWithin = (share: number, ratio: number) => expect(Math.abs(ratio - 1)).toBeLessThan(share)
     isWithin(0.08, ((quality.mistakes / quality.watchedMs) * 3_600_000) / mistakesPerHour)
     isWithin(0.01, quality.mistakeMeanMs / tmMs)

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest'
-import { WHOLE_RUNS } from '../../../src/lab/accuracy/live/runs.js'
-import { playsOf } from '../../../src/lab/accuracy/protocols/experiments.js'
+import { FULL_RUNS } from '../../../src/lab/accuracy/live/runs.js'
+import { experimentsOf } from '../../../src/lab/accuracy/protocols/experiments.js'
 import { REPLAY_SCENARIOS } from '../../../src/lab/accuracy/replay/scenarios.js'
 import { SCENARIOS } from '../../../src/lab/accuracy/scenarios.js'
 
 it('the catalogue lists the scenarios that each engine implements', () => {
   const played = {
     A: REPLAY_SCENARIOS.map(({ name }) => name),
-    B: playsOf(false).map(({ scenario }) => scenario),
-    C: WHOLE_RUNS.map(({ row }) => row.scenario),
+    B: experimentsOf(false).map(({ scenario }) => scenario),
+    C: FULL_RUNS.map(({ row }) => row.scenario),
   }
   const told = (engine: keyof typeof played) =>
     SCENARIOS.filter(({ engines }) => engines.some((name) => name === engine)).map(({ id }) => id)

@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { resultJson } from '../../../src/lab/accuracy/result-json.js'
 import { rateCompared, settingAtRate, timeAtRate } from '../../../src/lab/accuracy/summary/curve.js'
-import { caseText, mistakesText, shareText, timeText } from '../../../src/lab/accuracy/summary/format.js'
+import {
+  caseText,
+  falsePositivesText,
+  shareText,
+  timeText,
+} from '../../../src/lab/accuracy/summary/format.js'
 import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
 import { atHealthy, pool } from '../../../src/lab/accuracy/summary/pool.js'
 import { RESULTS, result } from './fixed-results.js'
@@ -127,7 +132,7 @@ it('formats numbers with a useful precision', () => {
     '50 %',
     '–',
   ])
-  expect(mistakesText(result({ mistakes: 0 }))).toBe('< 0.3')
+  expect(falsePositivesText(result({ mistakes: 0 }))).toBe('< 0.3')
   expect(caseText({ intervalMs: 200, loss: 0.1, carrier: 'stream' })).toBe(
     'interval 200 ms, loss 0.1, stream',
   )

@@ -1,8 +1,8 @@
 /** Flow parsing, call generation, and the aggregation of calls across processes. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { LOAD_BOUNDS } from '../../../src/lab/load/bounds.js'
-import { CallBook } from '../../../src/lab/load/work/call-stats.js'
-import { Callers, Desk } from '../../../src/lab/load/work/callers.js'
+import { CallStats } from '../../../src/lab/load/work/call-stats.js'
+import { Callers, CallSource } from '../../../src/lab/load/work/callers.js'
 import { checkFlows, flowOfProgram, readFlow } from '../../../src/lab/load/work/flows.js'
 import { Journal } from '../../../src/lab/load/work/journal.js'
 import { type Latencies, noteLatency, percentileMs } from '../../../src/lab/load/work/latencies.js'
@@ -11,8 +11,8 @@ const FLOWS = [readFlow('request:10/s'), readFlow('send:10/s')]
 const SPANS = { beforeMs: 0, fromMs: 1250, toMs: 3000, endMs: 4000 }
 
 /** Passes the journals through JSON, as IPC does. */
-function bookOf(...journals: readonly Journal[]): CallBook {
-  const book = new CallBook(FLOWS)
+function bookOf(...journals: readonly Journal[]): CallStats {
+  const book = new CallStats(FLOWS)
   for (const journal of journals)
     for (const calls of journal.take().calls) book.add(JSON.parse(JSON.stringify(calls)))
   return book
@@ -117,14 +117,14 @@ describe('call aggregation', () => {
 describe('callers', () => {
   afterEach(() => vi.useRealTimers())
 
-  function calling(call: () => unknown): { journal: Journal; callers: Callers; desk: Desk } {
+  function calling(call: () => unknown): { journal: Journal; callers: Callers; source: CallSource } {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'setTimeout', 'clearTimeout', 'hrtime'] })
     const journal = new Journal()
     const callers = new Callers(journal, 1)
-    const desk = new Desk(new Map([['request', { call }]]))
-    callers.add(desk)
+    const source = new CallSource(new Map([['request', { call }]]))
+    callers.add(source)
     callers.start([readFlow('request:2000/s')], 0.5)
-    return { journal, callers, desk }
+    return { journal, callers, source }
   }
 
   const during = (journal: Journal) =>
@@ -137,11 +137,11 @@ describe('callers', () => {
   })
 
   it('drain a leaving node, and fail if no node is left', async () => {
-    const { journal, callers, desk } = calling(() => new Promise((resolve) => setTimeout(resolve, 600)))
+    const { journal, callers, source } = calling(() => new Promise((resolve) => setTimeout(resolve, 600)))
     await vi.advanceTimersByTimeAsync(100)
-    callers.remove(desk)
+    callers.remove(source)
     const drained = vi.fn()
-    void desk.drained().then(drained)
+    void source.drained().then(drained)
     await vi.advanceTimersByTimeAsync(500)
     expect(drained).not.toHaveBeenCalled()
     await vi.advanceTimersByTimeAsync(100)

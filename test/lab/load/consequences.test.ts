@@ -3,28 +3,32 @@ import { describe, expect, it } from 'vitest'
 import { ruleLines } from '../../../src/lab/live/port-filter.js'
 import { ClockComparison } from '../../../src/lab/load/machines/clock-comparison.js'
 import { downingsSince } from '../../../src/lab/load/work/downings.js'
-import type { Happening } from '../../../src/lab/load/work/journal.js'
-import { type Standstill, unitFigures } from '../../../src/lab/load/work/owners.js'
+import type { NodeEvent } from '../../../src/lab/load/work/journal.js'
+import { type ProcessSignal, unitFigures } from '../../../src/lab/load/work/owners.js'
 
 const of = (uid: string, atMs: number) => ({ uid, nodeId: uid[0]!, atMs })
-const starts = (uid: string, atMs: number, fence: number): Happening => ({
+const starts = (uid: string, atMs: number, fence: number): NodeEvent => ({
   type: 'unitStarted',
   unit: 'u',
   fence,
   ...of(uid, atMs),
 })
-const stops = (uid: string, atMs: number): Happening => ({ type: 'unitStopped', unit: 'u', ...of(uid, atMs) })
-const ends = (uid: string, atMs: number, isUnasked = true): Happening => ({
+const stops = (uid: string, atMs: number): NodeEvent => ({ type: 'unitStopped', unit: 'u', ...of(uid, atMs) })
+const ends = (uid: string, atMs: number, isUnasked = true): NodeEvent => ({
   type: 'ended',
   reason: 'downed',
   isUnasked,
   ...of(uid, atMs),
 })
-const decides = (uid: string, atMs: number, decision: string, ...down: string[]): Happening => ({
+const decides = (uid: string, atMs: number, decision: string, ...down: string[]): NodeEvent => ({
   ...{ type: 'decided', strategy: 'keepMajority', decision, why: '', ...of(uid, atMs) },
   down: down.map((uid) => ({ uid, nodeId: uid[0]! })),
 })
-const signalled = (type: Standstill['type'], uid: string, atMs: number): Standstill => ({ type, uid, atMs })
+const signalled = (type: ProcessSignal['type'], uid: string, atMs: number): ProcessSignal => ({
+  type,
+  uid,
+  atMs,
+})
 
 describe('unit ownership', () => {
   it('has one owner during a handover, in any event order', () => {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { type LoadFlags, type LoadWishes, wishesOf } from '../../../src/cli/load/flags.js'
+import { configOf, type LoadConfig, type LoadFlags } from '../../../src/cli/load/flags.js'
 import { loadCommand } from '../../../src/cli/load/load-command.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-load-'))
@@ -15,26 +15,26 @@ function file(name: string, content: string): string {
 }
 
 /** Parses flags, and throws instead of exiting. */
-function wishes(...words: string[]): LoadWishes {
+function config(...words: string[]): LoadConfig {
   const command = loadCommand()
     .exitOverride()
     .configureOutput({ writeErr: () => {} })
     .action(() => {})
-  return wishesOf(command, command.parse(words, { from: 'user' }).opts<LoadFlags>())
+  return configOf(command, command.parse(words, { from: 'user' }).opts<LoadFlags>())
 }
 
 it('combines the limits of several files', () => {
   const [ours, theirs] = [file('ours.txt', '*.downed==0'), file('theirs.txt', '*.flaps==0')]
-  const { limits } = wishes('--limits', ours, '--limits', theirs)
+  const { limits } = config('--limits', ours, '--limits', theirs)
   expect(limits.map(({ text }) => text)).toEqual(['*.downed==0', '*.flaps==0'])
 })
 
 it('rejects unusable output paths', () => {
   const taken = file('results.json', '')
-  expect(() => wishes('--results', taken)).toThrow(`${taken} is a file`)
-  expect(() => wishes('--results', join(taken, 'below'))).toThrow(`${taken} is a file`)
-  expect(() => wishes('--report', folder)).toThrow('is a directory')
-  expect(() => wishes('--results', join(folder, 'not', 'yet'))).not.toThrow()
+  expect(() => config('--results', taken)).toThrow(`${taken} is a file`)
+  expect(() => config('--results', join(taken, 'below'))).toThrow(`${taken} is a file`)
+  expect(() => config('--report', folder)).toThrow('is a directory')
+  expect(() => config('--results', join(folder, 'not', 'yet'))).not.toThrow()
 })
 
 it.each([
@@ -50,10 +50,10 @@ it.each([
   ['--sweep', '500,1,000', 'without thousands separators'],
   ['--traffic', 'send:1/s,to=any,to=node-1', 'the same option twice'],
 ])('refuses %s %s', (flag, value, why) => {
-  expect(() => wishes(flag, value)).toThrow(why)
+  expect(() => config(flag, value)).toThrow(why)
 })
 
 it('runs the steps of every --scenario flag', () => {
-  const [plan] = wishes('--scenario', 'crash:1', '--scenario', 'add:2').plans
+  const [plan] = config('--scenario', 'crash:1', '--scenario', 'add:2').plans
   expect(plan!.scenarios.map(({ name }) => name)).toEqual(['form', 'crash:1', 'add:2'])
 })

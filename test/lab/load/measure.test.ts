@@ -5,7 +5,7 @@ import { resultOf } from '../../../src/lab/load/measure.js'
 
 function told(
   ...suspicions: readonly (readonly [uid: string, firstMs: number])[]
-): Collected & { isHurt: boolean } {
+): Collected & { isVictim: boolean } {
   const counts = { disagreeing: 0, disagreedMs: 0, flaps: 0, falseUnreachable: suspicions.length }
   const sizes = { rssKiB: 1, ownRssKiB: 0, descriptors: 1, descriptorsMax: 1 }
   return {
@@ -14,7 +14,7 @@ function told(
       suspicions: suspicions.map(([uid, firstMs]) => ({ uid, nodeId: uid[0]!, firstMs, reports: 2 })),
     },
     costs: { ...sizes, elapsedMs: 1000, cpuMs: 1, loopLagP99Ms: 0, nodes: [] },
-    isHurt: false,
+    isVictim: false,
   }
 }
 
@@ -22,7 +22,7 @@ it('ignores reports about downed members and restarted fault targets', () => {
   const { line, suspected } = resultOf(
     {
       ...{ scenario: 'flap:1', nodes: 5, atMs: 0, ok: true, remark: '', timeWait: 0, beatIntervalMs: 1000 },
-      hurt: new Set(['d']),
+      targeted: new Set(['d']),
       downedMs: new Map(Object.entries({ a1: 500, b1: 500 })),
     },
     [told(['a1', 600], ['b1', 600], ['d2', 100]), told(['b1', 400], ['c1', 700])],
@@ -44,6 +44,6 @@ it('counts nodes without measurements as not converged', () => {
     timeWait: 0,
     beatIntervalMs: 1000,
   }
-  const { line } = resultOf({ ...outcome, unmeasured: 1, hurt: new Set(), downedMs: new Map() }, [told()])
+  const { line } = resultOf({ ...outcome, unmeasured: 1, targeted: new Set(), downedMs: new Map() }, [told()])
   expect(line).toMatchObject({ firstMs: 0, p50Ms: 0, lastMs: null, cpuMsPerNodeSecond: 1 })
 })

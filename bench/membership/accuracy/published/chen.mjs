@@ -1,6 +1,6 @@
 // Compares the replay engine with the exact quality of service of NFD-S (Chen, Toueg, Aguilera 2002, theorem
 // 5). Uses the paper's setting: one heartbeat per second, 1% loss, exponential delays of 20 ms.
-import { prepareCourse } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
+import { prepareTrace } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { exponential } from '../../../../dist/lab/accuracy/trace/distributions.js'
 import { independentLoss } from '../../../../dist/lab/accuracy/trace/loss.js'
@@ -18,7 +18,7 @@ const plan = {
   carrier: 'datagrams',
   afterStall: 'catchUp',
 }
-const course = prepareCourse([synthesise(plan, createRandom(1))], () => undefined)
+const prepared = prepareTrace([synthesise(plan, createRandom(1))], () => undefined)
 
 /** With synchronised clocks: beat `i` is due `threshold` after it is sent. */
 const NFD_S = {
@@ -36,7 +36,7 @@ const NFD_S = {
 
 console.log('     delta  E(T_MR) s      here     ratio  E(T_M) ms      here     ratio by chance')
 for (const deltaMs of [20, 60, 100, 500, 1010, 1060]) {
-  const { mistakes, watchedMs, mistakeMeanMs } = qualityOf(course, NFD_S, deltaMs)
+  const { mistakes, watchedMs, mistakeMeanMs } = qualityOf(prepared, NFD_S, deltaMs)
   const { recurrenceMs, durationMs } = exact(deltaMs)
   const beside = (there, here) => [there.toFixed(2), here.toFixed(2), (here / there).toFixed(3)]
   const cells = [

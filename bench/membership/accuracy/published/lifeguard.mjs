@@ -1,6 +1,6 @@
 // Compares the false positives of Lifeguard and SWIM (Dadgar, Phillips, Currey 2018). 128 agents run with the
 // paper's intervals, while some are blocked intermittently for two minutes.
-import { playOut } from '../../../../dist/lab/accuracy/protocols/experiment.js'
+import { runExperiment } from '../../../../dist/lab/accuracy/protocols/experiment.js'
 import { starvation } from '../../../../dist/lab/accuracy/protocols/experiments/stalls.js'
 import { PROTOCOLS } from '../../../../dist/lab/accuracy/protocols/protocols.js'
 import { readFlags } from '../../../lib/flags.mjs'
@@ -19,11 +19,11 @@ const [swim, lifeguard] = ['swim', 'swim-lifeguard'].map((name) => {
   const setting = { protocol, intervalMs: protocol.intervalMs, runs: Number(values.runs) }
   const sums = { mistakes: 0, mistakesAtHealthy: 0, messages: 0 }
   for (const [cell, play] of starvation(false).entries()) {
-    const happen = (arena, random) => {
-      play.happen(arena, random)
-      arena.clock.runFor(LONGER_MS)
+    const happen = (testbed, random) => {
+      play.happen(testbed, random)
+      testbed.clock.runFor(LONGER_MS)
     }
-    const [result] = playOut({ ...play, happen }, setting, 1000 * Number(values.seed) + cell, () => {})
+    const [result] = runExperiment({ ...play, happen }, setting, 1000 * Number(values.seed) + cell, () => {})
     sums.mistakes += result.mistakes
     sums.mistakesAtHealthy += result.mistakesAtHealthy
     sums.messages += Math.round(result.messagesPerNodeSecond * result.nodeDays * 86_400)

@@ -7,15 +7,15 @@ import { readFlags } from '../../../lib/flags.mjs'
 
 const TURN_MS = 20_000
 const FAULTS = {
-  'no inbound, 20 s in 40': (arena, node) => {
+  'no inbound, 20 s in 40': (testbed, node) => {
     const turn = (isDeaf) => {
-      if (isDeaf) arena.cut(ALL, node)
-      else arena.heal(ALL, node)
-      arena.clock.schedule(TURN_MS, () => turn(!isDeaf))
+      if (isDeaf) testbed.cut(ALL, node)
+      else testbed.heal(ALL, node)
+      testbed.clock.schedule(TURN_MS, () => turn(!isDeaf))
     }
     turn(true)
   },
-  '80% outbound loss': (arena, node) => arena.lose(node, ALL, 0.8),
+  '80% outbound loss': (testbed, node) => testbed.lose(node, ALL, 0.8),
 }
 
 const defaults = { nodes: '1000', seconds: '110', seed: '1', protocols: 'rapid,memberlist' }
@@ -32,13 +32,13 @@ console.log(
 )
 for (const [fault, strike] of Object.entries(FAULTS))
   for (const protocol of PROTOCOLS.filter(({ name }) => values.protocols.split(',').includes(name))) {
-    const arena = protocol.create({ size, seed: Number(values.seed), removes: true }, protocol.intervalMs)
-    const { clock, meter } = arena
+    const testbed = protocol.create({ size, seed: Number(values.seed), removes: true }, protocol.intervalMs)
+    const { clock, meter } = testbed
     clock.runFor(5000)
     meter.reset()
     for (let node = 0; node < size; node += 100) {
-      meter.condemn(node)
-      strike(arena, node)
+      meter.markFailed(node)
+      strike(testbed, node)
     }
     clock.runFor(1000 * Number(values.seconds))
     const timesMs = meter.detectedAfterMs('cluster')

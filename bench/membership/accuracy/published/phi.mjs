@@ -2,7 +2,7 @@
 // by threshold and window size, compared with Chen's and Bertier's detectors. Runs on a model of the paper's
 // link, or on the trace files given as arguments.
 import { detectorNamed } from '../../../../dist/detectors/catalogue.js'
-import { prepareCourse } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
+import { prepareTrace } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { qualityAt, REFERENCE_CURVES } from '../../../../dist/lab/accuracy/replay/reference-curves.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { synthesise } from '../../../../dist/lab/accuracy/trace/synthesise.js'
@@ -19,7 +19,7 @@ if (files.length === 0)
 for (const file of files) report(file, (await readTraceFile(file)).links)
 
 function report(title, links) {
-  const course = prepareCourse(links, () => undefined)
+  const prepared = prepareTrace(links, () => undefined)
   const [phi, chen, bertier] = ['phi-normal', 'chen', 'bertier'].map(detectorNamed)
   const headings = ['T_D ms', 'mistakes/h', 'P_A %', 'Chen: m./h', 'P_A %']
   const line = (name, cells) => console.log(name.padEnd(22) + cells.map((cell) => cell.padStart(12)).join(''))
@@ -32,16 +32,16 @@ function report(title, links) {
   ]
   const row = (name, quality, withChen) => {
     const { meanMs } = quality.detection
-    const beside = withChen ? figures(qualityAt(course, chen, meanMs)) : []
+    const beside = withChen ? figures(qualityAt(prepared, chen, meanMs)) : []
     line(
       name,
       [meanMs, ...figures(quality), ...beside].map((value) => value.toFixed(1)),
     )
   }
   for (const threshold of [0.5, 1, 2, 4, 8, 12, 16])
-    row(`phi ${threshold}`, qualityOf(course, phi, threshold, PAPER), true)
+    row(`phi ${threshold}`, qualityOf(prepared, phi, threshold, PAPER), true)
   for (const windowSize of [20, 100, 1000, 10_000])
-    row(`phi 3, window ${windowSize}`, qualityOf(course, phi, 3, { ...PAPER, windowSize }), false)
-  row('Bertier', qualityOf(course, bertier, 4), true)
+    row(`phi 3, window ${windowSize}`, qualityOf(prepared, phi, 3, { ...PAPER, windowSize }), false)
+  row('Bertier', qualityOf(prepared, bertier, 4), true)
   console.log()
 }

@@ -1,10 +1,13 @@
 /** Converts the clusters of a custom scenario to engine B experiments. */
 
-import type { Play } from '../protocols/experiment.js'
-import { ALL, type Arena } from '../protocols/testbed.js'
-import type { Fault, OwnScenario } from './scenario.js'
+import type { Experiment } from '../protocols/experiment.js'
+import { ALL, type Testbed } from '../protocols/testbed.js'
+import type { CustomScenario, Fault } from './scenario.js'
 
-export function ownPlays({ name: scenario, clusters }: OwnScenario, quick: boolean): Play[] {
+export function customExperiments(
+  { name: scenario, clusters }: CustomScenario,
+  quick: boolean,
+): Experiment[] {
   return clusters.map(({ name, size, runs, durationMs, removes, delay, faults }) => ({
     scenario,
     parameters: { name },
@@ -13,35 +16,35 @@ export function ownPlays({ name: scenario, clusters }: OwnScenario, quick: boole
     removes,
     aim: faults.some(({ faulty }) => faulty.length > 0) ? 'fast' : 'patient',
     levels: ['node', 'cluster'],
-    happen: (arena, random) => {
-      arena.delay(delay)
+    happen: (testbed, random) => {
+      testbed.delay(delay)
       // Randomise the heartbeat phase at which faults occur.
-      arena.clock.runFor(1000 * random())
-      const stage = new Stage(arena)
-      for (const fault of faults) arena.clock.schedule(fault.atMs, () => stage.begin(fault))
-      arena.clock.runFor(durationMs)
+      testbed.clock.runFor(1000 * random())
+      const stage = new FaultInjector(testbed)
+      for (const fault of faults) testbed.clock.schedule(fault.atMs, () => stage.begin(fault))
+      testbed.clock.runFor(durationMs)
     },
   }))
 }
 
 /** Applies faults that may overlap. Ending one fault leaves the others in effect. */
-class Stage {
+class FaultInjector {
   private readonly dead = new Set<number>()
-  private readonly ofWays = new Set<Fault>()
+  private readonly linkFaults = new Set<Fault>()
   /** The end of the current pause, by fault kind and node. */
-  private readonly stillUntilMs = new Map<string, number>()
+  private readonly pausedUntilMs = new Map<string, number>()
 
-  constructor(private readonly arena: Arena) {}
+  constructor(private readonly testbed: Testbed) {}
 
   begin(fault: Fault): void {
-    const { clock, meter } = this.arena
+    const { clock, meter } = this.testbed
     if (fault.do === 'kill' || fault.do === 'crash') {
       for (const node of fault.nodes) this.end(node, fault.do === 'kill' ? 'killed' : 'silent')
       return
     }
-    for (const node of fault.faulty) meter.condemn(node)
+    for (const node of fault.faulty) meter.markFailed(node)
     const forMs = fault.forMs ?? Number.MAX_SAFE_INTEGER
-    if (fault.do === 'cut' || fault.do === 'lose') this.spoil(fault, forMs)
+    if (fault.do === 'cut' || fault.do === 'lose') this.degradeLinks(fault, forMs)
     else for (const node of fault.nodes) this.stop(fault.do, node, clock.nowMs() + forMs)
     if (fault.everyMs !== undefined) clock.schedule(fault.everyMs, () => this.begin(fault))
   }
@@ -49,42 +52,42 @@ class Stage {
   private end(node: number, how: 'killed' | 'silent'): void {
     if (this.dead.has(node)) return
     this.dead.add(node)
-    this.arena.crash(node, how)
-    if (how === 'silent') this.ofWays.add({ ...SILENCE, from: [node] }).add({ ...SILENCE, to: [node] })
+    this.testbed.crash(node, how)
+    if (how === 'silent') this.linkFaults.add({ ...SILENCE, from: [node] }).add({ ...SILENCE, to: [node] })
   }
 
   /** Pauses a node. If it is already paused, the new pause follows the current one. */
   private stop(kind: 'freeze' | 'blockLoop', node: number, untilMs: number): void {
-    const { clock } = this.arena
+    const { clock } = this.testbed
     const key = `${kind} ${node}`
-    const busyMs = (this.stillUntilMs.get(key) ?? 0) - clock.nowMs()
+    const busyMs = (this.pausedUntilMs.get(key) ?? 0) - clock.nowMs()
     if (this.dead.has(node) || untilMs <= clock.nowMs() + Math.max(0, busyMs)) return
     if (busyMs > 0) return void clock.schedule(busyMs, () => this.stop(kind, node, untilMs))
-    this.stillUntilMs.set(key, untilMs)
-    this.arena[kind](node, untilMs - clock.nowMs())
+    this.pausedUntilMs.set(key, untilMs)
+    this.testbed[kind](node, untilMs - clock.nowMs())
   }
 
-  private spoil(fault: Fault, forMs: number): void {
-    this.ofWays.add(fault)
-    this.applyWays()
-    this.arena.clock.schedule(forMs, () => {
-      this.ofWays.delete(fault)
-      for (const [from, to] of waysOf(fault)) this.arena.heal(from, to)
-      this.applyWays()
+  private degradeLinks(fault: Fault, forMs: number): void {
+    this.linkFaults.add(fault)
+    this.applyLinkFaults()
+    this.testbed.clock.schedule(forMs, () => {
+      this.linkFaults.delete(fault)
+      for (const [from, to] of linksOf(fault)) this.testbed.heal(from, to)
+      this.applyLinkFaults()
     })
   }
 
   /** Applies the active network faults. The highest loss rate on a link wins. */
-  private applyWays(): void {
-    const { arena } = this
-    for (const fault of [...this.ofWays].sort((a, b) => a.probability - b.probability))
-      for (const [from, to] of waysOf(fault))
-        if (fault.probability === 1) arena.cut(from, to)
-        else arena.lose(from, to, fault.probability)
+  private applyLinkFaults(): void {
+    const { testbed } = this
+    for (const fault of [...this.linkFaults].sort((a, b) => a.probability - b.probability))
+      for (const [from, to] of linksOf(fault))
+        if (fault.probability === 1) testbed.cut(from, to)
+        else testbed.lose(from, to, fault.probability)
   }
 }
 
-function waysOf({ from = [ALL], to = [ALL] }: Fault): (readonly [number, number])[] {
+function linksOf({ from = [ALL], to = [ALL] }: Fault): (readonly [number, number])[] {
   return from.flatMap((sender) => to.map((receiver) => [sender, receiver] as const))
 }
 

@@ -3,9 +3,9 @@ import { linkCase, type ReplayScenario } from '../replay/scenarios.js'
 import { exponential, lognormal } from '../trace/distributions.js'
 import type { LossModel } from '../trace/loss.js'
 import { renewal, type StallModel } from '../trace/stalls.js'
-import type { OwnLink, OwnScenario, Spells } from './scenario.js'
+import type { CustomLink, CustomScenario, Episodes } from './scenario.js'
 
-export function ownLinks({ name, links }: OwnScenario): ReplayScenario {
+export function customLinks({ name, links }: CustomScenario): ReplayScenario {
   const cases = links.map((link) => {
     const { beats, intervalMs, carrier, delay } = link
     return linkCase(
@@ -24,16 +24,16 @@ export function ownLinks({ name, links }: OwnScenario): ReplayScenario {
   return { name, cases }
 }
 
-function timesOf(spells: Spells | undefined): StallModel {
-  if (spells === undefined) return () => new Float64Array()
+function timesOf(episodes: Episodes | undefined): StallModel {
+  if (episodes === undefined) return () => new Float64Array()
   return renewal(
-    (random) => exponential(random, spells.everyMs),
-    (random) => lognormal(random, spells.medianMs, spells.sigma),
+    (random) => exponential(random, episodes.everyMs),
+    (random) => lognormal(random, episodes.medianMs, episodes.sigma),
   )
 }
 
 /** An outage covers the whole interval of each heartbeat that is due during it. */
-function lossOf({ loss, outages, intervalMs }: OwnLink): LossModel {
+function lossOf({ loss, outages, intervalMs }: CustomLink): LossModel {
   return (turns, random) => {
     const probabilities = new Float32Array(turns).fill(loss)
     const pairsMs = timesOf(outages)(turns * intervalMs, random)

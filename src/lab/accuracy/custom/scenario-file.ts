@@ -5,12 +5,12 @@ import { InvalidOptionError } from '../../../options/invalid-option.js'
 import { Reader } from '../../../options/reader.js'
 import { BadText, parseJson, readTextFile } from '../../../options/text-file.js'
 import { ACCURACY_LIMITS } from '../limits.js'
-import type { Fault, OwnCluster, OwnLink, OwnScenario, Spells } from './scenario.js'
+import type { CustomCluster, CustomLink, CustomScenario, Episodes, Fault } from './scenario.js'
 
-const { beatsMax, casesMax, durationMsMax, faultsMax, nodesMax, runsMax, spellsMax } = ACCURACY_LIMITS
+const { beatsMax, casesMax, durationMsMax, faultsMax, nodesMax, runsMax, episodesMax } = ACCURACY_LIMITS
 const NAME = text(100)
 const SIGMA = real(0, 3)
-const SPELLS = ['outages', 'subjectStalls', 'observerStalls'] as const
+const EPISODES = ['outages', 'subjectStalls', 'observerStalls'] as const
 /** The keys of each fault besides `do`, `atMs` and `faulty`. */
 const FAULT_KEYS = {
   kill: ['nodes'],
@@ -22,7 +22,7 @@ const FAULT_KEYS = {
 } as const satisfies Record<Fault['do'], readonly string[]>
 
 /** Throws `ERR_SKEIN_INVALID_OPTION` with the file name and the path of the invalid value. */
-export function readScenarioFile(path: string): OwnScenario {
+export function readScenarioFile(path: string): CustomScenario {
   try {
     return scenarioOf(parseJson(readTextFile(path, ACCURACY_LIMITS.scenarioBytesMax)))
   } catch (cause) {
@@ -33,7 +33,7 @@ export function readScenarioFile(path: string): OwnScenario {
   }
 }
 
-function scenarioOf(value: unknown): OwnScenario {
+function scenarioOf(value: unknown): CustomScenario {
   const reader = new Reader(value, '', ['name', 'links', 'clusters'], new Map())
   const name = reader.required('name', NAME)
   const links = reader.optional('links', casesOf(linkOf), [])
@@ -56,13 +56,21 @@ function casesOf<T extends { readonly name: string }>(check: Check<T>): Check<re
   }
 }
 
-const linkOf: Check<OwnLink> = (value, path) => {
-  const reader = readerOf(value, path, ['name', 'intervalMs', 'beats', 'carrier', 'delay', 'loss', ...SPELLS])
+const linkOf: Check<CustomLink> = (value, path) => {
+  const reader = readerOf(value, path, [
+    'name',
+    'intervalMs',
+    'beats',
+    'carrier',
+    'delay',
+    'loss',
+    ...EPISODES,
+  ])
   const intervalMs = reader.optional('intervalMs', real(1, 60_000), 1000)
   const beats = reader.optional('beats', integer(1000, beatsMax), 300_000)
   const delay = reader.nested('delay', ['medianMs', 'sigma'])
-  const spells = (key: (typeof SPELLS)[number]) =>
-    reader.optional(key, spellsOf(beats * intervalMs), undefined)
+  const episodes = (key: (typeof EPISODES)[number]) =>
+    reader.optional(key, episodesOf(beats * intervalMs), undefined)
   return {
     name: reader.required('name', NAME),
     intervalMs,
@@ -73,24 +81,24 @@ const linkOf: Check<OwnLink> = (value, path) => {
       sigma: delay.optional('sigma', SIGMA, 0.2),
     },
     loss: reader.optional('loss', real(0, 0.9), 0),
-    outages: spells('outages'),
-    subjectStalls: spells('subjectStalls'),
-    observerStalls: spells('observerStalls'),
+    outages: episodes('outages'),
+    subjectStalls: episodes('subjectStalls'),
+    observerStalls: episodes('observerStalls'),
   }
 }
 
-function spellsOf(spanMs: number): Check<Spells> {
+function episodesOf(spanMs: number): Check<Episodes> {
   return (value, path) => {
     const reader = readerOf(value, path, ['everyMs', 'medianMs', 'sigma'])
     return {
-      everyMs: reader.required('everyMs', real(Math.ceil(spanMs / spellsMax), 365 * durationMsMax)),
+      everyMs: reader.required('everyMs', real(Math.ceil(spanMs / episodesMax), 365 * durationMsMax)),
       medianMs: reader.required('medianMs', real(0, durationMsMax)),
       sigma: reader.optional('sigma', SIGMA, 0),
     }
   }
 }
 
-const clusterOf: Check<OwnCluster> = (value, path) => {
+const clusterOf: Check<CustomCluster> = (value, path) => {
   const reader = readerOf(value, path, ['name', 'size', 'runs', 'durationMs', 'removes', 'delay', 'faults'])
   const size = reader.required('size', integer(3, nodesMax))
   const durationMs = reader.required('durationMs', integer(1000, durationMsMax))

@@ -2,10 +2,10 @@
  * A validated custom scenario with defaults applied. It is plain data, so it can be sent to a worker thread.
  */
 
-export interface OwnScenario {
+export interface CustomScenario {
   readonly name: string
-  readonly links: readonly OwnLink[]
-  readonly clusters: readonly OwnCluster[]
+  readonly links: readonly CustomLink[]
+  readonly clusters: readonly CustomCluster[]
 }
 
 /** `sigma` is the deviation of the logarithm. */
@@ -15,11 +15,11 @@ export interface Lognormal {
 }
 
 /** Episodes of lognormal length that occur at random, with a mean gap of `everyMs`. */
-export interface Spells extends Lognormal {
+export interface Episodes extends Lognormal {
   readonly everyMs: number
 }
 
-export interface OwnLink {
+export interface CustomLink {
   readonly name: string
   readonly intervalMs: number
   readonly beats: number
@@ -28,12 +28,12 @@ export interface OwnLink {
   /** Independent loss probability per packet. */
   readonly loss: number
   /** Periods in which all packets are lost. */
-  readonly outages: Spells | undefined
-  readonly subjectStalls: Spells | undefined
-  readonly observerStalls: Spells | undefined
+  readonly outages: Episodes | undefined
+  readonly subjectStalls: Episodes | undefined
+  readonly observerStalls: Episodes | undefined
 }
 
-export interface OwnCluster {
+export interface CustomCluster {
   readonly name: string
   readonly size: number
   readonly runs: number

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { shares } from '../../live/shares.js'
-import type { LiveSettings, Sighting } from './host-protocol.js'
+import type { DetectorEvent, LiveSettings } from './host-protocol.js'
 import { LiveCluster, type LiveHost } from './live-cluster.js'
 
 /**
@@ -68,15 +68,15 @@ async function crash(
   else cluster.stop(victim)
   await cluster.agree(members, 1)
   const [nodeId = ''] = victim.nodeIds
-  const { sightings } = await cluster.observed()
+  const { events } = await cluster.observed()
   if (kind === 'SIGSTOP') cluster.kill(victim)
   await cluster.down(nodeId)
   await cluster.agree(members - 1, 0)
-  return timesOf(sightings, nodeId, crashedMs)
+  return timesOf(events, nodeId, crashedMs)
 }
 
-function timesOf(sightings: readonly Sighting[], subject: string, crashedMs: number): CrashTimes {
-  const about = sightings.filter((sighting) => sighting.subject === subject)
+function timesOf(events: readonly DetectorEvent[], subject: string, crashedMs: number): CrashTimes {
+  const about = events.filter((event) => event.subject === subject)
   const first = about.find(({ kind }) => kind === 'suspected')
   const last = about.findLast(({ kind }) => kind === 'unreachable')
   return { firstMs: (first?.atMs ?? Number.NaN) - crashedMs, allMs: (last?.atMs ?? Number.NaN) - crashedMs }

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { shares } from '../../live/shares.js'
-import type { LiveSettings, Sighting } from './host-protocol.js'
+import type { DetectorEvent, LiveSettings } from './host-protocol.js'
 import { LiveCluster, type LiveHost } from './live-cluster.js'
 
 export interface DeadLoopPlan {
@@ -38,16 +38,20 @@ export async function blockForEver(plan: DeadLoopPlan): Promise<readonly DeadLoo
       blocked.push({ host, atMs: sharedClockMs() })
     }
     await cluster.agree(nodes, loops)
-    const { sightings } = await cluster.observed()
+    const { events } = await cluster.observed()
     return blocked.map(({ host, atMs }) => ({
-      stalledMs: lastOf(sightings, 'stalled', host) - atMs,
-      unreachableMs: lastOf(sightings, 'unreachable', host) - atMs,
+      stalledMs: lastOf(events, 'stalled', host) - atMs,
+      unreachableMs: lastOf(events, 'unreachable', host) - atMs,
     }))
   } finally {
     await cluster.close()
   }
 }
 
-function lastOf(sightings: readonly Sighting[], kind: Sighting['kind'], { nodeIds }: LiveHost): number {
-  return sightings.findLast((s) => s.kind === kind && nodeIds.includes(s.subject))?.atMs ?? Number.NaN
+function lastOf(
+  events: readonly DetectorEvent[],
+  kind: DetectorEvent['kind'],
+  { nodeIds }: LiveHost,
+): number {
+  return events.findLast((s) => s.kind === kind && nodeIds.includes(s.subject))?.atMs ?? Number.NaN
 }

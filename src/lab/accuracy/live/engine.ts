@@ -3,11 +3,11 @@ import { mix } from '../../../core/model/hash.js'
 import { createRandom } from '../../../time/random.js'
 import type { Engine } from '../result.js'
 import { coreShare, loadFlag } from './machine-load.js'
-import { QUICK_RUNS, WHOLE_RUNS } from './runs.js'
+import { FULL_RUNS, QUICK_RUNS } from './runs.js'
 
 export const liveEngine: Engine = async ({ quick, seed, scenarios, detectors }, reporter) => {
   if (detectors !== undefined && !detectors.includes('skein')) return
-  const runs = (quick ? QUICK_RUNS : WHOLE_RUNS).filter(({ row: { scenario } }) =>
+  const runs = (quick ? QUICK_RUNS : FULL_RUNS).filter(({ row: { scenario } }) =>
     scenarios === undefined ? true : scenarios.includes(scenario),
   )
   for (const [i, run] of runs.entries()) {

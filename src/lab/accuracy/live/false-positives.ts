@@ -1,7 +1,7 @@
 /** Extracts false positives from the events of a run in which no node failed. */
-import type { Sighting, SightingKind } from './host-protocol.js'
+import type { DetectorEvent, DetectorEventKind } from './host-protocol.js'
 
-export interface Mistake {
+export interface FalsePositive {
   readonly fromMs: number
   readonly untilMs: number
   /** A node id. At level `cluster`, the first node that reported the subject. */
@@ -12,26 +12,26 @@ export interface Mistake {
 const EDGES = {
   link: ['suspected', 'trusted'],
   cluster: ['unreachable', 'reachable'],
-} as const satisfies Record<string, readonly [SightingKind, SightingKind]>
+} as const satisfies Record<string, readonly [DetectorEventKind, DetectorEventKind]>
 
 /**
  * At level `link`, each observer's suspicion counts separately. At level `cluster`, a false positive lasts
  * from the first `unreachable` event until the last `reachable`. Open ones end at `untilMs`.
  */
-export function mistakesOf(
-  sightings: readonly Sighting[],
+export function falsePositivesOf(
+  events: readonly DetectorEvent[],
   level: 'link' | 'cluster',
   untilMs: number,
-): Mistake[] {
+): FalsePositive[] {
   const [begins, ends] = EDGES[level]
   const open = new Map<string, { fromMs: number; observer: string; subject: string; wrong: Set<string> }>()
-  const mistakes: Mistake[] = []
+  const mistakes: FalsePositive[] = []
   const close = (key: string, atMs: number): void => {
     const { fromMs, observer, subject } = open.get(key)!
     mistakes.push({ fromMs, untilMs: atMs, observer, subject })
     open.delete(key)
   }
-  for (const { atMs, kind, observer, subject } of sightings) {
+  for (const { atMs, kind, observer, subject } of events) {
     const key = level === 'link' ? `${observer} ${subject}` : subject
     const known = open.get(key)
     if (kind === begins) {

@@ -29,20 +29,26 @@ export type HostCommand =
   /** Replies, then blocks the event loop for `ms`. */
   | { readonly cmd: 'block'; readonly ms: number }
   /** Returns the events recorded since the previous request. */
-  | { readonly cmd: 'sightings' }
+  | { readonly cmd: 'events' }
 
 export interface HostAnswer {
-  readonly sightings?: readonly Sighting[]
+  readonly events?: readonly DetectorEvent[]
   /** Total bytes sent by the local nodes, including heartbeats. */
   readonly bytesOut?: number
 }
 
 /** `suspected` and `trusted` come from one observer's detector. The others are public cluster events. */
-export type SightingKind = 'suspected' | 'trusted' | 'unreachable' | 'reachable' | 'stalled' | 'recovered'
+export type DetectorEventKind =
+  | 'suspected'
+  | 'trusted'
+  | 'unreachable'
+  | 'reachable'
+  | 'stalled'
+  | 'recovered'
 
-export interface Sighting {
+export interface DetectorEvent {
   readonly atMs: number
-  readonly kind: SightingKind
+  readonly kind: DetectorEventKind
   /** `observer` and `subject` are node ids. */
   readonly observer: string
   readonly subject: string

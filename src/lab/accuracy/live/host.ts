@@ -8,14 +8,14 @@ import { chooseTransport } from '../../../transport/choice.js'
 import type { Transport, TransportEvent, TransportOptions } from '../../../transport/transport.js'
 import { obey } from '../../live/obey.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
-import type { HostAnswer, HostCommand, Sighting, SightingKind } from './host-protocol.js'
+import type { DetectorEvent, DetectorEventKind, HostAnswer, HostCommand } from './host-protocol.js'
 
 /** Polling interval of the `agree` command. */
 const LOOK_INTERVAL_MS = 10
-const VERDICTS = ['unreachable', 'reachable', 'stalled', 'recovered'] as const satisfies SightingKind[]
+const VERDICTS = ['unreachable', 'reachable', 'stalled', 'recovered'] as const satisfies DetectorEventKind[]
 
 const nodes: Membership[] = []
-let sightings: Sighting[] = []
+let events: DetectorEvent[] = []
 
 obey<HostCommand, HostAnswer>(answer, (command) => {
   if (command.cmd === 'block') block(command.ms)
@@ -42,9 +42,9 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       return {}
     case 'block':
       return {}
-    case 'sightings': {
+    case 'events': {
       const bytesOut = nodes.reduce((sum, node) => sum + (node.counters()['bytesOut'] ?? 0), 0)
-      return { sightings: takeSightings(), bytesOut }
+      return { events: takeEvents(), bytesOut }
     }
   }
 }
@@ -52,7 +52,8 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
 async function join({ cluster, nodes: places, seeds, settings }: Extract<HostCommand, { cmd: 'join' }>) {
   const { transport: wanted = 'auto', ...options } = settings
   const joins = places.map(async ({ nodeId, listen }) => {
-    const transport = (given: TransportOptions) => overheard(chooseTransport(wanted).create(given), nodeId)
+    const transport = (given: TransportOptions) =>
+      withSuspicionLog(chooseTransport(wanted).create(given), nodeId)
     const node = await joinAsMember({
       ...options,
       name: cluster,
@@ -72,7 +73,7 @@ async function join({ cluster, nodes: places, seeds, settings }: Extract<HostCom
 }
 
 /** Wraps a transport to record its detectors' suspicions as they reach the node. */
-function overheard(transport: Transport, observer: string): Transport {
+function withSuspicionLog(transport: Transport, observer: string): Transport {
   const names = new Map<string, string>()
   const listen = (event: TransportEvent): void => {
     if (event.type === 'linkUp') names.set(event.peer.uid, event.peer.nodeId)
@@ -88,13 +89,13 @@ function overheard(transport: Transport, observer: string): Transport {
   return transport
 }
 
-function note(kind: SightingKind, observer: string, subject: string): void {
-  sightings.push({ atMs: sharedClockMs(), kind, observer, subject })
+function note(kind: DetectorEventKind, observer: string, subject: string): void {
+  events.push({ atMs: sharedClockMs(), kind, observer, subject })
 }
 
-function takeSightings(): readonly Sighting[] {
-  const taken = sightings
-  sightings = []
+function takeEvents(): readonly DetectorEvent[] {
+  const taken = events
+  events = []
   return taken
 }
 

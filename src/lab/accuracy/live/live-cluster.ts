@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../live/free-ports.js'
 import type { HostNetwork } from '../../live/host-network.js'
 import { HostProcess } from '../../live/host-process.js'
-import { Guardian } from '../../live/resume-watchdog.js'
-import type { HostAnswer, HostCommand, LiveSettings, Sighting } from './host-protocol.js'
+import { ResumeWatchdog } from '../../live/resume-watchdog.js'
+import type { DetectorEvent, HostAnswer, HostCommand, LiveSettings } from './host-protocol.js'
 
 const PROGRAM = new URL('./host.js', import.meta.url)
 
@@ -25,7 +25,7 @@ export interface LiveHost {
 
 export interface Observed {
   /** In order of time. */
-  readonly sightings: readonly Sighting[]
+  readonly events: readonly DetectorEvent[]
   /** Total bytes sent by all running nodes. */
   readonly bytesOut: number
 }
@@ -37,12 +37,12 @@ export class LiveCluster {
   /** Processes that still answer commands. */
   readonly #hosts = new Set<LiveHost>()
   readonly #silent = new Set<LiveHost>()
-  readonly #guardian = new Guardian()
+  readonly #watchdog = new ResumeWatchdog()
   #seeds: readonly string[] = []
   /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
   readonly #onExit = () => {
     for (const host of [...this.#hosts, ...this.#silent]) this.kill(host)
-    this.#guardian.dismiss()
+    this.#watchdog.dismiss()
   }
 
   /**
@@ -71,7 +71,7 @@ export class LiveCluster {
         nodeIds: nodes.map(({ nodeId }) => nodeId),
       }
       this.#hosts.add(started)
-      this.#guardian.guard(started.process.pid)
+      this.#watchdog.guard(started.process.pid)
       const join = { cmd: 'join', cluster: this.#name, seeds: this.#seeds, settings: this.#settings } as const
       await started.process.ask({ ...join, nodes }, JOIN_TIMEOUT_MS)
       return started
@@ -86,9 +86,9 @@ export class LiveCluster {
 
   /** Collects the events recorded since the previous call. */
   async observed(): Promise<Observed> {
-    const answers = await this.#askAll({ cmd: 'sightings' }, ANSWER_TIMEOUT_MS)
+    const answers = await this.#askAll({ cmd: 'events' }, ANSWER_TIMEOUT_MS)
     return {
-      sightings: answers.flatMap((answer) => answer.sightings ?? []).sort((a, b) => a.atMs - b.atMs),
+      events: answers.flatMap((answer) => answer.events ?? []).sort((a, b) => a.atMs - b.atMs),
       bytesOut: answers.reduce((sum, answer) => sum + (answer.bytesOut ?? 0), 0),
     }
   }
@@ -145,7 +145,7 @@ export class LiveCluster {
     const hosts = [...this.#hosts, ...this.#silent]
     for (const host of hosts) this.kill(host)
     await Promise.all(hosts.map((host) => host.process.ended))
-    this.#guardian.dismiss()
+    this.#watchdog.dismiss()
     process.off('exit', this.#onExit)
   }
 

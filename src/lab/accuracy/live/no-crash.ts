@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Random } from '../../../time/random.js'
 import { HostNetwork } from '../../live/host-network.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
-import { type Mistake, mistakesOf } from './false-positives.js'
-import type { LiveSettings, Sighting } from './host-protocol.js'
+import { type FalsePositive, falsePositivesOf } from './false-positives.js'
+import type { DetectorEvent, LiveSettings } from './host-protocol.js'
 import { LiveCluster, type LiveHost } from './live-cluster.js'
 
 /** Injects a fault for `forMs` and resolves when it has ended. */
@@ -15,7 +15,7 @@ export type Fault = (
   random: Random,
 ) => Promise<void>
 
-export interface LivingPlan {
+export interface NoCrashPlan {
   /** Nodes of each process. */
   readonly processes: readonly number[]
   readonly forMs: number
@@ -31,14 +31,14 @@ export interface Watched {
   /** The number of nodes whose suspicions are counted. */
   readonly observers: number
   readonly watchedMs: number
-  readonly mistakes: Readonly<Record<'link' | 'cluster', readonly Mistake[]>>
+  readonly mistakes: Readonly<Record<'link' | 'cluster', readonly FalsePositive[]>>
   readonly bytesPerNodeSecond: number
 }
 
 /** Settling time after formation and after the last fault. */
 const CALM_MS = 2000
 
-export async function watchLiving(plan: LivingPlan, random: Random): Promise<Watched> {
+export async function watchWithoutCrashes(plan: NoCrashPlan, random: Random): Promise<Watched> {
   const network = plan.apart === true ? await HostNetwork.open(plan.processes.length) : undefined
   const cluster = new LiveCluster(plan.settings, network)
   try {
@@ -55,15 +55,15 @@ export async function watchLiving(plan: LivingPlan, random: Random): Promise<Wat
     const endedMs = sharedClockMs()
     const watchedMs = endedMs - startedMs
     const first = new Set(hosts[0]?.nodeIds)
-    const isJudged = ({ observer, subject }: Sighting): boolean =>
+    const isJudged = ({ observer, subject }: DetectorEvent): boolean =>
       plan.judged === 'everybody' || (first.has(observer) && !first.has(subject))
-    const judged = after.sightings.filter(isJudged)
+    const judged = after.events.filter(isJudged)
     return {
       observers: plan.judged === 'everybody' ? nodes : first.size,
       watchedMs,
       mistakes: {
-        link: mistakesOf(judged, 'link', endedMs),
-        cluster: mistakesOf(judged, 'cluster', endedMs),
+        link: falsePositivesOf(judged, 'link', endedMs),
+        cluster: falsePositivesOf(judged, 'cluster', endedMs),
       },
       bytesPerNodeSecond: (after.bytesOut - before.bytesOut) / nodes / (watchedMs / 1000),
     }

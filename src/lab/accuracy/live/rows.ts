@@ -1,6 +1,6 @@
 /** Converts live measurements to `AccuracyResult`. */
 import { describeOptions } from '../../../cluster/options/describe.js'
-import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
+import { blocksOf, detectionFigures, falsePositiveFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
 import type { LiveSettings } from './host-protocol.js'
 import type { Watched } from './no-crash.js'
@@ -45,7 +45,7 @@ export function detectionRow(
   return { ...NOT_MEASURED, ...describe(row, level), ...detectionFigures([timesMs]) }
 }
 
-export function mistakesRow(
+export function falsePositiveRow(
   row: Row,
   level: 'link' | 'cluster',
   { observers, watchedMs, mistakes: byLevel, bytesPerNodeSecond }: Watched,
@@ -64,7 +64,7 @@ export function mistakesRow(
   return {
     ...NOT_MEASURED,
     ...describe(row, level),
-    ...mistakeFigures(blocks, mistakesOfOneCause(level, observers), nodeDays),
+    ...falsePositiveFigures(blocks, mistakesOfOneCause(level, observers), nodeDays),
     tmMeanMs: mistakenMs / mistakes.length,
     pA: 1 - mistakenMs / (subjects * watchedMs),
     bytesPerNodeSecond,

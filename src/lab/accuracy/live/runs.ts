@@ -9,8 +9,8 @@ import { type CrashKind, type CrashTimes, crashProcesses } from './crashes.js'
 import { blockForEver } from './dead-loops.js'
 import { freezeObserver, hogProcessors, stallAtRandom } from './faults.js'
 import type { LiveSettings } from './host-protocol.js'
-import { type Fault, type LivingPlan, watchLiving } from './no-crash.js'
-import { detectionRow, mistakesRow, type Row } from './rows.js'
+import { type Fault, type NoCrashPlan, watchWithoutCrashes } from './no-crash.js'
+import { detectionRow, falsePositiveRow, type Row } from './rows.js'
 
 export interface Run {
   readonly row: Row
@@ -36,7 +36,7 @@ const lossOf =
   (cluster, _, forMs) =>
     cluster.lose(share, forMs)
 
-export const WHOLE_RUNS: readonly Run[] = [
+export const FULL_RUNS: readonly Run[] = [
   living('S0', 'quiet', { processes: shares(100), fault: nothing }),
   living('S0', 'quiet', { processes: shares(100), fault: nothing, forMs: 60_000, settings: FAST }),
   living(
@@ -93,7 +93,7 @@ function namesOf({ heartbeat }: LiveSettings): Row['parameters'] {
 function living(
   scenario: string,
   doing: string,
-  plan: Pick<LivingPlan, 'processes' | 'fault'> & Partial<LivingPlan>,
+  plan: Pick<NoCrashPlan, 'processes' | 'fault'> & Partial<NoCrashPlan>,
   varied: Row['parameters'] = {},
 ): Run {
   const { processes, settings = {} } = plan
@@ -106,8 +106,8 @@ function living(
     play: async (random) => {
       if (plan.apart === true && noHostNetwork() !== undefined) return []
       const defaults = { forMs: STALLS.forMs, settings, judged: 'everybody' } as const
-      const watched = await watchLiving({ ...defaults, ...plan }, random)
-      return (['link', 'cluster'] as const).map((level) => mistakesRow(row, level, watched))
+      const watched = await watchWithoutCrashes({ ...defaults, ...plan }, random)
+      return (['link', 'cluster'] as const).map((level) => falsePositiveRow(row, level, watched))
     },
   }
 }

@@ -10,7 +10,7 @@ import { type Timer, VirtualClock } from '../../../time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/ways.js'
 import { NodeClock } from '../../sim/node-clock.js'
 import { Meter } from './meter.js'
-import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './testbed.js'
+import { ALL, type Testbed, type TestbedOptions, type Traffic, ZONE_DELAY } from './testbed.js'
 
 /** A protocol node: a state machine driven by messages and timers. */
 export interface Process<M> {
@@ -36,7 +36,7 @@ export interface Port<M> {
   misses(subject: number, on: boolean): void
 }
 
-export class DatagramWorld<M> implements Arena {
+export class DatagramWorld<M> implements Testbed {
   readonly size: number
   readonly clock = new VirtualClock()
   readonly meter: Meter
@@ -49,7 +49,7 @@ export class DatagramWorld<M> implements Arena {
   private bytes = 0
 
   constructor(
-    { size, seed }: Omit<ArenaOptions, 'removes'>,
+    { size, seed }: Omit<TestbedOptions, 'removes'>,
     private readonly create: (port: Port<M>) => Process<M>,
   ) {
     this.size = size
@@ -86,7 +86,7 @@ export class DatagramWorld<M> implements Arena {
 
   crash(node: number): void {
     this.hosts[node]!.crash()
-    this.meter.condemn(node)
+    this.meter.markFailed(node)
   }
 
   restart(node: number): void {
@@ -99,7 +99,7 @@ export class DatagramWorld<M> implements Arena {
     this.hosts[node]!.clock.jump(ms)
   }
 
-  stuff(node: number): void {
+  stopReading(node: number): void {
     this.cut(ALL, node)
   }
 

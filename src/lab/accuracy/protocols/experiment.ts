@@ -1,12 +1,12 @@
 /** Defines an engine B experiment, runs it on one protocol and aggregates the results. */
 import { createRandom, forkRandom, type Random } from '../../../time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
-import { blocksOf, detectionFigures, mistakeFigures, mistakesOfOneCause } from '../figures.js'
+import { blocksOf, detectionFigures, falsePositiveFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult, Level } from '../result.js'
 import type { Aim, Protocol, Tuning } from './protocols.js'
-import type { Arena, Traffic } from './testbed.js'
+import type { Testbed, Traffic } from './testbed.js'
 
-export interface Play {
+export interface Experiment {
   readonly scenario: string
   /** Identifies the case within the scenario. */
   readonly parameters?: NonNullable<AccuracyResult['parameters']>
@@ -20,7 +20,7 @@ export interface Play {
    * Factor by which rare faults are made more frequent. The observed time is scaled by the same factor.
    * Default: 1.
    */
-  readonly haste?: number
+  readonly acceleration?: number
   /** Features of skein's detection to disable, one at a time, in additional runs. */
   readonly parts?: readonly DetectionPart[]
   /** Selects the protocol tuning to run in addition. Default: 'patient', for scenarios without failures. */
@@ -28,7 +28,7 @@ export interface Play {
   /** The number of additional skein runs with a 200 ms heartbeat interval. */
   readonly fastRuns?: number
   /** Injects the faults and advances the clock through the measured period. */
-  happen(arena: Arena, random: Random): void
+  happen(testbed: Testbed, random: Random): void
 }
 
 /** Three runs are the minimum for a confidence interval. */
@@ -63,8 +63,8 @@ class Sums {
 }
 
 /** Returns one result per level, and reports progress from 0 to 1. */
-export function playOut(
-  play: Play,
+export function runExperiment(
+  play: Experiment,
   setting: Setting,
   seed: number,
   tell: (share: number) => void,
@@ -77,19 +77,19 @@ export function playOut(
   for (let run = 0; run < runs; run++) {
     tell(run / runs)
     const options = { size, seed: Math.floor(random() * 2 ** 32), removes }
-    const arena = setting.protocol.create(options, setting.intervalMs, setting.tuning)
-    const { clock, meter } = arena
+    const testbed = setting.protocol.create(options, setting.intervalMs, setting.tuning)
+    const { clock, meter } = testbed
     clock.runFor(SETTLE_MS)
     meter.reset()
-    const [startMs, before] = [clock.nowMs(), arena.traffic()]
-    play.happen(arena, forkRandom(random))
+    const [startMs, before] = [clock.nowMs(), testbed.traffic()]
+    play.happen(testbed, forkRandom(random))
     meter.finish()
-    const after = arena.traffic()
+    const after = testbed.traffic()
     watchedMs += clock.nowMs() - startMs
     messages += after.messages - before.messages
     bytes += after.bytes - before.bytes
     viewChanges += meter.viewChanges() / runs
-    for (const [level, sum] of sums) add(sum, arena, level, startMs)
+    for (const [level, sum] of sums) add(sum, testbed, level, startMs)
   }
   const sent = { messages, bytes }
   return [...sums].map(([level, sum]) =>
@@ -97,7 +97,7 @@ export function playOut(
   )
 }
 
-function add(sum: Sums, { meter, clock }: Arena, level: Level, startMs: number): void {
+function add(sum: Sums, { meter, clock }: Testbed, level: Level, startMs: number): void {
   const { atMs, atHealthy, totalMs } = meter.mistakes(level)
   sum.atHealthy += atHealthy
   sum.mistakenMs += totalMs
@@ -106,19 +106,19 @@ function add(sum: Sums, { meter, clock }: Arena, level: Level, startMs: number):
 }
 
 function resultOf(
-  play: Play,
+  play: Experiment,
   { protocol, intervalMs, without, tuning }: Setting,
   level: Level,
   sum: Sums,
   run: { readonly watchedMs: number; readonly viewChanges: number; readonly sent: Traffic },
 ): AccuracyResult {
-  const { scenario, size, haste = 1 } = play
+  const { scenario, size, acceleration = 1 } = play
   const nodeSeconds = (size * run.watchedMs) / 1000
-  const nodeDays = (haste * size * run.watchedMs) / DAY_MS
+  const nodeDays = (acceleration * size * run.watchedMs) / DAY_MS
   // Each node judges every other node; the cluster judges each node once.
-  const opinions = level === 'cluster' ? size : size * (size - 1)
+  const suspicions = level === 'cluster' ? size : size * (size - 1)
   const parameters = { ...play.parameters, ...(without === undefined ? {} : { without }) }
-  const figures = mistakeFigures(sum.blocks, mistakesOfOneCause(level, size), nodeDays)
+  const figures = falsePositiveFigures(sum.blocks, mistakesOfOneCause(level, size), nodeDays)
   return {
     scenario,
     engine: 'B',
@@ -128,7 +128,7 @@ function resultOf(
     ...figures,
     ...detectionFigures(sum.detectedMs),
     tmMeanMs: sum.mistakenMs / figures.mistakes,
-    pA: 1 - sum.mistakenMs / (opinions * haste * run.watchedMs),
+    pA: 1 - sum.mistakenMs / (suspicions * acceleration * run.watchedMs),
     bytesPerNodeSecond: run.sent.bytes / nodeSeconds,
     messagesPerNodeSecond: run.sent.messages / nodeSeconds,
     mistakesAtHealthy: sum.atHealthy,

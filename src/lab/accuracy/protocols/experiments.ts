@@ -1,5 +1,5 @@
 /** Lists the experiments of engine B, in their quick or full form. */
-import type { Play } from './experiment.js'
+import type { Experiment } from './experiment.js'
 import { crashes, deployment, neverReading, quiet, rack, restarts } from './experiments/crashes.js'
 import { badLink, flapping, heavyLoss, randomLoss, wideArea } from './experiments/links.js'
 import {
@@ -11,7 +11,7 @@ import {
   starvation,
 } from './experiments/stalls.js'
 
-export function playsOf(quick: boolean): readonly Play[] {
+export function experimentsOf(quick: boolean): readonly Experiment[] {
   return [
     quiet,
     wideArea,
@@ -30,5 +30,5 @@ export function playsOf(quick: boolean): readonly Play[] {
     deployment,
     neverReading,
     deadLoops,
-  ].flatMap((plays) => plays(quick))
+  ].flatMap((experiments) => experiments(quick))
 }

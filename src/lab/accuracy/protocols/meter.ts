@@ -10,7 +10,7 @@
  */
 import type { Level } from '../result.js'
 
-export interface Mistakes {
+export interface FalsePositives {
   /** The start time of each false positive. */
   readonly atMs: readonly number[]
   /** How many came from healthy observers. */
@@ -29,7 +29,7 @@ const TRUSTS = -1
 const NEVER = Number.POSITIVE_INFINITY
 
 /** The suspicions and false positives of all nodes at one level. */
-class Opinions {
+class Suspicions {
   /** The start of the suspicion for each observer and subject, or `TRUSTS`. */
   readonly sinceMs: Float64Array
   readonly wrong: Uint8Array
@@ -66,7 +66,7 @@ class Opinions {
 }
 
 export class Meter {
-  private readonly opinions: Readonly<Record<Level, Opinions>>
+  private readonly suspicions: Readonly<Record<Level, Suspicions>>
   private readonly dead: Uint8Array
   private readonly impaired: Uint8Array
   private faults: Fault[] = []
@@ -80,7 +80,11 @@ export class Meter {
   ) {
     const pairs = size * size
     // The cluster level has one entry per subject.
-    this.opinions = { link: new Opinions(pairs), node: new Opinions(pairs), cluster: new Opinions(size) }
+    this.suspicions = {
+      link: new Suspicions(pairs),
+      node: new Suspicions(pairs),
+      cluster: new Suspicions(size),
+    }
     this.dead = new Uint8Array(size)
     this.impaired = new Uint8Array(size)
     this.changedMs = new Float64Array(size).fill(TRUSTS)
@@ -106,7 +110,7 @@ export class Meter {
 
   /** Starts the measurement. */
   reset(): void {
-    for (const opinions of Object.values(this.opinions)) opinions.reset(this.nowMs())
+    for (const suspicions of Object.values(this.suspicions)) suspicions.reset(this.nowMs())
     this.faults = []
     this.changes.fill(0)
   }
@@ -116,15 +120,15 @@ export class Meter {
   }
 
   /** Marks a node as failed. An existing suspicion counts as immediate detection. */
-  condemn(subject: number): void {
+  markFailed(subject: number): void {
     const nowMs = this.nowMs()
     if (this.dead[subject] === 1) return
     this.dead[subject] = 1
     this.faults.push({ subject, sinceMs: nowMs })
     for (let observer = 0; observer < this.size; observer++)
       for (const level of ['link', 'node'] as const)
-        this.opinions[level].endMistake(observer * this.size + subject, nowMs)
-    this.opinions.cluster.endMistake(subject, nowMs)
+        this.suspicions[level].endMistake(observer * this.size + subject, nowMs)
+    this.suspicions.cluster.endMistake(subject, nowMs)
   }
 
   /**
@@ -142,21 +146,21 @@ export class Meter {
     for (let other = 0; other < this.size; other++)
       for (const level of ['link', 'node'] as const)
         for (const pair of [node * this.size + other, other * this.size + node])
-          this.opinions[level].sinceMs[pair] = TRUSTS
-    this.opinions.cluster.sinceMs[node] = TRUSTS
+          this.suspicions[level].sinceMs[pair] = TRUSTS
+    this.suspicions.cluster.sinceMs[node] = TRUSTS
   }
 
   /** Closes open false positives, so that their duration counts. */
   finish(): void {
     const nowMs = this.nowMs()
-    for (const opinions of Object.values(this.opinions))
-      for (let pair = 0; pair < opinions.wrong.length; pair++) opinions.endMistake(pair, nowMs)
+    for (const suspicions of Object.values(this.suspicions))
+      for (let pair = 0; pair < suspicions.wrong.length; pair++) suspicions.endMistake(pair, nowMs)
   }
 
   // --- results
 
-  mistakes(level: Level): Mistakes {
-    const { mistakesMs: atMs, atHealthy, mistakenMs: totalMs } = this.opinions[level]
+  mistakes(level: Level): FalsePositives {
+    const { mistakesMs: atMs, atHealthy, mistakenMs: totalMs } = this.suspicions[level]
     return { atMs, atHealthy, totalMs }
   }
 
@@ -169,9 +173,9 @@ export class Meter {
       .filter(({ observer }) => level === 'link' || observer === undefined)
       .map(({ subject, observer, sinceMs }) => {
         const observers = observer === undefined ? this.well(subject) : [observer]
-        const opinions = this.opinions[level === 'link' ? 'link' : 'node']
+        const suspicions = this.suspicions[level === 'link' ? 'link' : 'node']
         const delays = observers.map((at) => {
-          const suspectedMs = opinions.sinceMs[at * this.size + subject]!
+          const suspectedMs = suspicions.sinceMs[at * this.size + subject]!
           return suspectedMs === TRUSTS ? NEVER : Math.max(0, suspectedMs - sinceMs)
         })
         return level === 'cluster' ? Math.max(...delays) : Math.min(...delays)
@@ -192,24 +196,24 @@ export class Meter {
 
   /** Updates a suspicion and returns whether it changed. */
   private turn(level: 'link' | 'node', observer: number, subject: number, on: boolean): boolean {
-    const opinions = this.opinions[level]
+    const suspicions = this.suspicions[level]
     const pair = observer * this.size + subject
-    if ((opinions.sinceMs[pair] !== TRUSTS) === on || this.dead[observer] === 1 || observer === subject)
+    if ((suspicions.sinceMs[pair] !== TRUSTS) === on || this.dead[observer] === 1 || observer === subject)
       return false
     const nowMs = this.nowMs()
     if (on) {
       const isRight = this.isAtFault(subject) || (level === 'link' && this.isSevered(observer, subject))
-      opinions.begin(pair, nowMs, !isRight, this.impaired[observer] === 0)
+      suspicions.begin(pair, nowMs, !isRight, this.impaired[observer] === 0)
     } else {
-      opinions.endMistake(pair, nowMs)
-      opinions.sinceMs[pair] = TRUSTS
+      suspicions.endMistake(pair, nowMs)
+      suspicions.sinceMs[pair] = TRUSTS
     }
     return true
   }
 
   /** Updates the cluster level from the majority of healthy views. */
   private poll(subject: number): void {
-    const { cluster, node } = this.opinions
+    const { cluster, node } = this.suspicions
     let lead = 0
     for (let observer = 0; observer < this.size; observer++)
       if (observer !== subject && !this.isAtFault(observer))

@@ -11,10 +11,10 @@ import { type AkkaMessage, AkkaNode } from './akka/akka-node.js'
 import { DatagramWorld } from './datagram-world.js'
 import { Configuration } from './rapid/configuration.js'
 import { type RapidMessage, RapidNode } from './rapid/rapid-node.js'
-import { SkeinArena } from './skein-testbed.js'
+import { SkeinTestbed } from './skein-testbed.js'
 import { LIFEGUARD, MEMBERLIST, SWIM, type SwimSettings } from './swim/settings.js'
 import { type SwimMessage, SwimNode } from './swim/swim-node.js'
-import type { Arena, ArenaOptions } from './testbed.js'
+import type { Testbed, TestbedOptions } from './testbed.js'
 
 /** The tuning goal: speed in scenarios with failures, accuracy in those without. */
 export type Aim = 'fast' | 'patient'
@@ -33,7 +33,7 @@ export interface Protocol {
   readonly budgetIntervalMs: number
   /** Tunings for the budget interval. Absent if the authors suggest nothing better than the defaults. */
   readonly tunings: Readonly<Partial<Record<Aim, Tuning>>>
-  create(options: ArenaOptions, intervalMs: number, tuning?: Tuning): Arena
+  create(options: TestbedOptions, intervalMs: number, tuning?: Tuning): Testbed
 }
 
 export const SKEIN: Protocol = {
@@ -41,7 +41,7 @@ export const SKEIN: Protocol = {
   intervalMs: 1000,
   budgetIntervalMs: 1000,
   tunings: { fast: { acceptablePauseMs: ACCEPTABLE_PAUSE_MIN_MS } },
-  create: (options, intervalMs, tuning) => new SkeinArena(options, heartbeatOf({ ...tuning, intervalMs })),
+  create: (options, intervalMs, tuning) => new SkeinTestbed(options, heartbeatOf({ ...tuning, intervalMs })),
 }
 
 export const PROTOCOLS: readonly Protocol[] = [
@@ -90,7 +90,7 @@ export const PROTOCOLS: readonly Protocol[] = [
 export function skeinWithout(part: DetectionPart): Protocol {
   return {
     ...SKEIN,
-    create: (options, intervalMs) => new SkeinArena(options, heartbeatOf({ intervalMs, without: [part] })),
+    create: (options, intervalMs) => new SkeinTestbed(options, heartbeatOf({ intervalMs, without: [part] })),
   }
 }
 

@@ -16,12 +16,12 @@ import type { HeartbeatOptions } from '../../../transport/transport.js'
 import type { Step } from '../../sim/rules/rule.js'
 import { type SimEnd, type SimNode, Simulation } from '../../sim/simulation.js'
 import { Meter } from './meter.js'
-import { ALL, type Arena, type ArenaOptions, type Traffic, ZONE_DELAY } from './testbed.js'
+import { ALL, type Testbed, type TestbedOptions, type Traffic, ZONE_DELAY } from './testbed.js'
 
 /** How long the unreachable set must be stable before the majority removes it. */
 const STABLE_AFTER_MS = 5000
 
-export class SkeinArena implements Arena {
+export class SkeinTestbed implements Testbed {
   readonly size: number
   readonly clock: VirtualClock
   readonly meter: Meter
@@ -32,7 +32,7 @@ export class SkeinArena implements Arena {
 
   private readonly removes: boolean
 
-  constructor({ size, seed, removes }: ArenaOptions, heartbeat: HeartbeatOptions) {
+  constructor({ size, seed, removes }: TestbedOptions, heartbeat: HeartbeatOptions) {
     this.size = size
     this.removes = removes
     this.sim = new Simulation({
@@ -90,7 +90,7 @@ export class SkeinArena implements Arena {
   crash(node: number, how: 'killed' | 'silent'): void {
     if (how === 'silent') this.sim.cut(this.nodeOf(node), 'any')
     this.sim.crash(this.nodeOf(node))
-    this.meter.condemn(node)
+    this.meter.markFailed(node)
   }
 
   restart(node: number): void {
@@ -105,7 +105,7 @@ export class SkeinArena implements Arena {
     this.sim.jumpClock(this.nodeOf(node), ms)
   }
 
-  stuff(node: number): void {
+  stopReading(node: number): void {
     this.sim.clog('any', this.nodeOf(node), Number.MAX_SAFE_INTEGER, { oneWay: true })
   }
 

@@ -18,7 +18,7 @@ export interface Traffic {
   readonly bytes: number
 }
 
-export interface ArenaOptions {
+export interface TestbedOptions {
   readonly size: number
   readonly seed: number
   /**
@@ -28,7 +28,7 @@ export interface ArenaOptions {
   readonly removes: boolean
 }
 
-export interface Arena {
+export interface Testbed {
   readonly size: number
   readonly clock: VirtualClock
   readonly meter: Meter
@@ -51,7 +51,7 @@ export interface Arena {
   /** Advances the node's monotonic clock by `ms`. */
   jumpClock(node: number, ms: number): void
   /** Stops the node from reading. Its connections stay open and it keeps sending. */
-  stuff(node: number): void
+  stopReading(node: number): void
   /** Sets a uniformly distributed delay on all links. The initial value is `ZONE_DELAY`. */
   delay(range: LatencyRange): void
   /** Drops all packets in one direction. */

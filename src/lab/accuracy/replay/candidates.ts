@@ -55,7 +55,7 @@ export async function candidatesOf(
   for (const module of new Set(modules))
     for (const candidate of await load(module)) {
       if (names.has(candidate.name))
-        throw blame(module, `a detector named '${candidate.name}' already exists. Choose another name`)
+        throw moduleError(module, `a detector named '${candidate.name}' already exists. Choose another name`)
       names.add(candidate.name)
       all.push(candidate)
     }
@@ -71,7 +71,7 @@ export function combinationsOf({ settings = {} }: Candidate): OwnSettings[] {
 }
 
 /** Wraps an error from a custom module with its path and, if the stack has it, the line number. */
-export function blame(module: string, cause: unknown, during = ''): SkeinError {
+export function moduleError(module: string, cause: unknown, during = ''): SkeinError {
   const { message = String(cause), stack = '' } = Object(cause) as Partial<Error>
   const place = /^\d+/.exec(stack.split(`${pathToFileURL(module).href}:`)[1] ?? '')?.[0]
   const where = place === undefined ? module : `${module}:${place}`
@@ -86,7 +86,7 @@ async function load(module: string): Promise<Candidate[]> {
       throw new Error('the default export must be { name, thresholds, create } or an array of these')
     return definitions.map((definition) => candidateOf(definition as DetectorDefinition, module))
   } catch (cause) {
-    throw blame(module, cause)
+    throw moduleError(module, cause)
   }
 }
 
@@ -127,7 +127,7 @@ function byInterval<T>(check: Check<T>, module: string): Check<(intervalMs: numb
       try {
         return check(value(intervalMs), `${path}(${intervalMs})`)
       } catch (cause) {
-        throw blame(module, cause)
+        throw moduleError(module, cause)
       }
     }
   }

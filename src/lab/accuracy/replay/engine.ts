@@ -4,14 +4,14 @@ import { mix } from '../../../core/model/hash.js'
 import { DETECTORS, detectorNamed } from '../../../detectors/catalogue.js'
 import { SkeinError } from '../../../errors.js'
 import { createRandom, forkRandom } from '../../../time/random.js'
-import { ownLinks } from '../custom/links.js'
+import { customLinks } from '../custom/links.js'
 import type { Engine, EngineOptions, Reporter } from '../result.js'
 import { groupBy } from '../summary/group.js'
 import type { LinkTrace } from '../trace/trace.js'
 import { type ReadTraceOptions, readTraceFile } from '../trace/trace-file.js'
 import { type Candidate, candidatesOf, type Selection } from './candidates.js'
 import { subtractedPauses } from './observer-clock.js'
-import { prepareCourse } from './prepared-trace.js'
+import { prepareTrace } from './prepared-trace.js'
 import { recommend } from './recommend.js'
 import { REPLAY_SCENARIOS, type ReplayCase, type ReplayScenario } from './scenarios.js'
 import { sweep } from './sweep.js'
@@ -30,11 +30,11 @@ export const replayEngine: Engine = async (options, reporter) => {
   let done = 0
   for (const { scenario, one } of cases) {
     const links = await linksOf(scenario, one, options)
-    const course = prepareCourse(links, one.clockOf, 'inTurn')
+    const prepared = prepareTrace(links, one.clockOf, 'inTurn')
     const name = { scenario, parameters: one.parameters, replicates: links.length }
     for (const entry of detectors) {
       reporter.progress(done / (cases.length * detectors.length), `${scenario}: ${entry.name}`)
-      for (const result of sweep(name, course, entry, thresholdsOf(entry, course.intervalMs, options))) {
+      for (const result of sweep(name, prepared, entry, thresholdsOf(entry, prepared.intervalMs, options))) {
         reporter.result(result)
         await nextTurn()
       }
@@ -45,7 +45,7 @@ export const replayEngine: Engine = async (options, reporter) => {
 }
 
 export function scenariosOf({ own, scenarios }: EngineOptions): readonly ReplayScenario[] {
-  if (own !== undefined) return [ownLinks(own)]
+  if (own !== undefined) return [customLinks(own)]
   return REPLAY_SCENARIOS.filter(({ name }) => scenarios?.includes(name) ?? true)
 }
 
@@ -79,27 +79,27 @@ export async function replayTrace(
   options.detectors?.forEach(expectDetector)
   const detectors = await candidatesOf(options)
   const trace = await readTraceFile(path, options)
-  const courses = [...groupBy(trace.links, ({ intervalMs }) => intervalMs).values()]
-    .map((links) => ({ links, course: prepareCourse(links, subtractedPauses) }))
-    .filter(({ course }) => course.links.length > 0 && course.intervalMs > 0)
-  if (courses.length === 0)
+  const groups = [...groupBy(trace.links, ({ intervalMs }) => intervalMs).values()]
+    .map((links) => ({ links, prepared: prepareTrace(links, subtractedPauses) }))
+    .filter(({ prepared }) => prepared.links.length > 0 && prepared.intervalMs > 0)
+  if (groups.length === 0)
     throw new SkeinError(
       'ERR_SKEIN_TRACE',
       `${path}: the trace is too short. A link needs two heartbeats with different send and arrival times.`,
     )
   let done = 0
-  for (const { links, course } of courses) {
-    reporter.recommendation?.(recommend(course, links))
-    const { intervalMs } = course
+  for (const { links, prepared } of groups) {
+    reporter.recommendation?.(recommend(prepared, links))
+    const { intervalMs } = prepared
     const timing = trace.timing ?? (links.every(({ oneClock }) => oneClock) ? 'one clock' : 'two clocks')
     const name = {
       scenario: 'trace',
-      parameters: { intervalMs, links: course.links.length },
+      parameters: { intervalMs, links: prepared.links.length },
       timing,
     } as const
     for (const entry of detectors) {
-      reporter.progress(done / (courses.length * detectors.length), `${path}: ${entry.name}`)
-      for (const result of sweep(name, course, entry, entry.thresholds(intervalMs))) {
+      reporter.progress(done / (groups.length * detectors.length), `${path}: ${entry.name}`)
+      for (const result of sweep(name, prepared, entry, entry.thresholds(intervalMs))) {
         reporter.result(result)
         await nextTurn()
       }

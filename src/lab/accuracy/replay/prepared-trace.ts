@@ -17,7 +17,7 @@ interface ReadyLink {
   readonly readings: Float64Array
 }
 
-export interface Course {
+export interface PreparedTrace {
   readonly intervalMs: number
   readonly blockMs: number
   /**
@@ -35,11 +35,11 @@ export interface Course {
  * Observers run concurrently (`atOnce`, as in a cluster recording) or independently (`inTurn`, as with
  * replicates).
  */
-export function prepareCourse(
+export function prepareTrace(
   links: readonly LinkTrace[],
   clockOf: (link: LinkTrace) => ObserverClock | undefined,
   watching: 'atOnce' | 'inTurn' = 'atOnce',
-): Course {
+): PreparedTrace {
   const ready = links
     .map((link): ReadyLink => {
       const beats = acceptedBeats(link)

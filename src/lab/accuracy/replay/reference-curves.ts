@@ -11,7 +11,7 @@ import { driftingLognormal, lognormal, pareto } from '../trace/distributions.js'
 import { heavyBurstLoss, independentLoss } from '../trace/loss.js'
 import type { StallModel } from '../trace/stalls.js'
 import { type LinkPlan, synthesise } from '../trace/synthesise.js'
-import { type Course, prepareCourse } from './prepared-trace.js'
+import { type PreparedTrace, prepareTrace } from './prepared-trace.js'
 import type { Quality } from './quality.js'
 import { qualityOf } from './sweep.js'
 
@@ -174,13 +174,13 @@ export function* compareWithReference(
   seed: number,
 ): Generator<Comparison> {
   const link = synthesise({ ...plan, beats: Math.ceil(times * plan.beats) }, createRandom(seed))
-  const course = prepareCourse([link], () => undefined)
+  const prepared = prepareTrace([link], () => undefined)
   for (const point of points) {
     const entry = detectorOf(point)
     const quality =
       point.tdMs === undefined
-        ? qualityOf(course, entry, point.threshold!)
-        : qualityAt(course, entry, point.tdMs)
+        ? qualityOf(prepared, entry, point.threshold!)
+        : qualityAt(prepared, entry, point.tdMs)
     const expected = (point.mistakesPerDay * plan.beats * plan.intervalMs) / DAY_MS
     yield {
       ...point,
@@ -199,11 +199,11 @@ function detectorOf({ detector, learnOutages = false }: Point): DetectorEntry {
 const SECANTS_MAX = 6
 
 /** Finds the threshold for a mean detection time by the secant method, and returns its quality. */
-export function qualityAt(course: Course, entry: DetectorEntry, tdMs: number): Quality {
-  const thresholds = entry.thresholds(course.intervalMs)
+export function qualityAt(prepared: PreparedTrace, entry: DetectorEntry, tdMs: number): Quality {
+  const thresholds = entry.thresholds(prepared.intervalMs)
   let [before, threshold] = [thresholds[0]!, thresholds.at(-1)!]
-  let beforeMs = qualityOf(course, entry, before).detection.meanMs
-  let quality = qualityOf(course, entry, threshold)
+  let beforeMs = qualityOf(prepared, entry, before).detection.meanMs
+  let quality = qualityOf(prepared, entry, threshold)
   for (
     let step = 0;
     step < SECANTS_MAX && Math.abs(quality.detection.meanMs - tdMs) > 1e-3 * tdMs;
@@ -212,7 +212,7 @@ export function qualityAt(course: Course, entry: DetectorEntry, tdMs: number): Q
     const meanMs = quality.detection.meanMs
     const next = threshold + ((tdMs - meanMs) * (threshold - before)) / (meanMs - beforeMs)
     ;[before, beforeMs, threshold] = [threshold, meanMs, next]
-    quality = qualityOf(course, entry, threshold)
+    quality = qualityOf(prepared, entry, threshold)
   }
   return quality
 }

@@ -1,12 +1,12 @@
 /** Evaluates one detector on prepared links at each of its thresholds and settings. */
 import type { OwnSettings } from '../../../detectors/definition.js'
 import { encodeHeartbeat } from '../../../wire/frame.js'
-import { mistakeFigures } from '../figures.js'
+import { falsePositiveFigures } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
-import { blame, type Candidate, combinationsOf } from './candidates.js'
+import { type Candidate, combinationsOf, moduleError } from './candidates.js'
 import { freshnessPoints } from './freshness.js'
 import { nativeDetector } from './native-replay.js'
-import { BLOCKS, type Course } from './prepared-trace.js'
+import { BLOCKS, type PreparedTrace } from './prepared-trace.js'
 import { addQuality, Quality } from './quality.js'
 
 const DAY_MS = 86_400_000
@@ -15,15 +15,15 @@ const PERCENT = Array.from({ length: 101 }, (_, percent) => percent / 100)
 
 /** Evaluates one setting. Throws `ERR_SKEIN_INVALID_OPTION` if a custom detector fails. */
 export function qualityOf(
-  course: Course,
+  prepared: PreparedTrace,
   entry: Candidate,
   threshold: number,
   own: OwnSettings = {},
 ): Quality {
-  const { intervalMs, blockMs, freshMs } = course
+  const { intervalMs, blockMs, freshMs } = prepared
   const quality = new Quality(BLOCKS)
   const settings = { ...own, intervalMs, threshold }
-  for (const { beats, warmUpBeats, clock, readings, originMs } of course.links) {
+  for (const { beats, warmUpBeats, clock, readings, originMs } of prepared.links) {
     const native = entry.name === 'skein' ? nativeDetector(settings) : undefined
     try {
       if (native === undefined)
@@ -32,7 +32,7 @@ export function qualityOf(
       if (entry.module !== undefined) expectTimes(freshMs.subarray(0, beats.count), warmUpBeats)
     } catch (cause) {
       if (entry.module === undefined) throw cause
-      throw blame(entry.module, cause, `${entry.name} with ${JSON.stringify(settings)}: `)
+      throw moduleError(entry.module, cause, `${entry.name} with ${JSON.stringify(settings)}: `)
     }
     addQuality(quality, beats, readings, freshMs, clock, {
       warmUpBeats,
@@ -54,31 +54,31 @@ function expectTimes(freshMs: Float64Array, warmUpBeats: number): void {
 }
 
 /** The fields that all results of a sweep share. */
-export type CourseName = Pick<AccuracyResult, 'scenario' | 'parameters' | 'replicates' | 'timing'>
+export type ResultLabels = Pick<AccuracyResult, 'scenario' | 'parameters' | 'replicates' | 'timing'>
 
 /** One result for each threshold, with each combination of the other settings. */
 export function* sweep(
-  name: CourseName,
-  course: Course,
+  name: ResultLabels,
+  prepared: PreparedTrace,
   entry: Candidate,
   thresholds: readonly number[],
 ): Generator<AccuracyResult> {
-  const defaultThreshold = entry.defaultThreshold(course.intervalMs)
+  const defaultThreshold = entry.defaultThreshold(prepared.intervalMs)
   for (const [curve, settings] of combinationsOf(entry).entries())
     for (const threshold of thresholds) {
-      const quality = qualityOf(course, entry, threshold, settings)
+      const quality = qualityOf(prepared, entry, threshold, settings)
       const quantilesMs = quality.detection.quantilesMs(PERCENT)
       yield {
         engine: 'A',
         detector: entry.name,
         threshold,
         level: 'link',
-        ...mistakeFigures(quality.blocks, course.together, quality.watchedMs / DAY_MS),
+        ...falsePositiveFigures(quality.blocks, prepared.together, quality.watchedMs / DAY_MS),
         tdP50Ms: quantilesMs[50]!,
         tdP99Ms: quantilesMs[99]!,
         tmMeanMs: quality.mistakeMeanMs,
         pA: quality.queryAccuracy,
-        bytesPerNodeSecond: (BEAT_BYTES * 1000) / course.intervalMs,
+        bytesPerNodeSecond: (BEAT_BYTES * 1000) / prepared.intervalMs,
         tdMeanMs: quality.detection.meanMs,
         tdQuantilesMs: quantilesMs,
         isDefault: curve === 0 && threshold === defaultThreshold,

@@ -6,7 +6,7 @@ import { detectionMs, type TimeAtRate } from './curve.js'
 export { countText, timeText }
 
 /** Formats the observed false-positive rate, or its upper bound if none was observed. */
-export function mistakesText({ mistakesPerNodeDay, mistakesUpper95 }: AccuracyResult): string {
+export function falsePositivesText({ mistakesPerNodeDay, mistakesUpper95 }: AccuracyResult): string {
   if (Number.isNaN(mistakesPerNodeDay)) return MISSING
   return mistakesPerNodeDay > 0 ? digits(mistakesPerNodeDay, 2) : `< ${digits(mistakesUpper95, 2)}`
 }

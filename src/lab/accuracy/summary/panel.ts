@@ -15,7 +15,7 @@ export interface Series {
   /** The default setting, or the only one. */
   readonly standard: AccuracyResult
   /** One result for each disabled feature, which `parameters.without` names. */
-  readonly crippled: readonly AccuracyResult[]
+  readonly ablations: readonly AccuracyResult[]
 }
 
 /** The results of all detectors under the same heartbeats or faults. */
@@ -34,7 +34,7 @@ export interface Panel {
 const WITHIN_CASE = new Set(['concurrent', 'frozenMs', 'runningMs', 'without', 'machine'])
 
 /** The scenario entry for a user's trace. */
-const OWN_TRACE: Scenario = {
+const USER_TRACE: Scenario = {
   id: 'trace',
   title: 'your recording',
   happens: 'recorded heartbeats',
@@ -42,7 +42,7 @@ const OWN_TRACE: Scenario = {
   engines: ['A'],
 }
 
-const OWN_SCENARIO: Omit<Scenario, 'id'> = {
+const CUSTOM_SCENARIO: Omit<Scenario, 'id'> = {
   title: 'custom scenario',
   happens: 'conditions from the scenario file',
   truth: 'only nodes marked as faulty have failed',
@@ -55,9 +55,9 @@ const LEVELS = { link: 'one observer', node: 'one node', cluster: 'whole cluster
 /** Returns the panels in scenario order. */
 export function panelsOf(results: readonly AccuracyResult[]): Panel[] {
   const byScenario = groupBy(results, ({ scenario }) => scenario)
-  const known: readonly Scenario[] = [...SCENARIOS, OWN_TRACE]
+  const known: readonly Scenario[] = [...SCENARIOS, USER_TRACE]
   const others = [...byScenario.keys()].filter((id) => !known.some((scenario) => scenario.id === id))
-  return [...known, ...others.map((id) => ({ ...OWN_SCENARIO, id }))].flatMap((scenario) => {
+  return [...known, ...others.map((id) => ({ ...CUSTOM_SCENARIO, id }))].flatMap((scenario) => {
     const byEngine = groupBy(byScenario.get(scenario.id) ?? [], ({ engine }) => engine)
     return [...byEngine]
       .sort(([a], [b]) => a.localeCompare(b))
@@ -114,7 +114,7 @@ function seriesOf(results: readonly AccuracyResult[]): Series[] {
       own.filter((result) => !isWhole(result)),
       ({ parameters }) => parameters!['without']!,
     )
-    const crippled = [...parts].map(([without, same]) => ({ ...pool(same), parameters: { without } }))
-    return [{ detector, settings, variants, standard, crippled }]
+    const ablations = [...parts].map(([without, same]) => ({ ...pool(same), parameters: { without } }))
+    return [{ detector, settings, variants, standard, ablations }]
   })
 }

@@ -7,16 +7,16 @@ import type { Sender } from '../../../messaging/messaging.js'
 import { createTransport, type MessageTransport } from '../../../messaging/standalone.js'
 import { Deferred } from '../../../time/deferred.js'
 import { LiveFailure } from '../../live/host-process.js'
-import { type Capacity, cannotPlay } from '../capacity.js'
+import { type Capacity, unsupportedScenario } from '../capacity.js'
 import { added, type Layout } from '../layout.js'
 import type { HostFacts } from '../result.js'
 import { dropsPackets, type Scenario } from '../scenarios.js'
-import type { Ground, Machines } from './environment.js'
+import type { Environment, Machines } from './environment.js'
 import { type Hello, NETWORK_NAME, TOPIC, VERSION, type Welcome } from './orders.js'
 import { RemoteHost } from './remote-host.js'
 import { byMachine } from './shared-cores.js'
 
-export interface CoordinatorWishes {
+export interface CoordinatorConfig {
   readonly listen: Address
   readonly hosts: number
   readonly secret?: readonly string[] | undefined
@@ -33,7 +33,7 @@ export class HostCoordinator implements Machines {
   private constructor(
     private readonly transport: MessageTransport,
     private readonly wanted: number,
-    private readonly tell: (line: string) => void,
+    private readonly log: (line: string) => void,
   ) {
     this.failure.promise.catch(() => {})
     transport.handle(TOPIC.hello, (bytes, { from }) => JSON.stringify(this.admit(from, json(bytes) as Hello)))
@@ -42,16 +42,16 @@ export class HostCoordinator implements Machines {
 
   /** Resolves when all hosts have joined and their clock offsets are known. Hosts are sorted by address. */
   static async gather(
-    { listen, hosts, secret, timeoutMs }: CoordinatorWishes,
-    tell: (line: string) => void,
+    { listen, hosts, secret, timeoutMs }: CoordinatorConfig,
+    log: (line: string) => void,
     signal: AbortSignal,
   ): Promise<HostCoordinator> {
     const own = { ...listen, host: (await lookup(listen.host)).address }
     const transport = await createTransport({ name: NETWORK_NAME, listen: own, secret })
-    const coordinator = new HostCoordinator(transport, hosts, tell)
+    const coordinator = new HostCoordinator(transport, hosts, log)
     const { failure, complete } = coordinator
     const command = `skein load --host ${formatAddress(transport.address)}`
-    tell(`Waiting for ${hosts} hosts. On each, run: ${command}${secret ? ' --secret-file FILE' : ''}`)
+    log(`Waiting for ${hosts} hosts. On each, run: ${command}${secret ? ' --secret-file FILE' : ''}`)
     const timer = setTimeout(() => {
       const count = `only ${coordinator.hosts.length} of ${hosts} hosts joined within ${timeoutMs / 1000} s`
       failure.reject(
@@ -86,7 +86,7 @@ export class HostCoordinator implements Machines {
     return byMachine(this.hosts.map(({ hello }) => hello))
   }
 
-  async open(layout: Layout, scenarios: readonly Scenario[]): Promise<Ground> {
+  async open(layout: Layout, scenarios: readonly Scenario[]): Promise<Environment> {
     const { hosts } = this
     const sideOf = (host: number): number | undefined =>
       layout.processes.find((plan) => plan.host === host)?.side
@@ -139,7 +139,7 @@ export class HostCoordinator implements Machines {
     const host = new RemoteHost(this.transport, from, hello, this.failure.reject)
     this.hosts.push(host)
     this.watched.push(host.watch().catch(this.failure.reject))
-    this.tell(`${host.address} joined (${this.hosts.length} of ${this.wanted}): ${hello.machine}`)
+    this.log(`${host.address} joined (${this.hosts.length} of ${this.wanted}): ${hello.machine}`)
     if (this.hosts.length === this.wanted) this.complete.resolve()
     return {}
   }
@@ -147,15 +147,15 @@ export class HostCoordinator implements Machines {
   private checkScenarios(scenarios: readonly Scenario[], sideOf: (host: number) => number | undefined): void {
     const { hosts } = this
     if (scenarios.some(({ kind }) => kind === 'hogs' || kind === 'quota'))
-      throw cannotPlay('hogs and quota cannot be used with --hosts')
+      throw unsupportedScenario('hogs and quota cannot be used with --hosts')
     if (!scenarios.some(dropsPackets)) return
     const what = 'partition and loss drop packets between hosts'
-    if (hosts.length < 2) throw cannotPlay(`${what}, so they require at least two`)
+    if (hosts.length < 2) throw unsupportedScenario(`${what}, so they require at least two`)
     for (const [i, { address, hello }] of hosts.entries()) {
       if (hello.noCuts !== undefined)
-        throw cannotPlay(`${what}, but ${address} cannot drop packets: ${hello.noCuts}`)
+        throw unsupportedScenario(`${what}, but ${address} cannot drop packets: ${hello.noCuts}`)
       if (hosts.some((other, j) => other.address === address && sideOf(j) !== sideOf(i)))
-        throw cannotPlay(`${what}, but both sides have a host at ${address}`)
+        throw unsupportedScenario(`${what}, but both sides have a host at ${address}`)
     }
   }
 

@@ -1,7 +1,7 @@
 /** The interfaces that let a load test run on this machine or on remote hosts. */
 import type { Capacity } from '../capacity.js'
 import type { HostAnswer, HostCommand, NodePlace } from '../host-protocol.js'
-import type { Layout, Spot } from '../layout.js'
+import type { Layout, Placement } from '../layout.js'
 import type { Scenario } from '../scenarios.js'
 
 /** A local or remote node process. */
@@ -21,14 +21,14 @@ export interface Machines {
   /** Returns the capacity of each physical machine, counting shared cores once. */
   distinct(): readonly Capacity[]
   /** Rejects with `ERR_SKEIN_CAPACITY` if these machines cannot run a scenario. */
-  open(layout: Layout, scenarios: readonly Scenario[]): Promise<Ground>
+  open(layout: Layout, scenarios: readonly Scenario[]): Promise<Environment>
 }
 
 /** The machines and network for the lifetime of one cluster. */
-export interface Ground {
+export interface Environment {
   /** Allocates unused node ids and addresses. */
-  places(spot: Spot, count: number): readonly NodePlace[]
-  start(name: string, spot: Spot): NodeProcess
+  places(placement: Placement, count: number): readonly NodePlace[]
+  start(name: string, placement: Placement): NodeProcess
   /** How far this process's clock is ahead of that machine's. */
   offsetMs(host: number): number
   /** Drops every packet between the nodes of the two sides. */

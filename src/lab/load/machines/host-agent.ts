@@ -15,7 +15,7 @@ import { sharedClockMs } from '../../live/shared-clock.js'
 import { describeMachine, machineText } from '../../report/machine.js'
 import { capacityOfMachine } from '../capacity.js'
 import type { NodeProcess } from './environment.js'
-import { OwnProcesses } from './local-processes.js'
+import { LocalProcesses } from './local-processes.js'
 import {
   type Hello,
   NETWORK_NAME,
@@ -31,7 +31,7 @@ import { hardwareHere } from './shared-cores.js'
 const HELLO_AGAIN_MS = 250
 const HELLO_TIMEOUT_MS = 5000
 
-export interface HostWishes {
+export interface HostConfig {
   readonly coordinator: Address
   /** Where this machine's nodes listen. Default: the address from which it reaches the coordinator. */
   readonly listen?: Address | undefined
@@ -46,19 +46,19 @@ export interface HostWishes {
  * fires. Always cleans up.
  */
 export async function serveAsHost(
-  wishes: HostWishes,
-  tell: (line: string) => void,
+  config: HostConfig,
+  log: (line: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const coordinator = { ...wishes.coordinator, host: (await lookup(wishes.coordinator.host)).address }
-  const listen = wishes.listen ?? { host: await addressTowards(coordinator), port: 0 }
+  const coordinator = { ...config.coordinator, host: (await lookup(config.coordinator.host)).address }
+  const listen = config.listen ?? { host: await addressTowards(coordinator), port: 0 }
   const own = { ...listen, host: (await lookup(listen.host)).address }
-  const transport = await createTransport({ name: NETWORK_NAME, listen: own, secret: wishes.secret })
+  const transport = await createTransport({ name: NETWORK_NAME, listen: own, secret: config.secret })
   const agent = new HostAgent(transport, coordinator)
   signal.addEventListener('abort', () => agent.over.reject(new LiveFailure('interrupted')), { once: true })
   try {
-    await Promise.race([agent.greet(wishes, signal), agent.over.promise])
-    tell(`${own.host} joined the load test at ${formatAddress(coordinator)}`)
+    await Promise.race([agent.greet(config, signal), agent.over.promise])
+    log(`${own.host} joined the load test at ${formatAddress(coordinator)}`)
     await agent.over.promise
   } finally {
     await agent.close()
@@ -67,11 +67,11 @@ export async function serveAsHost(
 
 class HostAgent {
   readonly over = new Deferred<void>()
-  private own: OwnProcesses | undefined
+  private own: LocalProcesses | undefined
   private readonly processes = new Map<number, NodeProcess>()
   private readonly filter = new PortFilter()
   /** The first incarnation seen at the coordinator's address. Commands from any other are rejected. */
-  private master: Uid | undefined
+  private coordinatorUid: Uid | undefined
   private silence: NodeJS.Timeout | undefined
   private allowsCuts = false
 
@@ -80,8 +80,9 @@ class HostAgent {
     private readonly coordinator: Address,
   ) {
     transport.handle(TOPIC.order, async (bytes, { from }) => {
-      if (formatAddress(from.address) === formatAddress(coordinator)) this.master ??= from.uid
-      if (from.uid !== this.master) return JSON.stringify({ error: 'this host serves another coordinator' })
+      if (formatAddress(from.address) === formatAddress(coordinator)) this.coordinatorUid ??= from.uid
+      if (from.uid !== this.coordinatorUid)
+        return JSON.stringify({ error: 'this host serves another coordinator' })
       this.silence?.refresh()
       const reply: Reply = await this.obey(json(bytes) as Order).then(
         (answer) => ({ answer }),
@@ -91,7 +92,7 @@ class HostAgent {
     })
   }
 
-  async greet({ allowsCuts, timeoutMs }: HostWishes, signal: AbortSignal): Promise<void> {
+  async greet({ allowsCuts, timeoutMs }: HostConfig, signal: AbortSignal): Promise<void> {
     const noCuts = allowsCuts ? noPortFilter() : 'it was started without --allow-cuts'
     this.allowsCuts = noCuts === undefined
     const machine = machineText(describeMachine())
@@ -170,7 +171,7 @@ class HostAgent {
   }
 
   private start(number: number, name: string): void {
-    this.own ??= new OwnProcesses()
+    this.own ??= new LocalProcesses()
     const started = this.own.start(name)
     this.processes.set(number, started)
     void started.ended

@@ -1,20 +1,20 @@
 /** Owns the node processes on this machine. They never outlive this process. */
 import { rmSync } from 'node:fs'
 import { HostProcess } from '../../live/host-process.js'
-import { Guardian } from '../../live/resume-watchdog.js'
+import { ResumeWatchdog } from '../../live/resume-watchdog.js'
 import type { HostAnswer, HostCommand } from '../host-protocol.js'
 import type { NodeProcess } from './environment.js'
 
 const PROGRAM = new URL('../host.js', import.meta.url)
 
-export class OwnProcesses {
+export class LocalProcesses {
   readonly #running = new Set<NodeProcess>()
   readonly #folders = new Set<string>()
-  readonly #guardian = new Guardian()
+  readonly #watchdog = new ResumeWatchdog()
   /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
   readonly #onExit = () => {
     for (const process of this.#running) process.signal('SIGKILL')
-    this.#guardian.dismiss()
+    this.#watchdog.dismiss()
   }
 
   constructor() {
@@ -36,7 +36,7 @@ export class OwnProcesses {
       },
     }
     this.#running.add(started)
-    this.#guardian.guard(child.pid)
+    this.#watchdog.guard(child.pid)
     void child.ended.then(() => this.#running.delete(started))
     return started
   }
@@ -45,7 +45,7 @@ export class OwnProcesses {
     const running = [...this.#running]
     for (const process of running) process.signal('SIGKILL')
     await Promise.all(running.map(({ ended }) => ended))
-    this.#guardian.dismiss()
+    this.#watchdog.dismiss()
     process.off('exit', this.#onExit)
     for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true })
   }

@@ -1,12 +1,12 @@
 /** Runs a load test on this machine. If scenarios drop packets, each side gets its own network namespace. */
 import { noCpuQuota } from '../../live/cpu-quota.js'
 import { HostNetwork, noHostNetwork } from '../../live/host-network.js'
-import { cannotPlay, capacityOfMachine } from '../capacity.js'
+import { capacityOfMachine, unsupportedScenario } from '../capacity.js'
 import { added } from '../layout.js'
 import { Places } from '../places.js'
 import { dropsPackets } from '../scenarios.js'
 import type { Machines } from './environment.js'
-import { OwnProcesses } from './local-processes.js'
+import { LocalProcesses } from './local-processes.js'
 
 export const THIS_MACHINE: Machines = {
   capacities: () => [capacityOfMachine()],
@@ -20,7 +20,7 @@ export const THIS_MACHINE: Machines = {
       network,
       counts.reduce((total, count) => total + count),
     )
-    const own = new OwnProcesses()
+    const own = new LocalProcesses()
     return {
       places: ({ side }, count) => places.take(side, count),
       start: (name, { side }) => own.start(name, network && ((words) => network.command(side, words))),
@@ -39,11 +39,11 @@ export const THIS_MACHINE: Machines = {
 
 function requireQuota(): void {
   const missing = noCpuQuota()
-  if (missing !== undefined) throw cannotPlay(`cannot run the quota scenario: ${missing}`)
+  if (missing !== undefined) throw unsupportedScenario(`cannot run the quota scenario: ${missing}`)
 }
 
 function openNetwork(sides: number): Promise<HostNetwork> {
   const missing = noHostNetwork()
-  if (missing !== undefined) throw cannotPlay(`cannot run partition or loss: ${missing}`)
+  if (missing !== undefined) throw unsupportedScenario(`cannot run partition or loss: ${missing}`)
   return HostNetwork.open(sides)
 }

@@ -7,14 +7,14 @@ import { parseAddress } from '../../../core/model/address.js'
 import type * as Skein from '../../../index.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../../options/invalid-option.js'
 import type { ProgramNode } from '../../../subpaths/load.js'
-import type { JoinTerms, NodePlace } from '../host-protocol.js'
+import type { NodePlace, ProcessConfig } from '../host-protocol.js'
 import { mergeSettings } from './merge-settings.js'
 import { type NamedDowning, PROFILES, type SetupFacts } from './node-setup.js'
-import type { Brought, Options } from './program.js'
+import type { Options, UserModules } from './program.js'
 
 /** The maximum, so that the test's own timeout expires first and reports its measurements. */
 const JOIN_TIMEOUT_MS = 3_600_000
-const HANDED_OUT = ['name', 'nodeId', 'listen', 'advertise', 'seeds', 'bootstrap', 'signal']
+const ASSIGNED_OPTIONS = ['name', 'nodeId', 'listen', 'advertise', 'seeds', 'bootstrap', 'signal']
 const DOWNING_KEYS = [
   ...['name', 'stableAfterMs', 'downAllWhenUnstableMs', 'downRemovalMarginMs', 'role', 'quorumSize'],
   ...['downIfAlone', 'referee', 'downAllIfLessThanNodes', 'acquireDelayMs', 'leaseFile', 'leaseTtlMs'],
@@ -28,16 +28,16 @@ export function importSkein(): Promise<typeof Skein> {
   return import(new URL('../../../entries/index.js', import.meta.url).href)
 }
 
-export function factsOf({ nodeId }: NodePlace, { nodes, host, seeds, setup }: JoinTerms): ProgramNode {
+export function factsOf({ nodeId }: NodePlace, { nodes, host, seeds, setup }: ProcessConfig): ProgramNode {
   const index = Number(nodeId.slice('node-'.length))
   return { nodeId, index, nodes, host, seeds, options: setup.programOptions ?? {} }
 }
 
 /** Builds one node's options. Downing defaults to `keepMajority()` with its production timings. */
-export function nodeOptions(place: NodePlace, terms: JoinTerms, brought: Brought): Skein.JoinOptions {
-  const given = givenOptions(place, terms, brought)
+export function nodeOptions(place: NodePlace, terms: ProcessConfig, modules: UserModules): Skein.JoinOptions {
+  const given = givenOptions(place, terms, modules)
   const { downing = { name: 'keepMajority' }, dataDir, management, ...others } = given
-  const own = Object.entries(others).filter(([name]) => !HANDED_OUT.includes(name))
+  const own = Object.entries(others).filter(([name]) => !ASSIGNED_OPTIONS.includes(name))
   const { nodeId, listen } = place
   const { cluster: name, seeds, host } = terms
   return {
@@ -53,12 +53,12 @@ export function nodeOptions(place: NodePlace, terms: JoinTerms, brought: Brought
 }
 
 /** Validates the options of every node as `joinCluster` would, and summarises them. */
-export async function describeSetup(terms: JoinTerms, brought: Brought): Promise<SetupFacts> {
+export async function describeSetup(terms: ProcessConfig, modules: UserModules): Promise<SetupFacts> {
   const { describeOptions } = await importSkein()
   const nodes = Array.from({ length: Math.max(1, terms.nodes) }, (_, index) => {
     const place = { nodeId: `node-${index}`, listen: terms.seeds[0]! }
-    const effective = describeOptions(nodeOptions(place, terms, brought))
-    const given = givenOptions(place, terms, brought)
+    const effective = describeOptions(nodeOptions(place, terms, modules))
+    const given = givenOptions(place, terms, modules)
     return {
       given,
       settings: shownSettings(effective, given),
@@ -67,13 +67,13 @@ export async function describeSetup(terms: JoinTerms, brought: Brought): Promise
   })
   return {
     settings: mergeSettings(nodes.map(({ settings }) => settings)),
-    replaced: HANDED_OUT.filter((name) => nodes.some(({ given }) => given[name] !== undefined)),
+    replaced: ASSIGNED_OPTIONS.filter((name) => nodes.some(({ given }) => given[name] !== undefined)),
     beatIntervalMs: nodes.reduce(
       (least, { intervalMs }) => Math.min(least, intervalMs),
       Number.POSITIVE_INFINITY,
     ),
-    flows: brought.flows,
-    digest: brought.digest,
+    flows: modules.flows,
+    digest: modules.digest,
   }
 }
 
@@ -82,7 +82,7 @@ function shownSettings(effective: ReturnType<typeof Skein.describeOptions>, give
   const shown = Object.entries(effective).filter(([path, { origin }]) => {
     const [name = ''] = path.split('.')
     if (name === 'downing') return path !== 'downing.address'
-    return origin === 'given' && name in given && !HANDED_OUT.includes(name) && name !== 'logger'
+    return origin === 'given' && name in given && !ASSIGNED_OPTIONS.includes(name) && name !== 'logger'
   })
   return {
     ...Object.fromEntries(shown.map(([path, { value }]) => [path, value])),
@@ -91,9 +91,9 @@ function shownSettings(effective: ReturnType<typeof Skein.describeOptions>, give
   }
 }
 
-function givenOptions(place: NodePlace, terms: JoinTerms, brought: Brought): Options {
+function givenOptions(place: NodePlace, terms: ProcessConfig, modules: UserModules): Options {
   const { profile, downing, dataDir } = terms.setup
-  const layers = [PROFILES[profile], ...brought.optionsOf(factsOf(place, terms)), { downing, dataDir }]
+  const layers = [PROFILES[profile], ...modules.optionsOf(factsOf(place, terms)), { downing, dataDir }]
   return Object.fromEntries(layers.flatMap(Object.entries).filter(([, value]) => value !== undefined))
 }
 

@@ -50,6 +50,6 @@ export function hasWork({ program, traffic }: NodeSetup): boolean {
 }
 
 /** True if nodes need all services of `joinCluster`. Otherwise they run only membership, which is cheaper. */
-export function hasWholeNodes(setup: NodeSetup): boolean {
+export function needsServices(setup: NodeSetup): boolean {
   return hasWork(setup) || setup.settings !== undefined || setup.dataDir !== undefined
 }

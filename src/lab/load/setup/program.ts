@@ -8,7 +8,7 @@ import type { NodeSetup } from './node-setup.js'
 
 export type Options = Readonly<Record<string, unknown>>
 
-export interface Brought {
+export interface UserModules {
   /** Awaited before the node joins. */
   readonly setup: ProgramStep | undefined
   /** Started after the node has joined. May run indefinitely. */
@@ -22,7 +22,7 @@ export interface Brought {
 }
 
 /** Rejects with an `Error` that names the invalid file and the cause. */
-export async function loadBrought(given: NodeSetup, nodes: number): Promise<Brought> {
+export async function loadUserModules(given: NodeSetup, nodes: number): Promise<UserModules> {
   const { program: path, settings, lateMs } = given
   const program = path === undefined ? {} : await load(path)
   const { setup, default: run, traffic = {}, options } = program

@@ -25,7 +25,7 @@ export function countsText(counts: Readonly<Record<string, number>>): string {
 }
 
 /** Lists the affected calls by outcome. Empty if there are none. */
-export function harmText(...phases: readonly CallFigures[]): string {
+export function impactText(...phases: readonly CallFigures[]): string {
   const sums = (['late', 'failed', 'lost', 'duplicates', 'disordered'] as const).map(
     (name) => [name, phases.reduce((sum, phase) => sum + phase[name], 0)] as const,
   )

@@ -2,7 +2,7 @@
 import { countText, timeText } from '../../../page/words.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
 import type { Costs, LoadResult } from '../result.js'
-import { counted, downedText, harmText, namesText, unitsText, wholeText } from './format.js'
+import { counted, downedText, impactText, namesText, unitsText, wholeText } from './format.js'
 import { headlineOf, type NameOf } from './headline.js'
 
 /** Lines per summary card. The report's tables have the rest. */
@@ -35,7 +35,7 @@ function noticed(results: readonly LoadResult[], nameOf: NameOf): Answer {
     const calls = counted(during.calls + after.calls, 'call')
     const wait = `max latency ${timeText(Math.max(during.maxMs, after.maxMs))}`
     if (noticedMs === 0) return `${nameOf(result)}: none of ${calls} affected; ${wait}`
-    return `${nameOf(result)}: ${timeText(noticedMs)}; ${harmText(during, after)} of ${calls}; ${wait}`
+    return `${nameOf(result)}: ${timeText(noticedMs)}; ${impactText(during, after)} of ${calls}; ${wait}`
   })
   const doubled = called.flatMap((result) =>
     (result.units?.ownersMax ?? 0) > 1 ? `${nameOf(result)}: ${unitsText(result.units!)}` : [],
@@ -73,7 +73,7 @@ function cost(results: readonly LoadResult[], nameOf: NameOf): Answer {
   const isQuiet = ({ line }: LoadResult): boolean => line.scenario.startsWith('quiet')
   const calm = own.find(isQuiet) ?? own.find(({ atRest }) => atRest !== undefined) ?? sorted[0]!
   const costs = calm.atRest ?? calm.line
-  const dearest = sorted.at(-1)!
+  const costliest = sorted.at(-1)!
   const shareOf = ({ cpuMsPerNodeSecond }: Costs): string =>
     `${countText(cpuMsPerNodeSecond / 10)} % of a core`
   const details = [
@@ -81,8 +81,8 @@ function cost(results: readonly LoadResult[], nameOf: NameOf): Answer {
       ? `in ${nameOf(calm)}`
       : `after ${nameOf(calm)}, including calls and the load generator`,
     `${wholeText(costs.bytesPerNodeSecond)} bytes/s of heartbeats and gossip, ${countText(costs.fdsPerNode)} file descriptors`,
-    ...(dearest.line.cpuMsPerNodeSecond > costs.cpuMsPerNodeSecond
-      ? [`peak ${shareOf(dearest.line)}, in ${nameOf(dearest)}`]
+    ...(costliest.line.cpuMsPerNodeSecond > costs.cpuMsPerNodeSecond
+      ? [`peak ${shareOf(costliest.line)}, in ${nameOf(costliest)}`]
       : []),
   ]
   const answer = `${shareOf(costs)}, ${countText(costs.rssKiBPerNode / 1024)} MiB`

@@ -20,7 +20,7 @@ export interface Stamp {
   readonly sender: number
 }
 
-export interface Line {
+export interface FlowClient {
   /**
    * Makes a call. A one-way flow returns the number of receivers; other flows return a promise of the reply.
    */
@@ -38,7 +38,7 @@ export interface NodeAtWork {
 }
 
 /** Registers the flow's handler on a node and returns its client. */
-export function openLine(flow: Flow, node: NodeAtWork): Line {
+export function openFlow(flow: Flow, node: NodeAtWork): FlowClient {
   switch (flow.kind) {
     case 'unit':
       return toUnits(flow, node)
@@ -51,7 +51,7 @@ export function openLine(flow: Flow, node: NodeAtWork): Line {
   }
 }
 
-function toMembers(flow: Flow, node: NodeAtWork): Line {
+function toMembers(flow: Flow, node: NodeAtWork): FlowClient {
   const { cluster } = node
   const { topic = topicOf(flow), timeoutMs } = flow
   const choose = chooser(flow.to, cluster)
@@ -84,7 +84,7 @@ function countArrivals(flow: Flow, cluster: Cluster, arrive: Receiver): void {
   })
 }
 
-function toUnits(flow: Flow, node: NodeAtWork): Line {
+function toUnits(flow: Flow, node: NodeAtWork): FlowClient {
   const arrive = receiver(flow, node)
   const handle = (bytes: Uint8Array): Uint8Array => {
     arrive(stampIn(bytes))
@@ -100,7 +100,7 @@ function toUnits(flow: Flow, node: NodeAtWork): Line {
 /**
  * The default partner is half the cluster away, so that sessions cross partitions and reach fault targets.
  */
-function bySession(flow: Flow, node: NodeAtWork): Line {
+function bySession(flow: Flow, node: NodeAtWork): FlowClient {
   const { cluster, index, nodes } = node
   const arrive = receiver(flow, node)
   cluster.handle(topicOf(flow), (bytes, context) => arrive(stampIn(bytes), context))
@@ -120,7 +120,7 @@ function bySession(flow: Flow, node: NodeAtWork): Line {
 }
 
 /** Spreads subscribers evenly and includes the last node, because faults target the last nodes. */
-function toSubscribers(flow: Flow, node: NodeAtWork): Line {
+function toSubscribers(flow: Flow, node: NodeAtWork): FlowClient {
   const { cluster, index, nodes } = node
   const topic = cluster.topic(topicOf(flow))
   const upTo = (count: number): number => Math.floor((count * flow.subscribers) / nodes)

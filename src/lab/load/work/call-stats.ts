@@ -26,7 +26,7 @@ interface Counted extends Calls {
   duplicates?: number | undefined
 }
 
-export class CallBook {
+export class CallStats {
   private readonly calls = new Map<string, Counted>()
   private readonly flows: ReadonlyMap<string, Flow>
 

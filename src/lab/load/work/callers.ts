@@ -4,7 +4,7 @@
  */
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { LOAD_BOUNDS } from '../bounds.js'
-import type { Line } from './built-in-flows.js'
+import type { FlowClient } from './built-in-flows.js'
 import { type Flow, isOneWay } from './flows.js'
 import { type Journal, reasonOf } from './journal.js'
 import { testClockMs } from './test-clock.js'
@@ -20,12 +20,12 @@ const OVERDUE_MAX_MS = 2000
 const DRAIN_MS = 10_000
 
 /** Tracks the open calls of one node. */
-export class Desk {
+export class CallSource {
   private open = 0
   private onIdle: (() => void) | undefined
 
   /** `lines` is keyed by flow name. */
-  constructor(readonly lines: ReadonlyMap<string, Line>) {}
+  constructor(readonly lines: ReadonlyMap<string, FlowClient>) {}
 
   note(change: 1 | -1): void {
     this.open += change
@@ -48,7 +48,7 @@ export class Desk {
 }
 
 export class Callers {
-  private desks: readonly Desk[] = []
+  private sources: readonly CallSource[] = []
   private open = 0
   private number = 0
   private timer: NodeJS.Timeout | undefined
@@ -59,12 +59,12 @@ export class Callers {
     private readonly sender: number,
   ) {}
 
-  add(desk: Desk): void {
-    if (!this.desks.includes(desk)) this.desks = [...this.desks, desk]
+  add(source: CallSource): void {
+    if (!this.sources.includes(source)) this.sources = [...this.sources, source]
   }
 
-  remove(desk: Desk): void {
-    this.desks = this.desks.filter((other) => other !== desk)
+  remove(source: CallSource): void {
+    this.sources = this.sources.filter((other) => other !== source)
   }
 
   /** Starts generating `share` of each flow, replacing any earlier schedule. */
@@ -81,8 +81,8 @@ export class Callers {
       const tickMs = sharedClockMs()
       for (const pace of paces)
         for (; pace.nextMs <= tickMs; pace.nextMs += pace.everyMs) {
-          const desk = this.desks[pace.turn++ % this.desks.length]
-          this.call(pace.flow, desk, Math.min(tickMs, pace.nextMs + TICK_WAIT_MS))
+          const source = this.sources[pace.turn++ % this.sources.length]
+          this.call(pace.flow, source, Math.min(tickMs, pace.nextMs + TICK_WAIT_MS))
         }
     }, TICK_MS)
   }
@@ -102,25 +102,25 @@ export class Callers {
   }
 
   /** `fromMs` is on the local clock, which offset corrections do not move. */
-  private async call(flow: Flow, desk: Desk | undefined, fromMs: number): Promise<void> {
+  private async call(flow: Flow, source: CallSource | undefined, fromMs: number): Promise<void> {
     const { journal, sender } = this
     const dueMs = fromMs + testClockMs() - sharedClockMs()
     journal.begun(flow.name, dueMs)
     const overdueMs = sharedClockMs() - fromMs
     if (overdueMs > OVERDUE_MAX_MS) return journal.failed(flow.name, dueMs, overdueMs, 'loopTooLate')
-    if (desk === undefined || this.open >= LOAD_BOUNDS.openCallsMax)
-      return journal.failed(flow.name, dueMs, overdueMs, desk === undefined ? 'noMember' : 'tooManyOpen')
+    if (source === undefined || this.open >= LOAD_BOUNDS.openCallsMax)
+      return journal.failed(flow.name, dueMs, overdueMs, source === undefined ? 'noMember' : 'tooManyOpen')
     this.open += 1
-    desk.note(1)
+    source.note(1)
     try {
-      const outcome = await desk.lines.get(flow.name)!.call({ dueMs, number: ++this.number, sender })
+      const outcome = await source.lines.get(flow.name)!.call({ dueMs, number: ++this.number, sender })
       if (isOneWay(flow)) journal.begun(flow.name, dueMs, (outcome as number) - 1)
       else journal.done(flow.name, dueMs, sharedClockMs() - fromMs, flow.lateMs)
     } catch (error) {
       journal.failed(flow.name, dueMs, sharedClockMs() - fromMs, reasonOf(error))
     } finally {
       this.open -= 1
-      desk.note(-1)
+      source.note(-1)
     }
   }
 }

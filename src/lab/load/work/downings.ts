@@ -4,12 +4,12 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { Decision, Downed } from '../result.js'
-import type { Happening } from './journal.js'
+import type { NodeEvent } from './journal.js'
 
 /** Bounds the report: every node on a losing side makes the same decision separately. */
 const DECISIONS_MAX = 100
 
-interface Fate {
+interface Downing {
   readonly nodeId: string
   readonly atMs: number
   readonly by: Set<string>
@@ -17,33 +17,33 @@ interface Fate {
 }
 
 /** Returns the downed incarnations in time order. */
-export function fatesIn(happenings: readonly Happening[]): ReadonlyMap<Uid, Fate> {
-  const fates = new Map<Uid, Fate>()
-  const fateOf = ({ uid, nodeId }: { uid: Uid; nodeId: string }, atMs: number): Fate => {
-    if (!fates.has(uid)) fates.set(uid, { nodeId, atMs, by: new Set() })
-    return fates.get(uid)!
+export function downingsIn(events: readonly NodeEvent[]): ReadonlyMap<Uid, Downing> {
+  const downings = new Map<Uid, Downing>()
+  const downingOf = ({ uid, nodeId }: { uid: Uid; nodeId: string }, atMs: number): Downing => {
+    if (!downings.has(uid)) downings.set(uid, { nodeId, atMs, by: new Set() })
+    return downings.get(uid)!
   }
-  for (const happening of happenings.toSorted((a, b) => a.atMs - b.atMs)) {
-    const { atMs, nodeId } = happening
-    if (happening.type === 'ended' && happening.isUnasked) fateOf(happening, atMs).endedMs ??= atMs
-    if (happening.type !== 'decided') continue
-    for (const member of happening.down)
-      fateOf(member, atMs).by.add(member.nodeId === nodeId ? 'itself' : nodeId)
+  for (const event of events.toSorted((a, b) => a.atMs - b.atMs)) {
+    const { atMs, nodeId } = event
+    if (event.type === 'ended' && event.isUnasked) downingOf(event, atMs).endedMs ??= atMs
+    if (event.type !== 'decided') continue
+    for (const member of event.down)
+      downingOf(member, atMs).by.add(member.nodeId === nodeId ? 'itself' : nodeId)
   }
-  return fates
+  return downings
 }
 
 /** Returns the downings and decisions since `fromMs`, with times relative to it. */
 export function downingsSince(
-  history: readonly Happening[],
+  history: readonly NodeEvent[],
   fromMs: number,
 ): { readonly downed: readonly Downed[]; readonly decisions: readonly Decision[] } {
-  const happenings = history.filter(({ atMs }) => atMs >= fromMs).sort((a, b) => a.atMs - b.atMs)
+  const events = history.filter(({ atMs }) => atMs >= fromMs).sort((a, b) => a.atMs - b.atMs)
   const after = (atMs: number | undefined): number | null =>
     atMs === undefined ? null : Math.round(atMs - fromMs)
-  const joins = happenings.filter(({ type }) => type === 'joined')
+  const joins = events.filter(({ type }) => type === 'joined')
   return {
-    downed: [...fatesIn(happenings)].map(([uid, { nodeId, atMs, by, endedMs }]) => ({
+    downed: [...downingsIn(events)].map(([uid, { nodeId, atMs, by, endedMs }]) => ({
       nodeId,
       by: [...by],
       afterMs: Math.round(atMs - fromMs),
@@ -52,8 +52,8 @@ export function downingsSince(
         joins.find((join) => join.nodeId === nodeId && join.uid !== uid && join.atMs > atMs)?.atMs,
       ),
     })),
-    decisions: happenings
-      .flatMap((happening) => (happening.type === 'decided' ? [happening] : []))
+    decisions: events
+      .flatMap((event) => (event.type === 'decided' ? [event] : []))
       .map(({ atMs, nodeId, strategy, decision, why, down }) => {
         return {
           afterMs: Math.round(atMs - fromMs),

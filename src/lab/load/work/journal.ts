@@ -35,7 +35,7 @@ interface OfNode {
   readonly uid: Uid
 }
 
-export type Happening = OfNode &
+export type NodeEvent = OfNode &
   (
     | { readonly type: 'joined' }
     /** `isUnasked` is true if the test did not stop the node. */
@@ -53,7 +53,7 @@ export type Happening = OfNode &
 
 export interface Notes {
   readonly calls: readonly Calls[]
-  readonly happenings: readonly Happening[]
+  readonly events: readonly NodeEvent[]
   /** Counts of dead letters by reason, and of other error events. */
   readonly troubles: Readonly<Record<string, number>>
   /** The program's `context.count` totals. */
@@ -77,7 +77,7 @@ export function noCalls(flow: string, slot: number): Calls {
 
 export class Journal {
   private calls = new Map<string, Calls>()
-  private happenings: Happening[] = []
+  private events: NodeEvent[] = []
   private troubles: Record<string, number> = {}
   private counts: Record<string, number> = {}
   private readonly reasonsOf = new Map<string, Set<string>>()
@@ -115,8 +115,8 @@ export class Journal {
     this.at(flow, dueMs).givenUp += 1
   }
 
-  happened(happening: Happening): void {
-    this.happenings.push(happening)
+  happened(event: NodeEvent): void {
+    this.events.push(event)
   }
 
   trouble(name: string, count: number): void {
@@ -144,12 +144,12 @@ export class Journal {
 
   /** Returns the buffered records and clears them. */
   take(): Notes {
-    const { calls, happenings, troubles, counts } = this
+    const { calls, events, troubles, counts } = this
     this.calls = new Map()
-    this.happenings = []
+    this.events = []
     this.troubles = {}
     this.counts = {}
-    return { calls: [...calls.values()], happenings, troubles, counts }
+    return { calls: [...calls.values()], events, troubles, counts }
   }
 
   private at(flow: string, dueMs: number): Calls {

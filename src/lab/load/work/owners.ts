@@ -3,10 +3,10 @@
  */
 import type { Uid } from '../../../core/model/address.js'
 import type { UnitFigures } from '../result.js'
-import type { Happening } from './journal.js'
+import type { NodeEvent } from './journal.js'
 
 /** Records a process being stopped, killed or resumed. A process that is not running owns no units. */
-export interface Standstill {
+export interface ProcessSignal {
   readonly type: 'stood' | 'wentOn'
   readonly atMs: number
   readonly uid: Uid
@@ -26,7 +26,7 @@ interface Watched {
  * Returns undefined if no unit ran. Time before a unit's first start does not count as ownerless.
  */
 export function unitFigures(
-  history: readonly (Happening | Standstill)[],
+  history: readonly (NodeEvent | ProcessSignal)[],
   fromMs: number,
   toMs: number,
 ): UnitFigures | undefined {
@@ -44,7 +44,7 @@ class OwnerCount {
 
   constructor(private readonly fromMs: number) {}
 
-  take(step: Happening | Standstill): void {
+  take(step: NodeEvent | ProcessSignal): void {
     const { uid, atMs } = step
     const held = this.unitsOf.get(uid) ?? new Set()
     if (step.type === 'unitStarted') return this.start(step, held)
@@ -76,7 +76,7 @@ class OwnerCount {
   }
 
   private start(
-    { unit: name, uid, atMs, fence }: Happening & { type: 'unitStarted' },
+    { unit: name, uid, atMs, fence }: NodeEvent & { type: 'unitStarted' },
     held: Set<Watched>,
   ): void {
     const unit = this.units.get(name) ?? { holders: new Set(), owners: 0, sinceMs: atMs, fence: -1 }

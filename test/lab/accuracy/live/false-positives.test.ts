@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest'
-import { mistakesOf } from '../../../../src/lab/accuracy/live/false-positives.js'
-import type { Sighting, SightingKind } from '../../../../src/lab/accuracy/live/host-protocol.js'
+import { falsePositivesOf } from '../../../../src/lab/accuracy/live/false-positives.js'
+import type { DetectorEvent, DetectorEventKind } from '../../../../src/lab/accuracy/live/host-protocol.js'
 
-function seen(atMs: number, kind: SightingKind, observer: string, subject: string): Sighting {
+function seen(atMs: number, kind: DetectorEventKind, observer: string, subject: string): DetectorEvent {
   return { atMs, kind, observer, subject }
 }
 
 describe('false positives in live runs', () => {
   it('count per observer and subject at link level', () => {
-    const sightings = [
+    const events = [
       seen(10, 'suspected', 'a', 'x'),
       seen(20, 'suspected', 'b', 'x'),
       seen(25, 'suspected', 'a', 'x'),
       seen(30, 'trusted', 'a', 'x'),
       seen(50, 'suspected', 'a', 'x'),
     ]
-    expect(mistakesOf(sightings, 'link', 100)).toEqual([
+    expect(falsePositivesOf(events, 'link', 100)).toEqual([
       { fromMs: 10, untilMs: 30, observer: 'a', subject: 'x' },
       { fromMs: 20, untilMs: 100, observer: 'b', subject: 'x' },
       { fromMs: 50, untilMs: 100, observer: 'a', subject: 'x' },
@@ -23,7 +23,7 @@ describe('false positives in live runs', () => {
   })
 
   it('count once at cluster level, from the first report to the last recovery', () => {
-    const sightings = [
+    const events = [
       seen(10, 'unreachable', 'a', 'x'),
       seen(12, 'unreachable', 'b', 'x'),
       seen(15, 'reachable', 'a', 'x'),
@@ -33,13 +33,13 @@ describe('false positives in live runs', () => {
       seen(60, 'unreachable', 'a', 'x'),
       seen(61, 'reachable', 'a', 'x'),
     ]
-    expect(mistakesOf(sightings, 'cluster', 100)).toEqual([
+    expect(falsePositivesOf(events, 'cluster', 100)).toEqual([
       { fromMs: 10, untilMs: 18, observer: 'a', subject: 'x' },
       { fromMs: 60, untilMs: 61, observer: 'a', subject: 'x' },
     ])
   })
 
   it('exclude single suspicions at cluster level', () => {
-    expect(mistakesOf([seen(1, 'suspected', 'a', 'x')], 'cluster', 100)).toEqual([])
+    expect(falsePositivesOf([seen(1, 'suspected', 'a', 'x')], 'cluster', 100)).toEqual([])
   })
 })

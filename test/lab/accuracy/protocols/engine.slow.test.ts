@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest'
 import { protocolEngine } from '../../../../src/lab/accuracy/protocols/engine.js'
-import { type Play, playOut } from '../../../../src/lab/accuracy/protocols/experiment.js'
+import { type Experiment, runExperiment } from '../../../../src/lab/accuracy/protocols/experiment.js'
 import { PROTOCOLS, skeinWithout } from '../../../../src/lab/accuracy/protocols/protocols.js'
-import type { Arena } from '../../../../src/lab/accuracy/protocols/testbed.js'
+import type { Testbed } from '../../../../src/lab/accuracy/protocols/testbed.js'
 import type { AccuracyResult } from '../../../../src/lab/accuracy/result.js'
 
-const QUIET: Play = {
+const QUIET: Experiment = {
   scenario: 'S0',
   size: 20,
   runs: 1,
   levels: ['link', 'node', 'cluster'],
-  happen: (arena) => arena.clock.runFor(10_000),
+  happen: (testbed) => testbed.clock.runFor(10_000),
 }
-const played = (play: Play, name: string, intervalMs?: number): AccuracyResult[] => {
+const played = (experiment: Experiment, name: string, intervalMs?: number): AccuracyResult[] => {
   const protocol = PROTOCOLS.find((one) => one.name === name)!
-  return playOut(play, { protocol, intervalMs: intervalMs ?? protocol.intervalMs }, 1, () => {})
+  return runExperiment(experiment, { protocol, intervalMs: intervalMs ?? protocol.intervalMs }, 1, () => {})
 }
 
 describe.each(PROTOCOLS)('$name', (protocol) => {
@@ -28,33 +28,38 @@ describe.each(PROTOCOLS)('$name', (protocol) => {
   })
 
   test('detects a silent crash everywhere within 15 s, deterministically', () => {
-    const play: Play = {
+    const experiment: Experiment = {
       ...QUIET,
-      happen: (arena) => {
-        arena.crash(3, 'silent')
-        arena.clock.runFor(15_000)
+      happen: (testbed) => {
+        testbed.crash(3, 'silent')
+        testbed.clock.runFor(15_000)
       },
     }
-    const results = played(play, protocol.name)
+    const results = played(experiment, protocol.name)
     const [first, last] = [results[1]!, results[2]!]
     expect(last.tdP50Ms).toBeLessThan(15_000)
     expect(first.tdP50Ms).toBeLessThanOrEqual(last.tdP50Ms)
-    expect(played(play, protocol.name)).toEqual(results)
+    expect(played(experiment, protocol.name)).toEqual(results)
   })
 })
 
 test('a blocked event loop is a false positive only without native heartbeats', () => {
-  const play: Play = {
+  const experiment: Experiment = {
     ...QUIET,
-    happen: (arena: Arena) => {
-      arena.blockLoop(3, 5000)
-      arena.clock.runFor(10_000)
+    happen: (testbed: Testbed) => {
+      testbed.blockLoop(3, 5000)
+      testbed.clock.runFor(10_000)
     },
   }
-  const [, , cluster] = played(play, 'skein')
+  const [, , cluster] = played(experiment, 'skein')
   expect(cluster!.mistakes).toBe(0)
   const protocol = skeinWithout('nativeBeats')
-  const [, , without] = playOut(play, { protocol, intervalMs: 1000, without: 'nativeBeats' }, 1, () => {})
+  const [, , without] = runExperiment(
+    experiment,
+    { protocol, intervalMs: 1000, without: 'nativeBeats' },
+    1,
+    () => {},
+  )
   expect(without!.mistakes).toBe(1)
   expect(without!.parameters).toEqual({ without: 'nativeBeats' })
 })

@@ -55,7 +55,7 @@ describe('suspecting a live node', () => {
 
 describe('a dead node', () => {
   test('is detected at the first and last permanent suspicion', () => {
-    meter.condemn(4)
+    meter.markFailed(4)
     nowMs = 100
     everybodyMisses(4, true, [0])
     nowMs = 200
@@ -73,7 +73,7 @@ describe('a dead node', () => {
   test('is detected immediately if it was already suspected', () => {
     everybodyMisses(4)
     nowMs = 30
-    meter.condemn(4)
+    meter.markFailed(4)
     nowMs = 50
     meter.finish()
     expect(meter.detectedAfterMs('cluster')).toEqual([0])
@@ -81,13 +81,13 @@ describe('a dead node', () => {
   })
 
   test('has its own suspicions ignored', () => {
-    meter.condemn(4)
+    meter.markFailed(4)
     meter.misses(4, 0, true)
     expect(meter.mistakes('node').atMs).toEqual([])
   })
 
   test('passes no suspicions on to its replacement', () => {
-    meter.condemn(4)
+    meter.markFailed(4)
     everybodyMisses(4)
     meter.replace(4)
     nowMs = 10
@@ -110,8 +110,8 @@ test('only the receiver of a broken link is right to suspect', () => {
 })
 
 test('simultaneous updates count as one view change', () => {
-  meter.condemn(3)
-  meter.condemn(4)
+  meter.markFailed(3)
+  meter.markFailed(4)
   everybodyMisses(3, true, [0, 1, 2])
   everybodyMisses(4, true, [0, 1])
   nowMs = 1

@@ -2,15 +2,15 @@ import { describe, expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../../src/lab/accuracy/protocols/protocols.js'
 import { Configuration, OBSERVERS } from '../../../../src/lab/accuracy/protocols/rapid/configuration.js'
 import { CutDetector } from '../../../../src/lab/accuracy/protocols/rapid/cut-detector.js'
-import type { Arena } from '../../../../src/lab/accuracy/protocols/testbed.js'
+import type { Testbed } from '../../../../src/lab/accuracy/protocols/testbed.js'
 
 const everybody = (size: number): number[] => Array.from({ length: size }, (_, node) => node)
 
-function cluster(size: number): Arena {
+function cluster(size: number): Testbed {
   const rapid = PROTOCOLS.find(({ name }) => name === 'rapid')!
-  const arena = rapid.create({ size, seed: 1, removes: true }, rapid.intervalMs)
-  arena.clock.runFor(5000)
-  return arena
+  const testbed = rapid.create({ size, seed: 1, removes: true }, rapid.intervalMs)
+  testbed.clock.runFor(5000)
+  return testbed
 }
 
 describe('a Rapid configuration', () => {
@@ -34,55 +34,55 @@ describe('a Rapid configuration', () => {
 
 describe('a cut', () => {
   const view = new Configuration(0, everybody(100))
-  const accuse = (cuts: CutDetector, subject: number, times: number): void => {
-    for (const observer of view.observersOf(subject).slice(0, times)) cuts.accuse(subject, observer)
+  const alert = (cuts: CutDetector, subject: number, times: number): void => {
+    for (const observer of view.observersOf(subject).slice(0, times)) cuts.alert(subject, observer)
   }
 
   test('requires nine of ten observers', () => {
     const cuts = new CutDetector(view)
-    accuse(cuts, 5, 8)
+    alert(cuts, 5, 8)
     expect(cuts.cut()).toEqual([])
-    accuse(cuts, 5, 9)
+    alert(cuts, 5, 9)
     expect(cuts.cut()).toEqual([5])
   })
 
   test('waits for a member with three to eight alerts, but not with two', () => {
     const cuts = new CutDetector(view)
-    accuse(cuts, 5, 10)
-    accuse(cuts, 6, 2)
+    alert(cuts, 5, 10)
+    alert(cuts, 6, 2)
     expect(cuts.cut()).toEqual([5])
-    accuse(cuts, 6, 3)
+    alert(cuts, 6, 3)
     expect(cuts.cut()).toEqual([])
-    accuse(cuts, 6, 9)
+    alert(cuts, 6, 9)
     expect(cuts.cut()).toEqual([5, 6])
   })
 
   test('counts implicit alerts from failed observers', () => {
     const cuts = new CutDetector(view)
     const [observer] = view.observersOf(5)
-    accuse(cuts, observer!, 10)
-    for (const other of view.observersOf(5).slice(2)) cuts.accuse(5, other)
+    alert(cuts, observer!, 10)
+    for (const other of view.observersOf(5).slice(2)) cuts.alert(5, other)
     expect(cuts.cut().sort()).toEqual([5, observer!].sort())
   })
 })
 
 describe('a Rapid cluster', () => {
   test('removes a rack in one change of view, everywhere', () => {
-    const arena = cluster(60)
-    for (const node of [3, 17, 40]) arena.crash(node, 'silent')
-    arena.clock.runFor(20_000)
-    expect(Math.max(...arena.meter.detectedAfterMs('cluster'))).toBeLessThan(10_000)
-    expect(arena.meter.viewChanges()).toBe(1)
-    expect(arena.meter.mistakes('node').atMs).toEqual([])
+    const testbed = cluster(60)
+    for (const node of [3, 17, 40]) testbed.crash(node, 'silent')
+    testbed.clock.runFor(20_000)
+    expect(Math.max(...testbed.meter.detectedAfterMs('cluster'))).toBeLessThan(10_000)
+    expect(testbed.meter.viewChanges()).toBe(1)
+    expect(testbed.meter.mistakes('node').atMs).toEqual([])
   })
 
   test('keeps a member that one of its observers does not hear', () => {
-    const arena = cluster(60)
-    const [subject] = arena.subjectsOf(0)
-    arena.cut(subject!, 0)
-    arena.meter.sever(0, subject!)
-    arena.clock.runFor(60_000)
-    expect(arena.meter.detectedAfterMs('link')[0]).toBeLessThan(10_000)
-    expect(arena.meter.mistakes('node').atMs).toEqual([])
+    const testbed = cluster(60)
+    const [subject] = testbed.subjectsOf(0)
+    testbed.cut(subject!, 0)
+    testbed.meter.sever(0, subject!)
+    testbed.clock.runFor(60_000)
+    expect(testbed.meter.detectedAfterMs('link')[0]).toBeLessThan(10_000)
+    expect(testbed.meter.mistakes('node').atMs).toEqual([])
   })
 })

@@ -11,10 +11,10 @@ import {
   suspicionMs,
 } from '../../../../src/lab/accuracy/protocols/swim/settings.js'
 import { type SwimMessage, SwimNode } from '../../../../src/lab/accuracy/protocols/swim/swim-node.js'
-import { ALL, type Arena } from '../../../../src/lab/accuracy/protocols/testbed.js'
+import { ALL, type Testbed } from '../../../../src/lab/accuracy/protocols/testbed.js'
 import { createRandom } from '../../../../src/time/random.js'
 
-function cluster(size: number, seed: number, settings: SwimSettings = SWIM): Arena {
+function cluster(size: number, seed: number, settings: SwimSettings = SWIM): Testbed {
   return new DatagramWorld<SwimMessage>({ size, seed }, (port) => new SwimNode(port, settings))
 }
 
@@ -26,11 +26,11 @@ describe('SWIM', () => {
       const crashes = 250
       let periods = 0
       for (let seed = 0; seed < crashes; seed++) {
-        const arena = cluster(size, seed)
-        arena.clock.runFor(SWIM.periodMs * (2 + random()))
-        arena.crash(0, 'silent')
-        arena.clock.runFor(12 * SWIM.periodMs)
-        const [noticedMs] = arena.meter.detectedAfterMs('link')
+        const testbed = cluster(size, seed)
+        testbed.clock.runFor(SWIM.periodMs * (2 + random()))
+        testbed.crash(0, 'silent')
+        testbed.clock.runFor(12 * SWIM.periodMs)
+        const [noticedMs] = testbed.meter.detectedAfterMs('link')
         // The suspicion starts at the end of the probe's period.
         periods += Math.ceil(noticedMs! / SWIM.periodMs - 1)
       }
@@ -39,32 +39,32 @@ describe('SWIM', () => {
   )
 
   test.each([10, 100])('each of %i members sends two messages a period, whatever their number', (size) => {
-    const arena = cluster(size, 1)
-    const before = arena.traffic().messages
-    arena.clock.runFor(100 * SWIM.periodMs)
-    expect((arena.traffic().messages - before) / (100 * size)).toBeCloseTo(2, 1)
+    const testbed = cluster(size, 1)
+    const before = testbed.traffic().messages
+    testbed.clock.runFor(100 * SWIM.periodMs)
+    expect((testbed.traffic().messages - before) / (100 * size)).toBeCloseTo(2, 1)
   })
 
   test("matches the paper's false-positive rate at 10% loss", () => {
     const [size, periods, arrives] = [50, 600, 0.9]
-    const arena = cluster(size, 3)
-    arena.lose(ALL, ALL, 1 - arrives)
-    arena.clock.runFor(periods * SWIM.periodMs)
+    const testbed = cluster(size, 3)
+    testbed.lose(ALL, ALL, 1 - arrives)
+    testbed.clock.runFor(periods * SWIM.periodMs)
     // The direct probe and all three indirect probes fail.
     const expected = size * periods * (1 - arrives ** 2) * (1 - arrives ** 4) ** 3
-    const seen = arena.meter.mistakes('link').atMs.length
+    const seen = testbed.meter.mistakes('link').atMs.length
     expect(seen).toBeGreaterThan(0.8 * expected)
     expect(seen).toBeLessThan(1.2 * expected)
   })
 
   test('a live member refutes being declared dead', () => {
-    const arena = cluster(20, 1)
-    arena.freeze(0, 40_000)
-    arena.clock.runFor(30_000)
-    expect(arena.meter.mistakes('cluster').atMs).toHaveLength(1)
-    arena.clock.runFor(15_000)
-    arena.meter.finish()
-    expect(arena.meter.mistakes('cluster').totalMs).toBeLessThan(33_000)
+    const testbed = cluster(20, 1)
+    testbed.freeze(0, 40_000)
+    testbed.clock.runFor(30_000)
+    expect(testbed.meter.mistakes('cluster').atMs).toHaveLength(1)
+    testbed.clock.runFor(15_000)
+    testbed.meter.finish()
+    expect(testbed.meter.mistakes('cluster').totalMs).toBeLessThan(33_000)
   })
 })
 
@@ -93,9 +93,9 @@ describe('Lifeguard', () => {
   test('reduces false positives under starvation a hundredfold', () => {
     const missed = (name: string): number => {
       const { create, budgetIntervalMs } = PROTOCOLS.find((protocol) => protocol.name === name)!
-      const arena = create({ size: 128, seed: 1, removes: false }, budgetIntervalMs)
-      starvation(true)[0]!.happen(arena, createRandom(1))
-      return arena.meter.mistakes('node').atMs.length
+      const testbed = create({ size: 128, seed: 1, removes: false }, budgetIntervalMs)
+      starvation(true)[0]!.happen(testbed, createRandom(1))
+      return testbed.meter.mistakes('node').atMs.length
     }
     expect(missed('swim')).toBeGreaterThan(100 * Math.max(1, missed('swim-lifeguard')))
   })

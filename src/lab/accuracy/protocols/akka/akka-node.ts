@@ -77,7 +77,7 @@ export class AkkaNode implements Process<AkkaMessage> {
 
   receive(from: number, message: AkkaMessage): void {
     // Inform a removed member of its removal, so that it stops.
-    if (this.view.removed.includes(from)) return this.tell(from, false)
+    if (this.view.removed.includes(from)) return this.sendView(from, false)
     switch (message.kind) {
       case 'beat':
         return this.port.send(from, { kind: 'answer' }, BEAT_BYTES)
@@ -86,7 +86,7 @@ export class AkkaNode implements Process<AkkaMessage> {
       case 'gossip':
         if (message.view === this.view) return
         this.merge(message.view)
-        if (message.wantsAnswer && message.view !== this.view) this.tell(from, false)
+        if (message.wantsAnswer && message.view !== this.view) this.sendView(from, false)
     }
   }
 
@@ -132,11 +132,11 @@ export class AkkaNode implements Process<AkkaMessage> {
     const { port, view } = this
     const absent = new Set([port.self, ...view.removed, ...this.unreachable()])
     const others = view.rows.map((_, node) => node).filter((node) => !absent.has(node))
-    if (others.length > 0) this.tell(others[randomInteger(port.random, 0, others.length - 1)]!, true)
+    if (others.length > 0) this.sendView(others[randomInteger(port.random, 0, others.length - 1)]!, true)
   }
 
   /** Sends the view. Until the first reachability change, only the versions count as traffic. */
-  private tell(to: number, wantsAnswer: boolean): void {
+  private sendView(to: number, wantsAnswer: boolean): void {
     const isQuiet = this.view.rows.every(({ version }) => version === 0)
     const bytes = this.port.size * (isQuiet ? VERSION_BYTES : VERSION_BYTES + MEMBER_BYTES)
     this.port.send(to, { kind: 'gossip', view: this.view, wantsAnswer }, bytes)

@@ -1,7 +1,7 @@
 /** Crash and restart experiments: S0, S12 and S14 to S17. */
 import type { Random } from '../../../../time/random.js'
-import { type Play, runsOf } from '../experiment.js'
-import { ALL, type Arena } from '../testbed.js'
+import { type Experiment, runsOf } from '../experiment.js'
+import { ALL, type Testbed } from '../testbed.js'
 
 const SECOND_MS = 1000
 /** One packet in 500,000, as in a quiet data centre. */
@@ -9,7 +9,7 @@ const QUIET_LOSS = 2e-6
 /** Enough time for the slowest protocol to inform every node. */
 const DETECTED_MS = 25 * SECOND_MS
 
-export function quiet(quick: boolean): Play[] {
+export function quiet(quick: boolean): Experiment[] {
   return [
     {
       scenario: 'S0',
@@ -18,30 +18,30 @@ export function quiet(quick: boolean): Play[] {
       runs: runsOf(quick),
       fastRuns: 1,
       levels: ['link', 'node', 'cluster'],
-      happen: (arena, random) => {
-        arena.lose(ALL, ALL, QUIET_LOSS)
-        crashInTurn(arena, random, quick ? 3 : 10, (node) => arena.crash(node, 'silent'))
+      happen: (testbed, random) => {
+        testbed.lose(ALL, ALL, QUIET_LOSS)
+        crashInTurn(testbed, random, quick ? 3 : 10, (node) => testbed.crash(node, 'silent'))
       },
     },
   ]
 }
 
 /** Compares kinds of failure, with and without closed connections. S0 covers power loss. */
-export function crashes(quick: boolean): Play[] {
-  const kinds: Readonly<Record<string, (arena: Arena, node: number) => void>> = {
-    killed: (arena, node) => arena.crash(node, 'killed'),
-    stopped: (arena, node) => {
-      arena.meter.condemn(node)
-      arena.freeze(node, Number.MAX_SAFE_INTEGER)
+export function crashes(quick: boolean): Experiment[] {
+  const kinds: Readonly<Record<string, (testbed: Testbed, node: number) => void>> = {
+    killed: (testbed, node) => testbed.crash(node, 'killed'),
+    stopped: (testbed, node) => {
+      testbed.meter.markFailed(node)
+      testbed.freeze(node, Number.MAX_SAFE_INTEGER)
     },
-    'cut off': (arena, node) => {
-      arena.meter.condemn(node)
-      arena.cut(node, ALL)
-      arena.cut(ALL, node)
+    'cut off': (testbed, node) => {
+      testbed.meter.markFailed(node)
+      testbed.cut(node, ALL)
+      testbed.cut(ALL, node)
     },
-    'is not heard': (arena, node) => {
-      arena.meter.condemn(node)
-      arena.cut(node, ALL)
+    'is not heard': (testbed, node) => {
+      testbed.meter.markFailed(node)
+      testbed.cut(node, ALL)
     },
   }
   return Object.entries(kinds)
@@ -54,12 +54,12 @@ export function crashes(quick: boolean): Play[] {
       runs: runsOf(quick),
       parts: crash === 'killed' && !quick ? ['refusals'] : [],
       levels: ['node', 'cluster'],
-      happen: (arena, random) => crashInTurn(arena, random, 3, (node) => strike(arena, node)),
+      happen: (testbed, random) => crashInTurn(testbed, random, 3, (node) => strike(testbed, node)),
     }))
 }
 
 /** Crashes one node in 25 within 0.2 s. */
-export function rack(quick: boolean): Play[] {
+export function rack(quick: boolean): Experiment[] {
   return [
     {
       scenario: 'S14',
@@ -68,29 +68,29 @@ export function rack(quick: boolean): Play[] {
       runs: runsOf(quick),
       levels: ['node', 'cluster'],
       removes: true,
-      happen: (arena, random) => {
-        for (let node = 0; node < arena.size; node += 25)
-          arena.clock.schedule(random() * 200, () => arena.crash(node, 'silent'))
-        arena.clock.runFor((quick ? 30 : 40) * SECOND_MS)
+      happen: (testbed, random) => {
+        for (let node = 0; node < testbed.size; node += 25)
+          testbed.clock.schedule(random() * 200, () => testbed.crash(node, 'silent'))
+        testbed.clock.runFor((quick ? 30 : 40) * SECOND_MS)
       },
     },
   ]
 }
 
 /** Kills one node at a time, restarts it after 0.2 to 3 s, and waits 5 s. */
-export function restarts(quick: boolean): Play[] {
+export function restarts(quick: boolean): Experiment[] {
   return [
     {
       scenario: 'S15',
       size: 30,
       runs: runsOf(quick),
       levels: ['node', 'cluster'],
-      happen: (arena, random) => {
+      happen: (testbed, random) => {
         for (let node = 0; node < (quick ? 3 : 10); node++) {
-          arena.crash(node, 'killed')
-          arena.clock.runFor(200 + random() * 2800)
-          arena.restart(node)
-          arena.clock.runFor(5 * SECOND_MS)
+          testbed.crash(node, 'killed')
+          testbed.clock.runFor(200 + random() * 2800)
+          testbed.restart(node)
+          testbed.clock.runFor(5 * SECOND_MS)
         }
       },
     },
@@ -98,27 +98,27 @@ export function restarts(quick: boolean): Play[] {
 }
 
 /** Kills 10% of the nodes every 20 s and restarts them after 0.5 s. */
-export function deployment(quick: boolean): Play[] {
+export function deployment(quick: boolean): Experiment[] {
   return [
     {
       scenario: 'S16',
       size: 30,
       runs: runsOf(quick),
       levels: ['node', 'cluster'],
-      happen: (arena) => {
+      happen: (testbed) => {
         for (let wave = 0; wave < (quick ? 1 : 4); wave++) {
           const nodes = [3 * wave, 3 * wave + 1, 3 * wave + 2]
-          for (const node of nodes) arena.crash(node, 'killed')
-          arena.clock.runFor(SECOND_MS / 2)
-          for (const node of nodes) arena.restart(node)
-          arena.clock.runFor(20 * SECOND_MS)
+          for (const node of nodes) testbed.crash(node, 'killed')
+          testbed.clock.runFor(SECOND_MS / 2)
+          for (const node of nodes) testbed.restart(node)
+          testbed.clock.runFor(20 * SECOND_MS)
         }
       },
     },
   ]
 }
 
-export function neverReading(quick: boolean): Play[] {
+export function neverReading(quick: boolean): Experiment[] {
   return [
     {
       scenario: 'S17',
@@ -128,20 +128,20 @@ export function neverReading(quick: boolean): Play[] {
       // Others still hear a skein node that receives nothing. It sees itself in a minority and downs itself.
       removes: true,
       levels: ['node', 'cluster'],
-      happen: (arena, random) =>
-        crashInTurn(arena, random, 2, (node) => {
-          arena.meter.condemn(node)
-          arena.stuff(node)
+      happen: (testbed, random) =>
+        crashInTurn(testbed, random, 2, (node) => {
+          testbed.meter.markFailed(node)
+          testbed.stopReading(node)
         }),
     },
   ]
 }
 
 /** Fails `count` nodes at random protocol phases, leaving time to detect each one. */
-function crashInTurn(arena: Arena, random: Random, count: number, strike: (node: number) => void): void {
+function crashInTurn(testbed: Testbed, random: Random, count: number, strike: (node: number) => void): void {
   for (let turn = 0; turn < count; turn++) {
-    arena.clock.runFor(random() * SECOND_MS)
-    strike(Math.floor((turn * arena.size) / count))
-    arena.clock.runFor(DETECTED_MS)
+    testbed.clock.runFor(random() * SECOND_MS)
+    strike(Math.floor((turn * testbed.size) / count))
+    testbed.clock.runFor(DETECTED_MS)
   }
 }

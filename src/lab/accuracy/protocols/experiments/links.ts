@@ -1,7 +1,7 @@
 /** Packet loss experiments: S2, S3 and S9 to S11. */
 import type { Random } from '../../../../time/random.js'
-import { type Play, runsOf } from '../experiment.js'
-import { ALL, type Arena } from '../testbed.js'
+import { type Experiment, runsOf } from '../experiment.js'
+import { ALL, type Testbed } from '../testbed.js'
 
 const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS
@@ -10,26 +10,26 @@ const MINUTE_MS = 60 * SECOND_MS
  * Models intercontinental links. Each pair has outages like those measured between JAIST and EPFL
  * (Hayashibara 2004): 814 in a week, mostly of 0.1 s and up to 109 s.
  */
-export function wideArea(quick: boolean): Play[] {
+export function wideArea(quick: boolean): Experiment[] {
   return [
     {
       scenario: 'S2',
       size: 30,
       runs: runsOf(quick),
       levels: ['link', 'node', 'cluster'],
-      happen: (arena, random) => {
-        arena.delay({ minMs: 60, maxMs: 75 })
+      happen: (testbed, random) => {
+        testbed.delay({ minMs: 60, maxMs: 75 })
         const betweenMs = (7 * 24 * 60 * MINUTE_MS) / 814
-        for (let a = 0; a < arena.size; a++)
+        for (let a = 0; a < testbed.size; a++)
           for (let b = 0; b < a; b++) {
             const next = (): void => {
               const forMs = outageMs(random)
-              cutPair(arena, a, b, forMs)
-              arena.clock.schedule(forMs - Math.log(1 - random()) * betweenMs, next)
+              cutPair(testbed, a, b, forMs)
+              testbed.clock.schedule(forMs - Math.log(1 - random()) * betweenMs, next)
             }
-            arena.clock.schedule(-Math.log(1 - random()) * betweenMs, next)
+            testbed.clock.schedule(-Math.log(1 - random()) * betweenMs, next)
           }
-        arena.clock.runFor((quick ? 0.5 : 7) * MINUTE_MS)
+        testbed.clock.runFor((quick ? 0.5 : 7) * MINUTE_MS)
       },
     },
   ]
@@ -41,16 +41,16 @@ function outageMs(random: Random): number {
   return 100 * (1 - random() * (1 - 1093 ** -shape)) ** (-1 / shape)
 }
 
-function cutPair(arena: Arena, a: number, b: number, forMs: number): void {
-  arena.cut(a, b)
-  arena.cut(b, a)
-  arena.clock.schedule(forMs, () => {
-    arena.heal(a, b)
-    arena.heal(b, a)
+function cutPair(testbed: Testbed, a: number, b: number, forMs: number): void {
+  testbed.cut(a, b)
+  testbed.cut(b, a)
+  testbed.clock.schedule(forMs, () => {
+    testbed.heal(a, b)
+    testbed.heal(b, a)
   })
 }
 
-export function randomLoss(quick: boolean): Play[] {
+export function randomLoss(quick: boolean): Experiment[] {
   return (quick ? [0.1] : [0.01, 0.05, 0.1, 0.3]).map((loss) => ({
     scenario: 'S3',
     parameters: { loss },
@@ -58,15 +58,15 @@ export function randomLoss(quick: boolean): Play[] {
     runs: runsOf(quick),
     parts: loss === 0.3 ? ['sendTimes'] : [],
     levels: ['link', 'node'],
-    happen: (arena) => {
-      arena.lose(ALL, ALL, loss)
-      arena.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
+    happen: (testbed) => {
+      testbed.lose(ALL, ALL, loss)
+      testbed.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
     },
   }))
 }
 
 /** Breaks five monitored links. Each observer should notice, but no member should be removed. */
-export function badLink(quick: boolean): Play[] {
+export function badLink(quick: boolean): Experiment[] {
   const size = quick ? 30 : 100
   return (quick ? ['both ways'] : ['both ways', 'one way']).map((way) => ({
     scenario: 'S9',
@@ -75,22 +75,22 @@ export function badLink(quick: boolean): Play[] {
     runs: runsOf(quick),
     levels: ['link', 'node', 'cluster'],
     removes: true,
-    happen: (arena) => {
+    happen: (testbed) => {
       for (let observer = 0; observer < size; observer += size / 5) {
-        const subject = arena.subjectsOf(observer)[0]!
-        arena.cut(subject, observer)
-        arena.meter.sever(observer, subject)
+        const subject = testbed.subjectsOf(observer)[0]!
+        testbed.cut(subject, observer)
+        testbed.meter.sever(observer, subject)
         if (way === 'one way') continue
-        arena.cut(observer, subject)
-        if (arena.subjectsOf(subject).includes(observer)) arena.meter.sever(subject, observer)
+        testbed.cut(observer, subject)
+        if (testbed.subjectsOf(subject).includes(observer)) testbed.meter.sever(subject, observer)
       }
-      arena.clock.runFor((quick ? 0.5 : 1) * MINUTE_MS)
+      testbed.clock.runFor((quick ? 0.5 : 1) * MINUTE_MS)
     },
   }))
 }
 
 /** Toggles the inbound traffic of faulty nodes. A protocol should reach one stable decision. */
-export function flapping(quick: boolean): Play[] {
+export function flapping(quick: boolean): Experiment[] {
   return (quick ? [20_000] : [20_000, 5000, 2000, 200]).map((turnMs) => ({
     scenario: 'S10',
     aim: 'fast',
@@ -100,22 +100,22 @@ export function flapping(quick: boolean): Play[] {
     parts: turnMs === 5000 ? ['flapDamping'] : [],
     levels: ['node', 'cluster'],
     removes: true,
-    happen: (arena) => {
-      for (const node of faultyOf(arena)) {
-        arena.meter.condemn(node)
+    happen: (testbed) => {
+      for (const node of faultyOf(testbed)) {
+        testbed.meter.markFailed(node)
         const turn = (isDeaf: boolean): void => {
-          if (isDeaf) arena.cut(ALL, node)
-          else arena.heal(ALL, node)
-          arena.clock.schedule(turnMs, () => turn(!isDeaf))
+          if (isDeaf) testbed.cut(ALL, node)
+          else testbed.heal(ALL, node)
+          testbed.clock.schedule(turnMs, () => turn(!isDeaf))
         }
         turn(true)
       }
-      arena.clock.runFor((quick ? 1 : 2) * MINUTE_MS)
+      testbed.clock.runFor((quick ? 1 : 2) * MINUTE_MS)
     },
   }))
 }
 
-export function heavyLoss(quick: boolean): Play[] {
+export function heavyLoss(quick: boolean): Experiment[] {
   const kinds: Readonly<Record<string, readonly [boolean, boolean]>> = {
     'of what they send': [true, false],
     'of what they should hear': [false, true],
@@ -130,18 +130,18 @@ export function heavyLoss(quick: boolean): Play[] {
       runs: runsOf(quick),
       levels: ['node', 'cluster'],
       removes: true,
-      happen: (arena) => {
-        for (const node of faultyOf(arena)) {
-          arena.meter.condemn(node)
-          if (out) arena.lose(node, ALL, 0.8)
-          if (into) arena.lose(ALL, node, 0.8)
+      happen: (testbed) => {
+        for (const node of faultyOf(testbed)) {
+          testbed.meter.markFailed(node)
+          if (out) testbed.lose(node, ALL, 0.8)
+          if (into) testbed.lose(ALL, node, 0.8)
         }
-        arena.clock.runFor(MINUTE_MS)
+        testbed.clock.runFor(MINUTE_MS)
       },
     }))
 }
 
 /** Selects 1% of the nodes, and at least one. */
-function faultyOf({ size }: Arena): number[] {
+function faultyOf({ size }: Testbed): number[] {
   return Array.from({ length: Math.ceil(size / 100) }, (_, i) => 50 * i)
 }

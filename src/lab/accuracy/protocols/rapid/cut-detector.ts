@@ -10,42 +10,42 @@ const LOW = 3
 
 export class CutDetector {
   /** The observers that have raised an alert about each subject in this configuration. */
-  private readonly accusers = new Map<number, Set<number>>()
+  private readonly alertsBySubject = new Map<number, Set<number>>()
 
   constructor(
     private readonly configuration: Configuration,
     private readonly low = LOW,
   ) {}
 
-  accuse(subject: number, observer: number): void {
-    const known = this.accusers.get(subject)
-    if (known === undefined) this.accusers.set(subject, new Set([observer]))
+  alert(subject: number, observer: number): void {
+    const known = this.alertsBySubject.get(subject)
+    if (known === undefined) this.alertsBySubject.set(subject, new Set([observer]))
     else known.add(observer)
   }
 
   /** Returns the members with at least L but fewer than H alerts. */
   undecided(): number[] {
-    return this.accusedBy(this.low, HIGH - 1)
+    return this.withAlerts(this.low, HIGH - 1)
   }
 
   /** Returns the members to remove together, or none while any member is undecided. */
   cut(): number[] {
-    this.accuseImplicitly()
+    this.addImplicitAlerts()
     if (this.undecided().length > 0) return []
-    return this.accusedBy(HIGH, OBSERVERS).sort((a, b) => a - b)
+    return this.withAlerts(HIGH, OBSERVERS).sort((a, b) => a - b)
   }
 
   /** Adds implicit alerts between suspects, because a failed observer cannot send its own. */
-  private accuseImplicitly(): void {
-    const suspects = new Set(this.accusedBy(this.low, OBSERVERS))
+  private addImplicitAlerts(): void {
+    const suspects = new Set(this.withAlerts(this.low, OBSERVERS))
     if (suspects.size < 2) return
     for (const subject of suspects)
       for (const observer of this.configuration.observersOf(subject))
-        if (suspects.has(observer)) this.accuse(subject, observer)
+        if (suspects.has(observer)) this.alert(subject, observer)
   }
 
-  private accusedBy(least: number, most: number): number[] {
-    return [...this.accusers]
+  private withAlerts(least: number, most: number): number[] {
+    return [...this.alertsBySubject]
       .filter(([, { size }]) => size >= least && size <= most)
       .map(([subject]) => subject)
   }

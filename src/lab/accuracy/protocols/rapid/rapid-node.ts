@@ -33,7 +33,7 @@ const FRAME_BYTES = 20
 interface Watch {
   failures: number
   answered: boolean
-  accused: boolean
+  hasAlerted: boolean
 }
 
 export class RapidNode implements Process<RapidMessage> {
@@ -71,7 +71,7 @@ export class RapidNode implements Process<RapidMessage> {
       if (watch !== undefined) watch.answered = true
     }
     // Send the current configuration to an outdated sender. This also informs removed members.
-    if (message.view < number) this.tellView(from)
+    if (message.view < number) this.sendView(from)
     if (message.view !== number) {
       if (message.kind === 'decision' && message.next.number > number) this.enter(message.next)
       return
@@ -96,16 +96,16 @@ export class RapidNode implements Process<RapidMessage> {
     for (const [subject, watch] of this.watches) {
       watch.failures = ((watch.failures << 1) | (watch.answered ? 0 : 1)) & ((1 << PROBES) - 1)
       watch.answered = false
-      if (!watch.accused && onesIn(watch.failures) >= (this.tuning.failedMax ?? FAILED_MAX))
-        this.accuse(subject)
+      if (!watch.hasAlerted && onesIn(watch.failures) >= (this.tuning.failedMax ?? FAILED_MAX))
+        this.alert(subject)
       this.send(subject, { kind: 'probe', view: this.configuration.number }, 1)
     }
     this.reinforce()
     this.port.after(this.intervalMs, () => this.tick())
   }
 
-  private accuse(subject: number): void {
-    this.watches.get(subject)!.accused = true
+  private alert(subject: number): void {
+    this.watches.get(subject)!.hasAlerted = true
     this.port.suspects(subject, true)
     if (this.alerts.length === 0) this.port.after(BATCH_MS, () => this.sendAlerts())
     this.alerts.push(subject)
@@ -120,7 +120,7 @@ export class RapidNode implements Process<RapidMessage> {
   }
 
   private onAlerts(observer: number, subjects: readonly number[]): void {
-    for (const subject of subjects) this.cuts.accuse(subject, observer)
+    for (const subject of subjects) this.cuts.alert(subject, observer)
     const cut = this.cuts.cut()
     const { number } = this.configuration
     if (cut.length === 0 || this.voters.has(this.port.self)) return
@@ -134,7 +134,7 @@ export class RapidNode implements Process<RapidMessage> {
     if (undecided.length === 0) this.undecidedSinceMs = undefined
     else this.undecidedSinceMs ??= this.port.nowMs()
     if (this.port.nowMs() - (this.undecidedSinceMs ?? this.port.nowMs()) < REINFORCE_AFTER_MS) return
-    for (const subject of undecided) if (this.watches.get(subject)?.accused === false) this.accuse(subject)
+    for (const subject of undecided) if (this.watches.get(subject)?.hasAlerted === false) this.alert(subject)
   }
 
   // --- views
@@ -176,11 +176,11 @@ export class RapidNode implements Process<RapidMessage> {
   private watchSubjects(): void {
     const subjects = new Set(this.configuration.subjectsOf(this.port.self))
     this.watches = new Map(
-      [...subjects].map((subject) => [subject, { failures: 0, answered: true, accused: false }]),
+      [...subjects].map((subject) => [subject, { failures: 0, answered: true, hasAlerted: false }]),
     )
   }
 
-  private tellView(to: number): void {
+  private sendView(to: number): void {
     const next = this.configuration
     this.send(to, { kind: 'decision', view: next.number, next }, next.members.length)
   }

@@ -11,7 +11,7 @@ export interface SwimSettings {
   /** k, the number of indirect probes. */
   readonly relays: number
   /** Maximum updates per message. */
-  readonly wordsMax: number
+  readonly updatesMax: number
   /** Each member sends each update `retransmit * log10(n + 1)` times. */
   readonly retransmit: number
   /** alpha: a suspicion lasts at least `suspicion * log10(n)` periods. */
@@ -40,7 +40,7 @@ export const SWIM: SwimSettings = {
   periodMs: 1000,
   answerWithinMs: 500,
   relays: 3,
-  wordsMax: 28,
+  updatesMax: 28,
   retransmit: 4,
   suspicion: 5,
   suspicionStretch: 1,

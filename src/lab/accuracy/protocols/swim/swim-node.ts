@@ -11,24 +11,28 @@ import { randomInteger } from '../../../../time/random.js'
 import type { Timer } from '../../../../time/virtual-clock.js'
 import type { Port, Process } from '../datagram-world.js'
 import { type SwimSettings, suspicionMs } from './settings.js'
-import { News, NO_NEWS, type Status, type Word } from './update-queue.js'
+import { NO_UPDATES, type Status, type Update, UpdateQueue } from './update-queue.js'
 
 export type SwimMessage =
   /** `number` identifies the probe. `pingFor` requests an indirect probe, and `noAnswer` is a nack. */
-  | { readonly kind: 'ping' | 'answer' | 'noAnswer'; readonly number: number; readonly news: readonly Word[] }
+  | {
+      readonly kind: 'ping' | 'answer' | 'noAnswer'
+      readonly number: number
+      readonly updates: readonly Update[]
+    }
   | {
       readonly kind: 'pingFor'
       readonly number: number
       readonly target: number
-      readonly news: readonly Word[]
+      readonly updates: readonly Update[]
     }
-  | { readonly kind: 'gossip'; readonly news: readonly Word[] }
+  | { readonly kind: 'gossip'; readonly updates: readonly Update[] }
 
 /** Sizes measured in the paper: 15 B per message and 20 B per update. */
 const MESSAGE_BYTES = 15
-const WORD_BYTES = 20
+const UPDATE_BYTES = 20
 /** A relay sends a nack after this share of the probe timeout. */
-const RELAY_PATIENCE = 0.8
+const NACK_AFTER_SHARE = 0.8
 
 interface Probe {
   readonly target: number
@@ -41,7 +45,7 @@ interface Probe {
 
 interface Suspicion {
   readonly sinceMs: number
-  readonly accusers: Set<number>
+  readonly confirmedBy: Set<number>
   timer: Timer
 }
 
@@ -49,7 +53,7 @@ export class SwimNode implements Process<SwimMessage> {
   private readonly statuses: Status[]
   private readonly incarnations: Int32Array
   private readonly suspicions = new Map<number, Suspicion>()
-  private readonly news: News
+  private readonly updates: UpdateQueue
   private readonly order: number[]
   private next = 0
   private probe: Probe | undefined
@@ -65,7 +69,7 @@ export class SwimNode implements Process<SwimMessage> {
   ) {
     this.statuses = new Array(port.size).fill('alive')
     this.incarnations = new Int32Array(port.size)
-    this.news = new News(settings.retransmit, port.size, settings.wordsMax)
+    this.updates = new UpdateQueue(settings.retransmit, port.size, settings.updatesMax)
     this.order = Array.from({ length: port.size }, (_, node) => node).filter((node) => node !== port.self)
     this.shuffle()
   }
@@ -77,10 +81,14 @@ export class SwimNode implements Process<SwimMessage> {
   }
 
   receive(from: number, message: SwimMessage): void {
-    for (const word of message.news) this.learn(word)
+    for (const update of message.updates) this.learn(update)
     switch (message.kind) {
       case 'ping':
-        return this.send(from, { kind: 'answer', number: message.number, news: this.newsFor(from, false) })
+        return this.send(from, {
+          kind: 'answer',
+          number: message.number,
+          updates: this.updatesFor(from, false),
+        })
       case 'pingFor':
         return this.pingFor(from, message.number, message.target)
       case 'answer':
@@ -118,7 +126,7 @@ export class SwimNode implements Process<SwimMessage> {
     this.send(target, {
       kind: 'ping',
       number: probe.number,
-      news: this.newsFor(target, this.settings.tellsSuspects),
+      updates: this.updatesFor(target, this.settings.tellsSuspects),
     })
     this.port.after(answerWithinMs, () => this.askOthers(probe))
   }
@@ -129,7 +137,7 @@ export class SwimNode implements Process<SwimMessage> {
     for (const relay of this.pickOthers(this.settings.relays, target)) {
       probe.relaysAsked += 1
       probe.silentRelays += 1
-      this.send(relay, { kind: 'pingFor', number, target, news: this.news.take() })
+      this.send(relay, { kind: 'pingFor', number, target, updates: this.updates.take() })
     }
   }
 
@@ -138,9 +146,9 @@ export class SwimNode implements Process<SwimMessage> {
     const { probe, settings } = this
     if (probe === undefined) return
     this.probe = undefined
-    if (probe.answered) return this.feel(-1)
+    if (probe.answered) return this.adjustHealth(-1)
     const failed = settings.countsOnlySilentRelays && probe.relaysAsked > 0 ? 0 : 1
-    this.feel(failed + probe.silentRelays)
+    this.adjustHealth(failed + probe.silentRelays)
     const incarnation = this.incarnations[probe.target]!
     this.port.suspects(probe.target, true)
     this.learn({ subject: probe.target, status: 'suspect', incarnation, from: this.port.self })
@@ -149,10 +157,14 @@ export class SwimNode implements Process<SwimMessage> {
   private pingFor(asker: number, number: number, target: number): void {
     const own = ++this.lastNumber
     this.relayed.set(own, { asker, number })
-    this.send(target, { kind: 'ping', number: own, news: this.newsFor(target, this.settings.tellsSuspects) })
-    this.port.after(this.settings.answerWithinMs * RELAY_PATIENCE, () => {
+    this.send(target, {
+      kind: 'ping',
+      number: own,
+      updates: this.updatesFor(target, this.settings.tellsSuspects),
+    })
+    this.port.after(this.settings.answerWithinMs * NACK_AFTER_SHARE, () => {
       if (this.relayed.delete(own) && this.settings.healthMax > 0)
-        this.send(asker, { kind: 'noAnswer', number, news: NO_NEWS })
+        this.send(asker, { kind: 'noAnswer', number, updates: NO_UPDATES })
     })
   }
 
@@ -160,7 +172,7 @@ export class SwimNode implements Process<SwimMessage> {
     const relayed = this.relayed.get(number)
     if (relayed !== undefined) {
       this.relayed.delete(number)
-      this.send(relayed.asker, { kind: 'answer', number: relayed.number, news: this.news.take() })
+      this.send(relayed.asker, { kind: 'answer', number: relayed.number, updates: this.updates.take() })
     } else if (this.probe?.number === number) {
       this.probe.answered = true
       this.port.suspects(this.probe.target, false)
@@ -169,53 +181,53 @@ export class SwimNode implements Process<SwimMessage> {
 
   // --- membership state
 
-  private learn(word: Word): void {
-    const { subject, status, incarnation } = word
-    if (subject === this.port.self) return this.contradict(word)
+  private learn(update: Update): void {
+    const { subject, status, incarnation } = update
+    if (subject === this.port.self) return this.refute(update)
     const known = this.incarnations[subject]!
     const current = this.statuses[subject]!
     if (status === 'alive') {
-      if (incarnation > known) this.accept(word)
+      if (incarnation > known) this.accept(update)
     } else if (incarnation < known || current === 'dead') {
       return
     } else if (status === 'suspect' && current === 'suspect' && incarnation === known) {
-      this.confirm(word)
+      this.confirm(update)
     } else {
-      this.accept(word)
+      this.accept(update)
     }
   }
 
-  private accept(word: Word): void {
-    const { subject, status, incarnation } = word
+  private accept(update: Update): void {
+    const { subject, status, incarnation } = update
     this.statuses[subject] = status
     this.incarnations[subject] = incarnation
-    this.news.add(word)
+    this.updates.add(update)
     this.suspicions.get(subject)?.timer.cancel()
     this.suspicions.delete(subject)
-    if (status === 'suspect') this.startSuspicion(word)
+    if (status === 'suspect') this.startSuspicion(update)
     if (status === 'alive') this.port.suspects(subject, false)
     this.port.misses(subject, status === 'dead')
   }
 
-  private startSuspicion({ subject, from }: Word): void {
+  private startSuspicion({ subject, from }: Update): void {
     const sinceMs = this.port.nowMs()
     const lastsMs = suspicionMs(this.settings, this.port.size, 0)
     const timer = this.port.after(lastsMs, () => this.declareDead(subject))
-    this.suspicions.set(subject, { sinceMs, accusers: new Set([from]), timer })
+    this.suspicions.set(subject, { sinceMs, confirmedBy: new Set([from]), timer })
   }
 
   /** Shortens the suspicion timeout on an independent confirmation. */
-  private confirm(word: Word): void {
-    const suspicion = this.suspicions.get(word.subject)
+  private confirm(update: Update): void {
+    const suspicion = this.suspicions.get(update.subject)
     const { confirmations } = this.settings
-    if (suspicion === undefined || suspicion.accusers.has(word.from)) return
-    if (suspicion.accusers.size > confirmations) return
-    suspicion.accusers.add(word.from)
-    this.news.add(word)
-    const lastsMs = suspicionMs(this.settings, this.port.size, suspicion.accusers.size - 1)
+    if (suspicion === undefined || suspicion.confirmedBy.has(update.from)) return
+    if (suspicion.confirmedBy.size > confirmations) return
+    suspicion.confirmedBy.add(update.from)
+    this.updates.add(update)
+    const lastsMs = suspicionMs(this.settings, this.port.size, suspicion.confirmedBy.size - 1)
     suspicion.timer.cancel()
     suspicion.timer = this.port.after(suspicion.sinceMs + lastsMs - this.port.nowMs(), () =>
-      this.declareDead(word.subject),
+      this.declareDead(update.subject),
     )
   }
 
@@ -224,15 +236,15 @@ export class SwimNode implements Process<SwimMessage> {
   }
 
   /** Refutes a suspicion of this member by raising its incarnation. */
-  private contradict({ status, incarnation }: Word): void {
+  private refute({ status, incarnation }: Update): void {
     const { self } = this.port
     if (status === 'alive' || incarnation < this.incarnations[self]!) return
     this.incarnations[self] = incarnation + 1
-    this.feel(1)
-    this.news.add({ subject: self, status: 'alive', incarnation: incarnation + 1, from: self })
+    this.adjustHealth(1)
+    this.updates.add({ subject: self, status: 'alive', incarnation: incarnation + 1, from: self })
   }
 
-  private feel(change: number): void {
+  private adjustHealth(change: number): void {
     this.health = Math.min(Math.max(0, this.health + change), this.settings.healthMax)
   }
 
@@ -242,23 +254,23 @@ export class SwimNode implements Process<SwimMessage> {
    * Returns the updates to piggyback, plus the receiver's own status if it is dead or (with `suspicions`)
    * suspect.
    */
-  private newsFor(to: number, suspicions: boolean): readonly Word[] {
-    const news = this.news.take()
+  private updatesFor(to: number, suspicions: boolean): readonly Update[] {
+    const updates = this.updates.take()
     const status = this.statuses[to]!
     const isTold = status === 'dead' || (status === 'suspect' && suspicions)
-    if (!isTold || news.some(({ subject }) => subject === to)) return news
-    return [...news, { subject: to, status, incarnation: this.incarnations[to]!, from: this.port.self }]
+    if (!isTold || updates.some(({ subject }) => subject === to)) return updates
+    return [...updates, { subject: to, status, incarnation: this.incarnations[to]!, from: this.port.self }]
   }
 
   private send(to: number, message: SwimMessage): void {
-    this.port.send(to, message, MESSAGE_BYTES + WORD_BYTES * message.news.length)
+    this.port.send(to, message, MESSAGE_BYTES + UPDATE_BYTES * message.updates.length)
   }
 
   private gossip(): void {
     const { everyMs, to } = this.settings.gossip
-    if (!this.news.isEmpty)
+    if (!this.updates.isEmpty)
       for (const other of this.pickOthers(to, this.port.self))
-        this.send(other, { kind: 'gossip', news: this.news.take() })
+        this.send(other, { kind: 'gossip', updates: this.updates.take() })
     this.port.after(everyMs, () => this.gossip())
   }
 

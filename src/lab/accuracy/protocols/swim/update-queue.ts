@@ -5,7 +5,7 @@
 
 export type Status = 'alive' | 'suspect' | 'dead'
 
-export interface Word {
+export interface Update {
   readonly subject: number
   readonly status: Status
   readonly incarnation: number
@@ -13,12 +13,12 @@ export interface Word {
   readonly from: number
 }
 
-export const NO_NEWS: readonly Word[] = []
-const UNSAID = -1
+export const NO_UPDATES: readonly Update[] = []
+const NOT_QUEUED = -1
 
-export class News {
+export class UpdateQueue {
   /** Indexed by transmission count, then by subject. */
-  private readonly words: readonly Map<number, Word>[]
+  private readonly updates: readonly Map<number, Update>[]
   /** The transmission count of each subject's update. */
   private readonly sent: Int8Array
   private count = 0
@@ -26,10 +26,10 @@ export class News {
   constructor(
     retransmit: number,
     members: number,
-    private readonly wordsMax: number,
+    private readonly updatesMax: number,
   ) {
-    this.words = Array.from({ length: Math.ceil(retransmit * Math.log10(members + 1)) }, () => new Map())
-    this.sent = new Int8Array(members).fill(UNSAID)
+    this.updates = Array.from({ length: Math.ceil(retransmit * Math.log10(members + 1)) }, () => new Map())
+    this.sent = new Int8Array(members).fill(NOT_QUEUED)
   }
 
   get isEmpty(): boolean {
@@ -37,40 +37,40 @@ export class News {
   }
 
   /** Replaces any queued update about the same member. */
-  add(word: Word): void {
-    this.remove(word.subject)
-    this.put(word, 0)
+  add(update: Update): void {
+    this.remove(update.subject)
+    this.put(update, 0)
   }
 
   /** Returns the updates for the next message and counts their transmission. */
-  take(): readonly Word[] {
-    if (this.count === 0) return NO_NEWS
-    const taken: Word[] = []
-    for (const words of this.words) {
-      for (const word of words.values()) {
-        if (taken.length === this.wordsMax) break
-        taken.push(word)
+  take(): readonly Update[] {
+    if (this.count === 0) return NO_UPDATES
+    const taken: Update[] = []
+    for (const updates of this.updates) {
+      for (const update of updates.values()) {
+        if (taken.length === this.updatesMax) break
+        taken.push(update)
       }
     }
-    for (const word of taken) {
-      const sent = this.sent[word.subject]! + 1
-      this.remove(word.subject)
-      if (sent < this.words.length) this.put(word, sent)
+    for (const update of taken) {
+      const sent = this.sent[update.subject]! + 1
+      this.remove(update.subject)
+      if (sent < this.updates.length) this.put(update, sent)
     }
     return taken
   }
 
-  private put(word: Word, sent: number): void {
-    this.words[sent]!.set(word.subject, word)
-    this.sent[word.subject] = sent
+  private put(update: Update, sent: number): void {
+    this.updates[sent]!.set(update.subject, update)
+    this.sent[update.subject] = sent
     this.count += 1
   }
 
   private remove(subject: number): void {
     const sent = this.sent[subject]!
-    if (sent === UNSAID) return
-    this.words[sent]!.delete(subject)
-    this.sent[subject] = UNSAID
+    if (sent === NOT_QUEUED) return
+    this.updates[sent]!.delete(subject)
+    this.sent[subject] = NOT_QUEUED
     this.count -= 1
   }
 }

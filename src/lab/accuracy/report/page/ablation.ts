@@ -13,18 +13,18 @@ export interface Loss {
   text(value: number): string
 }
 
-export const MORE_MISTAKES: Loss = {
+export const FALSE_POSITIVES: Loss = {
   label: 'false positives per node-day',
   measured: rateShown,
   text: countText,
 }
-export const LATER: Loss = { label: 'mean detection time', measured: detectionMs, text: timeText }
+export const DETECTION_TIME: Loss = { label: 'mean detection time', measured: detectionMs, text: timeText }
 
 const ROW_HEIGHT = 30
 
-export function drawAblation({ detector, standard, crippled }: Series, loss: Loss, width: number): Element {
+export function drawAblation({ detector, standard, ablations }: Series, loss: Loss, width: number): Element {
   const start = loss.measured(standard)
-  const bars = crippled
+  const bars = ablations
     .map((result) => ({
       part: wordsOf(String(result.parameters?.['without'])),
       value: loss.measured(result),

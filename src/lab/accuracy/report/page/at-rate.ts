@@ -4,7 +4,7 @@ import { detectionMs, type TimeAtRate } from '../../summary/curve.js'
 import {
   atRateText,
   countText,
-  mistakesText,
+  falsePositivesText,
   settingsText,
   timeText,
   withinText,
@@ -12,7 +12,7 @@ import {
 import type { Panel } from '../../summary/panel.js'
 import { rateOf, type Standing, standingsOf } from '../../summary/standing.js'
 import { horizontalAxis, timeAxis } from './axes.js'
-import { classOf, lookOf } from './series.js'
+import { classOf, styleOf } from './series.js'
 
 const ROW_HEIGHT = 19
 const CHARACTER_WIDTH = 6.4
@@ -68,7 +68,7 @@ export function drawAtRate(panel: Panel, width: number): Element {
 }
 
 function marksOf({ name, detector, time, defaultMs }: Row, inside: (ms: number) => number): Plot.Markish[] {
-  const { colour, mark } = lookOf(detector)
+  const { colour, mark } = styleOf(detector)
   const at = { y: () => name, className: `series ${classOf(detector)}` }
   const reached = time.ms > 0 ? [inside(time.ms)] : []
   const isEdge = time.edge !== undefined
@@ -110,7 +110,7 @@ function rowsOf({ series, usual, best, bestCurve, isWinner }: Standing): Row[] {
     title: [
       [detector, settingsText(curve[0]!)].filter(Boolean).join(', '),
       `${atRateText(time)}; confidence interval: ${withinText(time)}`,
-      `default: ${timeText(detectionMs(standard))}, ${mistakesText(standard)} false positives per day`,
+      `default: ${timeText(detectionMs(standard))}, ${falsePositivesText(standard)} false positives per day`,
     ].join('\n'),
   })
   if (bestCurve === settings) return [row(detector, usual, settings, isWinner)]

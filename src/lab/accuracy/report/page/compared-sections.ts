@@ -5,7 +5,7 @@ import { groupBy } from '../../summary/group.js'
 import { conditionsText, type Panel, panelsOf } from '../../summary/panel.js'
 import { drawAtRate } from './at-rate.js'
 import { distributionsOf, drawDistributions } from './detection-times.js'
-import { DISTRUST, drawTradeOff, type Measure, MISTAKES, sharedAxis } from './trade-off.js'
+import { drawTradeOff, FALSE_POSITIVES, type Measure, SUSPECTED_SHARE, sharedAxis } from './trade-off.js'
 
 export function comparedSections(
   results: readonly AccuracyResult[],
@@ -14,8 +14,8 @@ export function comparedSections(
   const distributed = panelsOf(results).filter((panel) => distributionsOf(panel).length > 0)
   return {
     '#at-rate > div': byScenario(panels, (panel) => panel.case, drawAtRate),
-    '#mistakes > div': tradeOffs(panels, MISTAKES),
-    '#distrust > div': tradeOffs(panels, DISTRUST),
+    '#mistakes > div': tradeOffs(panels, FALSE_POSITIVES),
+    '#distrust > div': tradeOffs(panels, SUSPECTED_SHARE),
     '#detection-times > div': byScenario(distributed, conditionsText, drawDistributions),
   }
 }

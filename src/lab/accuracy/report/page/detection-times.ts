@@ -4,7 +4,7 @@ import { timeText } from '../../summary/format.js'
 import type { Panel } from '../../summary/panel.js'
 import { settingShown } from '../../summary/standing.js'
 import { horizontalAxis, timeAxis } from './axes.js'
-import { classOf, lookOf } from './series.js'
+import { classOf, styleOf } from './series.js'
 
 interface Point {
   readonly detector: string
@@ -45,7 +45,7 @@ export function drawDistributions(panel: Panel, width: number): Element {
       horizontalAxis(x, timeText, 'time since the crash'),
       curves.map((points) => {
         const [{ detector }] = points as [Point]
-        const { colour, dashes } = lookOf(detector)
+        const { colour, dashes } = styleOf(detector)
         return Plot.line(points, {
           x: 'timeMs',
           y: 'share',

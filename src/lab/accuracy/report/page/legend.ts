@@ -1,7 +1,7 @@
 /** Draws the legend, whose buttons highlight detectors in all plots. */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
-import { classOf, lookOf } from './series.js'
+import { classOf, styleOf } from './series.js'
 
 const SWATCH = { width: 36, height: 16 } as const
 
@@ -12,7 +12,7 @@ export function drawLegend(container: HTMLElement, detectors: readonly string[])
     button.addEventListener('click', () => {
       if (!chosen.delete(detector)) chosen.add(detector)
       button.setAttribute('aria-pressed', String(chosen.has(detector)))
-      pointOut(chosen)
+      highlight(chosen)
     })
     return button
   })
@@ -20,7 +20,7 @@ export function drawLegend(container: HTMLElement, detectors: readonly string[])
 }
 
 /** Highlights through CSS rules, which also apply to plots drawn later. */
-function pointOut(detectors: ReadonlySet<string>): void {
+function highlight(detectors: ReadonlySet<string>): void {
   const classes = [...detectors].map(classOf)
   const others = classes.map((name) => `:not(.${name})`).join('')
   const bands = classes.map((name) => `.band.${name}`).join()
@@ -31,7 +31,7 @@ function pointOut(detectors: ReadonlySet<string>): void {
 const rules = document.head.appendChild(element('style'))
 
 function swatch(detector: string): Element {
-  const { colour, mark, dashes } = lookOf(detector)
+  const { colour, mark, dashes } = styleOf(detector)
   const options = { x: 0, y: 0 }
   return Plot.plot({
     ...SWATCH,

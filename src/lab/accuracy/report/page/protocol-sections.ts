@@ -2,12 +2,18 @@
 import type { Case, Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
-import { countText, meanDetectionText, mistakesText, settingsText, timeText } from '../../summary/format.js'
+import {
+  countText,
+  falsePositivesText,
+  meanDetectionText,
+  settingsText,
+  timeText,
+} from '../../summary/format.js'
 import { groupBy } from '../../summary/group.js'
 import { conditionsText, type Panel, panelsOf, type Series, widestViews } from '../../summary/panel.js'
 import { atHealthy } from '../../summary/pool.js'
 import { atBudget, bestAtBudget, winnerOf } from '../../summary/standing.js'
-import { drawAblation, LATER, MORE_MISTAKES } from './ablation.js'
+import { DETECTION_TIME, drawAblation, FALSE_POSITIVES } from './ablation.js'
 import { titleOf } from './compared-sections.js'
 import { drawRankings, type RankedValue, type Ranking } from './ranking.js'
 import { drawByConcurrency, drawTurns, turnsOf } from './starvation.js'
@@ -24,7 +30,7 @@ export function protocolSections(
     '#protocols > div': rankings(widestViews(panels)),
     '#starvation > .pair': byConcurrency(starved),
     '#starvation > .cells': byTurns(starved),
-    '#ablation > div': ablations(panels),
+    '#ablation > div': ablationDrawings(panels),
   }
 }
 
@@ -87,7 +93,7 @@ function tipOf(result: AccuracyResult): string {
   return [
     [detector, settingsText(result)].filter(Boolean).join(', '),
     `detection: ${meanDetectionText(result)}`,
-    `${mistakesText(result)} false positives per node-day (upper bound ${countText(mistakesUpper95)})`,
+    `${falsePositivesText(result)} false positives per node-day (upper bound ${countText(mistakesUpper95)})`,
     `${countText(messagesPerNodeSecond)} messages/s and ${countText(bytesPerNodeSecond)} bytes/s per node`,
   ].join('\n')
 }
@@ -117,14 +123,14 @@ function byTurns(results: readonly AccuracyResult[]): Drawing[] {
   }))
 }
 
-function ablations(panels: readonly Panel[]): Drawing[] {
+function ablationDrawings(panels: readonly Panel[]): Drawing[] {
   return panels.flatMap((panel) =>
     panel.series
-      .filter(({ crippled }) => crippled.length > 0)
+      .filter(({ ablations }) => ablations.length > 0)
       .map((series) => ({
         title: titleOf(panel),
         text: conditionsText(panel),
-        cases: [MORE_MISTAKES, LATER]
+        cases: [FALSE_POSITIVES, DETECTION_TIME]
           .filter(({ measured }) => measured(series.standard) > 0)
           .map((loss) => ({ name: loss.label, draw: (width: number) => drawAblation(series, loss, width) })),
       })),

@@ -3,7 +3,7 @@ import * as Plot from '@observablehq/plot'
 import { element } from '../../../../page/element.js'
 import { groupBy } from '../../summary/group.js'
 import { horizontalAxis, type LogAxis, logAxis } from './axes.js'
-import { classOf, lookOf } from './series.js'
+import { classOf, styleOf } from './series.js'
 
 export interface RowName {
   readonly name: string
@@ -137,7 +137,7 @@ function markers(placed: readonly Placed[], rows: readonly Row[]): Plot.Markish[
   const y = ({ row, lane }: Placed): number => rows[row]!.middle + lane * LANE_HEIGHT
   return [
     ...[...groupBy(placed, ({ detector }) => detector)].map(([detector, own]) => {
-      const { colour, mark } = lookOf(detector)
+      const { colour, mark } = styleOf(detector)
       const className = `series ${classOf(detector)}`
       return [
         Plot.ruleY(own, {

@@ -3,7 +3,14 @@ import { element } from '../../../../page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
-import { caseText, countText, mistakesText, settingsText, shareText, timeText } from '../../summary/format.js'
+import {
+  caseText,
+  countText,
+  falsePositivesText,
+  settingsText,
+  shareText,
+  timeText,
+} from '../../summary/format.js'
 
 const COLUMNS: readonly Column<AccuracyResult>[] = [
   { heading: 'Scenario', text: ({ scenario }) => scenario },
@@ -19,7 +26,7 @@ const COLUMNS: readonly Column<AccuracyResult>[] = [
   {
     heading: 'False positives/day',
     hint: 'per node; < marks the 95% upper bound if none was observed',
-    text: mistakesText,
+    text: falsePositivesText,
     value: rateShown,
   },
   numeric('Upper bound', ({ mistakesUpper95 }) => mistakesUpper95, countText),

@@ -6,7 +6,7 @@ type Family = 'skein' | 'deadline' | 'expected' | 'phi' | 'distribution' | 'swim
 /** The star is reserved for the best result. */
 type Mark = 'circle' | 'square' | 'diamond' | 'triangle' | 'cross' | 'wye'
 
-export interface Look {
+export interface SeriesStyle {
   readonly colour: string
   readonly mark: Mark
   readonly dashes: string
@@ -17,7 +17,7 @@ const DASHED = '7 3'
 const DOTTED = '1.5 3'
 const DASH_DOT = '8 3 1.5 3'
 
-const LOOKS: Readonly<Record<string, readonly [Family, Mark, string]>> = {
+const STYLES: Readonly<Record<string, readonly [Family, Mark, string]>> = {
   skein: ['skein', 'cross', SOLID],
   fixed: ['deadline', 'square', SOLID],
   chen: ['expected', 'circle', SOLID],
@@ -38,7 +38,7 @@ const LOOKS: Readonly<Record<string, readonly [Family, Mark, string]>> = {
 }
 
 /** Styles for custom detectors, assigned in order of first use. */
-const OWN_LOOKS: readonly (readonly [Family, Mark, string])[] = [
+const CUSTOM_STYLES: readonly (readonly [Family, Mark, string])[] = [
   ['own', 'circle', SOLID],
   ['own', 'triangle', DASHED],
   ['own', 'diamond', DOTTED],
@@ -48,18 +48,18 @@ const OWN_LOOKS: readonly (readonly [Family, Mark, string])[] = [
 ]
 const own: string[] = []
 
-export function lookOf(detector: string): Look {
+export function styleOf(detector: string): SeriesStyle {
   const name = nameOf(detector)
-  if (!Object.hasOwn(LOOKS, name) && !own.includes(name)) own.push(name)
+  if (!Object.hasOwn(STYLES, name) && !own.includes(name)) own.push(name)
   const [family, mark, dashes] = own.includes(name)
-    ? OWN_LOOKS[own.indexOf(name) % OWN_LOOKS.length]!
-    : LOOKS[name]!
+    ? CUSTOM_STYLES[own.indexOf(name) % CUSTOM_STYLES.length]!
+    : STYLES[name]!
   return { colour: `var(--${family})`, mark, dashes }
 }
 
 /** Sorts detectors by family, with custom detectors last. */
 export function inOrder(detectors: Iterable<string>): string[] {
-  const order = Object.keys(LOOKS)
+  const order = Object.keys(STYLES)
   const placeOf = (detector: string): number => {
     const place = order.indexOf(nameOf(detector))
     return place < 0 ? order.length : place

@@ -2,11 +2,11 @@
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { rateShown } from '../../summary/curve.js'
-import { countText, mistakesText, timeText } from '../../summary/format.js'
+import { countText, falsePositivesText, timeText } from '../../summary/format.js'
 import { groupBy } from '../../summary/group.js'
 import { pool } from '../../summary/pool.js'
 import { logAxis } from './axes.js'
-import { classOf, lookOf } from './series.js'
+import { classOf, styleOf } from './series.js'
 
 interface Step {
   readonly detector: string
@@ -49,14 +49,14 @@ function stepsOf(results: readonly AccuracyResult[]): Step[] {
         concurrent,
         rate: rateShown(result),
         isBound: result.mistakesPerNodeDay === 0,
-        title: `${result.detector}, ${concurrent} starved: ${mistakesText(result)} per node-day`,
+        title: `${result.detector}, ${concurrent} starved: ${falsePositivesText(result)} per node-day`,
       }
     })
     .sort((a, b) => a.concurrent - b.concurrent)
 }
 
 function curveOf(detector: string, steps: readonly Step[]): Plot.Markish[] {
-  const { colour, mark, dashes } = lookOf(detector)
+  const { colour, mark, dashes } = styleOf(detector)
   const at = { x: 'concurrent', y: 'rate', className: `series ${classOf(detector)}` } as const
   return [
     Plot.line(steps, { ...at, stroke: colour, strokeWidth: 1.75, strokeDasharray: dashes }),
@@ -75,7 +75,7 @@ export function drawTurns(results: readonly AccuracyResult[], rateMax: number, w
   const cells = turnsOf(results).map((result) => ({
     ...result.parameters,
     shade: Math.log1p(result.mistakesPerNodeDay) / Math.log1p(rateMax),
-    text: mistakesText(result),
+    text: falsePositivesText(result),
   }))
   const at = { x: 'frozenMs', y: 'runningMs' } as const
   return Plot.plot({

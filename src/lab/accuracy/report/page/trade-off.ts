@@ -2,11 +2,11 @@
 import * as Plot from '@observablehq/plot'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
-import { countText, mistakesText, settingsText, shareText, timeText } from '../../summary/format.js'
+import { countText, falsePositivesText, settingsText, shareText, timeText } from '../../summary/format.js'
 import type { Panel, Series } from '../../summary/panel.js'
 import { standingsOf } from '../../summary/standing.js'
 import { type Domain, horizontalAxis, type LogAxis, logAxis, timeAxis } from './axes.js'
-import { classOf, lookOf } from './series.js'
+import { classOf, styleOf } from './series.js'
 
 /** The metric on the y axis. */
 export interface Measure {
@@ -21,7 +21,7 @@ export interface Measure {
   readonly reference?: number
 }
 
-export const MISTAKES: Measure = {
+export const FALSE_POSITIVES: Measure = {
   label: 'false positives per node-day',
   measured: rateShown,
   upper: ({ mistakesUpper95 }) => mistakesUpper95,
@@ -31,7 +31,7 @@ export const MISTAKES: Measure = {
 }
 
 /** Plots 1 - P_A, because query accuracy itself is too close to 1 to compare. */
-export const DISTRUST: Measure = {
+export const SUSPECTED_SHARE: Measure = {
   label: 'share of time a live peer is suspected',
   measured: ({ pA }) => 1 - pA,
   upper: () => Number.NaN,
@@ -114,7 +114,7 @@ function pointsOf({ detector, settings, standard }: Series, { measured, upper }:
 function curveMarks(points: readonly Point[], isInside: (point: Point) => boolean): Plot.Markish[] {
   const [first] = points
   if (first === undefined) return []
-  const { colour, mark, dashes } = lookOf(first.detector)
+  const { colour, mark, dashes } = styleOf(first.detector)
   const className = `series ${classOf(first.detector)}`
   const standards = points.filter((point) => point.isStandard && isInside(point))
   const seen = points.filter(({ isBound }) => !isBound)
@@ -155,7 +155,7 @@ function titleOf({ result, detector, isStandard }: Point): string {
   return [
     [`${detector}${setting}`, settingsText(result), isStandard ? 'default' : ''].filter(Boolean).join(', '),
     `detection time: mean ${timeText(detectionMs(result))}, p99 ${timeText(result.tdP99Ms)}`,
-    `${mistakesText(result)} false positives per node-day (upper bound ${countText(result.mistakesUpper95)})`,
+    `${falsePositivesText(result)} false positives per node-day (upper bound ${countText(result.mistakesUpper95)})`,
     `query accuracy: ${shareText(result.pA)}`,
   ].join('\n')
 }

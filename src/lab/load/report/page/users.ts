@@ -4,7 +4,7 @@ import { element } from '../../../../page/element.js'
 import { timeText } from '../../../../page/words.js'
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
-import { countsText, harmText, namesText } from '../../verdicts/format.js'
+import { countsText, impactText, namesText } from '../../verdicts/format.js'
 import { numbers, table } from './table.js'
 
 const MARGINS = { marginLeft: 54, marginRight: 12, marginTop: 24 } as const
@@ -20,7 +20,7 @@ export function usersDrawings(results: readonly LoadResult[]): Drawing[] {
   const scale = [10 ** Math.floor(Math.log10(least)), 10 ** Math.ceil(Math.log10(most + 1))] as const
   return called.map((result) => {
     const users = result.users!
-    const harm = harmText(users.during, users.after)
+    const harm = impactText(users.during, users.after)
     return {
       title: nameOf(result, results),
       text:
