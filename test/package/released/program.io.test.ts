@@ -1,4 +1,4 @@
-/** A program that was written for the release, and uses all of it, compiles and runs against the built package. */
+/** A program that uses the whole API of 0.1.0 compiles and runs against the built package. */
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ts from 'typescript'
@@ -13,7 +13,7 @@ const SOURCE = join(ROOT, 'test/package/released/program')
 /** Compiling shares the processor with other tests. */
 const COMPILE_TIMEOUT_MS = 300_000
 
-/** What the program brings about. Most others take a stopped process, a broken disk, or long. */
+/** The events that the program triggers. Most others need a process pause, a disk failure or a long wait. */
 const ARRIVING = {
   cluster: `
     listening managementListening bootstrapDecided memberJoined memberUp memberLeft memberExited memberDowned

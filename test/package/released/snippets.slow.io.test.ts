@@ -1,44 +1,43 @@
-/** What the pages of the release showed runs unchanged, and prints what it printed. */
-import { readFileSync, rmSync } from 'node:fs'
-import { isDeepStrictEqual } from 'node:util'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+/** The snippets of earlier releases run unchanged, and print the documented output. */
+import { rmSync } from 'node:fs'
+import ts from 'typescript'
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { expectToRun, folderWith, PAGES, RUN_TIMEOUT_MS, TURN_TIMEOUT_MS } from '../../repo/docs/reader.js'
-import { type Snippet, snippetsOf } from '../../repo/docs/snippets.js'
+import type { Snippet } from '../../repo/docs/snippets.js'
 import { turn } from '../../repo/docs/turn.js'
+import { releasedSnippets } from './snippets.js'
 
-/** A copy, because a clone may lack the history. */
-const RELEASED = snippetsOf(readFileSync(new URL('./snippets.md', import.meta.url), 'utf8'))
-const TODAY = PAGES.flatMap(({ snippets }) => snippets)
-/** The others are run by test/repo/docs. */
-const CHANGED = RELEASED.filter((released) => !TODAY.some((today) => isCovered(released, today)))
+const printer = ts.createPrinter({ removeComments: true })
+/** Programs that another test already runs, with the output that it expects. */
+const covered = new Set<string>()
 
-/** One that showed no output asks only to end well. */
-function isCovered({ code, output }: Snippet, today: Snippet): boolean {
-  return code === today.code && (output.length === 0 || isDeepStrictEqual(output, today.output))
+/** Registers a snippet. Returns false if the same program is already checked for the same output. */
+function cover({ file, code, output }: Snippet): boolean {
+  const program = printer.printFile(ts.createSourceFile(file, code, ts.ScriptTarget.Latest))
+  const key = program + output.join('\n')
+  const isNew = !covered.has(key)
+  covered.add(key).add(program)
+  return isNew
 }
 
-it('all 17 are kept, and none has types to compile', () => {
-  expect(RELEASED.map(({ language }) => language)).toEqual(Array(17).fill('js'))
-})
+// test/repo/docs runs the current pages.
+for (const { snippets } of PAGES) snippets.forEach(cover)
 
-// With nothing to run, nobody waits for the ports.
-if (CHANGED.length > 0)
-  describe('no longer shown as it was', () => {
-    let folder: string
-    let endTurn = () => {}
+describe.each([
+  ['0.2.0', 33],
+  ['0.1.0', 17],
+])('%s', (version, count) => {
+  const all = releasedSnippets(version).flat()
+  const changed = all.filter(cover)
+  // The snippets listen on fixed ports.
+  if (changed.length > 0) beforeAll(() => turn(), TURN_TIMEOUT_MS)
 
-    beforeAll(async () => {
-      folder = folderWith(CHANGED)
-      endTurn = await turn()
-    }, TURN_TIMEOUT_MS)
+  it('has all its snippets stored', () => expect(all).toHaveLength(count))
 
-    afterAll(() => {
-      endTurn()
-      rmSync(folder, { recursive: true, force: true })
+  for (const snippet of changed)
+    it(`${snippet.file} runs`, { timeout: RUN_TIMEOUT_MS + 10_000 }, async () => {
+      const folder = folderWith([snippet])
+      onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+      await expectToRun(folder, snippet)
     })
-
-    for (const snippet of CHANGED)
-      it(`${snippet.file} runs to its end`, { timeout: RUN_TIMEOUT_MS + 10_000 }, () =>
-        expectToRun(folder, snippet),
-      )
-  })
+})

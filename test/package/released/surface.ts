@@ -1,4 +1,4 @@
-/** What the declarations of commit 9bb8f11 name. Nothing is ever taken from these lists. */
+/** The names in the declarations of 0.1.0. Never remove an entry. */
 
 export type Names = Readonly<Record<string, readonly string[]>>
 
@@ -123,7 +123,7 @@ export const OPTIONS = table({
   WayOptions: 'oneWay',
 })
 
-/** Methods and properties of what a user is handed. */
+/** Methods and properties of the objects that the API returns. */
 export const MEMBERS = table({
   Cluster: `
     directory knownNodes session resumeSessions registry topic unit host singleton sharded snapshots self
@@ -214,7 +214,7 @@ export const CLUSTER_EVENTS = table({
   closed: 'reason detail',
 })
 
-/** The same of `createTransport`. */
+/** The events of `createTransport`, with their required fields. */
 export const TRANSPORT_EVENTS = table({
   deadLetter: 'reason peer topic bytes count maybeDelivered',
   handlerFailed: 'topic from error',

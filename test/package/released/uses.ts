@@ -1,4 +1,4 @@
-/** What a program uses, as the compiler sees it: a word in a comment is no use. */
+/** Finds the API that a program uses. It asks the compiler, so a name in a comment does not count. */
 import ts from 'typescript'
 
 /** Each as `owner name`. */

@@ -1,7 +1,4 @@
-/**
- * Written for commit 9bb8f11, as a user would: it compiles and runs there. Where it fails today, mend the package.
- * Only what that commit has belongs in this folder.
- */
+/** A user's program for 0.1.0. If it fails, fix the package. This folder may use only the API of 0.1.0. */
 import './fields.js'
 import './words.js'
 import { downing } from './downing.js'
@@ -11,9 +8,9 @@ import { discovery, operating, tracing } from './operating.js'
 import { errors, everyOption } from './options.js'
 import { services, snapshots, units } from './services.js'
 
-// Alone: it sees all nodes of the process.
+// Tracing runs alone, because it observes every node in the process.
 await tracing()
-// Side by side, each with nodes of its own: they mostly wait.
+// The other parts mostly wait, so they run concurrently, each with its own nodes.
 const parts = [
   errors,
   everyOption,

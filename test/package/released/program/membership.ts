@@ -1,4 +1,4 @@
-/** Members come, tell of themselves, are cut off, and go. */
+/** Joining, metadata, partitions and leaving. */
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type {
@@ -24,7 +24,7 @@ import { type End, type LatencyRange, memoryNetwork, type TestNetwork, type WayO
 import { allUp, awaited, bytes, LONG_MS, next, nodes, text, until } from './common.js'
 import { ofCluster } from './events.js'
 
-/** A user's own transport, with what the release asked of one and no more. */
+/** A custom transport with only the methods that 0.1.0 required. */
 function wrapped(factory: TransportFactory): TransportFactory {
   return (options): Transport => {
     const inner = factory(options)
@@ -50,7 +50,7 @@ function wrapped(factory: TransportFactory): TransportFactory {
   }
 }
 
-/** It comes before the newcomer has a handle to listen on. */
+/** This event fires before the joining node can register a listener. */
 function onDifference(message: unknown): void {
   const { event } = message as DiagnosticsMessage
   if (event.type === 'configurationDiffers') ofCluster(event)
@@ -140,7 +140,7 @@ export async function faults(): Promise<void> {
   const a = await start(1)
   await using b = await start(2)
   await allUp(a, b)
-  // Told once, after a while: during the cut already, or after the quarantine.
+  // Reported once, either during the partition or after the quarantine.
   const blocked = next(a, 'convergenceBlocked')
   network.cut(a.self.address, b.self.address)
   await until(a, ({ unreachable }) => unreachable.length === 1)

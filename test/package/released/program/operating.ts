@@ -1,4 +1,4 @@
-/** What stands around a node: discovery, management, the control socket, metrics and traces. */
+/** Discovery, management, the control socket, metrics and traces. */
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { writeFileSync } from 'node:fs'
@@ -59,7 +59,7 @@ export async function discovery(): Promise<void> {
   } satisfies AggregateDiscoveryOptions)
   const found = await both.lookup(new AbortController().signal)
   assert.deepEqual(found.map(({ port }) => port).sort(), [1, 2, 3])
-  // Made and never asked: there are no such servers.
+  // These are only constructed: their servers do not exist.
   const dns: DnsDiscoveryOptions = {
     name: 'orders.test',
     type: 'A',
@@ -76,7 +76,7 @@ export async function discovery(): Promise<void> {
   }
   for (const { name } of [dnsDiscovery(dns), kubernetesDiscovery(pods)]) assert.equal(typeof name, 'string')
 
-  // Before it has joined, only this channel tells of a node: and so of the port that it got.
+  // Before a node has joined, only this channel reports its port.
   const points: ContactPoint[] = []
   const onEvent = (message: unknown): void => {
     const { cluster, event } = message as DiagnosticsMessage
@@ -151,7 +151,7 @@ export async function operating(): Promise<void> {
 }
 
 export async function tracing(): Promise<void> {
-  // In place of an SDK: it takes every call, and notes the texts.
+  // A stand-in for an SDK, which accepts every call and records its strings.
   const named: unknown[] = []
   const sdk: unknown = new Proxy(() => {}, {
     get: () => sdk,

@@ -121,7 +121,7 @@ export async function everyOption(): Promise<void> {
   }
   await store.close()
 
-  // Instead of a rhythm of beats, so not with the others.
+  // Detection targets exclude explicit heartbeat settings, so they are tested separately.
   const byTargets: JoinOptions = { name: 'released', listen: '10.0.0.1:1', heartbeat: {}, detection: targets }
   assert.deepEqual(describeOptions(byTargets)['name'], { value: 'released', origin: 'given' })
   await using tuned = await nodes()(1, byTargets)

@@ -1,4 +1,4 @@
-/** What stands on a cluster: the directory, topics, the registry, sessions, units and their snapshots. */
+/** The directory, topics, the registry, sessions, units and snapshots. */
 import assert from 'node:assert/strict'
 import type {
   Cluster,
@@ -186,7 +186,7 @@ export async function units(): Promise<void> {
   await carts.close()
 }
 
-/** A user's own store, with what the release asked of one and no more. */
+/** A custom store with only the methods that 0.1.0 required. */
 function ownStore(inner: SnapshotStore): SnapshotStore {
   return {
     async claim(unit, owner): Promise<SnapshotClaim> {

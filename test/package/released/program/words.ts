@@ -1,4 +1,4 @@
-/** The words that a user compares with, or passes in. More may come; none may go. */
+/** The string literals of the API. A release may add values, but never remove one. */
 import type {
   AggregationPolicy,
   Awaited,
