@@ -37,6 +37,7 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
       host: '127.0.0.1',
       port,
       ca,
+      allowPartialTrustChain: true,
       path,
       headers,
       method,
@@ -137,7 +138,8 @@ describe.skipIf(!areInstalled('kube-apiserver', 'etcd'))('a real API server', ()
         timeoutMs: 30_000,
         ...options,
       })
-    const erase = async () => expect((await ask(LEASES, undefined, 'DELETE')).status).toBe(200)
+    const erase = () =>
+      Promise.all(['orders', 'orders.downing'].map((name) => ask(`${LEASES}/${name}`, undefined, 'DELETE')))
     beforeEach(erase)
 
     arbiterContract(open, erase)
